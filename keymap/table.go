@@ -25,6 +25,7 @@ const (
 	Trace       Scope = "image trace"
 	Volumes     Scope = "volumes"
 	Swift       Scope = "swift"
+	SwiftHealth Scope = "Swift overview"
 	SwiftNodes  Scope = "storage nodes"
 	SwiftDisks  Scope = "Swift disks"
 	SwiftNode   Scope = "storage node detail"
@@ -82,6 +83,7 @@ var ScopeSets = [][]Scope{
 	{Trace, Movement},
 	{Volumes, List, Movement, Pages},
 	{Swift, Movement, Pages},
+	{SwiftHealth, Swift, Movement, Pages},
 	{SwiftNodes, List, Swift, Movement, Pages},
 	{SwiftDisks, List, Swift, Movement, Pages},
 	{SwiftNode, Movement},
@@ -143,6 +145,7 @@ const (
 	CheckImages ID = "containers.check_images"
 	ProjectActs ID = "containers.project"
 	SideLog     ID = "containers.side_log"
+	ShowEnded   ID = "containers.finished"
 	RawLog      ID = "logs.raw"
 
 	Attach        ID = "containers.attach"
@@ -223,6 +226,8 @@ const (
 	Previous ID = "logs.previous"
 	Earlier  ID = "logs.earlier"
 	Since    ID = "logs.since"
+	HalfDown ID = "logs.half_down"
+	HalfUp   ID = "logs.half_up"
 	Cause    ID = "logs.cause"
 	Save     ID = "logs.save"
 
@@ -299,9 +304,11 @@ var Table = []Binding{
 
 	{Group, Containers, []string{"z"}, "group", "group by project, engine, site or none", 65},
 	{Fold, Containers, []string{"-"}, "", "collapse or expand the group", 0},
+	{FollowAdvice, Containers, []string{"J"}, "", "take the next step for its problem", 0},
+	{SideLog, Containers, []string{"L"}, "preview", "show or hide the preview", 75},
 	{Acts, Containers, []string{"a"}, "actions", "show actions for the selection", 25},
 	{ShowLogs, Containers, []string{"l"}, "logs", "follow the log, or merge marked logs", 40},
-	{SideLog, Containers, []string{"L"}, "", "show or hide the log beside the list", 0},
+	{ShowEnded, Containers, []string{"."}, "", "show or hide finished and kept ones", 0},
 	{RawLog, Containers, []string{"v"}, "", "show JSON log lines raw, or as text", 0},
 	{ProjectActs, Containers, []string{"p"}, "", "show actions for its Compose project", 0},
 	{CheckImages, Containers, []string{"N"}, "", "check registries for newer images", 0},
@@ -330,6 +337,8 @@ var Table = []Binding{
 	{Group, Volumes, []string{"z"}, "group", "group by use, engine or none", 65},
 	{Fold, Volumes, []string{"-"}, "", "collapse or expand the group", 0},
 
+	{FollowAdvice, Power, []string{"J"}, "", "take the next step for its problem", 0},
+	{SideLog, Power, []string{"L"}, "preview", "show or hide the preview", 75},
 	{Acts, Power, []string{"a"}, "actions", "show actions for the selected hosts", 50},
 	{Group, Power, []string{"z"}, "group", "group by finding, site, rack or tag", 65},
 	{Fold, Power, []string{"-"}, "", "collapse or expand the group", 0},
@@ -345,6 +354,7 @@ var Table = []Binding{
 
 	{NextTab, Host, []string{"tab", "right"}, "next", "go to the next tab", 10},
 	{PrevTab, Host, []string{"shift+tab", "left"}, "", "go to the previous tab", 0},
+	{FollowAdvice, Host, []string{"J"}, "", "take the next step for its problem", 0},
 	{Acts, Host, []string{"a"}, "actions", "show actions", 20},
 	{Search, Host, []string{"/"}, "filter", "show only matching lines", 30},
 	{Wrap, Host, []string{"w"}, "wrap", "wrap long lines", 0},
@@ -428,10 +438,15 @@ var Table = []Binding{
 	{Wrap, Swift, []string{"w"}, "", "wrap long lines", 0},
 	{Copy, Swift, []string{"c"}, "", "copy this text", 0},
 
+	{Open, SwiftHealth, []string{"enter"}, "open", "open the selected problem", 10},
+	{WhatIf, SwiftHealth, []string{"i"}, "what if", "mark nodes to simulate losing them", 35},
+	{FollowAdvice, SwiftHealth, []string{"J"}, "", "take the next step for its problem", 0},
+
 	{WhatIf, SwiftNodes, []string{"i"}, "what if", "simulate losing the marked items", 35},
 	{NextSafe, SwiftNodes, []string{"n"}, "safe", "go to the next node safe to take down", 45},
 	{SafeSet, SwiftNodes, []string{"m"}, "", "mark the largest safe set of nodes", 0},
 	{ChangeRings, SwiftNodes, []string{"B"}, "", "add, drain or remove nodes", 0},
+	{FollowAdvice, SwiftNodes, []string{"J"}, "", "take the next step for its problem", 0},
 	{Acts, SwiftNodes, []string{"a"}, "actions", "show actions for the nodes' hosts", 50},
 	{ActOn, SwiftNodes, []string{"U"}, "on", "power on the node's host", 0},
 	{ActOff, SwiftNodes, []string{"X"}, "off", "shut down the node's host", 0},
@@ -444,6 +459,7 @@ var Table = []Binding{
 	{ChangeRings, SwiftDisks, []string{"B"}, "", "add, drain or remove disks", 0},
 	{Acts, SwiftDisks, []string{"a"}, "actions", "show actions for this disk", 50},
 
+	{FollowAdvice, SwiftNode, []string{"J"}, "", "take the next step for its problem", 0},
 	{Acts, SwiftNode, []string{"a"}, "actions", "show actions for the node's host", 10},
 	{Search, SwiftNode, []string{"/"}, "filter", "show only matching lines", 20},
 	{Wrap, SwiftNode, []string{"w"}, "wrap", "wrap long lines", 0},
@@ -495,6 +511,7 @@ var Table = []Binding{
 	{PrevTab, Detail, []string{"shift+tab", "left"}, "", "go to the previous tab", 0},
 	{ShowLogs, Detail, []string{"l"}, "logs", "follow the log", 20},
 	{Shell, Detail, []string{"e"}, "shell", "open a shell in the container", 30},
+	{FollowAdvice, Detail, []string{"J"}, "", "take the next step for its problem", 0},
 	{Acts, Detail, []string{"a"}, "actions", "show actions", 40},
 	{Reveal, Detail, []string{"v"}, "reveal", "show or mask secrets", 50},
 	{Wrap, Detail, []string{"w"}, "wrap", "wrap long lines", 0},
@@ -512,6 +529,12 @@ var Table = []Binding{
 	{ActStart, Logs, []string{"U"}, "start", "start the log's subject", 0},
 	{ActStop, Logs, []string{"X"}, "stop", "stop the log's subject", 0},
 	{ActRestart, Logs, []string{"T"}, "restart", "restart the log's subject", 0},
+	{ActPause, Logs, []string{"Z"}, "pause", "pause or resume the container", 0},
+	{Shell, Logs, []string{"e"}, "shell", "open a shell in the log's subject", 0},
+	{Attach, Logs, []string{"C"}, "", "attach to the main process", 0},
+	{ShowTrace, Logs, []string{"i"}, "", "trace the container's image", 0},
+	{HalfDown, Logs, []string{"ctrl+d"}, "", "move down half a page", 0},
+	{HalfUp, Logs, []string{"ctrl+u"}, "", "move up half a page", 0},
 	{Follow, Logs, []string{"f"}, "follow", "follow new lines, or stop following", 10},
 	{Search, Logs, []string{"/"}, "search", "search and highlight matches", 20},
 	{Next, Logs, []string{"n"}, "", "go to the next match", 0},
@@ -528,6 +551,8 @@ var Table = []Binding{
 
 	{ActSync, Registries, []string{"y"}, "sync", "copy the missing tags, or just this tag", 35},
 	{CancelRun, Registries, []string{"x"}, "cancel", "cancel the run", 45},
+	{FollowAdvice, Registries, []string{"J"}, "", "take the next step for its problem", 0},
+	{SideLog, Registries, []string{"L"}, "preview", "show or hide the preview", 75},
 	{Acts, Registries, []string{"a"}, "actions", "show actions for the selection", 50},
 	{Wrap, Registries, []string{"w"}, "", "wrap long lines", 0},
 	{Copy, Registries, []string{"c"}, "", "copy the name, digest or page text", 0},
@@ -553,6 +578,8 @@ var Table = []Binding{
 	{ActRollback, Services, []string{"b"}, "roll back", "roll back to the previous colour", 45},
 	{ActRetire, Services, []string{"E"}, "retire", "remove the idle colour", 55},
 	{ActSettle, Services, []string{"K"}, "", "save the live colour in proxy configs", 0},
+	{FollowAdvice, Services, []string{"J"}, "", "take the next step for its problem", 0},
+	{SideLog, Services, []string{"L"}, "preview", "show or hide the preview", 75},
 	{Acts, Services, []string{"a"}, "actions", "show actions for this service", 25},
 	{ShowLogs, Services, []string{"l"}, "logs", "follow the log of the live release", 0},
 	{CancelRun, Services, []string{"x"}, "", "cancel the current run", 0},
@@ -568,6 +595,7 @@ var Table = []Binding{
 	{ActRollback, Service, []string{"b"}, "roll back", "roll back to the previous colour", 30},
 	{ActRetire, Service, []string{"E"}, "retire", "remove the idle colour", 40},
 	{ActSettle, Service, []string{"K"}, "settle", "save the live colour in proxy configs", 0},
+	{FollowAdvice, Service, []string{"J"}, "", "take the next step for its problem", 0},
 	{Acts, Service, []string{"a"}, "actions", "show actions", 50},
 	{ShowLogs, Service, []string{"l"}, "logs", "follow the log of the live release", 0},
 	{CancelRun, Service, []string{"x"}, "", "cancel the current run", 0},
@@ -587,6 +615,7 @@ var Table = []Binding{
 	{Copy, PlainDetail, []string{"c"}, "copy", "copy this text", 30},
 
 	{Open, Runs, []string{"enter"}, "open", "show the run's steps", 10},
+	{SideLog, Runs, []string{"L"}, "preview", "show or hide the preview", 75},
 	{CancelRun, Runs, []string{"x"}, "cancel", "cancel the run, or decline a request", 40},
 	{ResumeRun, Runs, []string{"u"}, "resume", "resume an unfinished run", 50},
 	{RollbackRun, Runs, []string{"b"}, "roll back", "roll back an unfinished run", 55},

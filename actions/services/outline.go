@@ -34,18 +34,29 @@ func PhaseOf(key string) string {
 // minorSteps only prepare a phase, often long before it, or tidy up.
 var minorSteps = []string{StepDisarm, StepCreate, StepFiles, StepNeed, StepFollow, StepStop, StepRemove, StepDrain, StepStopWorkers, StepKeep}
 
+// HeadingOf returns the entry of a step in a plan's outline, or "" if it has none.
+func HeadingOf(stepKey string) string {
+	switch key, name, _ := strings.Cut(stepKey, "/"); {
+	case slices.Contains(minorSteps, key):
+		return ""
+	case key == StepJob:
+		return cmp.Or(name, key)
+	case strings.HasPrefix(key, StepHook):
+		return strings.TrimPrefix(key, StepHook+"-")
+	}
+	return PhaseOf(stepKey)
+}
+
 // Outline gives the plan of a release its move and its phases.
 func Outline(p *actions.Plan, m actions.Move) {
 	for i, s := range p.Steps {
-		switch key, name, _ := strings.Cut(s.Key, "/"); {
-		case s.Heading != "", slices.Contains(minorSteps, key):
-		case key == StepJob:
-			p.Steps[i].Heading = cmp.Or(name, key)
+		if s.Heading != "" {
+			continue
+		}
+
+		p.Steps[i].Heading = HeadingOf(s.Key)
+		if key, _, _ := strings.Cut(s.Key, "/"); key == StepJob {
 			m.Jobs = append(m.Jobs, p.Steps[i].Heading)
-		case strings.HasPrefix(key, StepHook):
-			p.Steps[i].Heading = strings.TrimPrefix(key, StepHook+"-")
-		default:
-			p.Steps[i].Heading = PhaseOf(s.Key)
 		}
 	}
 	p.Moves = []actions.Move{m}

@@ -135,7 +135,7 @@ func describeOutage(r *actions.RunRecord) []string {
 	if r.Consent.Moves != nil {
 		return nil
 	}
-	if !r.Back && !slices.ContainsFunc(r.Steps, func(s actions.StepRecord) bool { return s.Acted }) {
+	if HasChangedNothing(r) {
 		return []string{"Nothing was changed."}
 	}
 

@@ -37,6 +37,9 @@ func UndoingHelps(r *actions.RunRecord) bool {
 	if r.Back || !slices.ContainsFunc(r.Steps, isRestorable) || hasMovedForGood(r) {
 		return false
 	}
+	if HasChangedNothing(r) {
+		return false
+	}
 
 	matters := func(e actions.Effect) bool { return e.Interrupts() || e.Verb == actions.SendsUsers }
 	stands := func(s actions.StepRecord) bool {
@@ -58,4 +61,9 @@ func hasMovedForGood(r *actions.RunRecord) bool {
 // hasReturned reports whether the run has rolled its failure back by itself.
 func hasReturned(r *actions.RunRecord) bool {
 	return !r.Back && slices.ContainsFunc(r.Steps, func(s actions.StepRecord) bool { return s.Notes[actions.NoteReturned] != nil })
+}
+
+// HasChangedNothing reports whether a run has stopped before any step acted.
+func HasChangedNothing(r *actions.RunRecord) bool {
+	return !r.Back && !slices.ContainsFunc(r.Steps, func(s actions.StepRecord) bool { return s.Acted })
 }

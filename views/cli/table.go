@@ -20,15 +20,17 @@ const gap = 2
 // table lays out rows by display width. It truncates, wraps and colours only when writing to a
 // terminal.
 func (w *Output) table(heads []Head, rows [][]Cell) string {
-	if w.IsBrief() && len(rows) > 0 {
+	if (w.IsBrief() || isTooWide(heads, rows, w.Width())) && len(rows) > 0 {
 		heads, rows = dropEmptyColumns(heads, rows)
 	}
+	heads, rows, constants := dropConstantColumns(heads, rows, w.Width())
 	widths := Fit(heads, rows, w.Width())
 	below := findSqueezedColumn(heads, widths, rows)
 	if below >= 0 {
 		widths[below] = -1
 	}
 
+	rows = cutApart(heads, widths, rows, w.Glyphs().Ellipsis)
 	titles := make([]Cell, len(heads))
 	for i, h := range heads {
 		titles[i] = Cell{h.Title, DimStyle}
@@ -44,7 +46,56 @@ func (w *Output) table(heads []Head, rows [][]Cell) string {
 			b.WriteString(w.keepWordsWhole(w.Out, "  "+row[below].Text) + "\n")
 		}
 	}
+	if constants != nil {
+		b.WriteString(w.keepWordsWhole(w.Out, "In every row: "+strings.Join(constants, ", ")) + "\n")
+	}
 	return b.String()
+}
+
+func isTooWide(heads []Head, rows [][]Cell, room int) bool {
+	return room > 0 && !slices.Equal(Fit(heads, rows, room), Fit(heads, rows, 0))
+}
+
+// namesAndStates are the titles of the columns that stay, even if all rows agree. So does the first.
+var namesAndStates = []string{"NAME", "HOST", "NODE", "CONTAINER", "SERVICE", "SUBJECT", "STATE", "STATUS", "HEALTH", "POWER", ""}
+
+// dropConstantColumns makes room in a table that is too wide, and returns what the dropped columns said.
+func dropConstantColumns(heads []Head, rows [][]Cell, room int) (_ []Head, _ [][]Cell, constants []string) {
+	for column := len(heads) - 1; column > 0 && len(rows) > 1; column-- {
+		head, text := heads[column], rows[0][column].Text
+		stays := head.wrap || slices.Contains(namesAndStates, head.Title)
+		varies := slices.ContainsFunc(rows, func(row []Cell) bool { return row[column].Text != text })
+		if stays || varies || !isTooWide(heads, rows, room) {
+			continue
+		}
+
+		if text != "-" {
+			constants = slices.Insert(constants, 0, head.Title+" "+text)
+		}
+		heads = slices.Concat(heads[:column], heads[column+1:])
+		for i, row := range rows {
+			rows[i] = slices.Concat(row[:column], row[column+1:])
+		}
+	}
+	return heads, rows, constants
+}
+
+// cutApart shortens the cells that are too wide, so that different ones still differ.
+func cutApart(heads []Head, widths []int, rows [][]Cell, tail string) [][]Cell {
+	for column, head := range heads {
+		if !head.Flex || head.wrap || widths[column] <= 0 {
+			continue
+		}
+
+		texts := make([]string, len(rows))
+		for i, row := range rows {
+			texts[i] = row[column].Text
+		}
+		for i, text := range kit.CutApart(texts, widths[column], tail, kit.Middle) {
+			rows[i][column].Text = text
+		}
+	}
+	return rows
 }
 
 // findSqueezedColumn returns a column whose sentences would make narrow towers, or -1. They go below their rows.

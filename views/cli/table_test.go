@@ -14,3 +14,17 @@ func TestASqueezedSentenceGoesBelowItsRow(t *testing.T) {
 		}
 	}
 }
+
+func TestConstantColumnsGoBeforeANameIsCut(t *testing.T) {
+	for room, want := range map[int]string{44: "ENGINE app1", 80: "", 0: ""} {
+		heads := []Head{{Title: "NAME", Flex: true}, {Title: "ENGINE"}, {Title: "STATE"}, {Title: "TAG"}}
+		rows := [][]Cell{
+			{{Text: "storefront-billing-worker-1"}, {Text: "app1"}, {Text: "running"}, {Text: "1"}},
+			{{Text: "storefront-mail-worker-1"}, {Text: "app1"}, {Text: "running"}, {Text: "2"}},
+		}
+		heads, rows, dropped := dropConstantColumns(heads, rows, room)
+		if got := strings.Join(dropped, ", "); got != want || isTooWide(heads, rows, room) {
+			t.Errorf("in %d columns: dropped %q, want %q and whole names", room, got, want)
+		}
+	}
+}

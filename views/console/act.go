@@ -305,8 +305,9 @@ func (pl *planner) describeAction(id string, targets, hidden []fleet.Target, arg
 			}
 			return p, nil, err
 		},
-		start: pl.o.Runner.Start,
-		next:  pl.o.Registry.Next,
+		start:     pl.o.Runner.Start,
+		next:      pl.o.Registry.Next,
+		isOwnHold: pl.isOwnHold,
 	}
 	if len(targets) > 1 && !pl.o.ReadOnly {
 		op.safe = func(ctx context.Context, p *actions.Plan) []fleet.Target {

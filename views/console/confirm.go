@@ -9,6 +9,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/approval"
+	"ringside/actions/containers"
 	"ringside/views/kit"
 )
 
@@ -28,8 +29,16 @@ type confirmField struct {
 	input *kit.Input
 }
 
-// easeConfirmation lets enter confirm a plan that only starts something, and has no warning.
-func easeConfirmation(a actions.Action, p *actions.Plan) {
+// adaptConfirmation lets enter confirm a plan that only starts something, and has no warning. One that
+// repeats a task always needs a word.
+func adaptConfirmation(a actions.Action, p *actions.Plan) {
+	if slices.ContainsFunc(p.Findings, func(f actions.Finding) bool { return f.ID() == containers.RunsAgain }) {
+		if p.Confirm.Kind == actions.Enter {
+			p.Confirm = actions.Confirm{Kind: actions.Yes, Why: "runs again"}
+		}
+		return
+	}
+
 	hasWarning := slices.ContainsFunc(p.Findings, func(f actions.Finding) bool { return f.Level >= actions.Warn })
 	needsColleague := p.Request != nil || approval.BecomesRequest(p)
 	isNewStart := a.Menu.OnlyStarts && p.Order != nil && len(p.Targets) <= actions.ManyTargets
@@ -87,6 +96,14 @@ func (f *confirmForm) value(name string) string {
 		}
 	}
 	return ""
+}
+
+func (f *confirmForm) set(name, value string) {
+	for _, x := range f.fields {
+		if x.name == name {
+			x.input.SetValue(value)
+		}
+	}
 }
 
 func (f *confirmForm) has(name string) bool {

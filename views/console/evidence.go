@@ -90,12 +90,23 @@ func (d *outputDialog) actOnSubjects(id keymap.ID, key string) tea.Cmd {
 		return screen.Send(screen.Menu{Targets: d.subjects})
 	case id == keymap.Cause:
 		return followSuspect(d.suspect)
-	case id == keymap.ActStart, id == keymap.ActStop, id == keymap.ActRestart:
+	case key == d.keys.Key(keymap.RunCommand):
+		return screen.AskCommand(hostsOf(d.subjects))
+	case slices.Contains([]keymap.ID{"", keymap.ActStart, keymap.ActStop, keymap.ActRestart, keymap.Shell, keymap.Attach, keymap.Hold, keymap.ShowHistory}, id):
 		return screen.Send(subjectKey{key, d.subjects})
-	case key == d.keys.Key(keymap.RunCommand) && d.subjects[0].Kind == fleet.KindHost:
-		return screen.AskCommand(d.subjects)
 	}
 	return nil
+}
+
+// hostsOf returns hosts as they are, and for daemons the hosts that they run on.
+func hostsOf(targets []fleet.Target) (hosts []fleet.Target) {
+	for _, t := range targets {
+		if t.Kind == fleet.KindUnit {
+			t = fleet.Target{Kind: fleet.KindHost, Name: t.Scope, Site: t.Site, Environment: t.Environment}
+		}
+		hosts = append(hosts, t)
+	}
+	return slices.Compact(hosts)
 }
 
 func followSuspect(suspect screen.NextStep) tea.Cmd {

@@ -140,6 +140,9 @@ func (fd *finder) targetsNamed(entries []entry, text string) (choices [][]fleet.
 	if selected := fd.nav.selection(); text == "" && len(selected) > 0 {
 		return [][]fleet.Target{selected}, true
 	}
+	if units := fd.daemonOnSelection(text); units != nil {
+		choices = append(choices, units)
+	}
 	if unit, ok := fd.overview.unitNamed(text); ok {
 		choices = append(choices, []fleet.Target{unit})
 	}
@@ -204,4 +207,24 @@ func (fd *finder) seek() tea.Cmd {
 		return e.run()
 	}
 	return fd.nav.goTo(place)
+}
+
+// daemonOnSelection returns the daemon of that name on each of several selected hosts, if one of them is known to have it.
+func (fd *finder) daemonOnSelection(name string) (units []fleet.Target) {
+	const mostAsked = 10
+	hosts := fd.nav.selection()
+	if len(hosts) < 2 || hosts[0].Kind != fleet.KindHost {
+		return nil
+	}
+
+	for _, asked := range hosts[:min(len(hosts), mostAsked)] {
+		if known, ok := fd.overview.unitNamed(asked.Name + "/" + name); ok {
+			for _, t := range hosts {
+				h, _ := fd.o.Fleet.Host(t.Name)
+				units = append(units, changes.UnitTarget(h, known.Name))
+			}
+			break
+		}
+	}
+	return units
 }

@@ -66,8 +66,12 @@ func (ms *menus) open(targets []fleet.Target) tea.Cmd {
 	}
 
 	ms.arrange(items, targets)
-	return ms.dialogs.open(kit.NewMenu("Actions for "+named(targets), items, kit.MenuOptions{Width: 60}), func(result any) tea.Cmd {
+	items, reboots := ms.foldReboots(items, targets)
+	return ms.dialogs.open(kit.NewMenu("Actions for "+named(targets), items, kit.MenuOptions{Width: 60, Unlisted: reboots}), func(result any) tea.Cmd {
 		item, _ := result.(kit.Item)
+		if item.ID == otherReboots {
+			return ms.openReboots(reboots, targets)
+		}
 		if i := slices.IndexFunc(notes, func(n note) bool { return string(n.key) == item.ID }); i >= 0 {
 			return notes[i].start(ms.notes, targets)
 		}
@@ -95,6 +99,9 @@ func (ms *menus) extras(targets []fleet.Target) (extras []menuExtra) {
 		add(keymap.HostLogs, "Follow the journal", ms.typed.showLogs)
 	} else if ms.typed.hasLogs(targets) && len(targets) == 1 {
 		add(keymap.ShowLogs, "Follow the log", ms.typed.showLogs)
+	}
+	if len(targets) == 1 && targets[0].Kind == fleet.KindContainer {
+		add(keymap.Shell, "Open a shell", ms.nav.logIn)
 	}
 	for _, item := range ms.serialItem(targets) {
 		extras = append(extras, menuExtra{item, func([]fleet.Target) tea.Cmd { return screen.Send(serial.Wanted{Host: targets[0].Name}) }})
@@ -160,7 +167,12 @@ func (ms *menus) menuOf(action string) actions.Menu {
 func (ms *menus) keyOf(action string) string {
 	id := keymap.ID(cmp.Or(ms.menuOf(action).Key, action))
 	key := ms.o.Keys.Key(id)
-	if here, bound := ms.o.Keys.Lookup(ms.nav.room().Scopes(), key); bound && here != id {
+	here, bound := ms.o.Keys.Lookup(ms.nav.room().Scopes(), key)
+	own, isAction := ms.o.Registry.Get(action)
+	other, isOtherAction := ms.o.Registry.Get(string(here))
+
+	isSameOnOtherKind := isAction && isOtherAction && own.Takes != other.Takes // U starts hosts and daemons
+	if bound && here != id && !isSameOnOtherKind {
 		return ""
 	}
 	return key
@@ -198,6 +210,21 @@ func (ms *menus) findLikely(items []kit.Item, targets []fleet.Target) int {
 
 // startByKey does what a key would do in the menu of the targets.
 func (ms *menus) startByKey(key string, targets []fleet.Target) tea.Cmd {
+	switch hosts := hostsOf(targets); key {
+	case ms.o.Keys.Key(keymap.Hold):
+		return holdNote.start(ms.notes, targets)
+	case ms.o.Keys.Key(keymap.ShowHistory):
+		return ms.nav.showHistory(targets)
+	case ms.o.Keys.Key(keymap.Login), ms.o.Keys.Key(keymap.SerialConsole):
+		if len(hosts) > 1 {
+			return screen.Error("that works on one host at a time")
+		}
+		if key == ms.o.Keys.Key(keymap.Login) {
+			return ms.nav.logIn(hosts)
+		}
+		return screen.Send(serial.Wanted{Host: hosts[0].Name})
+	}
+
 	for _, a := range ms.plans.builtIn(targets[0].Kind) {
 		if ms.o.Keys.Key(keymap.ID(a.ID)) == key {
 			return ms.plans.act(screen.Act{Action: a.ID, Targets: targets})

@@ -36,6 +36,7 @@ type model struct {
 	menus    *menus
 	finder   *finder
 
+	previews  previews
 	hinted    hintLine
 	ack       ack
 	painted   string // the last frame
@@ -116,7 +117,7 @@ func (m *model) restyle() {
 	if !m.display.colours { // without colour most styles become bold; these must stand out
 		t.Selected, t.TabActive, t.Chrome = "7", "1;4", "7"
 	}
-	m.display.look = screen.Look{Theme: t, GlyphCursor: m.display.slow, Keys: m.o.Keys}
+	m.display.look = screen.Look{Theme: t, GlyphCursor: m.display.slow, Keys: m.o.Keys, Previews: &m.previews.Previews}
 	for _, r := range m.nav.rooms {
 		r.Restyle(m.display.look)
 	}
@@ -134,6 +135,7 @@ func (m *model) setProfile(p colorprofile.Profile) {
 
 func (m *model) resize(w, h int) {
 	m.display.w, m.display.h = w, h
+	m.applyPreviewSetting()
 	for _, r := range m.nav.rooms {
 		r.Resize(w, max(0, h-above-below))
 	}

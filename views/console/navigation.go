@@ -86,6 +86,12 @@ func (n *navigation) tellSources() {
 	}
 }
 
+func (n *navigation) pauseUnseen() {
+	for _, r := range n.rooms {
+		r.PauseAllBut(n.room().Screen)
+	}
+}
+
 // jump switches to a room without changing its state.
 func (n *navigation) jump(name string) tea.Cmd {
 	for i, r := range n.rooms {
@@ -125,11 +131,14 @@ func (n *navigation) showHistory(targets []fleet.Target) tea.Cmd {
 	return n.goTo(screen.Go{Screen: "history", Subject: strings.Join(subjects, "\n")})
 }
 
-// logIn opens a host's page, and an SSH session from there.
+// logIn opens the page of a host or a container, and a shell from there.
 func (n *navigation) logIn(targets []fleet.Target) tea.Cmd {
 	open := n.goTo(n.o.Systems.Locate(targets[0]))
 	if at := n.selection(); len(at) != 1 || at[0].Key() != targets[0].Key() {
 		return open
+	}
+	if targets[0].Kind == fleet.KindContainer {
+		return tea.Batch(open, n.room().Do(keymap.Shell))
 	}
 	return tea.Batch(open, n.room().Do(keymap.Login))
 }

@@ -242,6 +242,8 @@ func (d *outputDialog) isUnfinished() bool { return !d.latest.ended && !d.endles
 
 func (d *outputDialog) status() string {
 	switch {
+	case !d.latest.ended && d.endless:
+		return "following"
 	case !d.latest.ended:
 		return d.theme.Glyph.Busy + " running"
 	case d.out.request.Plan != nil:

@@ -88,13 +88,10 @@ func TestPictures(t *testing.T) {
 	c.escape()
 
 	c.Press("3")
-	c.still("containers", "Containers of five engines in one list", "tokyo-2", "running")
+	c.still("containers", "Containers of five engines in one list", "tokyo-2", "running", "INFO")
 
-	c.Press("4", "tab", "/")
-	c.write("sw00")
-	c.Press("enter", "space", "space")
-	c.escape() // clears the filter and keeps the marks
-	c.still("swift", "Swift: what losing the marked nodes would do", "quorum")
+	c.Press("4")
+	c.still("swift", "Swift: zones, rings, disks by fill, and what is wrong", "lack a copy", "quorum")
 
 	c.Press("5")
 	c.still("registries", "Registries: missing and moved tags between two sites", "tyo-sha", "moved")

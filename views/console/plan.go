@@ -43,8 +43,9 @@ type operation struct {
 	stage screen.Go
 	// safe finds the targets that can still proceed when a plan is blocked, and narrow plans
 	// the same action for only those targets. Both are nil if there is only one target.
-	safe   func(context.Context, *actions.Plan) []fleet.Target
-	narrow func([]fleet.Target) tea.Cmd
+	safe      func(context.Context, *actions.Plan) []fleet.Target
+	narrow    func([]fleet.Target) tea.Cmd
+	isOwnHold func(identity string) bool // may be nil
 	// approved is set if start only approves a request. It is the message for that.
 	approved string
 }
@@ -243,7 +244,7 @@ func (d *planDialog) built(msg builtMsg) {
 	}
 	d.phase, d.plan, d.was = review, msg.plan, msg.was
 	warnOfBrokenFiles(d.plan, msg.read.Broken)
-	easeConfirmation(d.op.action, d.plan)
+	adaptConfirmation(d.op.action, d.plan)
 	d.tips = d.op.findTipsIn(d.plan.Findings)
 
 	d.form = newConfirmForm(d.plan, d.was != nil && !d.op.undo, d.theme)
@@ -319,6 +320,8 @@ func (d *planDialog) reviewKey(key tea.KeyPressMsg) (cmd tea.Cmd, result any, do
 		d.all = !d.all
 	case d.readOnly:
 		return nil, nil, k == "enter"
+	case k == ownHoldKey && d.offersOwnHold():
+		return d.passOwnHold()
 	case k == "enter" && d.offers():
 		return nil, func() tea.Cmd { return d.op.narrow(d.safe) }, true
 	case d.plan.Refused():

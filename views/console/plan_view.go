@@ -204,6 +204,9 @@ func (d *planDialog) confirmLines(w int) []fixedLine {
 	case len(f.fields) == 0:
 		return append(out, fixedLine{text: d.plan.Confirm.Why + ": press enter to " + d.verb()})
 	}
+	if d.offersOwnHold() {
+		out = append(out, fixedLine{text: t.Key.Paint(ownHoldKey) + " go ahead and keep my hold"})
+	}
 	if d.safe != nil {
 		out = append(out, fixedLine{text: d.offerLine(w)}, fixedLine{text: t.Dim.Paint("Or override the block:")})
 	}

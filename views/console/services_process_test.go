@@ -61,7 +61,7 @@ func TestAReleaseFromTheScreen(t *testing.T) {
 	s.See("Users move from 1 to 2.")
 	confirm(s, "✓ switch")
 	live("be_web_green")
-	s.See("✓ keep", "Users are on GREEN 2. b rolls back to BLUE 1 until")
+	s.See("✓ switch", "Users are on GREEN 2. b rolls back to BLUE 1 until")
 	s.Press("b")
 	s.See("rollback web", "Users return from 2 to 1.")
 	confirm(s, "Users are on BLUE 1.")

@@ -64,6 +64,14 @@ func TestTheDemoStartsHealthyAndWaitsForItsPresenter(t *testing.T) {
 	moment(s, "Try this")
 	s.Press("n")
 	moment(s, "crash loop")
+
+	for key, text := range map[string]string{"2": "── sw", "3": " tokyo-", "4": "HAVE ALL COPIES", "5": "Differences", "6": "Requests per second", "7": "approval"} {
+		s.Press(key)
+		s.Until("room "+key+" to fill two thirds of its rows", time.Minute, func(screen string) bool {
+			filled := slices.DeleteFunc(strings.Split(screen, "\n"), func(line string) bool { return strings.TrimSpace(line) == "" })
+			return strings.Contains(screen, "["+key+" ") && strings.Contains(screen, text) && len(filled) >= 16
+		})
+	}
 }
 
 func TestEverySceneCanBeSkipped(t *testing.T) {
@@ -76,4 +84,25 @@ func TestEverySceneCanBeSkipped(t *testing.T) {
 		s.Press("n")
 	}
 	moment(s, "Try this")
+}
+
+func TestASkipEndsTheScenesRun(t *testing.T) {
+	if os.Getenv("RINGSIDE_TEST_ALL") == "" {
+		t.Skip("it reboots hosts for a minute: set RINGSIDE_TEST_ALL=1")
+	}
+	t.Parallel()
+	s := ptytest.Open(t, ptytest.Options{Env: state(t)}, binary(t), "demo")
+	moment(s, "Try this", "all OK")
+	s.Press("W")
+	moment(s, "space: next")
+	s.Press("space")
+	moment(s, "Watch the zeros")
+	s.Press("n")
+	moment(s, "Try this")
+	s.Press("X")
+	moment(s, "Not blocked: sw[003,014]", "space: next")
+
+	if strings.Contains(s.Screen(), "run active") {
+		t.Errorf("the reboots go on:\n%s", s.Screen())
+	}
 }

@@ -28,6 +28,7 @@ func (m *model) Update(msg tea.Msg) tea.Cmd {
 		cmd = tea.Batch(cmd, q)
 	}
 	m.nav.tellSources()
+	m.nav.pauseUnseen()
 	m.typed.stopClosed()
 	return cmd
 }
@@ -92,6 +93,8 @@ func (m *model) handle(msg tea.Msg) tea.Cmd {
 		return m.link(msg.event, msg.gen)
 	case readMsg:
 		return m.dialogs.endReading(msg)
+	case restedMsg:
+		m.previews.rest(msg)
 	case toastOver:
 		m.toasts.drop(msg.id)
 	case unfinishedMsg:
@@ -152,6 +155,7 @@ func (m *model) handle(msg tea.Msg) tea.Cmd {
 // tick replaces the current snapshot.
 func (m *model) tick(snap screen.Snapshot) tea.Cmd {
 	m.overview.take(snap)
+	m.applyPreviewSetting() // it is read in the background
 	m.hinted = hintLine{}
 	cmds := []tea.Cmd{m.nav.room().Refresh(snap), m.plans.announceEnds(), m.finder.seek()}
 	for _, d := range m.dialogs.list {
@@ -237,7 +241,7 @@ func (m *model) key(key tea.KeyPressMsg) tea.Cmd {
 	case toScreen:
 		m.trail.add("key " + string(id))
 		m.filtering = id == keymap.Filter || id == keymap.Search
-		return s.Do(id)
+		return tea.Batch(m.previews.noteKey(id, p.Scopes), s.Do(id))
 	case toConsole:
 		m.trail.add("key " + string(id))
 		return m.do(id)
@@ -299,6 +303,7 @@ func init() { // set here to avoid an initialisation cycle
 		keymap.HostLogs:    func(m *model) tea.Cmd { return m.typed.showLogs(m.nav.selection()) },
 		keymap.Hold:        func(m *model) tea.Cmd { return holdNote.start(m.notes, m.nav.selection()) },
 		keymap.Cause:       func(m *model) tea.Cmd { return followSuspect(m.findSuspect()) },
+		keymap.SideLog:     (*model).togglePreviews,
 		keymap.Refresh:     (*model).refresh,
 		keymap.Redraw:      func(*model) tea.Cmd { return tea.ClearScreen },
 		keymap.Acts:        func(m *model) tea.Cmd { return m.menus.open(m.nav.selection()) },

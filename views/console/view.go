@@ -223,12 +223,17 @@ func (m *model) hints() string {
 
 // hintedSubject returns the selection of the views whose hints depend on it.
 func (m *model) hintedSubject(scopes []keymap.Scope) fleet.Target {
-	if slices.Contains(scopes, keymap.HomeHost) || slices.Contains(scopes, keymap.Logs) {
+	if slices.ContainsFunc(scopes, hidesRefusingKeys) || slices.Contains(scopes, keymap.Logs) {
 		if selected := m.nav.selection(); len(selected) > 0 {
 			return selected[0]
 		}
 	}
 	return fleet.Target{}
+}
+
+// hidesRefusingKeys reports whether a scope's footer has actions that depend on the selection's state.
+func hidesRefusingKeys(scope keymap.Scope) bool {
+	return slices.Contains([]keymap.Scope{keymap.HomeHost, keymap.HomeContainer, keymap.HomeService, keymap.Services, keymap.Service}, scope)
 }
 
 // listIdleKeys returns the keys that the screen says do nothing for its selection.
@@ -247,7 +252,7 @@ func (m *model) listHints(scopes []keymap.Scope) (pairs []string) {
 			b.Short = kit.Cut(m.findSuspect().Does, m.display.w/2, m.display.look.Theme.Glyph.Ellipsis)
 		}
 
-		refuses := slices.Contains(idle, b.ID) || b.Scope == keymap.HomeHost && m.plans.whyDisabled(b.ID) != ""
+		refuses := slices.Contains(idle, b.ID) || (hidesRefusingKeys(b.Scope) && m.plans.whyDisabled(b.ID) != "")
 		if b.Short != "" && !refuses && fleetCanUse(m.o.Fleet, b) {
 			pairs = append(pairs, keymap.Label(b.Keys[0]), b.Short)
 		}

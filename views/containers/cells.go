@@ -17,19 +17,19 @@ import (
 // width is less than the constant wide, the image column shows only the tag.
 var columns = []lists.Column[*Screen, *item]{
 	{Column: kit.Column{Key: "state", Title: "STATE", Min: 12, Want: 12}, Cell: stateCell},
-	{Column: kit.Column{Key: "name", Title: "NAME", Min: 13, Want: 22, Flex: true, Middle: true}, Cell: func(_ *Screen, it *item) kit.Cell { return kit.Cell{Text: it.c.Name} }},
+	{Column: kit.Column{Key: "name", Title: "NAME", Min: 13, Want: 22, Flex: true, Middle: true}, Cell: nameCell},
 	{Column: kit.Column{Key: "project", Title: "PROJECT/SERVICE", Min: 15, Want: 22, Priority: 4}, Fills: func(it *item) bool { return projectService(it.c) != "" },
 		Cell: func(s *Screen, it *item) kit.Cell { return kit.Cell{Text: projectService(it.c)} }},
 	{Column: kit.Column{Key: "site", Title: "SITE", Min: 8, Want: 9, Priority: 3}, Fills: func(it *item) bool { return it.c.Site != "" },
 		Cell: func(s *Screen, it *item) kit.Cell { return kit.Cell{Text: it.c.Site} }},
-	{Column: kit.Column{Key: "engine", Title: "ENGINE", Min: engineWidth, Want: engineWidth, Priority: 1}, Cell: func(s *Screen, it *item) kit.Cell {
-		return kit.Cell{Text: kit.Middle(it.src.spec.Name, engineWidth, s.look.Theme.Glyph.Ellipsis)} // shanghai-1, shanghai-2
+	{Column: kit.Column{Key: "engine", Title: "ENGINE", Min: 12, Want: 20, Priority: 1, Middle: true}, Cell: func(s *Screen, it *item) kit.Cell {
+		return kit.Cell{Text: it.src.spec.Name}
 	}},
-	{Column: kit.Column{Key: "image", Title: "TAG", Min: 7, Want: 9, Priority: 1}, Cell: markedTagCell},
-	{Column: kit.Column{Title: "DIGEST", Min: 12, Want: 12, Priority: 5}, Fills: func(it *item) bool { return it.c.Digest != "" }, Cell: func(s *Screen, it *item) kit.Cell {
+	{Column: kit.Column{Key: "image", Title: "TAG", Min: 7, Want: 12, Priority: 1}, Cell: markedTagCell},
+	{Column: kit.Column{Title: "DIGEST", Min: 12, Want: 12, Priority: 8}, Fills: func(it *item) bool { return it.c.Digest != "" }, Cell: func(s *Screen, it *item) kit.Cell {
 		return kit.Cell{Text: shortID(it.c.Digest), Style: s.look.Theme.Dim}
 	}},
-	{Column: kit.Column{Key: "health", Title: "HEALTH", Min: 9, Want: 9, Priority: 1}, Cell: healthCell}, // also the age of a stale row
+	{Column: kit.Column{Title: "READ", Min: 9, Want: 9, Priority: 1}, Cell: staleCell},
 	{Column: kit.Column{Key: "uptime", Title: "UPTIME", Min: 7, Want: 7, Priority: 1, Right: true}, Cell: uptimeCell},
 	{Column: kit.Column{Key: "restarts", Title: "RST", Min: 4, Want: 4, Priority: 4, Right: true}, Cell: restartsCell},
 	{Column: kit.Column{Key: "cpu", Title: "CPU%", Min: 4, Want: 5, Priority: 2, Right: true}, Cell: cpuCell},
@@ -39,8 +39,6 @@ var columns = []lists.Column[*Screen, *item]{
 		return kit.Cell{Text: portList(it.c.Ports), Style: s.look.Theme.Dim}
 	}},
 }
-
-const engineWidth = 12
 
 // wide is the minimum width for showing image names.
 const wide = 110
@@ -107,20 +105,20 @@ func stateSign(t *kit.Theme, c *docker.Container) sign {
 
 func stateCell(s *Screen, it *item) kit.Cell {
 	look := signOf(s.look.Theme, it)
+	if it.c.State == docker.Running && it.c.Health != "" && !it.trouble.loop {
+		look.word = string(it.c.Health)
+	}
 	if it.src.entry.Err != nil {
 		look.glyph = s.look.Theme.Glyph.Stale
 	}
 	return kit.Cell{Text: look.glyph + " " + look.word, Style: look.style}
 }
 
-func healthCell(s *Screen, it *item) kit.Cell {
+func staleCell(s *Screen, it *item) kit.Cell {
 	if age, stale := it.src.stale(s.snap.Now); stale {
-		return kit.Cell{Text: "stale " + kit.Age(age), Style: s.look.Theme.Dim}
+		return kit.Cell{Text: "stale " + kit.Age(age), Style: s.look.Theme.Warn}
 	}
-	if !alive(it.c.State) || it.c.Health == "" {
-		return kit.Cell{Text: none, Style: s.look.Theme.Dim}
-	}
-	return kit.Cell{Text: string(it.c.Health), Style: healthStyle(s.look.Theme, it.c.Health)}
+	return kit.Cell{}
 }
 
 func healthStyle(t *kit.Theme, h docker.Health) kit.Style {
@@ -144,7 +142,7 @@ func (s *Screen) unknown() kit.Cell {
 
 func tagCell(s *Screen, it *item) kit.Cell {
 	switch {
-	case s.list().width() >= wide:
+	case s.list().TableWidth() >= wide:
 		return kit.Cell{Text: imageName(it.c)}
 	case it.c.Tag != "":
 		return kit.Cell{Text: it.c.Tag}

@@ -199,6 +199,9 @@ func (d *detail) do(id keymap.ID) tea.Cmd {
 			Enter: func(q string) (tea.Cmd, error) { d.query = q; d.pane.Search(q); return nil, nil },
 			Esc:   func() { d.query = ""; d.pane.Search("") }})
 	case keymap.Copy:
+		if tabs[d.tab].title == "Env" && d.facts != nil {
+			return d.copyVariable()
+		}
 		return d.s.copyMenu(d.items(), screen.Clip{Key: "t", Title: "this text", Lines: []string{d.pane.Text()}, Long: true})
 	}
 	return nil
@@ -270,6 +273,9 @@ func (d *detail) foot(theme *kit.Theme) string {
 	right := d.pane.Matches()
 	if right != "" {
 		right = "match " + right + "  "
+	}
+	if position := d.pane.Position(); position != "all" {
+		right += theme.Glyph.Up + theme.Glyph.Down + " " + position + " "
 	}
 	left, style := " loading", theme.Dim
 	if d.facts != nil {

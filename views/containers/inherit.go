@@ -50,6 +50,7 @@ func (s *Screen) continueLog(old *logs) tea.Cmd {
 		s:       s,
 		Log:     old.Log,
 		service: old.service,
+		tail:    old.tail,
 		apart:   old.apart,
 		end:     old.end,
 	}

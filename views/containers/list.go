@@ -22,18 +22,27 @@ func (it *item) Key() string { return it.c.ID }
 var kind = lists.Kind[*Screen, *item]{
 	Hold:    func(s *Screen, it *item) string { return s.snap.HoldOn(it.target()) },
 	Columns: columns, Orders: orders, Equal: equal, Groupings: groupings, Language: language, PlainText: true,
+	Preview: preview, BesideFrom: 160, Minor: isFinishedOrKept, MinorNote: describeFolded,
 	Old: func(s *Screen, it *item) bool { _, stale := it.src.stale(s.snap.Now); return stale },
 	Counts: func(s *Screen, all []*item) string {
 		text := human.Count(len(all), "container")
+		if engines := s.snap.Fleet.Engines; len(engines) == 1 {
+			text += " on " + engines[0].Name
+		}
 		bullet := s.look.Theme.Glyph.Bullet
 		if n := s.images.countOutdated(all); n > 0 {
 			text += fmt.Sprintf(" %s %d outdated", bullet, n)
 		}
-		return strings.TrimSuffix(text+" "+bullet+" "+count(all).text(bullet), " "+bullet+" ")
+
+		counts := count(all)
+		if s.w < wide && slices.ContainsFunc(all, isFinishedOrKept) { // their note needs the room
+			counts[tallyUp], counts[tallyExited] = 0, 0
+		}
+		return strings.TrimSuffix(text+" "+bullet+" "+counts.text(bullet), " "+bullet+" ")
 	},
 	GroupCounts: func(s *Screen, of []*item) []string {
 		g := s.look.Theme.Glyph
-		return []string{kit.Cut(count(of).text(g.Bullet), max(10, s.list().width()-headingRoom), g.Ellipsis)}
+		return []string{kit.Cut(count(of).text(g.Bullet), max(10, s.list().TableWidth()-headingRoom), g.Ellipsis)}
 	},
 	Warnings: func(s *Screen) []string {
 		silent := s.list().silent(s.snap.Now)
@@ -69,13 +78,15 @@ func (l *list) scopes() []keymap.Scope {
 }
 
 func (l *list) typing() bool            { return l.Typing() }
-func (l *list) key(msg tea.Msg) tea.Cmd { return l.Type(msg) }
+func (l *list) key(msg tea.Msg) tea.Cmd { return tea.Batch(l.Type(msg), l.followCursor()) }
 func (l *list) back() bool              { return l.Back() }
 func (l *list) cursor() *tea.Cursor     { return l.Cursor() }
 func (l *list) items() []*item          { return l.Items() }
 
 func (l *list) restyle() {
 	l.Restyle(l.s.look.Theme, l.s.look.GlyphCursor)
+	l.SharePreviews(l.s.look.Previews)
+	l.SetColumns(columnsFor(l.TableWidth()))
 	if l.side.logs != nil {
 		l.side.logs.restyle()
 	}
@@ -90,8 +101,8 @@ func (l *list) do(id keymap.ID) tea.Cmd {
 		return l.AskOrder()
 	case id == keymap.Copy:
 		return l.s.copyMenu(l.Items())
-	case id == keymap.SideLog:
-		return l.toggleSide()
+	case id == keymap.ShowEnded:
+		l.ToggleMinor()
 	case id == keymap.CheckImages:
 		return l.checkImagesNow()
 	case id == keymap.ProjectActs:
@@ -147,12 +158,9 @@ func (l *list) refresh() tea.Cmd {
 	return tea.Batch(l.followCursor(), l.refreshImageCheck())
 }
 
-func (l *list) resize(_, h int) {
-	l.SetColumns(columnsFor(l.width()))
-	l.Resize(l.width(), h)
-	if l.side.logs != nil && l.sideWidth() > 0 {
-		l.side.logs.resize(l.sideWidth()-1, h)
-	}
+func (l *list) resize(w, h int) {
+	l.Resize(w, h)
+	l.SetColumns(columnsFor(l.TableWidth()))
 }
 
 func (l *list) view() string {
@@ -160,7 +168,7 @@ func (l *list) view() string {
 		return ""
 	}
 	l.SetEmpty(l.empty())
-	return l.withSide(l.View())
+	return l.View()
 }
 
 func (l *list) empty() string {

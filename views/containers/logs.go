@@ -31,6 +31,7 @@ type logs struct {
 	service string // the target key of the service whose live release it follows, or ""
 	lists.Log
 	w, h int
+	tail int // lines of history to begin with
 
 	asked   int       // sequence number of the latest request for older lines
 	waiting bool      // that request is in flight
@@ -75,8 +76,10 @@ func (s *Screen) openLogs(items []*item) tea.Cmd {
 	return s.open(s.newLogs(items))
 }
 
-func (s *Screen) newLogs(items []*item) *logs {
-	l := &logs{s: s, Log: lists.Log{Pane: kit.NewLogPane(logLines, logBytes)}}
+func (s *Screen) newLogs(items []*item) *logs { return s.newLogsWithTail(items, logTail) }
+
+func (s *Screen) newLogsWithTail(items []*item, tail int) *logs {
+	l := &logs{s: s, tail: tail, Log: lists.Log{Pane: kit.NewLogPane(logLines, logBytes)}}
 	l.Pane.SetTimes(kit.TimesClock)
 	for _, it := range items {
 		l.streams = append(l.streams, &stream{item: it, chosen: identityOf(it), silent: it.src.entry.Err != nil})
@@ -111,7 +114,7 @@ func (l *logs) follow() {
 	l.apart = false
 	for _, st := range l.streams {
 		if e, ok := l.s.engines(st.item.src.spec.Name); ok && st.follower == nil {
-			st.follower = follow(e, st.item.c.ID, max(20, logTail/len(l.streams)), l.s.touch)
+			st.follower = follow(e, st.item.c.ID, max(20, l.tail/len(l.streams)), l.s.touch)
 		}
 	}
 }

@@ -23,6 +23,7 @@ type item struct {
 	src  *source
 	name string // in lower case, as is item.text
 	text string // the text that plain filter words are matched against
+	role string // see nameByRole
 	rank uint8  // as returned by attention
 
 	trouble trouble
@@ -133,6 +134,7 @@ func (p *part) read() []*item {
 			items = append(items, newItem(c, &p.source, p.troubles[c.ID]))
 		}
 	}
+	nameByRole(items)
 	return items
 }
 
@@ -145,6 +147,7 @@ var tallyWords = [...]string{"up", "unhealthy", "restarting", "failed", "paused"
 var tallyOf = [...]int{2, 3, 1, 3, 4, 0, 0, 5}
 
 const (
+	tallyUp     = 0
 	tallyExited = 5
 	tallyStale  = 6
 )

@@ -119,7 +119,7 @@ func TestDetail(t *testing.T) {
 	f := &fake{detail: testDetail()}
 	r := newRobot(t, newWorld(), f, 80, 30)
 	open(r)
-	r.See("command       '--token=********' 'serve all'", "read 12s ago").Press("tab").See("API_TOKEN=********", "PIN=********", "PATH=/bin", "masked: 2")
+	r.Press("left", "left", "left").See("command       '--token=********' 'serve all'", "read 12s ago").Press("tab", "tab", "tab", "tab").See("API_TOKEN=********", "PIN=********", "PATH=/bin", "masked: 2")
 	r.Press("v").See("API_TOKEN=tok-12345", "secrets are visible").Press("v").See("API_TOKEN=********")
 	r.Press("left", "left").See("[Inspect]", "API_TOKEN=********", "--token=********")
 	if strings.Contains(r.Frame(), "tok-12345") {
@@ -326,7 +326,7 @@ func TestSecretLabels(t *testing.T) {
 	d.Labels = labels
 	r := newRobot(t, w, &fake{detail: d}, 80, 40)
 	r.screen.Show("container/" + idOf("web-blue"))
-	r.Press("enter").See("traefik.password=********", "team=shop", "config-hash=9f86")
+	r.Press("enter", "left", "left", "left").See("traefik.password=********", "team=shop", "config-hash=9f86")
 	if r.Press("v"); !strings.Contains(r.Frame(), `a"b`) {
 		t.Errorf("v does not show it:\n%s", r.Frame())
 	}

@@ -45,10 +45,10 @@ func (l *list) noteCursor() {
 	}
 }
 
-// followReplacement moves the cursor on to a container's replacement, while its log is beside the list.
+// followReplacement moves the cursor on to a container's replacement, while its log is previewed.
 func (l *list) followReplacement() {
 	next := l.replacementOf(l.followed)
-	if next != nil && l.sideWidth() > 0 {
+	if next != nil && l.HasPreview() {
 		for it := range l.Lines(false) {
 			if it == next { // Show would clear a filter that hides it
 				l.Show(next.c.ID)

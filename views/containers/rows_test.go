@@ -181,6 +181,7 @@ func TestModelGrowsAsItIsBuilt(t *testing.T) {
 		fresh := listOf(w)
 		fresh.arrange(order, reverse, group)
 		fresh.SetQuery(query)
+		l.resize(l.s.w, l.s.h) // a list remembers which columns have varied
 		l.Do(keymap.First)
 		fresh.Do(keymap.First)
 		if got, want := l.view(), fresh.view(); got != want || shownNames(l) != shownNames(fresh) {

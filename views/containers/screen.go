@@ -94,9 +94,10 @@ func (s *Screen) top() place  { return s.places[len(s.places)-1] }
 // open pushes a view onto the stack.
 func (s *Screen) open(p place) tea.Cmd {
 	s.places = append(s.places, p)
+	follow := s.list().followCursor()
 	p.resize(s.w, s.h)
 	p.restyle()
-	return p.refresh()
+	return tea.Batch(follow, p.refresh())
 }
 
 // leave closes the top view, which must not be the list.
@@ -133,6 +134,8 @@ func (s *Screen) Do(id keymap.ID) tea.Cmd {
 		return s.acts(items)
 	case keymap.ActStart, keymap.ActStop, keymap.ActRestart, keymap.ActPause:
 		return s.act(id, items)
+	case keymap.FollowAdvice:
+		return s.takeNextStep()
 	case keymap.Shell:
 		return s.shell(items)
 	case keymap.Attach:

@@ -3,8 +3,11 @@ package containers
 import (
 	"strconv"
 
+	tea "charm.land/bubbletea/v2"
+
 	"ringside/backends/base/secrets"
 	"ringside/backends/docker"
+	"ringside/views/screen"
 )
 
 // shown returns the container details to display, with secrets masked unless revealed. It
@@ -43,4 +46,13 @@ func (d *detail) environment() []string {
 		out = append(out, "", theme.Dim.Paint("masked: "+strconv.Itoa(hidden)+"; v shows them"))
 	}
 	return out
+}
+
+// copyVariable offers each value as it is shown, so a secret must be revealed first.
+func (d *detail) copyVariable() tea.Cmd {
+	clips := []screen.Clip{{Key: "t", Title: "this text", Lines: []string{d.pane.Text()}, Long: true}}
+	for _, v := range d.shown().Env {
+		clips = append(clips, screen.Clip{Title: "$" + v.Name, Lines: []string{v.Value}})
+	}
+	return d.s.copyMenu(d.items(), clips...)
 }

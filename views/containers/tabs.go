@@ -36,6 +36,7 @@ func init() { // set here to avoid an initialization cycle
 		{"Network", false, false, (*detail).network},
 		{"Limits", true, false, (*detail).limits},
 		{"Processes", true, true, (*detail).processList},
+		{"Details", true, false, (*detail).details},
 		{"Stats", true, false, (*detail).statistics},
 		{"Inspect", false, false, (*detail).raw},
 	}
@@ -67,7 +68,7 @@ func (d *detail) moment(t time.Time) string {
 	return t.Local().Format("2006-01-02 15:04:05") + "  " + kit.Age(d.s.now().Sub(t)) + " ago"
 }
 
-func (d *detail) overview() []string {
+func (d *detail) details() []string {
 	c, theme := d.item.c, d.s.look.Theme
 	s := d.sheet()
 	state := signOf(theme, d.item)

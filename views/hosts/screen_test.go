@@ -100,7 +100,7 @@ sw[101-114]: 14 hosts in rack t06 lost the same link: check its switch`; strings
 	t.Run("a host's page selects among its daemons", func(t *testing.T) {
 		r := start(t, 80, 20)
 		r.screen.Show("hosts//sw021")
-		for _, c := range [][2]string{{"tab tab", "[sw021/swiftd]"}, {"down", "[sw021/ssh]"}, {"/ s w i enter", "[sw021/swiftd]"}, {"tab", "[sw021]"}} {
+		for _, c := range [][2]string{{"left left left", "[sw021/swiftd]"}, {"down", "[sw021/ssh]"}, {"/ s w i enter", "[sw021/swiftd]"}, {"tab", "[sw021]"}} {
 			if r.Press(strings.Fields(c[0])...); fmt.Sprint(r.screen.Selection()) != c[1] {
 				t.Errorf("after %s: got %v, want %s", c[0], r.screen.Selection(), c[1])
 			}

@@ -20,6 +20,8 @@ type Field struct {
 	OneOf []string           // if set, the value is picked from these
 	Exact bool               // the value goes into a plan: refuse it if it is not as given
 	Check func(string) error // nil accepts any text
+
+	History string // if set, the arrows recall the earlier values of that prompt
 }
 
 // Form prompts for several values. Its result is a map[string]string keyed by field name. We
@@ -45,6 +47,7 @@ func NewForm(title, note string, fields []Field) *Form {
 	f := &Form{title: title, note: note, theme: NewTheme(true, false)}
 	for _, x := range fields {
 		in := NewInput("", "")
+		in.History = x.History
 		in.SetValue(x.Value)
 		on, _ := strconv.ParseBool(x.Value)
 		f.fields = append(f.fields, &field{Field: x, input: in, on: on})
@@ -121,6 +124,10 @@ func (f *Form) Update(msg tea.Msg) (cmd tea.Cmd, result any, done bool) {
 	}
 	x := f.fields[f.at]
 	if k, ok := msg.(tea.KeyPressMsg); ok {
+		if x.History != "" && x.input.Browse(k.String()) {
+			return nil, nil, false
+		}
+
 		switch k.String() {
 		case "esc":
 			return nil, nil, true
@@ -133,6 +140,9 @@ func (f *Form) Update(msg tea.Msg) (cmd tea.Cmd, result any, done bool) {
 		case "enter":
 			if x.check(); x.fault != "" {
 				return nil, nil, false
+			}
+			if x.History != "" {
+				x.input.Remember()
 			}
 			return f.submit()
 		}

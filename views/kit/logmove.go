@@ -39,6 +39,9 @@ func (p *LogPane) Move(n int) {
 // Page scrolls by n pages.
 func (p *LogPane) Page(n int) { p.Move(n * max(1, p.h-1)) }
 
+// HalfPage scrolls by n half pages.
+func (p *LogPane) HalfPage(n int) { p.Move(n * max(1, p.h/2)) }
+
 // Jump moves to the first line, or to the last line and resumes following.
 func (p *LogPane) Jump(last bool) {
 	if last {

@@ -25,6 +25,7 @@ type MenuOptions struct {
 	Selected string // ID of the initial selection; defaults to the first enabled item
 	Width    int    // preferred width, including the frame; 0 to fit the items
 	Empty    string // placeholder for when there are no items
+	Unlisted []Item // only their keys pick them
 
 	// Typed, if non-nil, creates an item from the typed text, for values that are not in the
 	// list. That item comes first unless an existing one matches exactly, so that a new
@@ -144,6 +145,9 @@ func (m *Menu) Update(msg tea.Msg) (cmd tea.Cmd, result any, done bool) {
 					m.cursor = n
 					return m.pick()
 				}
+			}
+			if i := slices.IndexFunc(m.o.Unlisted, func(it Item) bool { return it.Key == k.String() }); i >= 0 {
+				return nil, m.o.Unlisted[i], true
 			}
 		}
 		switch k.String() {

@@ -12,6 +12,13 @@ type Column struct {
 	Middle   bool // truncates in the middle, for unstyled names that differ at the end
 }
 
+// Content is what the rows have in one column.
+type Content struct {
+	Width  int  // of the widest cell; 0 if all are empty
+	Varies bool // the rows differ, or one needs attention
+	IsName bool
+}
+
 // Cell is one field of a row.
 type Cell struct {
 	Text      string // one sanitized line; may contain its own styles
@@ -45,6 +52,8 @@ type Table struct {
 	Sort        string
 	Reverse     bool
 	Empty       string // placeholder for when there are no rows
+
+	contents []Content // one for each column; nil if unknown
 
 	rows   Rows
 	w, h   int
@@ -97,7 +106,13 @@ func (t *Table) SetRows(rows Rows) {
 }
 
 // SetColumns replaces the columns.
-func (t *Table) SetColumns(c []Column) { t.Columns, t.skip, t.layout = c, 0, nil }
+func (t *Table) SetColumns(c []Column) { t.Columns, t.contents, t.skip, t.layout = c, nil, 0, nil }
+
+// SetContents lets the table drop empty and constant columns before it cuts the others.
+func (t *Table) SetContents(c []Content) { t.contents, t.layout = c, nil }
+
+// IsChosen reports whether the user has put the cursor on the row with that key.
+func (t *Table) IsChosen(key string) bool { return t.moved && t.key == key }
 
 // Cursor returns the index of the row under the cursor, or -1 if there are no rows.
 func (t *Table) Cursor() int {
@@ -148,7 +163,7 @@ func (t *Table) Scroll(n int) {
 		t.skip--
 	}
 	t.layout = nil
-	for t.arrange(); n > 0 && len(t.layout) < len(t.Columns)-t.skip && t.skip < len(t.Columns)-1-t.pinned(); n-- {
+	for t.arrange(); n > 0 && t.hidesColumns() && t.skip < len(t.Columns)-1-t.pinned(); n-- {
 		t.skip++
 		t.layout = nil
 		t.arrange()

@@ -1,6 +1,7 @@
 package kit
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/charmbracelet/x/ansi"
@@ -15,12 +16,13 @@ func (t *Table) View() string {
 	var b strings.Builder
 	b.Grow(t.w * t.h * 2)
 	t.heading(&b)
+	rows := t.visibleRows()
 	for y := range t.h - 1 {
 		b.WriteByte('\n')
 		i := t.top + y
 		switch {
 		case i < t.len():
-			t.line(&b, i)
+			t.line(&b, i, rows[y])
 		case t.len() == 0 && y == min(1, t.h-2):
 			b.WriteString(t.Theme.Dim.Paint(Fit("  "+t.Empty, t.w, false, t.Theme.Glyph.Ellipsis)))
 		default:
@@ -28,6 +30,45 @@ func (t *Table) View() string {
 		}
 	}
 	return b.String()
+}
+
+// visibleRows returns the rows on screen, with their names cut so that they still differ.
+func (t *Table) visibleRows() []Row {
+	from, to := t.Visible()
+	rows := make([]Row, max(0, to-from))
+	for y := range rows {
+		rows[y] = t.rows.At(from + y)
+		rows[y].Cells = slices.Clone(rows[y].Cells)
+	}
+
+	for _, p := range t.layout {
+		if mayBeName := p.column < 2 || t.Columns[p.column].Middle; mayBeName {
+			t.cutNames(rows, p)
+		}
+	}
+	return rows
+}
+
+func (t *Table) cutNames(rows []Row, p placed) {
+	var cells []*Cell
+	var names []string
+	for _, row := range rows {
+		if p.column >= len(row.Cells) {
+			continue
+		}
+		if c := &row.Cells[p.column]; Width(c.Text) > p.width && bare(c.Text) == c.Text {
+			cells = append(cells, c)
+			names = append(names, c.Text)
+		}
+	}
+
+	cut := Cut
+	if t.Columns[p.column].Middle {
+		cut = Middle
+	}
+	for i, name := range CutApart(names, p.width, t.Theme.Glyph.Ellipsis, cut) {
+		cells[i].Text = name
+	}
 }
 
 func (t *Table) heading(b *strings.Builder) {
@@ -57,8 +98,8 @@ func (t *Table) heading(b *strings.Builder) {
 
 // line writes one row. The selected row uses a single style, so that moving the cursor sends
 // few bytes; glyphs and words convey the same information as its colours.
-func (t *Table) line(b *strings.Builder, i int) {
-	row, key := t.rows.At(i), t.rows.Key(i)
+func (t *Table) line(b *strings.Builder, i int, row Row) {
+	key := t.rows.Key(i)
 	selected, flat := i == t.cursor, i == t.cursor && !t.GlyphCursor
 	g := t.Theme.Glyph
 	cursor, mark := " ", " "

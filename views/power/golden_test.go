@@ -15,6 +15,7 @@ var places = map[string]func(*robot){
 	"filter":    func(r *robot) { r.Press("/").Text("sw[002-014] !state:on colour:blue") },
 	"attention": func(r *robot) { r.screen.list.SortBy("attention"); r.Press("home") },
 	"overview":  func(r *robot) { open(r, "sw003") },
+	"bmc":       func(r *robot) { openBMC(r, "sw003") },
 	"sensors":   func(r *robot) { open(r, "sw003"); toTab(r, "Sensors"); beatTwice(r) },
 	"events":    func(r *robot) { open(r, "sw003"); toTab(r, "Events") },
 	"parts":     func(r *robot) { open(r, "sw003"); toTab(r, "Parts") },
@@ -24,6 +25,11 @@ var places = map[string]func(*robot){
 func open(r *robot, host string) {
 	r.screen.Show("host//" + host)
 	r.Press("enter")
+}
+
+func openBMC(r *robot, host string) {
+	open(r, host)
+	r.Press("shift+tab")
 }
 
 func toTab(r *robot, title string) {

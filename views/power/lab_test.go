@@ -41,7 +41,7 @@ func TestAgainstTheLab(t *testing.T) {
 	r.Fresh = func() { w.now = time.Now() }
 	r.Await("the list", "■ 2 on · ? 1 silent · ⊘ 1 unreadable", "⊘ wrong password")
 	for _, host := range []string{"one", "two"} {
-		open(r, host)
+		openBMC(r, host)
 		r.Await(host, "serial", "firmware", "BIOS order, no override")
 		toTab(r, "Sensors")
 		r.Await(host+"'s sensors", "Temperatures", " C  ok")
@@ -49,7 +49,7 @@ func TestAgainstTheLab(t *testing.T) {
 		r.Await(host+"'s events", "20")
 		r.Press("esc")
 	}
-	open(r, "four")
+	openBMC(r, "four")
 	r.Await("one that refuses us", "wrong password", "r tries anyway")
 	r.Press("esc")
 	l.BMC("one").Cut()

@@ -24,7 +24,7 @@ import (
 var kind = lists.Kind[*Screen, *item]{
 	Hold: func(s *Screen, it *item) string { return s.snap.HoldOn(it.target()) }, NameColumn: "host",
 	Empty:   "no hosts: add hosts with bmc: {address, credential} or ssh: to ringside.yaml",
-	Columns: columns, Orders: orders, Groupings: groupings, Language: language, Foot: foot, FootLines: footLines, Hint: "sw[001-040]",
+	Columns: columns, Orders: orders, Groupings: groupings, Language: language, Preview: preview, Foot: foot, FootLines: footLines, Hint: "sw[001-040]",
 	Old:    func(_ *Screen, it *item) bool { return it.Facts != nil && !it.Status.Readable() },
 	Shown:  func(s *Screen) { s.list.paint() },
 	Counts: func(s *Screen, all []*item) string { return count(all).Legend(s.look.Theme, math.MaxInt) },
@@ -196,6 +196,7 @@ func (l *list) paint() {
 func (l *list) restyle() {
 	l.heat.Theme = l.s.look.Theme
 	l.Restyle(l.s.look.Theme, l.s.look.GlyphCursor)
+	l.SharePreviews(l.s.look.Previews)
 	l.paint()
 	l.fit()
 }

@@ -23,12 +23,9 @@ const systemTab = "System"
 
 // pagesOf returns the tabs that a host has.
 func pagesOf(it *item) (pages []page) {
+	pages = []page{{"Overview", nil, (*detail).overview}}
 	if it.Spec.BMC != nil {
-		pages = []page{
-			{"Overview", []part{infoPart, bootPart}, (*detail).overview},
-			{"Sensors", []part{sensorsPart}, (*detail).sensorList},
-			{"Events", []part{eventsPart}, (*detail).eventList},
-		}
+		pages = append(pages, page{"Sensors", []part{sensorsPart}, (*detail).sensorList}, page{"Events", []part{eventsPart}, (*detail).eventList})
 	}
 	if it.report != nil {
 		pages = append(pages, page{systemTab, nil, (*detail).system})
@@ -38,7 +35,7 @@ func pagesOf(it *item) (pages []page) {
 		pages = append(pages, page{daemonsTab, nil, (*detail).daemonList})
 	}
 	if it.Spec.BMC != nil {
-		pages = append(pages, page{"Parts", []part{inventoryPart}, (*detail).partList})
+		pages = append(pages, page{"Parts", []part{inventoryPart}, (*detail).partList}, page{"BMC", []part{infoPart, bootPart}, (*detail).controllerSheet})
 	}
 	return pages
 }
@@ -59,7 +56,7 @@ func (d *detail) waiting(p part, what string) (text string, style kit.Style) {
 	return "loading", t.Dim
 }
 
-func (d *detail) overview(w int) []string {
+func (d *detail) controllerSheet(int) []string {
 	it, t, now := d.item, d.s.look.Theme, d.s.snap.Now
 	s := kit.Sheet{Theme: t}
 	sign := it.Status.Kind.Look(t)

@@ -19,16 +19,16 @@ import (
 	"ringside/views/screen/hosts"
 )
 
-// Problems are stated in words and explained in the footer, never by colour alone.
+// Problems are stated in words and explained in the preview, never by colour alone.
 func TestTroubleInWords(t *testing.T) {
 	r := newRobot(t, newWorld(), 80, 30)
 	r.See("? silent", "⊘ wrong password", "⊘ sessions full", "~ unknown", "was on")
 	r.screen.Show("host//sw011")
-	r.See("sw011: user oncall is refused (check credentials.bmc)")
+	r.See("─ sw011 ─", "user oncall is refused (check credentials.bmc)")
 	r.screen.Show("host//sw008")
-	r.See("identify light on · not verified: tls: {skip_verify: true} · redfish")
+	r.See("identify light on · BMC not verified: tls: {skip_verify: true}")
 	r.screen.Show("host//sw006")
-	r.See("sw006: main power fault · cooling fault")
+	r.See("─ sw006 ─", "main power fault", "cooling fault")
 	r.Resize(140, 37)
 	if l := r.line("sw008  "); !strings.Contains(l, "! redfish") {
 		t.Errorf("an unverified connection has no sign: %q", l)
@@ -153,11 +153,11 @@ func TestCopy(t *testing.T) {
 	}
 }
 
-func TestOverviewTellsWhatItDoesNotKnow(t *testing.T) {
+func TestTheBMCTabTellsWhatItDoesNotKnow(t *testing.T) {
 	r := newRobot(t, newWorld(), 80, 40)
 	r.bmcs.errs[bootPart] = &fleet.Error{Where: "bmc sw010", Trouble: bmc.Unsupported, Why: "no boot options"}
 	r.bmcs.errs[infoPart] = &fleet.Error{Where: "bmc sw010", Trouble: bmc.Silent, Why: "no answer from sw010.bmc.example:623", Hint: "is it plugged in?"}
-	open(r, "sw010")
+	openBMC(r, "sw010")
 	r.See("? silent", "last known    on", "this BMC does not support boot override", "hardware      no answer from sw010.bmc.example:623 (is it plugged in?)", "retrying: no answer")
 	// Unsupported requests are not retried; failed ones are.
 	if len(r.beats) != 1 || r.beats[0].(beat).part != infoPart {
@@ -172,7 +172,7 @@ func TestOverviewTellsWhatItDoesNotKnow(t *testing.T) {
 	r.Press("esc")
 
 	// A BMC that refuses our password is not retried, so that it does not lock the account.
-	open(r, "sw011")
+	openBMC(r, "sw011")
 	r.See("error         user oncall is refused", "boot          skipped: wrong password; r tries anyway")
 	if n := r.bmcs.reads[bootPart]; n != 1 {
 		t.Errorf("%d reads of a BMC that refuses us", n-1)
@@ -185,7 +185,7 @@ func TestOverviewTellsWhatItDoesNotKnow(t *testing.T) {
 		t.Errorf("asked for: %d reads, then %v", r.bmcs.reads[bootPart], r.beats)
 	}
 	r.Press("esc")
-	open(r, "sw011")
+	openBMC(r, "sw011")
 	r.bmcs.errs[bootPart] = nil
 	r.world.put("sw011", nil)
 	r.Tick()
@@ -258,7 +258,7 @@ func TestReadsEndWithTheDetail(t *testing.T) {
 
 func TestLateAnswersAreDropped(t *testing.T) {
 	r := newRobot(t, newWorld(), 80, 21)
-	open(r, "sw001")
+	openBMC(r, "sw001")
 	d := r.screen.detail
 	d.take(answer{to: d, part: infoPart, asked: d.reads[infoPart].asked - 1, value: bmc.Info{Vendor: "someone else"}, at: noon})
 	r.See("Supermicro").Miss("someone else")
@@ -266,7 +266,7 @@ func TestLateAnswersAreDropped(t *testing.T) {
 
 func TestRefreshReadsAgain(t *testing.T) {
 	r := newRobot(t, newWorld(), 80, 21)
-	open(r, "sw001")
+	openBMC(r, "sw001")
 	r.Run(r.screen.Do(keymap.Refresh))
 	if r.bmcs.reads[infoPart] != 2 || r.bmcs.reads[bootPart] != 2 || r.bmcs.reads[eventsPart] != 0 {
 		t.Errorf("reads after a refresh: %v", r.bmcs.reads)
@@ -303,11 +303,11 @@ func TestTracesKeepToTheirRange(t *testing.T) {
 func TestWideKeepsTheOverview(t *testing.T) {
 	r := newRobot(t, newWorld(), 140, 37)
 	open(r, "sw003")
-	r.See("power event", "[Sensors]", "CPU1 Temp", "│")
+	r.See("Power event", "[Sensors]", "CPU1 Temp", "│")
 	toTab(r, "Events")
-	r.See("power event", "[Events]", "Lower Critical")
+	r.See("Power event", "[Events]", "Lower Critical")
 	r.Resize(80, 21)
-	r.See("[Events]").Miss("power event")
+	r.See("[Events]").Miss("Power event")
 	kittest.Check(t, r.screen.View(), 80, 21)
 }
 

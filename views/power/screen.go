@@ -39,6 +39,7 @@ type Screen struct {
 	serial *serial.Opener // nil if the page opens no consoles
 
 	list   *list
+	outage outage
 	detail *detail // nil while the list is shown
 	look   screen.Look
 	snap   screen.Snapshot
@@ -135,6 +136,8 @@ func (s *Screen) Do(id keymap.ID) tea.Cmd {
 			return screen.Send(screen.Menu{Targets: targets(items)})
 		}
 		return screen.Send(screen.Act{Action: string(id), Targets: targets(items)})
+	case id == keymap.FollowAdvice && s.subject() != nil:
+		return s.answerFor(s.subject()).TakeNextStep()
 	case id == keymap.SerialConsole:
 		if items := s.selected(); len(items) == 1 {
 			return screen.Send(serial.Wanted{Host: items[0].Spec.Name})
@@ -150,7 +153,7 @@ func (s *Screen) Do(id keymap.ID) tea.Cmd {
 func (s *Screen) open(it *item) tea.Cmd {
 	s.detail = newDetail(s, it)
 	s.detail.resize(s.w, s.h)
-	return s.detail.start()
+	return tea.Batch(s.detail.start(), s.refreshOutage())
 }
 
 // leave closes the detail view.
@@ -181,6 +184,8 @@ func (s *Screen) Update(msg tea.Msg) tea.Cmd {
 		if s.detail != nil && m.to == s.detail {
 			return s.detail.take(m)
 		}
+	case outage:
+		s.takeOutage(m)
 	case beat:
 		if s.detail != nil && m.to == s.detail {
 			return s.detail.beat(m)
@@ -217,14 +222,14 @@ func (s *Screen) Refresh(snap screen.Snapshot) tea.Cmd {
 	s.snap = snap
 	s.list.refresh()
 	if s.detail != nil {
-		return s.detail.refresh()
+		return tea.Batch(s.detail.refresh(), s.refreshOutage())
 	}
 	if s.wanted != "" && s.list.show(s.wanted) {
 		then := s.then
 		s.wanted, s.then = "", ""
 		return s.Do(then)
 	}
-	return nil
+	return s.refreshOutage()
 }
 
 func (s *Screen) View() string {

@@ -24,7 +24,7 @@ const byFinding = "finding"
 func (s *Screen) Looking() map[string][]string {
 	wanted := s.list.Grouping() == byFinding || !s.list.powered
 	if d := s.detail; d != nil {
-		wanted = d.showsDaemons() || slices.ContainsFunc(d.shown(), func(i int) bool { return d.pages[i].title == systemTab })
+		wanted = d.item.Spec.BMC == nil || d.showsDaemons() || slices.ContainsFunc(d.shown(), func(i int) bool { return d.pages[i].title == systemTab })
 	}
 	if !wanted || len(s.snap.Reports) == 0 {
 		return nil
@@ -39,9 +39,11 @@ func (s *Screen) showReport(pattern string) tea.Cmd {
 	if it, ok := l.Find(pattern); ok {
 		l.Show(pattern)
 		s.detail = newDetail(s, it)
-		s.detail.tab = max(0, slices.Index(s.detail.titles, systemTab))
+		if s.w >= twoPanes { // the overview stands beside it
+			s.detail.tab = max(0, slices.Index(s.detail.titles, systemTab))
+		}
 		s.detail.resize(s.w, s.h)
-		return s.detail.start()
+		return tea.Batch(s.detail.start(), s.refreshOutage())
 	}
 	if pattern != "" && !strings.Contains(pattern, "[") { // "db1,web" is a range too
 		pattern = "host:" + pattern

@@ -8,6 +8,7 @@ import (
 
 	tea "charm.land/bubbletea/v2"
 
+	"ringside/actions"
 	"ringside/actions/impact"
 	"ringside/backends/base/selector"
 	"ringside/backends/docker"
@@ -33,8 +34,6 @@ type Screen struct {
 	tab    int
 	pairs  *pairList
 	tags   *tagList
-	panel  int    // height of the panel below the sync list
-	below  string // the rendered panel for the selected sync
 	prompt kit.Prompt
 	detail *detail // nil unless a tag is open
 
@@ -100,9 +99,7 @@ func (s *Screen) Type(msg tea.Msg) tea.Cmd {
 	if s.prompt.Typing() {
 		return s.prompt.Key(msg)
 	}
-	cmd := s.list().Type(msg)
-	s.fill() // filtering may have selected a different sync
-	return cmd
+	return s.list().Type(msg)
 }
 
 // Selection returns the marked syncs or tags, or the one under the cursor. A tag's target
@@ -152,15 +149,16 @@ func (s *Screen) Do(id keymap.ID) tea.Cmd {
 	switch {
 	case id == keymap.Open:
 		return s.open()
+	case id == keymap.FollowAdvice && s.tab == syncsPage:
+		if p, ok := s.pairs.Current(); ok {
+			return s.answerFor(p).TakeNextStep()
+		}
 	case id == keymap.Sort:
 		return l.AskOrder()
 	case id == keymap.Copy:
 		return s.copyMenu()
 	default:
 		l.Do(id)
-		if s.tab == syncsPage {
-			s.fill() // the panel follows the cursor
-		}
 	}
 	return nil
 }
@@ -274,4 +272,15 @@ func (s *Screen) Resize(w, h int) {
 func (s *Screen) Restyle(l screen.Look) {
 	s.look = l
 	s.restyle()
+}
+
+// IdleKeys returns the keys that the footer leaves out, since they would do nothing now.
+func (s *Screen) IdleKeys() (idle []keymap.ID) {
+	if s.tab != syncsPage {
+		idle = append(idle, keymap.SideLog)
+	}
+	if !slices.ContainsFunc(s.snap.Runs, func(r actions.RunRecord) bool { return r.Alive && !r.Status.Final() }) {
+		idle = append(idle, keymap.CancelRun)
+	}
+	return idle
 }

@@ -13,6 +13,7 @@ import (
 	"ringside/backends/fleet/advice"
 	"ringside/views/kit"
 	"ringside/views/screen"
+	"ringside/views/screen/lists"
 	"ringside/views/screen/report"
 )
 
@@ -36,6 +37,8 @@ func Describe(t *kit.Theme, r actions.RunRecord, now time.Time, how Ways) []stri
 		}
 		out = append(out, "")
 		r.Error = ""
+	} else if answer := answerFor(t, &r, how); answer != nil {
+		out = slices.Concat(out, answer, []string{""})
 	}
 
 	say := func(name, value string) {
@@ -67,13 +70,12 @@ func Describe(t *kit.Theme, r actions.RunRecord, now time.Time, how Ways) []stri
 		say("answer", strings.Trim(q.Approver+": "+q.Note, ": "))
 		if q.Open() {
 			say("expires", q.Expires.In(now.Location()).Format(time.DateTime))
-			out = append(out, "", t.Warn.Paint(t.Glyph.Warn+" "+nextStep(*q, how)))
 		}
 	}
 	if said := r.Consent.Summary; said != nil {
 		out = append(append(out, "", t.Strong.Paint("Plan")), sanitize.All(slices.Clone(said))...)
 	}
-	if verdict := verdict.Lines(&r); verdict != nil {
+	if verdict := verdict.Lines(&r); verdict != nil && failure != nil {
 		out = append(append(out, "", t.Strong.Paint("Verdict")), verdict...)
 	}
 	if changes := r.Paused(); changes != nil {
@@ -108,6 +110,43 @@ func Describe(t *kit.Theme, r actions.RunRecord, now time.Time, how Ways) []stri
 		out = append(out, step(t, s, r.Steps[i].Shown())...)
 	}
 	return append(out, failureLogs(t, r)...)
+}
+
+// answerFor returns the first lines for a run that has not failed: its verdict, or what it is waiting for.
+func answerFor(t *kit.Theme, r *actions.RunRecord, how Ways) (lines []string) {
+	if q := r.Request; q != nil && q.Open() {
+		return []string{t.Warn.Paint(t.Glyph.Warn + " " + nextStep(*q, how))}
+	}
+	if !r.Alive || r.Status.Final() {
+		return verdict.Lines(r)
+	}
+
+	if i := slices.IndexFunc(r.Steps, func(s actions.StepRecord) bool { return s.Status == actions.Running }); i >= 0 {
+		lines = append(lines, t.Busy.Paint(t.Glyph.Busy)+" Now: "+r.Steps[i].Name)
+	}
+	return lines
+}
+
+// preview is the top of a run's page.
+func preview(s *Screen, it *item, w, h int) lists.Preview {
+	r, _ := s.run(it.ID)
+	p := lists.Preview{Title: r.Title}
+	if failure := verdict.FailureOf(&r); failure != nil {
+		p.Lines = report.Page{Theme: s.look.Theme, Width: w}.Failure(failure, h)
+		p.Lines = append(p.Lines, "")
+		for i, row := range Steps(r, s.snap.Now) {
+			p.Lines = append(p.Lines, step(s.look.Theme, row, r.Steps[i].Shown())[0])
+		}
+		return p
+	}
+
+	pane := kit.NewTextPane()
+	pane.Restyle(s.look.Theme)
+	pane.SetWrap(true)
+	pane.Resize(w, h)
+	pane.SetLines(Describe(s.look.Theme, r, s.snap.Now, keys)[1:])
+	p.Lines = strings.Split(pane.View(), "\n")
+	return p
 }
 
 // Ways names the keys or the commands that act on a run.

@@ -244,9 +244,14 @@ func TestTheFooterOfARequestHasItsKey(t *testing.T) {
 
 func TestAFailedRunOffersNoCancel(t *testing.T) {
 	s := New()
-	s.snap.Runs = []actions.RunRecord{{ID: "r", Status: actions.Failed}}
+	s.snap.Runs = []actions.RunRecord{{ID: "r", Status: actions.Failed, Steps: []actions.StepRecord{{Status: actions.Failed, Acted: true}}}}
 	s.open = "r"
 	if got := s.IdleKeys(); !slices.Equal(got, []keymap.ID{keymap.CancelRun}) {
 		t.Errorf("got the idle keys %v, want only cancel", got)
+	}
+
+	s.snap.Runs[0].Steps[0].Acted = false
+	if got := s.IdleKeys(); !slices.Contains(got, keymap.RollbackRun) {
+		t.Errorf("got the idle keys %v, want no rollback of a run that changed nothing", got)
 	}
 }

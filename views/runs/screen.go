@@ -42,7 +42,7 @@ type item struct {
 // Key implements lists.Keyed.
 func (r *item) Key() string { return r.ID }
 
-var kind = lists.Kind[*Screen, *item]{Empty: "no runs yet", Columns: columns, Orders: orders, Language: language, Counts: counts}
+var kind = lists.Kind[*Screen, *item]{Empty: "no runs yet", Columns: columns, Orders: orders, Language: language, Counts: counts, Preview: preview}
 
 // New returns the screen.
 func New() *Screen {
@@ -271,6 +271,7 @@ func (s *Screen) Restyle(l screen.Look) {
 	}
 	s.look = l
 	s.list.Restyle(l.Theme, l.GlyphCursor)
+	s.list.SharePreviews(l.Previews)
 	s.text.Restyle(l.Theme)
 	s.fill()
 }
@@ -333,8 +334,11 @@ func (s *Screen) LastsThroughReloads() {}
 // IdleKeys returns the keys that would only refuse the current run. The footer leaves them out.
 func (s *Screen) IdleKeys() (idle []keymap.ID) {
 	r, ok := s.run(s.current())
-	if !ok || r.Request != nil {
-		return nil
+	if !ok {
+		return []keymap.ID{keymap.CancelRun, keymap.ResumeRun, keymap.RollbackRun}
+	}
+	if r.Request != nil {
+		return []keymap.ID{keymap.ResumeRun, keymap.RollbackRun}
 	}
 
 	shown := row(r, s.snap.Now)
@@ -343,6 +347,9 @@ func (s *Screen) IdleKeys() (idle []keymap.ID) {
 			idle = append(idle, id)
 		}
 	}
+	if !shown.Unfinished && verdict.HasChangedNothing(&r) {
+		idle = append(idle, keymap.RollbackRun)
+	}
 	slices.Sort(idle)
-	return idle
+	return slices.Compact(idle)
 }

@@ -237,3 +237,12 @@ func (r *Room) Close() {
 		s.Close()
 	}
 }
+
+// PauseAllBut pauses the screens that the user does not see.
+func (r *Room) PauseAllBut(shown Screen) {
+	for _, s := range r.screens {
+		if p, canPause := s.(Pauser); canPause && s != shown {
+			p.Pause()
+		}
+	}
+}

@@ -48,7 +48,23 @@ type Look struct {
 	Theme       *kit.Theme
 	GlyphCursor bool        // show the cursor as a marker only, for slow links
 	Keys        *keymap.Map // for screens that mention a key; may be nil
+	Previews    *Previews   // if nil, they are shown, and follow the cursor at once
 }
+
+// Previews is the state that the console shares with the previews of all lists.
+type Previews struct {
+	Hidden bool
+	Moving bool // the cursor has not rested yet
+}
+
+// AreShown reports whether lists preview their selection.
+func (p *Previews) AreShown() bool { return p == nil || !p.Hidden }
+
+// MayFollow reports whether a preview may turn to the row under the cursor.
+func (p *Previews) MayFollow() bool { return p == nil || !p.Moving }
+
+// A Pauser is a screen that stops reading for its preview while another is shown. Refresh resumes that.
+type Pauser interface{ Pause() }
 
 // Screen is one full-size view in the console. Only the console calls its methods, from
 // Bubble Tea's single goroutine, and they must not block.

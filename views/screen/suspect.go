@@ -113,13 +113,13 @@ func findTroubledDependency(s *Snapshot, t fleet.Target) (suspect *docker.Contai
 		_, isReplaced := other.Replaced()
 		isSibling := other.IsProjectMember() && other.Project == own.Project && other.Service != own.Service || isLongLivedPart(service, other)
 		isServer := sharing.RunsServer(other)
-		isMeantToRun := isServer || other.Policy == "always" || other.Policy == "unless-stopped" || other.ExitCode > 128
+		isMeantToRun := !sharing.MayBeJob(other)
 		isNews := other.State != docker.Exited || s.Now.Sub(other.Finished) < time.Hour
 		mayBeNeeded := hasTrouble && isMeantToRun && (isNews || sharing.KeepsData(other))
-		isRelease := other.Labels[fleet.LabelColour] != ""
+		isRelease := cmp.Or(other.Labels[fleet.LabelColour], other.Labels[fleet.LabelRoleColour]) != ""
 
 		switch {
-		case when == "service_completed_successfully", isReplaced, isRelease, other.IsOneOff(): // these are meant to be down
+		case when == "service_completed_successfully", isReplaced, isRelease, sharing.IsDeclaredJob(other): // these are meant to be down
 		case isDeclared && (isMeantToRun || when == "service_healthy"), isMeantToRun && caller.NameFor(other) != "":
 			return other
 		case isSibling && isServer, isSibling && mayBeNeeded && suspect == nil:
@@ -151,7 +151,7 @@ func isWell(c *docker.Container) bool {
 
 // AskCommand asks for a command, and runs it on hosts as "hosts run" does.
 func AskCommand(hosts []fleet.Target) tea.Cmd {
-	field := kit.Field{Name: "command", Title: "$", Help: "unless it only reads, you get its plan first", Exact: true}
+	field := kit.Field{Name: "command", Title: "$", Help: "unless it only reads, you get its plan first", Exact: true, History: "$"}
 	run := advice.Advice{Command: "hosts run", Targets: hosts}.Argv()
 
 	return Send(Overlay{Dialog: kit.NewForm("Run a command on "+run[len(run)-1], "", []kit.Field{field}), Answer: func(result any) tea.Msg {

@@ -2,6 +2,7 @@ package screen
 
 import (
 	"testing"
+	"time"
 
 	"ringside/actions/impact"
 	"ringside/actions/services/record"
@@ -16,13 +17,16 @@ func TestSuspect(t *testing.T) {
 		other     docker.Container
 		want      string
 	}{
-		"a stopped dependency": {"db:service_healthy:false", docker.Container{State: docker.Exited}, "start db"},
-		"an undeclared server": {"", docker.Container{State: docker.Exited, Command: "postgres"}, "start db"},
-		"a paused part":        {"", docker.Container{State: docker.Paused, Policy: "always"}, "resume db"},
-		"another crash loop":   {"db:service_started:false", docker.Container{State: docker.Restarting, Policy: "always"}, "log of db"},
-		"a job":                {"db:service_completed_successfully:false", docker.Container{State: docker.Exited, ExitCode: 137}, ""},
-		"an undeclared job":    {"", docker.Container{State: docker.Exited}, ""},
-		"a healthy database":   {"db:service_healthy:false", docker.Container{State: docker.Running}, ""},
+		"a stopped dependency":    {"db:service_healthy:false", docker.Container{State: docker.Exited}, "start db"},
+		"an undeclared server":    {"", docker.Container{State: docker.Exited, Command: "postgres"}, "start db"},
+		"a paused part":           {"", docker.Container{State: docker.Paused, Policy: "always"}, "resume db"},
+		"another crash loop":      {"db:service_started:false", docker.Container{State: docker.Restarting, Policy: "always"}, "log of db"},
+		"a job":                   {"db:service_completed_successfully:false", docker.Container{State: docker.Exited, ExitCode: 137}, ""},
+		"an undeclared job":       {"", docker.Container{State: docker.Exited}, ""},
+		"a seed job":              {"", docker.Container{State: docker.Exited, Command: "docker-entrypoint.sh psql postgres://db/postgres"}, ""},
+		"a killed job":            {"db:service_started:false", docker.Container{State: docker.Exited, ExitCode: 137, Command: "bin/seed"}, ""},
+		"a server's one-time use": {"", docker.Container{State: docker.Exited, Command: "mysqld --initialize"}, ""},
+		"a healthy database":      {"db:service_healthy:false", docker.Container{State: docker.Running}, ""},
 	} {
 		api := &docker.Container{Engine: "e", ID: "1", Project: "blog", Service: "api", State: docker.Restarting, Labels: map[string]string{"com.docker.compose.depends_on": c.dependsOn}}
 		c.other.Name, c.other.Project, c.other.Service = "db", "blog", "db"
@@ -71,6 +75,23 @@ func TestAColourSuspectsThePartsOfItsService(t *testing.T) {
 		snap := &Snapshot{Fleet: &fleet.Fleet{}, State: store.State(), Services: []impact.Service{service}}
 		if got := (Systems{}).Suspect(snap, impact.ContainerTarget(web)); got.Does != c.want {
 			t.Errorf("%s: got %q, want %q", name, got.Does, c.want)
+		}
+	}
+}
+
+func TestTheNextStepNeverRunsAFailedJob(t *testing.T) {
+	now := time.Now()
+	f := &fleet.Fleet{Engines: []fleet.Engine{{Name: "e"}}}
+	for _, c := range []struct{ command, policy, want string }{
+		{"bin/seed", "no", "logs"}, {"bin/migrate", "on-failure:3", "logs"}, {"postgres", "no", "start"}, {"bin/web", "unless-stopped", "start"},
+	} {
+		exited := &docker.Container{Engine: "e", Environment: "production", Known: true, State: docker.Exited, ExitCode: 1, Finished: now, Command: c.command, Policy: c.policy}
+		store := watch.NewStore()
+		store.Put(fleet.Reading{Source: "docker/e", At: now, Facts: &docker.Facts{Containers: []*docker.Container{exited}}})
+
+		problem := new(impact.DockerMemo).Problems(f, store.State(), now)[0]
+		if got := (Systems{}).NextStep(f, problem).Does; got != c.want {
+			t.Errorf("%+v: got %q", c, got)
 		}
 	}
 }

@@ -126,6 +126,10 @@ func (d *detail) fill() {
 		s.Lines = append(runLines(t, d.it.going, d.s.snap.Now, d.pageWidth()), "")
 	} else if _, f := d.failure(); f != nil && (d.it.svc.InPlace || d.it.svc.Headless()) { // they have no stage
 		s.Lines = append(report.Page{Theme: t, Width: d.pageWidth()}.Failure(f, d.room()), "")
+	} else if d.stageHeight() == 0 {
+		answer := d.it.answer(t, &d.s.snap)
+		answer.Lately = nil // its history follows
+		s.Lines = append(answer.Lines(d.s.look, d.s.snap.Now, d.pageWidth(), 0), "")
 	}
 	if d.it.svc.InPlace {
 		d.inPlace(&s, d.pageWidth())
@@ -148,7 +152,10 @@ func (d *detail) view() string {
 	var b strings.Builder
 	b.WriteString(d.headline())
 	if h := d.stageHeight(); h > 0 {
-		b.WriteString("\n" + strings.Join(d.stage(d.w, h), "\n"))
+		answer := d.answerAboveStage(h)
+		for _, line := range append(answer, d.stage(d.w, h-len(answer))...) {
+			b.WriteString("\n" + kit.Fit(line, d.w, false, ""))
+		}
 	}
 	page := strings.Split(d.page.View(), "\n")
 	switch {

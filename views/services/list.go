@@ -17,7 +17,7 @@ import (
 var kind = lists.Kind[*Screen, *item]{
 	Hold: func(s *Screen, it *item) string { return s.snap.HoldOn(it.svc.Target()) }, NameColumn: "service",
 	Empty:   "no services configured; see ringside init and docs/guides/services.md",
-	Columns: columns, Orders: orders, Language: language, Counts: counts, Foot: foot, ShowOrder: true,
+	Columns: columns, Orders: orders, Language: language, Counts: counts, Preview: preview, Foot: foot, ShowOrder: true,
 	Old: func(*Screen, *item) bool { return false },
 }
 

@@ -139,6 +139,12 @@ func (p *paper) draw(t *kit.Theme, from time.Time, w, rows, wide int) []string {
 func axis(t *kit.Theme, inks [2]kit.Style, cols []second, w int) string {
 	line := kit.Inked{}
 	for from := 0; from < len(cols); {
+		if cols[from].requests() == 0 { // no colour has served anybody yet
+			line.Add(t.Border, t.Glyph.H)
+			from++
+			continue
+		}
+
 		to := from + 1
 		for to < len(cols) && (cols[to].most() == cols[from].most() || cols[to].requests() == 0) {
 			to++

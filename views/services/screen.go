@@ -12,11 +12,12 @@ import (
 
 // Screen shows a fleet's services as a list, or the details of one service.
 type Screen struct {
-	list   *lists.List[*Screen, *item]
-	detail *detail // nil while the list is shown
-	look   screen.Look
-	snap   screen.Snapshot
-	w, h   int
+	list      *lists.List[*Screen, *item]
+	detail    *detail // nil while the list is shown
+	previewed *detail // keeps the graph of the preview
+	look      screen.Look
+	snap      screen.Snapshot
+	w, h      int
 
 	wanted string // key of a service to select once it appears
 	then   keymap.ID
@@ -104,6 +105,10 @@ func (s *Screen) Do(id keymap.ID) tea.Cmd {
 		return nil
 	}
 	switch id {
+	case keymap.FollowAdvice:
+		if it := s.current(); it != nil {
+			return it.answer(s.look.Theme, &s.snap).TakeNextStep()
+		}
 	case keymap.DeploySwap:
 		return s.deployAndSwap()
 	case keymap.SwapCanary:
@@ -183,6 +188,7 @@ func (s *Screen) Resize(w, h int) {
 func (s *Screen) Restyle(l screen.Look) {
 	s.look = l
 	s.list.Restyle(l.Theme, l.GlyphCursor)
+	s.list.SharePreviews(l.Previews)
 	if s.detail != nil {
 		s.detail.restyle()
 	}
@@ -247,7 +253,12 @@ func (s *Screen) LastsThroughReloads() {}
 // IdleKeys returns the keys for colours and their graph, if the current service has none.
 func (s *Screen) IdleKeys() []keymap.ID {
 	it := s.current()
-	if it == nil || !it.svc.InPlace {
+	switch {
+	case it == nil:
+		return nil
+	case !it.svc.InPlace && it.OtherState == "empty":
+		return []keymap.ID{keymap.ActRetire, keymap.ActSwap}
+	case !it.svc.InPlace:
 		return nil
 	}
 

@@ -29,12 +29,7 @@ const (
 // stage draws the stage at exactly w×h.
 func (d *detail) stage(w, h int) []string {
 	t := d.s.look.Theme
-	side := (w - 4) / 2
-	out := []string{d.users(w, side)}
-	blue, green := d.box(fleet.Blue, side), d.box(fleet.Green, side)
-	for i := range blue {
-		out = append(out, blue[i]+strings.Repeat(" ", w-2*side)+green[i])
-	}
+	out := append([]string{d.users(w, boxWidth(w))}, d.boxes(w)...)
 	if r, f := d.failure(); f != nil && (!moved(r) || verdict.HasLog(r)) { // otherwise the graph is the evidence
 		return d.failureStage(r, f, out[1:], w, h)
 	}
@@ -45,13 +40,29 @@ func (d *detail) stage(w, h int) []string {
 	}
 	cause = cause[:min(len(cause), h-stageRest)]
 	out = append(out, " "+t.Dim.Paint("Requests per second"))
-	out = append(out, d.paper.draw(t, d.countedFrom(), w, max(1, h-stageRest-max(0, len(cause)-1)), paperWide(w))...)
+	out = append(out, d.drawGraph(w, max(1, h-stageRest-max(0, len(cause)-1)))...)
 	left, right := d.counted()
 	out = append(out, kit.Join(" "+left, t.Dim.Paint(right+" "), w, t.Glyph.Ellipsis), " "+d.strip(w-2), " "+kit.Cut(d.sentence(), w-2, t.Glyph.Ellipsis))
 	for _, line := range cause {
 		out = append(out, " "+style.Paint(line))
 	}
 	return strings.Split(strings.Join(kit.Lines(strings.Join(out, "\n"), w, h), "\n"), "\n")
+}
+
+func boxWidth(w int) int { return (w - 4) / 2 }
+
+// boxes draws the two colours side by side.
+func (d *detail) boxes(w int) (lines []string) {
+	side := boxWidth(w)
+	blue, green := d.box(fleet.Blue, side), d.box(fleet.Green, side)
+	for i := range min(len(blue), len(green)) {
+		lines = append(lines, blue[i]+strings.Repeat(" ", w-2*side)+green[i])
+	}
+	return lines
+}
+
+func (d *detail) drawGraph(w, rows int) []string {
+	return d.paper.draw(d.s.look.Theme, d.countedFrom(), w, rows, paperWide(w))
 }
 
 // paperWide returns the number of columns per second to use until the graph is full. The

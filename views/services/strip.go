@@ -13,7 +13,7 @@ import (
 	"ringside/views/screen/releases"
 )
 
-// strip shows the run in one line, merging steps of the same kind.
+// strip shows the run in one line, with the phases of its plan.
 func (d *detail) strip(w int) string {
 	t := d.s.look.Theme
 	r, _ := d.run()
@@ -26,10 +26,10 @@ func (d *detail) strip(w int) string {
 		more   string // its progress
 	}
 	var parts []part
-	for _, i := range r.Order() {
+	for _, i := range orderAsPlanned(r) {
 		s := &r.Steps[i]
 		key, _, _ := strings.Cut(s.Key, "/")
-		word := services.PhaseOf(s.Key)
+		word := nameOnStrip(r, s)
 		status := s.Status
 		if wasDoneAlready := status == actions.Skipped && s.Error == ""; wasDoneAlready {
 			status = actions.Succeeded
@@ -62,9 +62,6 @@ func (d *detail) strip(w int) string {
 		if p.status == actions.Succeeded || p.status == actions.RolledBack && d.rolledBack() {
 			glyph, style = t.Glyph.Done, t.Text
 		}
-		if until := d.it.HeldUntil; p.word == "keep" && until != nil {
-			p.more = " " + minutes(until.Sub(d.s.snap.Now))
-		}
 		words = append(words, style.Paint(glyph)+" "+p.word+t.Dim.Paint(p.more))
 	}
 	line := strings.Join(words, "   ")
@@ -72,6 +69,32 @@ func (d *detail) strip(w int) string {
 		line = strings.Join(words, "  ")
 	}
 	return kit.Cut(line, w, t.Glyph.Ellipsis)
+}
+
+// orderAsPlanned returns the indexes of the steps that a plan's outline shows, and then those of the others.
+func orderAsPlanned(r *actions.RunRecord) []int {
+	var outlined, others []int
+	for i, s := range r.Steps {
+		if services.HeadingOf(s.Key) != "" {
+			outlined = append(outlined, i)
+		} else {
+			others = append(others, i)
+		}
+	}
+	return append(outlined, others...)
+}
+
+// nameOnStrip returns "" for a step that the outline leaves out, unless the run is at it or has no outline.
+func nameOnStrip(r *actions.RunRecord, s *actions.StepRecord) string {
+	if heading := services.HeadingOf(s.Key); heading != "" {
+		return heading
+	}
+
+	hasOutline := slices.ContainsFunc(r.Steps, func(s actions.StepRecord) bool { return services.HeadingOf(s.Key) != "" })
+	if !hasOutline || s.Status == actions.Running || s.Status == actions.Failed {
+		return services.PhaseOf(s.Key)
+	}
+	return ""
 }
 
 // minutes formats the time remaining, rounded up so that a new 30-minute hold shows 30 min.

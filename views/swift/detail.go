@@ -52,6 +52,9 @@ func (d *detail) refresh() {
 	if d.node == nil {
 		p.Dim("this node is no longer in the rings")
 	} else {
+		if n, isListed := d.s.nodes.Find(d.name); isListed {
+			p.Lines = append(screen.Indent(d.s.answerFor(n).Lines(d.s.look, d.s.snap.Now, d.s.w-2, 0)), "")
+		}
 		p.nodeLines(d.s.o, d.node)
 	}
 	d.page.SetLines(d.page.Matching(p.Lines))
@@ -85,22 +88,6 @@ func stateIndex(s swift.State) int {
 // nodeLines adds everything known about a node.
 func (p *page) nodeLines(o *swift.Overview, n *swift.NodeView) {
 	now := o.Now
-	it := &node{NodeView: n, files: filesOf(o)[n.Name]}
-	for _, d := range n.Devices {
-		if d.State == swift.DeviceOK {
-			it.ok++
-		}
-	}
-	it.pass, it.passed = oldestPass(n.Facts)
-	if n.State != swift.Up {
-		since := ""
-		if !n.Since.IsZero() {
-			since = ", for " + screen.Since(n.Since, now)
-		}
-		p.Fact(map[bool]sign{true: warn, false: unsure}[n.State == swift.Down], string(n.State), n.Why+since)
-	} else if why := suspicion(it, now); why != "" {
-		p.Fact(warn, "check", why)
-	}
 	host := n.Host
 	if host == "" {
 		host = "no host in the fleet has this address"

@@ -12,11 +12,12 @@ var sizes = []struct{ w, h int }{{80, 21}, {140, 37}}
 // places are the states to capture, each starting from a fresh screen.
 var places = map[string]func(*robot){
 	"overview": func(r *robot) {},
-	"more":     func(r *robot) { r.Press("end") },
+	"more":     func(r *robot) { r.page(ringsPage) },
+	"supposed": func(r *robot) { r.page(nodesPage).Press("space", "space").page(overviewPage) },
 	"nodes":    func(r *robot) { r.page(nodesPage).Press("down", "down") },
 	"what-if":  func(r *robot) { r.page(nodesPage).Press("space", "space") },
 	"disks":    func(r *robot) { r.page(disksPage).screen.disks.SortBy("errors") },
-	"rings":    func(r *robot) { r.Press("end") },
+	"rings":    func(r *robot) { r.page(ringsPage).Press("end") },
 	"locate":   func(r *robot) { r.Press("L").Text("AUTH_shop/photos/cat.jpg").Press("enter") },
 	"prompt":   func(r *robot) { r.Press("L").Text("gold") },
 	"node":     func(r *robot) { r.screen.Show("node/objects/sw009"); r.Press("enter") },

@@ -42,6 +42,9 @@ var atHome = screen.HomePane{
 		}
 		slices.SortStableFunc(parts, func(a, b summary.Row) int { return cmp.Compare(grave[a.Sign], grave[b.Sign]) })
 		c.Rows = append(c.Rows, parts...)
+		if o := s.Clusters[0]; len(s.Clusters) == 1 && len(o.Nodes) > 0 {
+			c.Chart = homeChart{newZoneMap(&s, o, nodesOf(o), func(*node) bool { return false })}
+		}
 		c.Census.Counted = human.Count(all.Total, "storage node")
 		if all.Total > 0 && !unread(all) {
 			c.Notes = summary.Says(upOf(all, " nodes"), fmt.Sprintf("%d/%d", all.Up, all.Total))

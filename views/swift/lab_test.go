@@ -30,6 +30,8 @@ func TestAgainstTheLab(t *testing.T) {
 
 	r := newRobot(t, w, 80, 60)
 	r.Fresh = func() { w.now = time.Now() }
+	r.Await("the sentence", "Everything can be read and written")
+	r.page(ringsPage)
 	r.Await("a calm cluster", "8 of 8 up", "● disks          40 of 40 up", "● swift.conf     same everywhere", "AUTH_admin")
 	l.Hang("sw002", true)
 	l.Unmount("sw003", "d1")

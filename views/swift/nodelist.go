@@ -21,6 +21,7 @@ type nodeList = lists.List[*Screen, *node]
 var nodeKind = lists.Kind[*Screen, *node]{
 	Empty:   "no nodes yet: the rings are not loaded",
 	Columns: nodeColumns, Orders: nodeOrders, Counts: countNodes, Foot: nodeFoot, Old: func(_ *Screen, n *node) bool { return n.State != swift.Up },
+	Preview: previewNode, NameColumn: "node",
 	Hint:     nodesHint,
 	Language: selector.Language[*node]{Text: nodeText, Name: func(n *node) string { return strings.ToLower(n.label) }, Fields: nodeFields, Expand: fleet.Expand},
 }

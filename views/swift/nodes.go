@@ -161,7 +161,7 @@ func suspicion(n *node, now time.Time) string {
 			parts = append(parts, fmt.Sprintf(format, args...))
 		}
 	}
-	if n.State != swift.Up {
+	if n.State != swift.Up || n.Facts == nil {
 		return ""
 	}
 	f := n.Facts

@@ -5,252 +5,175 @@ import (
 	"slices"
 	"strings"
 
+	tea "charm.land/bubbletea/v2"
+
 	"ringside/actions/impact"
-	"ringside/backends/base/human"
 	"ringside/backends/swift"
-	"ringside/backends/swift/ring"
+	"ringside/keymap"
 	"ringside/views/kit"
 	"ringside/views/screen"
+	"ringside/views/screen/lists"
+	"ringside/views/screen/report"
 )
 
-// policyColumns are the ring table's columns after the name. If space is short, columns with
-// a nonzero rank are dropped, highest rank first.
-var policyColumns = []struct {
-	title string
-	w     int
-	rank  int
-	left  bool
-	text  func(*kit.Theme, *swift.PolicyView) string
-}{
-	{"SCHEME", 12, 1, true, func(_ *kit.Theme, v *swift.PolicyView) string { return scheme(v.Ring) }},
-	{"PARTS", 8, 2, false, func(_ *kit.Theme, v *swift.PolicyView) string { return fmt.Sprint(v.Ring.Partitions()) }},
-	{"DISKS", 7, 3, false, func(_ *kit.Theme, v *swift.PolicyView) string { return fmt.Sprint(v.Devices.Total) }},
-	{"DEGRADED", 12, 0, false, func(t *kit.Theme, v *swift.PolicyView) string { return figure(t, v.Figures, degraded, "") }},
-	{"BELOW QUORUM", 14, 0, false, func(t *kit.Theme, v *swift.PolicyView) string { return figure(t, v.Figures, below, t.Bad) }},
-	{"UNREADABLE", 12, 0, false, func(t *kit.Theme, v *swift.PolicyView) string { return figure(t, v.Figures, unreadable, t.Bad) }},
-}
+// fillOverview draws the picture of the cluster, and then only what is wrong.
+func (s *Screen) fillOverview() {
+	p := newPage(s.look.Theme, s.w)
+	if !p.explainMissingRings(s.o) {
+		p.alarm(s.o)
+		s.pictureLines(p)
 
-// figure formats one of the three partition counts, using style if the count is nonzero. A
-// count that might be zero is styled as unknown.
-func figure(t *kit.Theme, f swift.Figures, of func(ring.Counts) int, style kit.Style) string {
-	n := both(f, of)
-	switch {
-	case n[1] == 0:
-		style = ""
-	case n[0] == 0:
-		style = t.Unknown
-	}
-	return style.Paint(span(n[0], n[1]))
-}
+		rest := newPage(p.Theme, s.w)
+		s.checkLines(rest)
+		s.problemLines(p, s.h-len(p.Lines)-len(rest.Lines))
+		p.Lines = append(p.Lines, rest.Lines...)
 
-// policyLines adds the ring table, with each ring's affected partitions.
-func (p *page) policyLines(o *swift.Overview) {
-	t, need, most := p.Theme, 4, 99 // sign and name
-	name := 8
-	for _, v := range o.Policies {
-		name = max(name, min(24, kit.Width(v.Ring.Title())))
-	}
-	for _, c := range policyColumns {
-		need += c.w
-	}
-	for rank := 3; rank > 0 && need+name > p.Width; rank-- {
-		for _, c := range policyColumns {
-			if c.rank == rank {
-				need, most = need-c.w, rank-1
-			}
+		const capacityRows = 12
+		if s.h-len(p.Lines) >= capacityRows {
+			p.capacityLines(s.o)
 		}
 	}
-	name = max(6, min(name, p.Width-need))
-	line := func(sign, title string, cell func(i int) string) string {
-		out := " " + sign + " " + kit.Fit(title, name, false, t.Glyph.Ellipsis) + " "
-		for i, c := range policyColumns {
-			if c.rank <= most {
-				out += kit.Fit(cell(i), c.w, !c.left, "")
-			}
-		}
-		return kit.Cut(out, p.Width, "")
-	}
-	p.Lines = append(p.Lines, t.Dim.Paint(line(" ", "RING", func(i int) string { return policyColumns[i].title })))
-	for _, v := range o.Policies {
-		var now figures
-		now.add(v.Figures)
-		glyph, style := now.sign(o).Look(t)
-		p.Lines = append(p.Lines, line(style.Paint(glyph), v.Ring.Title(), func(i int) string { return policyColumns[i].text(t, v) }))
-	}
-	for _, text := range meanings(o) {
-		p.Dim(text)
-	}
-	p.rebalanceLines(o)
+	s.panes[overviewPage].SetLines(p.Lines)
 }
 
-// rebalanceLines adds the progress of each ring whose data is on its way, and the drained nodes.
-func (p *page) rebalanceLines(o *swift.Overview) {
-	moving := slices.DeleteFunc(impact.Pushes(o), func(x impact.Push) bool { return x.Waiting == 0 })
-	drains := impact.Drains(o)
-	if len(moving)+len(drains) == 0 {
-		return
+func (s *Screen) pictureLines(p *page) {
+	var rings []swift.WhatIf
+	for _, v := range s.o.Policies {
+		rings = append(rings, swift.WhatIf{Policy: v, Now: v.Figures, Then: v.Figures})
 	}
 
-	p.Head("Rebalance")
-	for _, x := range moving {
-		look := busy
-		if x.StuckDisks() != nil {
-			look = warn
-		}
-		p.Fact(look, x.Policy.Ring.Title(), x.Progress())
+	look, sentence := DescribeCluster(s.o)
+	if s.ask.asked.asks() && s.ask.current() {
+		p.Line(" " + p.Theme.Marked.Paint("If "+s.ask.asked.subject(s.o)+":") + p.Theme.Dim.Paint("  esc shows the present"))
+		look, sentence = s.ask.known.describe()
+		rings = s.ask.known.figures
 	}
-	for _, d := range drains {
-		p.Fact(map[impact.Answer]sign{impact.Yes: good, impact.No: busy, impact.Uncertain: unsure}[d.Empty], "drained", d.String())
+	var a screen.Answer
+	a.Say(look, sentence, s.describeMargin())
+
+	fill := newPage(p.Theme, s.w)
+	fill.fillLines(s.o)
+	p.Lines = append(p.Lines, report.Paragraphs(
+		screen.Indent(a.Lines(s.look, s.snap.Now, s.w-2, 0)),
+		screen.Indent(s.drawZones(s.w-2)),
+		ringBars(p.Theme, rings, s.w),
+		fill.Lines,
+	)...)
+	p.Line("")
+}
+
+func (s *Screen) drawZones(w int) []string {
+	return newZoneMap(&s.snap, s.o, s.nodes.All(), s.nodes.IsMarked).draw(s.look.Theme, w, max(1, s.h/6))
+}
+
+// listProblems returns those of the cluster, and the index of the selected one.
+func (s *Screen) listProblems() (problems []impact.Problem, at int) {
+	for _, p := range s.snap.Problems {
+		if s.o != nil && strings.HasPrefix(p.ID, "swift/"+s.o.Cluster.Name+"/") {
+			problems = append(problems, p)
+		}
+	}
+	return problems, max(0, slices.IndexFunc(problems, func(p impact.Problem) bool { return p.ID == s.problem }))
+}
+
+// problemLines draws the problems around the selected one, in about so many rows.
+func (s *Screen) problemLines(p *page, rows int) {
+	t := p.Theme
+	problems, at := s.listProblems()
+	if rows = max(3, rows); len(problems) > rows {
+		rows--
+	}
+
+	nameWidth := 0
+	for _, x := range problems {
+		nameWidth = max(nameWidth, min(kit.Width(x.Subject.Name), s.w/4))
+	}
+
+	top := max(0, at-rows+1)
+	for i := top; i < min(len(problems), top+rows); i++ {
+		x := problems[i]
+		cursor, right := " ", kit.Fit(screen.Minutes(x.Since, s.snap.Now), 5, true, "")+" "
+		if i == at {
+			cursor = t.Focus.Paint(t.Glyph.Cursor)
+			right = s.snap.PointOf(x).Next.Hint(s.look, s.w) + right
+		}
+
+		glyph, style := screen.SignOf(x).Look(t)
+		name := kit.Fit(x.Subject.Name, nameWidth, false, t.Glyph.Ellipsis)
+		p.Line(kit.Join(cursor+style.Paint(glyph)+" "+name+"  "+x.Line(), right, s.w, t.Glyph.Ellipsis))
+	}
+	if len(problems) > rows {
+		p.Dim(fmt.Sprintf("problem %d of %d", at+1, len(problems)))
 	}
 }
 
-// scheme describes a ring's redundancy: "3 replicas", "ec 4+2".
-func scheme(n ring.Named) string {
-	text := number(n.Replicas()) + " replicas"
-	if n.Quorum().Erasure() {
-		text = n.Quorum().String()
-	}
-	if n.Assumed {
-		text += " ?" // not confirmed by swift.conf
-	}
-	return text
-}
+// checkLines gives all that is fine one line, and all that is unknown another.
+func (s *Screen) checkLines(p *page) {
+	all := newPage(p.Theme, p.Width)
+	all.factLines(s.o)
+	problems, _ := s.listProblems()
 
-// meanings returns a legend for the nonzero figures. Replicated writes continue through
-// handoffs even when no primary is up.
-func meanings(o *swift.Overview) (out []string) {
-	var below, erasure, lost, unsure bool
-	for _, v := range o.Policies {
-		f := v.Figures.AtMost
-		ec := v.Ring.Quorum().Erasure()
-		below = below || f.BelowQuorum > 0 && !ec
-		erasure = erasure || f.BelowQuorum > 0 && ec
-		lost = lost || f.Unreadable > 0
-		unsure = unsure || !v.Figures.Exact()
+	var fine, unknown []string
+	for _, c := range all.checks {
+		switch {
+		case c.look == unsure:
+			unknown = append(unknown, c.name)
+		case c.look != good && (problems == nil || c.name == "strays"): // no problem says it
+			p.Fact(c.look, c.name, c.text)
+		case c.look == good && slices.Contains([]string{"rings", confName, "quarantine", "async", "clocks"}, c.name):
+			fine = append(fine, c.name)
+		}
 	}
-	if below {
-		out = append(out, "below primary quorum: writes rely on handoffs")
-	}
-	if erasure {
-		out = append(out, "below primary quorum (erasure code): writes may be refused")
-	}
-	if lost {
-		out = append(out, "unreadable: too few copies are up until the disks are back")
-	}
-	if slices.ContainsFunc(o.Devices, func(d *swift.DeviceView) bool { return d.Awaited > 0 }) {
-		out = append(out, "ranges: what is unknown or on its way counted as up, then as down")
-	} else if unsure {
-		out = append(out, "ranges: unknown disks counted as up, then as down")
-	}
-	return out
-}
 
-// capacityLines adds the capacity, recovery progress and API sections.
-func (p *page) capacityLines(o *swift.Overview, probe func() (string, sign)) {
-	p.Head("Capacity")
-	k := o.Capacity
-	if k.Size == 0 {
-		p.Dim("no disk sizes reported yet")
-	} else {
-		text := fmt.Sprintf("%s of %s used (%s)", size(k.Used), size(k.Size), percent(float64(k.Used)/float64(k.Size)))
-		if k.Unknown > 0 {
-			text += fmt.Sprintf(", %s unknown", human.Count(k.Unknown, "disk"))
-		}
-		p.Plain("raw", text)
-		if d := k.Fullest; d != nil {
-			part, _ := d.Fullness()
-			text, look := fmt.Sprintf("%s, %s", d.Label(), percent(part)), good
-			if in, ok := d.Full(); ok && in < impact.FullWithin {
-				text, look = text+", full in "+kit.Age(in)+" at this rate", warn
-			}
-			if part >= impact.FullLimit {
-				look = bad
-			}
-			p.Fact(look, "fullest disk", text)
-		}
-		for _, r := range k.Policies {
-			if r.First == nil {
-				p.Plain(r.Policy.Name, "unknown")
-				continue
-			}
-			text := fmt.Sprintf("%s usable in total, %s left until %s is full", size(r.Usable), size(r.Capacity.Free), r.First.Label())
-			if r.PerHost > 0 {
-				text += fmt.Sprintf("; each extra node adds %s", size(r.PerHost))
-			}
-			p.Plain(r.Policy.Name, text)
-		}
+	var a screen.Answer
+	if unknown != nil {
+		a.Say(unsure, "Not fully known: "+strings.Join(unknown, ", ")+".")
 	}
-	if text, look := recovery(o.Recovery); text != "" {
-		p.Fact(look, "recovery", text)
+	if fine != nil {
+		a.Say(good, "Fine on the nodes that report: "+strings.Join(fine, ", ")+".")
 	}
-	p.Head("API")
-	p.api(o)
-	if text, look := probe(); text != "" {
+	p.Lines = append(p.Lines, screen.Indent(a.Lines(s.look, s.snap.Now, s.w-2, 0))...)
+
+	if text, look := s.lastProbe(); text != "" {
 		p.Fact(look, "test object", text)
 	}
+	p.rebalanceLines(s.o)
 }
 
-// recovery describes the data that still has to move, with an estimate of the time left if
-// there is enough history for one.
-func recovery(r swift.Recovery) (string, sign) {
-	if len(r.Filling)+len(r.Draining) == 0 {
-		return "", good
-	}
-	var parts []string
-	if n := len(r.Filling); n > 0 {
-		parts = append(parts, human.Count(n, "disk")+" filling: "+few(labels(r.Filling), 3))
-	}
-	if n := len(r.Draining); n > 0 {
-		parts = append(parts, human.Count(n, "disk")+" draining: "+few(labels(r.Draining), 3))
-	}
-	text := strings.Join(parts, ", ") + fmt.Sprintf("; about %s (%s) to move", human.Count(r.Parts, "partition"), size(r.Bytes))
-	left, known := r.Left()
+// doOverview moves among the problems, and scrolls the page beyond them.
+func (s *Screen) doOverview(id keymap.ID) tea.Cmd {
+	problems, at := s.listProblems()
 	switch {
-	case r.Over == 0:
-		return text + "; too early for an estimate", busy
-	case known:
-		return text + ", shrinking, about " + kit.Age(left) + " left at this rate", busy
-	case r.Rate < 0:
-		return text + ", growing", warn
+	case id == keymap.WhatIf:
+		s.ask.shown = true
+		return tea.Batch(s.Turn(nodesPage), screen.Notice("mark nodes to see what losing them would do"))
+	case problems == nil:
+	case id == keymap.FollowAdvice:
+		return screen.Answer{Points: []screen.Point{s.snap.PointOf(problems[at])}}.TakeNextStep()
+	case id == keymap.Open:
+		return s.openProblem(problems[at])
+	case id == keymap.Down && at+1 < len(problems):
+		s.problem = problems[at+1].ID
+	case id == keymap.Up && at > 0:
+		s.problem = problems[at-1].ID
 	}
-	return text + ", stalled", warn
+
+	s.fill()
+	return lists.DoText(s.panes[overviewPage], id)
 }
 
-func labels(list []*swift.DeviceView) []string {
-	out := make([]string, len(list))
-	for i, d := range list {
-		out[i] = d.Label()
+func (s *Screen) openProblem(p impact.Problem) tea.Cmd {
+	if n, isNode := s.o.Node(p.Subject.Name); isNode {
+		s.detail = newDetail(s, n)
+		return nil
 	}
-	return out
+	return s.Turn(ringsPage)
 }
 
-func (p *page) api(o *swift.Overview) {
-	a := o.API
-	switch {
-	case a == nil && o.APIErr != nil:
-		p.Fact(warn, "api", "does not answer: "+words(o.APIErr))
-		return
-	case a == nil && len(o.Cluster.Proxies) == 0:
-		p.Dim("no proxy configured: add \"proxies\" to ringside.yaml")
-		return
-	case a == nil:
-		p.Dim("not read yet")
-		return
-	case o.APIErr != nil:
-		p.Fact(warn, "api", "no answer for "+screen.Since(o.APISince, o.Now)+": "+words(o.APIErr))
+// IdleKeys returns the keys that the footer leaves out, since they would do nothing now.
+func (s *Screen) IdleKeys() []keymap.ID {
+	if problems, _ := s.listProblems(); s.tab == overviewPage && problems == nil {
+		return []keymap.ID{keymap.Open}
 	}
-	login := a.Account
-	if login == "" {
-		login = "no login"
-	}
-	p.Plain("account", login)
-	if t := a.Totals; t.Known() {
-		p.Plain("contains", p.Dot(human.Count(t.Value.Containers, "container"), human.Count(t.Value.Objects, "object"), size(t.Value.Bytes), "read "+screen.Since(t.At, o.Now)+" ago"))
-	}
-	if a.Insecure != "" {
-		p.Fact(warn, "not secure", a.Insecure)
-	}
+	return nil
 }
-
-// words formats an error as a single sanitized line.
-func words(err error) string { return strings.Join(strings.Fields(kit.Cut(err.Error(), 300, "")), " ") }

@@ -10,6 +10,7 @@ import (
 	"ringside/backends/swift"
 	"ringside/backends/swift/ring"
 	"ringside/views/kit"
+	"ringside/views/screen"
 )
 
 // panelMost is the maximum number of rings in the panel. The worst affected are kept.
@@ -28,7 +29,22 @@ func (s *Screen) panel(w int) []string {
 	if !k.to.asks() || k.to.o.Cluster.Name != s.o.Cluster.Name {
 		return append(lines, t.Dim.Paint(kit.Fit("  calculating", w, false, t.Glyph.Ellipsis)))
 	}
-	figures := slices.Clone(k.figures)
+
+	if !s.ask.current() { // the earlier answer stays, without its colours
+		t = &kit.Theme{Glyph: t.Glyph}
+	}
+	var a screen.Answer
+	a.Say(k.describe())
+	picture := append(a.Lines(screen.Look{Theme: t}, s.snap.Now, w-2, 0), s.drawZones(w-2)...)
+	for _, line := range append(screen.Indent(picture), ringBars(t, k.figures, w)...) {
+		lines = append(lines, kit.Fit(line, w, false, ""))
+	}
+	return lines
+}
+
+// ringBars draws for each ring the share of partitions with all their copies, and counts the others.
+func ringBars(t *kit.Theme, rings []swift.WhatIf, w int) []string {
+	figures := slices.Clone(rings)
 	if len(figures) > panelMost {
 		slices.SortStableFunc(figures, func(a, b swift.WhatIf) int {
 			x, y := a.Then.AtMost, b.Then.AtMost
@@ -36,20 +52,50 @@ func (s *Screen) panel(w int) []string {
 		})
 		figures = figures[:panelMost]
 	}
-	c := columns{name: 8}
+
+	rows := [][]string{{"RING", "HAVE ALL COPIES", "LACK ONE", "NO QUORUM", "UNREADABLE"}}
 	for _, f := range figures {
-		c.name = max(c.name, min(24, kit.Width(f.Policy.Ring.Title())))
+		name := kit.Cut(f.Policy.Ring.Title(), w/4, t.Glyph.Ellipsis)
+		rows = append(rows, []string{name, "", change(t, f, degraded, t.Busy), change(t, f, below, t.Warn), change(t, f, unreadable, t.Bad)})
 	}
-	c.figure = min(30, max(8, (w-c.name-4)/3))
-	lines = append(lines, t.Dim.Paint(kit.Fit(c.line("", "", "DEGRADED", "BELOW QUORUM", "UNREADABLE"), w, false, "")))
-	for _, f := range figures {
-		if s.ask.current() {
-			lines = append(lines, panelLine(t, f, c, w))
-		} else {
-			lines = append(lines, t.Dim.Paint(panelLine(&kit.Theme{Glyph: t.Glyph}, f, c, w)))
+
+	const barColumn, widestBar = 1, 45
+	widths, room := make([]int, len(rows[0])), w
+	for column := range widths {
+		for _, row := range rows {
+			widths[column] = max(widths[column], kit.Width(row[column]))
 		}
+		room -= widths[column] + 2
+	}
+	widths[barColumn] = min(widths[barColumn]+room, widestBar)
+
+	var lines []string
+	for i, row := range rows {
+		if i > 0 {
+			row[barColumn] = drawWholeShare(t, figures[i-1], widths[barColumn])
+		}
+		for column := range row {
+			row[column] = kit.Fit(row[column], widths[column], column > barColumn, "")
+		}
+		lines = append(lines, kit.Cut(" "+strings.Join(row, "  "), w, ""))
+	}
+	lines[0] = t.Dim.Paint(lines[0])
+	if others := len(rings) - len(figures); others > 0 {
+		lines = append(lines, t.Dim.Paint(" "+human.Count(others, "more ring")+", no worse"))
 	}
 	return lines
+}
+
+// drawWholeShare rounds down, so that only a whole ring gets a full bar.
+func drawWholeShare(t *kit.Theme, f swift.WhatIf, w int) string {
+	all := max(1, f.Policy.Ring.Partitions())
+	whole := all - f.Then.AtMost.Degraded
+	cells := max(0, w-len(" 100%"))
+	full := cells * whole / all
+
+	_, style := figureSign(f.Then).Look(t)
+	bar := t.Good.Paint(strings.Repeat(t.Glyph.Full, full)) + style.Paint(strings.Repeat(t.Glyph.Empty, cells-full))
+	return fmt.Sprintf("%s %3d%%", bar, 100*whole/all)
 }
 
 // subject describes the selection: "sw017 goes down", "3 nodes and 2 disks go down".
@@ -72,31 +118,13 @@ func (q question) subject(o *swift.Overview) string {
 	return strings.Join(parts, " and ") + " go down"
 }
 
-// columns holds the widths of the panel's name and figure columns.
-type columns struct{ name, figure int }
-
-func (c columns) line(sign, name string, figures ...string) string {
-	line := " " + kit.Fit(sign, 1, false, "") + " " + kit.Fit(name, c.name, false, "") + " "
-	for _, f := range figures {
-		line += kit.Fit(f, c.figure, false, "")
+// change formats one count of a ring, as in "12 → 340".
+func change(t *kit.Theme, f swift.WhatIf, of func(ring.Counts) int, style kit.Style) string {
+	now, then := both(f.Now, of), figure(t, f.Then, of, style)
+	if now == both(f.Then, of) {
+		return then
 	}
-	return line
-}
-
-// panelLine renders the change for one ring, as in "12 → 340".
-func panelLine(t *kit.Theme, f swift.WhatIf, c columns, w int) string {
-	glyph, style := figureSign(f.Then).Look(t)
-	figure := func(of func(ring.Counts) int, style kit.Style) string {
-		now, then := both(f.Now, of), both(f.Then, of)
-		text := span(now[0], now[1])
-		if now == then {
-			return text
-		}
-		return style.Paint(text + " " + t.Glyph.Arrow + " " + span(then[0], then[1]))
-	}
-	line := c.line(style.Paint(glyph), kit.Cut(f.Policy.Ring.Title(), c.name, t.Glyph.Ellipsis),
-		figure(degraded, t.Busy), figure(below, t.Warn), figure(unreadable, t.Bad))
-	return kit.Fit(line, w, false, t.Glyph.Ellipsis)
+	return span(now[0], now[1]) + " " + t.Glyph.Arrow + " " + then
 }
 
 // Accessors for the three partition counts and their bounds.

@@ -226,7 +226,7 @@ func TestNobodyAnswers(t *testing.T) {
 	for name := range w.nodes {
 		w.silence(name)
 	}
-	newRobot(t, w, 80, 21).See("? nodes", "no node answers", "0-64").Miss("✗ nodes")
+	newRobot(t, w, 80, 21).See("No node answers").page(ringsPage).See("? nodes", "no node answers", "0-64").Miss("✗ nodes")
 }
 
 func TestRecovery(t *testing.T) {

@@ -29,10 +29,11 @@ type Screen struct {
 	nodes  *nodeList
 	disks  *diskList
 	panes  [pages + 1]*kit.TextPane // for the text pages
-	side   *kit.TextPane            // next to the overview, on wide terminals
+	side   *kit.TextPane            // next to the rings, on wide terminals
 	prompt kit.Prompt
 	detail *detail // nil unless a node is open
 
+	problem string // the ID of the one that is selected on the overview
 	ask     whatIf
 	found   *located // result of the last lookup, or nil
 	figures ringFigures
@@ -46,11 +47,12 @@ const (
 	overviewPage = iota
 	nodesPage
 	disksPage
+	ringsPage
 	pages
 	locatePage = pages // has no tab: it covers the page on which it was opened
 )
 
-var titles = [pages]string{"Overview", "Nodes", "Disks"}
+var titles = [pages]string{"Overview", "Nodes", "Disks", "Rings"}
 
 var _ screen.Screen = (*Screen)(nil)
 
@@ -95,6 +97,8 @@ func (s *Screen) Scopes() []keymap.Scope {
 	switch {
 	case s.detail != nil:
 		return []keymap.Scope{keymap.SwiftNode, keymap.Movement}
+	case s.tab == overviewPage:
+		return []keymap.Scope{keymap.SwiftHealth, keymap.Swift, keymap.Movement}
 	case s.tab == nodesPage:
 		return []keymap.Scope{keymap.SwiftNodes, keymap.List, keymap.Swift, keymap.Movement}
 	case s.tab == disksPage:
@@ -196,6 +200,9 @@ func (s *Screen) Do(id keymap.ID) tea.Cmd {
 	if acts[id] || id == keymap.Acts {
 		return s.act(id)
 	}
+	if id == keymap.FollowAdvice && (s.detail != nil || s.tab == nodesPage) {
+		return s.takeNextStep()
+	}
 	if s.detail != nil {
 		return s.detail.do(id)
 	}
@@ -210,6 +217,9 @@ func (s *Screen) Do(id keymap.ID) tea.Cmd {
 	}
 	if l := s.list(); l != nil {
 		return s.doList(l, id)
+	}
+	if s.tab == overviewPage {
+		return s.doOverview(id)
 	}
 	return lists.DoText(s.panes[s.tab], id)
 }
@@ -244,8 +254,9 @@ func (s *Screen) doList(l lister, id keymap.ID) tea.Cmd {
 // Turn switches to a page and closes the detail view.
 func (s *Screen) Turn(page int) tea.Cmd {
 	s.tab, s.detail = page, nil
+	cmd := s.rethink()
 	s.fill()
-	return s.rethink()
+	return cmd
 }
 
 // open shows the selected node, or the selected disk's node.
@@ -276,21 +287,29 @@ func (s *Screen) Back() bool {
 		}
 		return true
 	case s.tab == locatePage:
-		s.Turn(s.under)
+		s.returnTo(s.under)
 	case s.list() != nil && s.list().Unfilter():
 	case s.unmark():
 	case s.tab != overviewPage:
-		s.Turn(overviewPage)
+		s.returnTo(overviewPage)
 	default:
 		return false
 	}
 	return true
 }
 
+// returnTo is Turn for a caller that cannot run a command. The next snapshot starts any computation.
+func (s *Screen) returnTo(page int) {
+	s.tab = page
+	s.wonder()
+	s.fill()
+}
+
 // unmark clears all marks and reports whether there were any.
 func (s *Screen) unmark() bool {
 	a, b := s.nodes.Unmark(), s.disks.Unmark()
 	s.wonder()
+	s.fill()
 	return a || b
 }
 
@@ -321,6 +340,7 @@ func (s *Screen) Resize(w, h int) {
 func (s *Screen) Restyle(l screen.Look) {
 	s.look = l
 	s.restyle()
+	s.fit()
 }
 
 func (s *Screen) restyle() {

@@ -20,7 +20,7 @@ import (
 func TestWhatIfFollowsTheMarks(t *testing.T) {
 	w := troubled(t)
 	r := newRobot(t, w, 80, 21).page(nodesPage)
-	r.Miss("If ")
+	r.Miss("on top of what is down")
 	r.Press("space", "space")
 	r.See("If 2 nodes go down, on top of what is down now")
 	want, _ := w.overview().WhatIf(swift.Selection{Nodes: []string{"sw001", "sw002"}})
@@ -70,7 +70,7 @@ func TestWhatIfIsWorkedOutBeside(t *testing.T) {
 }
 
 func figuresOf(frame string) string {
-	_, panel, _ := strings.Cut(frame, "BELOW QUORUM")
+	_, panel, _ := strings.Cut(frame, "NO QUORUM")
 	return panel
 }
 

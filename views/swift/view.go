@@ -5,11 +5,13 @@ import (
 
 	tea "charm.land/bubbletea/v2"
 
+	"ringside/backends/swift"
 	"ringside/views/kit"
+	"ringside/views/screen"
 	"ringside/views/screen/lists"
 )
 
-// twoPanes is the minimum width for a two-pane overview. The left pane is at least leastLeft
+// twoPanes is the minimum width for a Rings page with two panes. The left pane is at least leastLeft
 // wide, so that the ring table fits.
 const (
 	twoPanes  = 130
@@ -23,7 +25,9 @@ func (s *Screen) fit() {
 	}
 	h := s.h
 	for i, p := range s.panes {
-		if i == overviewPage && s.w >= twoPanes {
+		if i == overviewPage {
+			p.Resize(s.w, h)
+		} else if i == ringsPage && s.w >= twoPanes {
 			p.Resize(s.left(), max(1, h-1))
 		} else {
 			p.Resize(s.w, max(1, h-1))
@@ -40,11 +44,17 @@ func (s *Screen) fitLists() {
 	if h-panel < 5 {
 		panel = 0
 	}
+
+	previews := s.look.Previews
+	if panel > 0 { // the what-if takes their place
+		previews = &screen.Previews{Hidden: true}
+	}
+	s.nodes.SharePreviews(previews)
 	s.nodes.Resize(s.w, h-panel)
 	s.disks.Resize(s.w, h-panel)
 }
 
-// left returns the width of the overview's left pane.
+// left returns the width of that page's left pane.
 func (s *Screen) left() int { return max(leastLeft, s.w/2) }
 
 // fill renders the current text page into its pane. Lists render themselves.
@@ -62,6 +72,9 @@ func (s *Screen) fill() {
 	case overviewPage:
 		s.fillOverview()
 		return
+	case ringsPage:
+		s.fillRings()
+		return
 	case locatePage:
 		if s.o != nil {
 			p.locateLines(s.o, s.found)
@@ -72,19 +85,30 @@ func (s *Screen) fill() {
 	s.panes[s.tab].SetLines(p.Lines)
 }
 
-func (s *Screen) fillOverview() {
+// explainMissingRings reports whether there is nothing else to show.
+func (p *page) explainMissingRings(o *swift.Overview) bool {
+	switch {
+	case o == nil:
+		p.Dim("no Swift cluster found: add \"clusters\" to ringside.yaml, or run ringside on a host with /etc/swift")
+	case o.Rings != nil:
+		return false
+	case o.RingsErr != nil:
+		p.Fact(bad, "rings", words(o.RingsErr))
+		p.Dim("the nodes are unknown until the ring files are read")
+		p.Head("API")
+		p.api(o)
+	default:
+		p.Dim("reading the ring files for " + o.Cluster.Name)
+	}
+	return true
+}
+
+// fillRings draws every check, the capacity and the ring files.
+func (s *Screen) fillRings() {
 	t := s.look.Theme
 	p := newPage(t, s.w)
 	switch {
-	case s.o == nil:
-		p.Dim("no Swift cluster found: add \"clusters\" to ringside.yaml, or run ringside on a host with /etc/swift")
-	case s.o.Rings == nil && s.o.RingsErr != nil:
-		p.Fact(bad, "rings", words(s.o.RingsErr))
-		p.Dim("the nodes are unknown until the ring files are read")
-		p.Head("API")
-		p.api(s.o)
-	case s.o.Rings == nil:
-		p.Dim("reading the ring files for " + s.o.Cluster.Name)
+	case p.explainMissingRings(s.o):
 	case s.w >= twoPanes:
 		right := newPage(t, s.w-s.left()-1)
 		right.alarm(s.o)
@@ -92,13 +116,13 @@ func (s *Screen) fillOverview() {
 		s.side.SetLines(right.Lines)
 		p.Width = s.left()
 		p.policyLines(s.o)
-		p.capacityLines(s.o, s.lastProbe)
+		p.capacityLines(s.o)
 	default:
 		p.alarm(s.o)
 		p.policyLines(s.o)
 		p.Lines = append(p.Lines, "")
 		p.factLines(s.o)
-		p.capacityLines(s.o, s.lastProbe)
+		p.capacityLines(s.o)
 	}
 	if s.o == nil || s.o.Rings == nil {
 		s.side.SetLines(nil)
@@ -106,7 +130,7 @@ func (s *Screen) fillOverview() {
 		p.Head("Ring files")
 		p.ringLines(s.o, &s.figures)
 	}
-	s.panes[overviewPage].SetLines(p.Lines)
+	s.panes[ringsPage].SetLines(p.Lines)
 }
 
 func (s *Screen) View() string {
@@ -126,10 +150,14 @@ func (s *Screen) View() string {
 	}
 	foot := " " + s.panes[s.tab].Position()
 	switch {
-	case s.tab == overviewPage && s.w >= twoPanes:
+	case s.tab == overviewPage:
+		lines := strings.Split(s.panes[overviewPage].View(), "\n")
+		lines[len(lines)-1] = s.prompt.Line(t, s.w, lines[len(lines)-1])
+		return lists.Exact(strings.Join(lines, "\n"), s.w, s.h)
+	case s.tab == ringsPage && s.w >= twoPanes:
 		right := strings.Split(s.side.View(), "\n")
 		rule := t.Border.Paint(t.Glyph.V)
-		for i, l := range strings.Split(s.panes[overviewPage].View(), "\n") {
+		for i, l := range strings.Split(s.panes[ringsPage].View(), "\n") {
 			body += l + rule + right[i] + "\n"
 		}
 	default:

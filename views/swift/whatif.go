@@ -88,7 +88,7 @@ func (s *Screen) question() question {
 	if s.o == nil {
 		return question{}
 	}
-	q := question{o: s.o, next: s.tab == nodesPage}
+	q := question{o: s.o, next: s.tab == nodesPage || s.tab == overviewPage}
 	for _, n := range s.nodes.Marked() {
 		q.nodes = append(q.nodes, n.Name)
 	}
@@ -113,6 +113,7 @@ func (s *Screen) think(m thought) tea.Cmd {
 	}
 	s.tellLosses()
 	cmd := s.rethink()
+	s.fill()
 	if s.ask.hop && s.ask.current() {
 		return tea.Batch(cmd, s.nextSafe())
 	}

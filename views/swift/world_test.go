@@ -182,7 +182,9 @@ func (w *world) snapshot() screen.Snapshot {
 	s := screen.Snapshot{Fleet: w.fleet, State: w.store.State(), Runs: w.runs, Now: w.now}
 	for _, c := range w.fleet.Clusters {
 		s.Clusters = append(s.Clusters, impact.Cluster(w.fleet, c, s.State, s.Now, nil))
+		s.Problems = append(s.Problems, impact.Swift(s.Clusters[len(s.Clusters)-1], nil)...)
 	}
+	impact.Sort(s.Problems)
 	return s
 }
 

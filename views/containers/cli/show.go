@@ -5,9 +5,11 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
+	"ringside/actions/impact"
 	"ringside/actions/present"
 	"ringside/backends/docker"
 	"ringside/views/cli"
@@ -66,11 +68,12 @@ func show(a *cli.App) *cobra.Command {
 		if a.Flags.Output != "table" {
 			err = cli.Emit[detailRow](a.Output, out, nil)
 		} else {
+			answers := formatAnswers(ctx, a, w, picked)
 			for i, r := range out {
 				if i > 0 {
 					a.Printf("\n")
 				}
-				printDetail(a, r)
+				printDetail(a, r, answers[r.ID])
 			}
 		}
 		if err == nil && failed > 0 {
@@ -79,6 +82,20 @@ func show(a *cli.App) *cobra.Command {
 		return err
 	})
 	return c
+}
+
+// formatAnswers returns each container's short answer by its ID, or nil in a pipe.
+func formatAnswers(ctx context.Context, a *cli.App, w *cli.Engines, picked []*docker.Container) map[string]string {
+	if !a.ShowsAnswers() {
+		return nil
+	}
+
+	answers := map[string]string{}
+	snap := a.SnapshotOf(ctx, w.State, new(impact.DockerMemo).Problems(w.Fleet, w.State, time.Now()))
+	for _, c := range picked {
+		answers[c.ID] = a.FormatAnswer(containers.AnswerFor(a.Theme(), snap, c))
+	}
+	return answers
 }
 
 func inspect(ctx context.Context, a *cli.App, r containers.Row) (*docker.Detail, error) {
@@ -134,14 +151,14 @@ func list(s []string) []string {
 }
 
 // printDetail prints one container as text, omitting empty fields.
-func printDetail(a *cli.App, r detailRow) {
+func printDetail(a *cli.App, r detailRow, answer string) {
 	paint := func(s string) string {
 		if a.Colours() {
 			return cli.BoldStyle.Paint(s)
 		}
 		return s
 	}
-	a.Printf("%s\n", paint(r.Engine+"/"+r.Name))
+	a.Printf("%s\n%s", paint(r.Engine+"/"+r.Name), answer)
 	say := func(name string, values ...string) {
 		for i, v := range values {
 			if i > 0 {

@@ -25,6 +25,7 @@ import (
 	"ringside/views/hosts"
 	"ringside/views/kit"
 	"ringside/views/screen"
+	drawn "ringside/views/screen/hosts"
 )
 
 // System returns the system's pages, actions and commands.
@@ -238,6 +239,10 @@ func hostsShow(a *cli.App) *cobra.Command {
 		store := watch.NewStore()
 		a.Reader().ReadClusters(ctx, a.Swift.All(), store)
 		snap := screen.NewPainter(a.Fleet, nil).Paint(store.State(), screen.Ledger{}, time.Now())
+		if a.ShowsAnswers() {
+			snap.Runs, snap.Holds = a.Stores.RecentRuns(ctx), a.Stores.Holds(ctx)
+		}
+
 		var rows []hostFacts
 		var sheets []string
 		for _, r := range reports {
@@ -246,11 +251,23 @@ func hostsShow(a *cli.App) *cobra.Command {
 			if r.Facts != nil {
 				row.Carries = &r.Facts.Carried
 			}
-			rows, sheets = append(rows, row), append(sheets, strings.Join(hosts.Sheet(a.Theme(), r, row.Runs, snap.Now), "\n"))
+			rows, sheets = append(rows, row), append(sheets, describeHost(a, &snap, r, row.Runs))
 		}
 		return printFacts(a, rows, func() error { a.Printf("%s\n", strings.Join(sheets, "\n\n")); return nil })
 	})
 	return c
+}
+
+// describeHost begins with the host's short answer, if a person reads it.
+func describeHost(a *cli.App, snap *screen.Snapshot, r *impact.HostReport, runs []string) string {
+	t := a.Theme()
+	if !a.ShowsAnswers() {
+		return strings.Join(hosts.Sheet(t, r, runs, snap.Now), "\n")
+	}
+
+	title := t.Strong.Paint(strings.Join(strings.Fields(r.Name+" "+r.Site+" "+r.Rack+" "+r.Environment), "  "))
+	answer := a.FormatAnswer(drawn.AnswerFor(t, snap, drawn.Host{Spec: &r.Host}, r))
+	return title + "\n" + answer + strings.Join(drawn.Details(t, r, runs, snap.Now), "\n")
 }
 
 func hostsCheck(a *cli.App) *cobra.Command {

@@ -21,7 +21,9 @@ import (
 	"ringside/backends/watch"
 	"ringside/views/cli"
 	"ringside/views/kit"
+	view "ringside/views/registries"
 	"ringside/views/runs"
+	"ringside/views/screen"
 )
 
 // compareLimit is the timeout for comparing one sync; --read-timeout overrides it.
@@ -130,6 +132,7 @@ tags cannot be read; being behind does not affect it.`,
 		case a.Flags.Output != "table":
 			err = cli.Emit(a.Output, rows, nil)
 		default:
+			printAnswer(a, rows)
 			err = cli.Emit(a.Output, rows, syncColumns(a))
 			different := slices.DeleteFunc(all, func(r syncTagRow) bool { return r.State == string(registry.Equal) })
 			if err == nil && len(different) > 0 {
@@ -146,6 +149,21 @@ tags cannot be read; being behind does not affect it.`,
 		return ctx.Err()
 	})
 	return c
+}
+
+// printAnswer says how far each sync is behind, if a person reads it.
+func printAnswer(a *cli.App, rows []syncRow) {
+	var answer screen.Answer
+	for _, r := range rows {
+		if r.Reachable {
+			sign, text := view.DescribeLag(r.From, r.To, registry.Counts{Equal: *r.Equal, Missing: *r.Missing, Moved: *r.Moved, Unknown: *r.Unknown})
+			answer.Say(sign, r.Sync+": "+text)
+		}
+	}
+
+	if a.ShowsAnswers() && answer.Points != nil {
+		a.Printf("%s", a.FormatAnswer(answer))
+	}
 }
 
 // compare compares syncs in parallel and reports those that cannot be read.

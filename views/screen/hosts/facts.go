@@ -96,7 +96,16 @@ func Sheet(t *kit.Theme, r *impact.HostReport, runs []string, now time.Time) []s
 	if len(r.Findings) == 0 {
 		s.Text(Says(r))
 	}
-	f := r.Facts
+	return addDetails(s, r, runs, now)
+}
+
+// Details is a Sheet without its verdict, for after an answer.
+func Details(t *kit.Theme, r *impact.HostReport, runs []string, now time.Time) []string {
+	return addDetails(kit.Sheet{Theme: t}, r, runs, now)
+}
+
+func addDetails(s kit.Sheet, r *impact.HostReport, runs []string, now time.Time) []string {
+	t, f := s.Theme, r.Facts
 	if f == nil {
 		return s.Lines
 	}

@@ -9,6 +9,7 @@ import (
 func (l *List[S, T]) Inherit(earlier *List[S, T]) {
 	l.SortBy(earlier.order.ID)
 	l.reverse = earlier.reverse
+	l.showsMinor = earlier.showsMinor
 	l.GroupBy(earlier.Grouping())
 	maps.Copy(l.folded, earlier.folded)
 	l.SetMarks(earlier.table.Marks())

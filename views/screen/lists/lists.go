@@ -44,14 +44,20 @@ type Kind[S any, T Keyed] struct {
 	Warnings  func(S) []string                          // lines to show above the table; optional
 	Shown     func(S)                                   // called when the shown items change; optional
 
+	// Preview describes the item under the cursor in w×h cells. It takes the place of Foot; optional.
+	Preview    func(s S, it T, w, h int) Preview
+	BesideFrom int          // the width from which the preview stands beside the table; 0 for never
+	Minor      func(T) bool // such an item is listed only on request, or by a filter; optional
+
 	Counts      func(S, []T) string   // summary of all items, for the status line
 	Brief       func(S, []T) string   // used if Counts does not fit; nil truncates Counts
 	GroupCounts func(S, []T) []string // summaries for a heading, longest first
 
-	NameColumn string // the key of the column that marks a hold, unless that is "name"
-	Hint       string // an example term specific to this filter
-	ShowOrder  bool   // show the sort order even if that truncates Counts
-	PlainText  bool   // Counts is unstyled, so style the whole status line
+	NameColumn string                       // the key of the column that marks a hold, unless that is "name"
+	MinorNote  func(s S, hidden int) string // for the status line
+	Hint       string                       // an example term specific to this filter
+	ShowOrder  bool                         // show the sort order even if that truncates Counts
+	PlainText  bool                         // Counts is unstyled, so style the whole status line
 }
 
 // List is a list widget. It also supplies the rows of its table.
@@ -66,6 +72,11 @@ type List[S any, T Keyed] struct {
 	w, h    int
 	empty   string
 	awaited string // the key of the row that had the cursor before a reload
+
+	preview    previewPane
+	contents   []kit.Content // of columns
+	isMeasured bool
+	showsMinor bool
 
 	order      *Order[T]
 	reverse    bool // reverses the order's default direction
@@ -112,9 +123,9 @@ func (l *List[S, T]) SetQuery(query string) {
 }
 
 func (l *List[S, T]) setQuery(query string) {
-	old := l.filter
+	old, hidMinor := l.filter, l.HidesMinor()
 	l.query, l.filter = query, l.kind.Language.Parse(query)
-	if !l.filter.Narrows(old) {
+	if !l.filter.Narrows(old) || hidMinor != l.HidesMinor() {
 		l.keep(0, l.ranked, l.all)
 	} else if out := slices.IndexFunc(l.shown, func(it T) bool { return !l.filter.Match(it) }); out >= 0 {
 		l.keep(out, l.passed, l.shown)
@@ -129,7 +140,7 @@ func (l *List[S, T]) setQuery(query string) {
 func (l *List[S, T]) keep(n int, entries []*entry[T], things []T) {
 	f, passed, shown := l.filter, l.passed[:n], l.shown[:n] // in place: writes never overtake reads
 	for i, it := range things[n:] {
-		if f.Match(it) {
+		if f.Match(it) && !l.isFoldedAway(it) {
 			passed, shown = append(passed, entries[n+i]), append(shown, it)
 		}
 	}
@@ -139,6 +150,24 @@ func (l *List[S, T]) keep(n int, entries []*entry[T], things []T) {
 	if l.kind.Shown != nil {
 		l.kind.Shown(l.s)
 	}
+}
+
+// HidesMinor reports whether the minor items are left out.
+func (l *List[S, T]) HidesMinor() bool { return l.kind.Minor != nil && !l.showsMinor && l.query == "" }
+
+// ToggleMinor shows or hides the minor items.
+func (l *List[S, T]) ToggleMinor() {
+	l.showsMinor = !l.showsMinor
+	l.isMeasured = false
+	l.keep(0, l.ranked, l.all)
+}
+
+// isFoldedAway spares what the user has selected, so that the next key never acts on another row.
+func (l *List[S, T]) isFoldedAway(it T) bool {
+	if !l.HidesMinor() || !l.kind.Minor(it) {
+		return false
+	}
+	return !l.table.IsChosen(it.Key()) && !l.IsMarked(it)
 }
 
 // Typing reports whether the filter has focus.
@@ -246,6 +275,9 @@ func (l *List[S, T]) Show(key string) bool {
 	}
 	if !l.filter.Match(it) {
 		l.Unfilter()
+	}
+	if l.isFoldedAway(it) {
+		l.ToggleMinor()
 	}
 	if l.group != nil && l.folded[l.group.Of(it)] {
 		delete(l.folded, l.group.Of(it))

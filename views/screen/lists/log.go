@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"charm.land/bubbletea/v2"
+	tea "charm.land/bubbletea/v2"
 
 	"ringside/backends/base/human"
 	"ringside/backends/base/secrets"
@@ -29,6 +29,8 @@ var logMoves = map[keymap.ID]func(*kit.LogPane){
 	keymap.Down:     func(p *kit.LogPane) { p.Move(1) },
 	keymap.PageUp:   func(p *kit.LogPane) { p.Page(-1) },
 	keymap.PageDown: func(p *kit.LogPane) { p.Page(1) },
+	keymap.HalfUp:   func(p *kit.LogPane) { p.HalfPage(-1) },
+	keymap.HalfDown: func(p *kit.LogPane) { p.HalfPage(1) },
 	keymap.First:    func(p *kit.LogPane) { p.Jump(false) },
 	keymap.Last:     func(p *kit.LogPane) { p.Jump(true) },
 	keymap.Left:     func(p *kit.LogPane) { p.Scroll(-1) },

@@ -48,6 +48,7 @@ func (l *List[S, T]) Merge(parts ...*Part[T]) {
 	changed := len(parts) != l.parts
 	l.parts = len(parts)
 	l.round++
+	l.isMeasured = false
 	var fresh []*entry[T]
 	for i, p := range parts {
 		p.fresh = p.fresh || p.rank != i || p.round != l.round-1 || l.group != nil && l.group.AsLoaded

@@ -13,6 +13,7 @@ import (
 func (l *List[S, T]) Restyle(t *kit.Theme, marker bool) {
 	l.theme, l.table.Theme, l.table.GlyphCursor = t, t, marker
 	l.input.Restyle(t)
+	l.preview.lines = nil
 	l.Recount()
 }
 
@@ -40,12 +41,12 @@ func (l *List[S, T]) Resize(w, h int) {
 
 func (l *List[S, T]) fit() {
 	if l.w > 0 && l.h > 0 {
-		l.table.Resize(l.w, max(2, l.h-1-l.feet()-len(l.warnings())))
+		l.table.Resize(l.fitPreview(max(2, l.h-1-l.feet()-len(l.warnings()))))
 	}
 }
 
 func (l *List[S, T]) feet() int {
-	if l.kind.Foot == nil {
+	if l.kind.Foot == nil || l.HasPreview() {
 		return 0
 	}
 	return max(1, l.kind.FootLines)
@@ -91,8 +92,9 @@ func (l *List[S, T]) ViewBelow(lines ...string) string {
 		lines = append(lines, t.Warn.Paint(kit.Fit(" "+t.Glyph.Warn+" "+w, l.w, false, t.Glyph.Ellipsis)))
 	}
 	small := len(lines)+max(2, h-len(lines)-l.feet())+l.feet() != h
-	lines = append(lines, l.table.View())
-	if l.kind.Foot != nil {
+	l.measureColumns()
+	lines = append(lines, l.withPreview(l.table.View()))
+	if l.feet() > 0 {
 		text, style := "", t.Text
 		if it, ok := l.Current(); ok {
 			text, style = l.kind.Foot(l.s, it)
@@ -136,7 +138,9 @@ func (l *List[S, T]) Status() string {
 	if l.brief != "" && kit.Width(left)+1+kit.Width(marked) > l.w {
 		left = " " + l.brief
 	}
-	if !l.kind.ShowOrder && kit.Width(left)+1+kit.Width(right) > l.w { // prefer the counts; the column header also shows the order
+	if hidden := len(l.all) - len(l.shown); hidden > 0 && l.HidesMinor() && marked == "" {
+		right = l.kind.MinorNote(l.s, hidden) + " "
+	} else if !l.kind.ShowOrder && kit.Width(left)+1+kit.Width(right) > l.w { // prefer the counts; the column header also shows the order
 		right = marked + " "
 		if l.brief != "" && marked == "" { // let the counts use the last column
 			right = ""

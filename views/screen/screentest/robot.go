@@ -46,7 +46,7 @@ func (r *Robot[R]) Start(t testing.TB, self R, s screen.Screen, snapshot func() 
 	t.Cleanup(s.Close)
 	r.T, r.self, r.room, r.snapshot, r.keys = t, self, screen.NewRoom("home", s), snapshot, keys
 	r.Resize(w, h)
-	r.room.Restyle(screen.Look{Theme: kit.NewTheme(true, false)})
+	r.room.Restyle(screen.Look{Keys: r.keys, Theme: kit.NewTheme(true, false)})
 	r.Tick()
 }
 
@@ -211,9 +211,9 @@ func (r *Robot[R]) Looks(name string) R {
 	name = fmt.Sprintf("%s-%d", name, r.w)
 	r.Frame()
 	kittest.Golden(r.T, name, r.room.View())
-	r.room.Restyle(screen.Look{Theme: kit.NewTheme(false, false), GlyphCursor: true})
+	r.room.Restyle(screen.Look{Keys: r.keys, Theme: kit.NewTheme(false, false), GlyphCursor: true})
 	r.Frame()
-	r.room.Restyle(screen.Look{Theme: kit.NewTheme(true, true)})
+	r.room.Restyle(screen.Look{Keys: r.keys, Theme: kit.NewTheme(true, true)})
 	kittest.Golden(r.T, name+"-ascii", r.Frame())
 	return r.self
 }

@@ -336,6 +336,10 @@ func servicesShow(a *cli.App) *cobra.Command {
 					return err
 				}
 			} else {
+				if a.ShowsAnswers() {
+					snap := a.SnapshotOf(ctx, nil, impact.ServiceProblems(list))
+					a.Printf("%s", a.FormatAnswer(view.AnswerFor(a.Theme(), *snap, list[0])))
+				}
 				printService(a, list[0], holds, now)
 				printData(ctx, a, list[0], now)
 			}

@@ -14,6 +14,8 @@ import (
 	"ringside/backends/watch"
 	"ringside/views/cli"
 	"ringside/views/kit"
+	"ringside/views/screen"
+	view "ringside/views/swift"
 )
 
 // pickClusters returns the named cluster, or all clusters if name is empty.
@@ -237,6 +239,10 @@ proxy does not answer.`,
 		var rows []swiftRow
 		var problems []impact.Problem
 		for _, o := range list {
+			if a.ShowsAnswers() {
+				sign, text := view.DescribeCluster(o)
+				a.Printf("%s", a.FormatAnswer(screen.Answer{Points: []screen.Point{{Sign: sign, Text: o.Cluster.Name + ": " + text}}}))
+			}
 			rows = append(rows, swiftRows(o)...)
 			problems = append(problems, impact.Swift(o, a.Stores.OnHold(ctx, a.Fleet))...)
 		}

@@ -226,3 +226,14 @@ func listContainers(s *impact.Service) (out []*docker.Container) {
 	}
 	return out
 }
+
+// OutsideChangesTo returns the recent changes to a target that no run has made.
+func (m *Memory) OutsideChangesTo(t fleet.Target) []*timeline.Event {
+	if m == nil {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(m.changes[timeline.Subject(t)]), func(e *timeline.Event) bool { return e.Kind != timeline.Change })
+}
+
+// OnlyLooks reports whether the runs of an action change nothing.
+func OnlyLooks(action string) bool { return slices.Contains(changesNothing, action) }

@@ -26,9 +26,9 @@ func TestTheSideLogFollowsCursorAndReplacement(t *testing.T) {
 	w := newWorld()
 	r := newRobot(t, w, &fake{log: []docker.LogLine{{At: noon, Text: `{"level":"info","msg":"ready"}`}}}, 180, 30)
 	r.Fresh = func() { w.now = w.now.Add(time.Second) }
-	r.Await("the first log", "api  tokyo-1", "INFO  ready")
+	r.Await("the first log", "─ api ─", "INFO  ready")
 	r.Press("down", "v")
-	r.Await("the next log, raw", "cron  tokyo-2", `"msg":"ready"`)
+	r.Await("the next log, raw", "─ cron ─", `"msg":"ready"`)
 
 	w.put("tokyo-2", container("cron", "cron", "6", func(c *docker.Container) { c.ID = idOf("next") }),
 		container("cron", "cron", "5", func(c *docker.Container) { c.Name = docker.KeptName(c.Name, c.ID) }))
@@ -37,21 +37,8 @@ func TestTheSideLogFollowsCursorAndReplacement(t *testing.T) {
 		t.Errorf("the cursor is on %s, want the new cron", got)
 	}
 
-	if r.Press("L"); r.screen.list().side.logs != nil {
+	if r.screen.Pause(); r.screen.list().side.logs != nil {
 		t.Error("a hidden log is still followed")
-	}
-}
-
-func TestASlowLinkGetsTheSideLogOnlyOnRequest(t *testing.T) {
-	r := newRobot(t, newWorld(), &fake{}, 180, 30)
-	slow := r.screen.look
-	slow.GlyphCursor = true
-	r.screen.Restyle(slow)
-
-	unasked := r.screen.list().sideWidth()
-	r.Press("L")
-	if asked := r.screen.list().sideWidth(); unasked != 0 || asked == 0 {
-		t.Errorf("the log has %d columns, and %d after L; want none, then some", unasked, asked)
 	}
 }
 

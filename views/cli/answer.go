@@ -1,0 +1,34 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"strings"
+	"time"
+
+	"ringside/actions/impact"
+	"ringside/backends/watch"
+	"ringside/views/screen"
+)
+
+// ShowsAnswers reports whether a command begins with its subject's short answer. A pipe gets none.
+func (w *Output) ShowsAnswers() bool { return w.flags.Output == "table" && w.IsTerminal(w.Out) }
+
+// SnapshotOf joins what a command has read with the runs and holds, for an answer.
+func (a *App) SnapshotOf(ctx context.Context, state *watch.State, problems []impact.Problem) *screen.Snapshot {
+	return &screen.Snapshot{
+		Fleet:    a.Fleet,
+		State:    state,
+		Problems: problems,
+		Runs:     a.Stores.RecentRuns(ctx),
+		Holds:    a.Stores.Holds(ctx),
+		Now:      time.Now(),
+	}
+}
+
+// FormatAnswer returns an answer as a paragraph.
+func (w *Output) FormatAnswer(answer screen.Answer) string {
+	const usualWidth = 80
+	lines := answer.Lines(screen.Look{Theme: w.Theme()}, time.Now(), cmp.Or(w.Width(), usualWidth), 0)
+	return strings.Join(lines, "\n") + "\n\n"
+}

@@ -1,0 +1,106 @@
+package lists
+
+import (
+	"strings"
+
+	"ringside/views/kit"
+	"ringside/views/screen"
+)
+
+// Preview is what a list shows of the item under its cursor.
+type Preview struct {
+	Title, Note string // unstyled
+	Lines       []string
+}
+
+// Heights, in rows.
+const (
+	leastForPreview = 12 // of the whole list
+	mostTaken       = 13 // by a preview, from a table that could use them
+)
+
+// previewPane keeps the drawn preview, so that a moving cursor neither computes nor sends one.
+type previewPane struct {
+	state   *screen.Previews
+	w, h    int
+	key     string
+	lines   []string
+	isFresh bool
+}
+
+// SharePreviews gives the list the console's state of previews.
+func (l *List[S, T]) SharePreviews(state *screen.Previews) {
+	l.preview.state = state
+	l.fit()
+}
+
+// HasPreview reports whether the list shows one.
+func (l *List[S, T]) HasPreview() bool {
+	return l.kind.Preview != nil && l.preview.state.AreShown() && l.h >= leastForPreview
+}
+
+// RedrawPreview is for a change that does not come with new items.
+func (l *List[S, T]) RedrawPreview() { l.preview.isFresh = false }
+
+// TableWidth returns what the preview leaves to the table.
+func (l *List[S, T]) TableWidth() int {
+	if l.HasPreview() && l.kind.BesideFrom > 0 && l.w >= l.kind.BesideFrom {
+		return l.w * 11 / 20
+	}
+	return l.w
+}
+
+// fitPreview shares out so many rows, and returns the size of the table.
+func (l *List[S, T]) fitPreview(room int) (tableWidth, tableHeight int) {
+	tableWidth, tableHeight = l.TableWidth(), room
+	w, h := 0, 0
+	switch {
+	case !l.HasPreview():
+	case tableWidth < l.w:
+		w, h = l.w-tableWidth-1, room
+	default:
+		needed := max(3, 1+rows[S, T]{l}.Len())
+		w, h = l.w, max(room-needed, min(l.h*2/5, mostTaken))
+		tableHeight -= h
+	}
+
+	if p := &l.preview; w != p.w || h != p.h {
+		p.w, p.h, p.lines = w, h, nil
+	}
+	l.RedrawPreview()
+	return tableWidth, tableHeight
+}
+
+// withPreview puts the preview below the table, or beside it.
+func (l *List[S, T]) withPreview(table string) string {
+	p := &l.preview
+	if p.h == 0 {
+		return table
+	}
+	if isOutdated := !p.isFresh || p.key != l.table.Key(); p.lines == nil || (isOutdated && p.state.MayFollow()) {
+		p.key, p.isFresh = l.table.Key(), true
+		p.lines = kit.Lines(l.drawPreview(), p.w, p.h)
+	}
+
+	if p.w == l.w {
+		return table + "\n" + strings.Join(p.lines, "\n")
+	}
+	lines := strings.Split(table, "\n")
+	for i := range lines {
+		lines[i] += l.theme.Border.Paint(l.theme.Glyph.V) + p.lines[i]
+	}
+	return strings.Join(lines, "\n")
+}
+
+// drawPreview lets the first item of a group stand for its heading.
+func (l *List[S, T]) drawPreview() string {
+	it, ok := l.Current()
+	if heading := l.current().group; heading != nil {
+		it = heading.things[0]
+	} else if !ok {
+		return ""
+	}
+
+	p := l.kind.Preview(l.s, it, max(1, l.preview.w-2), l.preview.h-1)
+	return Rule(l.theme, p.Title, p.Note, l.preview.w) + "\n " + strings.Join(p.Lines, "\n ")
+}

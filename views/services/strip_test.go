@@ -1,0 +1,29 @@
+package services
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"ringside/actions"
+	"ringside/actions/services"
+	"ringside/actions/summary"
+)
+
+func TestTheStripHasThePhasesOfThePlan(t *testing.T) {
+	var plan actions.Plan
+	var run actions.RunRecord
+	for _, key := range []string{services.StepPull, services.StepCreate, services.StepJob + "/migrate", services.StepStart, services.StepSwitch, services.StepKeep} {
+		plan.Steps = append(plan.Steps, actions.Step{Key: key})
+		run.Steps = append(run.Steps, actions.StepRecord{Key: key, Status: actions.Succeeded})
+	}
+	services.Outline(&plan, actions.Move{})
+
+	var got []string
+	for _, i := range orderAsPlanned(&run) {
+		got = append(got, strings.Fields(nameOnStrip(&run, &run.Steps[i]))...)
+	}
+	if want := summary.Outline(&plan); !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

@@ -1,0 +1,27 @@
+package swift
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestTheSentenceNeverHidesDoubt(t *testing.T) {
+	for want, f := range map[string]figures{
+		"every primary disk is up":    {},
+		"0 to 9 partitions lack":      {degraded: [2]int{0, 9}},
+		"writes may lack a quorum":    {below: [2]int{0, 3}},
+		"writes lack a quorum in 3":   {below: [2]int{3, 3}},
+		"may be unreadable":           {below: [2]int{3, 3}, unreadable: [2]int{0, 1}},
+		"cannot be read: 1 partition": {unreadable: [2]int{1, 1}},
+	} {
+		if look, got := f.describe(); !strings.Contains(got, want) || (look == good) != (f == figures{}) {
+			t.Errorf("%+v: got %s, %q; want %q", f, look, got, want)
+		}
+	}
+}
+
+func TestAWhatIfRedrawsTheOverview(t *testing.T) {
+	r := newRobot(t, calm(t, 8, 2), 80, 21).See("every primary disk is up", "Fine on the nodes")
+	r.Press("i", "space").page(overviewPage).See("If sw001", "⊘", "0 → ").Miss("every primary disk is up")
+	r.Press("esc").See("every primary disk is up").Miss("⊘")
+}
