@@ -143,7 +143,7 @@ var scopesOfPage = map[string][]keymap.Scope{
 }
 
 // fixedKeys belong to plans, text fields and shells, and are not in the key table.
-var fixedKeys = strings.Fields("ctrl+a ctrl+o ctrl+t ctrl+y ctrl+u ctrl+d")
+var fixedKeys = strings.Fields("ctrl+a ctrl+g ctrl+o ctrl+t ctrl+y ctrl+u ctrl+d")
 
 func TestDocsNameBoundKeys(t *testing.T) {
 	t.Parallel()

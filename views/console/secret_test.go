@@ -75,7 +75,7 @@ credentials:
 	s.See("web-1", "sorted by")
 	s.Press("enter")
 	s.See("[Overview]")
-	for range 7 {
+	for range 8 {
 		s.Press("tab")
 		tidy(t, s)
 	}

@@ -28,7 +28,7 @@ func TestATestObjectFromTheScreen(t *testing.T) {
 	s := open(t, write(t, t.TempDir(), string(fleet.Starter(l.Fleet()))), state(t))
 	s.See("Attention")
 	s.Press("4")
-	s.See("8 of 8 up")
+	s.See("every primary disk is up")
 	s.Press("H")
 	s.See("Policy for the test object", "archive")
 	s.Press("down", "enter")
@@ -36,7 +36,6 @@ func TestATestObjectFromTheScreen(t *testing.T) {
 	confirm(s, "succeeded", "enter close")
 	s.Press("esc")
 	s.Unsee("enter close")
-	s.Press("pgdown")
 	s.See("test object", "policy archive: written in")
 	if left := l.Swift().Objects("ringside-health-archive"); len(left) > 0 {
 		t.Errorf("left: %v", left)

@@ -89,10 +89,11 @@ func TestNothingRawReachesTheTerminal(t *testing.T) {
 	s.See("last line")
 	tidy(t, s)
 	s.Press("esc") // send separately, or it would be read as alt+enter
-	s.Unsee("last line")
+	s.See("sorted by", "last line") // in the preview
+	tidy(t, s)
 	s.Press("enter")
 	s.See("Overview")
-	for range 7 {
+	for range 8 {
 		tidy(t, s)
 		s.Press("tab")
 	}

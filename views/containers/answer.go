@@ -115,7 +115,11 @@ func (d *detail) overview() []string {
 	t, w := d.s.look.Theme, d.w-2
 	s := d.sheet()
 	a := d.item.answer(t, &d.s.snap)
-	a.Points[0].Why = slices.DeleteFunc(a.Points[0].Why, func(why string) bool { return strings.HasPrefix(why, "open it ") })
+	for _, p := range d.s.snap.Problems {
+		if advisesThisPage := p.ID == "docker/unhealthy/"+d.item.c.ID; advisesThisPage {
+			a.Points[0].Why = slices.DeleteFunc(a.Points[0].Why, func(why string) bool { return why == p.Do })
+		}
+	}
 	s.Lines = a.Lines(d.s.look, d.s.now(), w, 0)
 
 	if f := d.shown(); f != nil && len(f.HealthLog) > 0 {

@@ -160,6 +160,7 @@ func (p *player) reset(sets []*set) {
 		hasEnded := true
 		for _, r := range p.Runner.Live() {
 			if !r.Status.Final() && r.ID == p.left.run {
+				p.own.Store(r.ID, true) // its end is no news
 				p.Runner.Cancel(r.ID)
 				hasEnded = false
 			}

@@ -87,6 +87,9 @@ func (s *Screen) answerFor(it *item) screen.Answer {
 	}
 	label := "If it goes"
 	for _, loss := range losses {
+		if len(s.snap.Clusters) > 1 && strings.HasPrefix(loss.ID, "partitions/") {
+			loss.Text = loss.Subject + ": " + loss.Text
+		}
 		a.AddFact(label, loss.Text)
 		label = ""
 	}

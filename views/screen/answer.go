@@ -60,7 +60,8 @@ func (s *Snapshot) AnswerFor(t fleet.Target) Answer {
 		}
 		point := Point{Sign: summary.Off, Text: stop.Target.Name + ": " + stop.State}
 		if stop.Advice != nil {
-			point.Next = Systems{}.NextStep(s.Fleet, impact.Problem{Advice: stop.Advice})
+			_, verb, _ := strings.Cut(stop.Advice.Action, ".")
+			point.Next = NextStep{verb, ActOn(stop.Advice)}
 		}
 		a.Points = append(a.Points, point)
 	}

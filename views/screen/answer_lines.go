@@ -5,6 +5,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/charmbracelet/x/ansi"
+
 	"ringside/backends/base/human"
 	"ringside/backends/base/sanitize"
 	"ringside/keymap"
@@ -36,10 +38,18 @@ type answerPage struct {
 
 // hang adds text after head, and wraps it with a hanging indent.
 func (p *answerPage) hang(rank int, head, text string, style kit.Style) {
-	for _, line := range kit.Wrap(text, max(16, p.width-kit.Width(head))) {
+	for _, line := range wrapWhole(text, max(16, p.width-kit.Width(head))) {
 		p.lines = append(p.lines, rankedLine{rank, head + style.Paint(line)})
 		head = strings.Repeat(" ", kit.Width(head))
 	}
+}
+
+// wrapWhole breaks anywhere if a word is longer than a line, since kit.Wrap would cut a long run of dashes.
+func wrapWhole(text string, width int) []string {
+	if slices.ContainsFunc(strings.Fields(text), func(word string) bool { return kit.Width(word) > width }) {
+		return strings.Split(ansi.Hardwrap(text, width, false), "\n")
+	}
+	return kit.Wrap(text, width)
 }
 
 func (p *answerPage) startParagraph(entries int) {

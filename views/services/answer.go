@@ -63,7 +63,7 @@ func (it *item) describeState() (summary.Sign, string) {
 	release := version(it.Version, it.Digest)
 	switch {
 	case it.Live == "":
-		return summary.Unknown, "The live release is not known."
+		return summary.Unknown, "The live release is unknown."
 	case release == "" && it.Health == "missing":
 		return summary.Off, "No release is running."
 	}
@@ -76,7 +76,7 @@ func (it *item) describeState() (summary.Sign, string) {
 		}
 		return summary.Good, text + ", and " + it.Health + "."
 	case "", "unknown":
-		return summary.Unknown, text + ". Its health is not known."
+		return summary.Unknown, text + ". Its health is unknown."
 	}
 	return summary.Warn, text + ", but " + it.Health + "."
 }

@@ -126,7 +126,7 @@ func (d *detail) fill() {
 		s.Lines = append(runLines(t, d.it.going, d.s.snap.Now, d.pageWidth()), "")
 	} else if _, f := d.failure(); f != nil && (d.it.svc.InPlace || d.it.svc.Headless()) { // they have no stage
 		s.Lines = append(report.Page{Theme: t, Width: d.pageWidth()}.Failure(f, d.room()), "")
-	} else if d.stageHeight() == 0 {
+	} else if hasStage := d.words || d.stageHeight() > 0; !hasStage {
 		answer := d.it.answer(t, &d.s.snap)
 		answer.Lately = nil // its history follows
 		s.Lines = append(answer.Lines(d.s.look, d.s.snap.Now, d.pageWidth(), 0), "")

@@ -77,7 +77,7 @@ func (v verdict) describe() (sign, string) {
 	return f.describe()
 }
 
-// describeMargin says which further node may go down, or returns "" while that is not known.
+// describeMargin says which further node may go down, or returns "" while that is unknown.
 func (s *Screen) describeMargin() string {
 	var costs []int
 	safe, unsafe := map[string]int{}, map[string]int{}
