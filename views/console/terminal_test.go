@@ -88,7 +88,7 @@ func TestNothingRawReachesTheTerminal(t *testing.T) {
 	}
 	s.See("last line")
 	tidy(t, s)
-	s.Press("esc") // send separately, or it would be read as alt+enter
+	s.Press("esc")                  // send separately, or it would be read as alt+enter
 	s.See("sorted by", "last line") // in the preview
 	tidy(t, s)
 	s.Press("enter")
