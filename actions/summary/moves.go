@@ -25,7 +25,7 @@ func describeMove(p *actions.Plan, m actions.Move) []string {
 	case p.Undo && m.From == "":
 		return []string{fmt.Sprintf("%s lose %s, and there is no earlier release: the service goes down.", who, m.To)}
 	case p.Undo:
-		return []string{fmt.Sprintf("%s return from %s to %s.%s%s", who, m.To, m.From, describeDowntime(m), describeJobs(m))}
+		return []string{fmt.Sprintf("%s return from %s to %s.%s%s", who, m.To, m.From, describeDowntime(p, m), describeJobs(m))}
 	case moves:
 		return describeSwitch(p, who, m)
 	case slices.ContainsFunc(p.EffectsBehind(), sendsUsers):
@@ -47,7 +47,7 @@ func describeSwitch(p *actions.Plan, who string, m actions.Move) []string {
 		return []string{fmt.Sprintf("%s stay on %s. The site is down while it restarts.", who, m.To)}
 	}
 	if m.Back {
-		return []string{fmt.Sprintf("%s return from %s to %s.%s", who, m.From, m.To, describeDowntime(m))}
+		return []string{fmt.Sprintf("%s return from %s to %s.%s", who, m.From, m.To, describeDowntime(p, m))}
 	}
 
 	how := afterJobs(p, m)
@@ -58,14 +58,14 @@ func describeSwitch(p *actions.Plan, who string, m actions.Move) []string {
 	if m.OneWay {
 		ifFailed = "Cannot be undone: " + m.From + " may not work after the contract migration."
 	}
-	return []string{fmt.Sprintf("%s move from %s to %s%s.%s", who, m.From, m.To, how, describeDowntime(m)), ifFailed}
+	return []string{fmt.Sprintf("%s move from %s to %s%s.%s", who, m.From, m.To, how, describeDowntime(p, m)), ifFailed}
 }
 
-func describeDowntime(m actions.Move) string {
+func describeDowntime(p *actions.Plan, m actions.Move) string {
 	switch {
 	case m.InPlace:
 		return " The site is down in between."
-	case m.WasDown, m.OneWay, m.Headless:
+	case m.WasDown, m.OneWay, m.Headless, p.Blocked():
 		return ""
 	}
 	return " No downtime."

@@ -14,6 +14,7 @@ import (
 // describeComparison returns the verdict's lines about the comparisons, and what they did not cover:
 // this time, and ever.
 func describeComparison(r *actions.RunRecord, listChecks bool) (lines, uncompared, limits []string) {
+	leftUsersAlone := hasFailedBeforeMoving(r)
 	var topics []string
 	asked, unstarted := map[string][]string{}, map[string][]string{}
 	lost, remarks, unknown := map[string][]string{}, map[string][]string{}, map[string][]string{}
@@ -42,7 +43,7 @@ func describeComparison(r *actions.RunRecord, listChecks bool) (lines, uncompare
 		if list := s.Notes[actions.NoteAsked]; list != nil {
 			asked[human.Few(list, 6)] = append(asked[human.Few(list, 6)], where)
 		}
-		if open := s.Notes[actions.NoteWorked] != nil && s.Notes[actions.NoteLost] == nil && s.Notes[actions.NotePassed] == nil; open && s.Ran() {
+		if open := s.Notes[actions.NoteWorked] != nil && s.Notes[actions.NoteLost] == nil && s.Notes[actions.NotePassed] == nil; open && s.Ran() && !leftUsersAlone {
 			const text = "whether what worked before still does"
 			unknown[text] = append(unknown[text], where)
 		}

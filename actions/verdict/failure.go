@@ -7,6 +7,7 @@ import (
 
 	"ringside/actions"
 	"ringside/backends/base/human"
+	"ringside/backends/base/lazyregexp"
 	"ringside/backends/fleet"
 )
 
@@ -82,6 +83,9 @@ func findLosses(r *actions.RunRecord) (causes []Cause) {
 // trials words the failed checks of a release, by key. Their names say what was hoped for.
 var trials = map[string]string{"healthy": "did not start", "gate": "failed its test", "watch": "failed after the switch"}
 
+// buildCommand matches a long RUN line as either of Docker's builders quotes it. The log has it whole.
+var buildCommand = lazyregexp.New(`^(.*?)(?:The command '|process ")/bin/sh -c (.{30}).{10,}['"] ((?:returned a non-zero|did not complete).*)`)
+
 // findCauses returns the earliest first. A rollback leaves out the failures on the way forward.
 func findCauses(r *actions.RunRecord) (causes []Cause) {
 	var steps []actions.StepRecord
@@ -114,6 +118,10 @@ func findCauses(r *actions.RunRecord) (causes []Cause) {
 			if rest, isNamed := strings.CutPrefix(c.Why, s.Target.Name+" "); isNamed && s.Target.Kind == fleet.KindContainer {
 				c.Why = "its container on " + s.Target.Scope + " " + rest
 			}
+		}
+
+		if c.LastLines != nil {
+			c.Why = buildCommand.ReplaceAllString(c.Why, "${1}RUN $2... $3")
 		}
 
 		if alike[c.Why] == nil {

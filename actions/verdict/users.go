@@ -98,3 +98,9 @@ func traceClosing(r *actions.RunRecord) (wasClosed, isClosed bool) {
 	}
 	return wasClosed, isClosed
 }
+
+// hasFailedBeforeMoving reports whether a release has failed with its users on the one before.
+func hasFailedBeforeMoving(r *actions.RunRecord) bool {
+	mayHaveMoved := func(j journey) bool { return j.mayHaveMoved }
+	return r.Status == actions.Failed && r.Consent.Moves != nil && !slices.ContainsFunc(slices.Collect(maps.Values(traceJourneys(r))), mayHaveMoved)
+}

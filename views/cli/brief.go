@@ -38,6 +38,15 @@ func (w *Output) PrintBriefPlan(stream io.Writer, j Job) {
 	w.SayTof(stream, "%s\n", strings.Join(report.Paragraphs(lines, j.Diff), "\n"))
 }
 
+// printUnasked says what a plan under --yes is about to do.
+func (w *Output) printUnasked(p *actions.Plan) {
+	if !w.IsBrief() || oneoff.Is(p.Kind) {
+		w.printFindings(p, actions.Warn)
+		return
+	}
+	w.SayTof(w.Err, "%s\n", strings.Join(w.page().Opening(p), "\n"))
+}
+
 // briefFailure returns what takes the place of the failed steps and of the table of results, or nil.
 func (w *Output) briefFailure(rec actions.RunRecord) *verdict.Failure {
 	if !w.sumsUpFailures(rec) || rec.MissedItsTurn() || rec.Dismissed() {

@@ -155,7 +155,8 @@ func (f *follower) printSteps(rec actions.RunRecord) {
 		}
 
 		output := f.outputToShow(rec, s)
-		if isRoutine := sign != g.Warn && s.Error == "" && len(output) == 0; isRoutine {
+		repeatsItself := f.out.IsBrief() && s.Status == actions.RolledBack && !rec.Back // the failure says what came back
+		if isRoutine := sign != g.Warn && s.Error == "" && (len(output) == 0 || repeatsItself); isRoutine {
 			f.printProgress(rec, line)
 			continue
 		}

@@ -54,7 +54,7 @@ func (q *Prompt) confirm(ctx context.Context, j Job) (actions.Approval, error) {
 		if j.Diff != nil {
 			q.out.printPlan(j)
 		} else {
-			q.out.printFindings(p, actions.Warn)
+			q.out.printUnasked(p)
 		}
 		for _, f := range p.Findings {
 			if q.flags.Override == "" && f.Guard == "lock" && f.Subject != "" && f.Level == actions.Warn { // the ledger would refuse the run, and no user is present to wait

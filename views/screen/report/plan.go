@@ -62,6 +62,25 @@ const (
 // longDigest matches a whole digest, and captures as much as Docker shows.
 var longDigest = lazyregexp.New(`\b([0-9a-f]{12})[0-9a-f]{52}\b`)
 
+func shortenDigests(f actions.Finding) actions.Finding {
+	if f.Advice == nil && f.ID() != "command" {
+		f.Text = longDigest.ReplaceAllString(f.Text, "$1")
+	}
+	return f
+}
+
+// Opening draws the summary, the blocks and warnings, and the leading notes of a plan that nobody is asked about.
+func (pg Page) Opening(p *actions.Plan) []string {
+	lines := pg.Summary(p)
+	findings, _ := summary.InSight(p)
+	for _, f := range findings {
+		if f.Level > actions.Note || f.Leads {
+			lines = append(lines, pg.Finding(shortenDigests(f))...)
+		}
+	}
+	return lines
+}
+
 // Plan draws the summary, the blocks and warnings, the outline, and the notes about this change. Only
 // the outline, and the notes of a blocked plan, are cut to fit the rows.
 // The last line counts what the key or flag in "more" adds.
@@ -70,9 +89,7 @@ func (pg Page) Plan(p *actions.Plan, rows int, more string) []string {
 	opening := pg.Summary(p)
 	var objections, notes []string
 	for _, f := range findings {
-		if f.Advice == nil && f.ID() != "command" {
-			f.Text = longDigest.ReplaceAllString(f.Text, "$1")
-		}
+		f = shortenDigests(f)
 		if f.Level > actions.Note {
 			objections = append(objections, pg.Finding(f)...)
 			continue
