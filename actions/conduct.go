@@ -35,6 +35,7 @@ type Conductor interface {
 	Owned() context.Context
 	StillOwned() error
 	ReportWait(answer string)
+	IsOverridden() bool
 }
 
 type conductorKey struct{}
@@ -77,4 +78,10 @@ func ReportWait(ctx context.Context, answer string) {
 	if c, isInStep := ctx.Value(conductorKey{}).(Conductor); isInStep {
 		c.ReportWait(answer)
 	}
+}
+
+// IsOverridden reports whether a step's execution has an override, for a check that no plan can make in advance.
+func IsOverridden(ctx context.Context) bool {
+	c, isInStep := ctx.Value(conductorKey{}).(Conductor)
+	return isInStep && c.IsOverridden()
 }

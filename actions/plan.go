@@ -91,6 +91,8 @@ type Plan struct {
 	phases []Phase // set by AtPhases, one for each step
 
 	Mutex Mutex // held during the run to exclude consoles on other machines; optional
+	// Tidy frees what the steps have shared, however an execution ends. It may be nil.
+	Tidy func()
 }
 
 // Move names the releases of a service before and after a plan. The effects say whether users follow.
@@ -148,6 +150,12 @@ type Mutex interface {
 	Lock(ctx context.Context, run RunRecord) error
 	// Unlock releases the mutex. It succeeds if the mutex is already released.
 	Unlock(ctx context.Context, run RunRecord) error
+}
+
+// LapsingMutex is a Mutex that others may take once its run shows no sign of life.
+type LapsingMutex interface {
+	// KeepAlive returns nil when ctx ends, or a TakenOver if the run has slept and lost the mutex.
+	KeepAlive(ctx context.Context, run RunRecord) error
 }
 
 // Continues reports whether the plan resumes a run or rolls it back.

@@ -2,14 +2,11 @@ package arbiter
 
 import (
 	"context"
-	"log/slog"
 	"slices"
 	"time"
 
 	"ringside/actions"
 	"ringside/actions/services/record"
-	"ringside/backends/base/bound"
-	"ringside/backends/base/redact"
 	"ringside/backends/base/retry"
 	"ringside/backends/base/safe"
 	"ringside/backends/docker"
@@ -28,10 +25,15 @@ func (s *search) claim(ctx context.Context, run actions.RunRecord) (release func
 			continue
 		}
 
-		k := keeper{e, record.Claim{Run: run.ID, Title: redact.Free(run.PublicTitle()), By: run.Actor.User + " on " + run.Actor.Host, Accesses: accesses}}
-		first := k.store(held)
+		k := record.NewKeeper(e, run, accesses)
+		first, _ := k.Renew(held) // others still see jobs and dumps
 		s.own = append(s.own, first)
-		renewing.Go("renew the claim of run "+run.ID, func() { k.renewUntilDone(held, first) })
+		renewing.Go("renew the claim of run "+run.ID, func() {
+			defer k.Withdraw(held)
+			for retry.Sleep(held, record.ClaimRenewal) == nil {
+				k.Renew(held)
+			}
+		})
 	}
 
 	return func() {
@@ -42,50 +44,11 @@ func (s *search) claim(ctx context.Context, run actions.RunRecord) (release func
 
 func isOfWholeEngine(a actions.Access) bool { return a.Target.Kind == fleet.KindEngine }
 
-// keeper keeps one claim on one engine.
-type keeper struct {
-	engine *docker.Engine
-	claim  record.Claim
-}
-
-// store returns the volume of a new copy. A failure stops nothing: a full disk must not keep anybody
-// from restarting or saving a database, and others still see jobs and dumps.
-func (k keeper) store(ctx context.Context) (volume string) {
-	ctx, cancel := bound.Silence(context.WithoutCancel(ctx), answerLimit)
-	defer cancel()
-
-	k.claim.At = time.Now().UTC()
-	stored := k.claim.Record()
-	if err := k.engine.AddRecord(ctx, stored); err != nil {
-		slog.Warn("could not tell other machines of a run", "run", k.claim.Run, "error", err)
-	}
-	return stored.Volume
-}
-
-// renewUntilDone keeps the first copy throughout, so that no list of volumes falls between two renewals.
-func (k keeper) renewUntilDone(ctx context.Context, first string) {
-	var latest []string
-	for retry.Sleep(ctx, record.ClaimRenewal) == nil {
-		next := k.store(ctx)
-		removeClaims(ctx, k.engine, latest)
-		latest = []string{next}
-	}
-	removeClaims(ctx, k.engine, append(latest, first))
-}
-
-func removeClaims(ctx context.Context, e *docker.Engine, volumes []string) {
-	ctx, cancel := bound.Silence(context.WithoutCancel(ctx), answerLimit)
-	defer cancel()
-	for _, name := range volumes {
-		_ = e.RemoveVolume(ctx, name) // or the next run finds it void
-	}
-}
-
 // removeVoidClaims removes those that the last look has found.
 func (s *search) removeVoidClaims(ctx context.Context) {
 	for name, volumes := range s.void {
 		e, _ := s.engines.Engine(name)
-		removeClaims(ctx, e, volumes)
+		record.RemoveClaims(ctx, e, volumes...)
 	}
 }
 
@@ -94,7 +57,8 @@ const clockDoubt = 10 * time.Minute
 
 // findStandingClaims returns the claims of other runs that are still alive, and notes the rest as void.
 func (s *search) findStandingClaims(ctx context.Context, engine string, records []docker.Record) (standing []record.Claim) {
-	claims := record.Claims(records)
+	isOfLock := func(c record.Claim) bool { return len(c.Accesses) == 0 } // whoever takes the lock removes it
+	claims := slices.DeleteFunc(record.Claims(records), isOfLock)
 	alive := map[string]bool{}
 	for _, c := range claims {
 		if c.Run != s.run && s.showsLife(ctx, c) {

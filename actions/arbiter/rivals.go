@@ -132,14 +132,18 @@ func (s *search) listJobs(engine string, pictures map[string]sharing.Picture) (w
 	for _, name := range slices.Sorted(maps.Keys(pictures)) {
 		for _, c := range pictures[name].Containers {
 			job := impact.Role{Container: c}
-			if job.Kind() != fleet.Job || !job.Active() || job.Run() == s.run {
+			if job.Kind() != fleet.Job || !job.Active() {
+				continue
+			}
+			service, run := findOwnerOf(job, pictures[name])
+			if run == s.run {
 				continue
 			}
 
-			for _, t := range findDataOf(job, engine, on) {
+			for _, t := range findDataOf(job, service, engine, on) {
 				work = append(work, actions.Rival{
 					Access: actions.Access{Mode: actions.Migrating, Target: t},
-					Run:    job.Run(),
+					Run:    run,
 					What:   "the job " + impact.ContainerTarget(c).String(),
 				})
 			}
@@ -148,9 +152,18 @@ func (s *search) listJobs(engine string, pictures map[string]sharing.Picture) (w
 	return work
 }
 
+// findOwnerOf returns a job's service, and the run that has started it. In place, a job belongs to its Compose project.
+func findOwnerOf(job impact.Role, on sharing.Picture) (service, run string) {
+	if service = job.Labels[fleet.LabelService]; service != "" {
+		return service, job.Run()
+	}
+	service = cmp.Or(record.Owners(job.Project, on.Containers, on.Records)...)
+	return service, record.Gather(service, on.Containers, on.Records).History.Change.Run
+}
+
 // findDataOf returns the stores of a job's service on an engine, and the volumes that the job writes to.
-func findDataOf(job impact.Role, engine string, on sharing.Picture) (data []fleet.Target) {
-	has := record.Gather(job.Labels[fleet.LabelService], on.Containers, on.Records)
+func findDataOf(job impact.Role, service, engine string, on sharing.Picture) (data []fleet.Target) {
+	has := record.Gather(service, on.Containers, on.Records)
 	for _, c := range on.Containers {
 		isAdopted := slices.ContainsFunc(has.Containers, func(own *docker.Container) bool { return own.ID == c.ID })
 		if isStore(c, has.History.ComposeProject()) && !isAdopted {

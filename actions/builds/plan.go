@@ -147,6 +147,11 @@ func (all mutexes) Lock(ctx context.Context, run actions.RunRecord) error {
 	return nil
 }
 
+// KeepAlive implements actions.LapsingMutex. The loss of one lock ends the run.
+func (all mutexes) KeepAlive(ctx context.Context, run actions.RunRecord) error {
+	return services.KeepAlive(ctx, run, all...)
+}
+
 func (all mutexes) Unlock(ctx context.Context, run actions.RunRecord) (err error) {
 	for _, m := range all {
 		err = errors.Join(err, m.Unlock(ctx, run))

@@ -57,6 +57,6 @@ func unfinishedChangeProblems(s *Service) []Problem {
 		p.Severity = Warning
 		p.Text = "a release was not finished, so nothing has watched it"
 	}
-	p.Advise("resume that run, or run %s", advice.Action("service.rollback", s.Target()))
+	p.Advise("deploy again, resume that run, or run %s", advice.Action("service.rollback", s.Target()))
 	return []Problem{p}
 }

@@ -94,12 +94,9 @@ func hasSavedWhatItOverwrites(run actions.RunRecord) bool {
 
 // hasFreshClaim reports whether a run of another machine has lately shown that it is alive.
 func hasFreshClaim(s *Service, state *watch.State, run string, now time.Time) bool {
-	const readingAge = time.Minute
-	isFresh := func(c record.Claim) bool { return c.Run == run && now.Sub(c.At) < record.ClaimLife+readingAge }
-
 	return slices.ContainsFunc(s.Engines, func(engine string) bool {
 		entry, _ := state.Entry("docker/" + engine)
 		facts, isRead := entry.Facts.(*docker.Facts)
-		return isRead && slices.ContainsFunc(record.Claims(facts.Records), isFresh)
+		return isRead && record.IsAlive(run, facts.Records, now)
 	})
 }

@@ -64,3 +64,5 @@ func (c conductor) StillOwned() error {
 	c.run.noticeTakeovers()
 	return context.Cause(c.Owned())
 }
+
+func (c conductor) IsOverridden() bool { return c.run.overridden }

@@ -25,6 +25,8 @@ type run struct {
 	starting     context.Context // ends once no new steps may start
 	stopStarting context.CancelFunc
 
+	stopRenewing func() // of a LapsingMutex; nil until that is held
+
 	began         time.Time
 	overridden    bool // this execution has an override
 	owns          ownerships

@@ -58,6 +58,9 @@ func (x *run) finish(todo int) {
 	x.mu.Unlock()
 
 	err := x.record(rest...)
+	if x.plan.Tidy != nil {
+		x.plan.Tidy()
+	}
 	x.unlock(&end)
 	if lost := x.unrecorded(); lost != nil {
 		end.note(fmt.Sprintf("this run was not recorded: %v", lost))
@@ -149,8 +152,10 @@ func describeWaysOn(r *actions.RunRecord) string {
 		return ""
 	case r.Back:
 		return " Retry the rollback or resume the run."
-	case r.CanUndo():
+	case verdict.UndoingHelps(r):
 		return " Resume the run or roll it back."
+	case r.CanUndo():
+		return " You can resume the run."
 	}
 	return " Nothing can be rolled back; you can resume the run."
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/backends/base/safe"
 )
 
 // mutexTimeout is the timeout for acquiring or releasing a Mutex.
@@ -18,12 +19,34 @@ func (x *run) lock(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, mutexTimeout)
 	defer cancel()
-	return x.plan.Mutex.Lock(ctx, x.picture())
+	if err := x.plan.Mutex.Lock(ctx, x.picture()); err != nil {
+		return err
+	}
+
+	if m, lapses := x.plan.Mutex.(actions.LapsingMutex); lapses {
+		x.keepAlive(m)
+	}
+	return nil
+}
+
+func (x *run) keepAlive(m actions.LapsingMutex) {
+	held, stop := context.WithCancel(context.Background())
+	var renewing safe.Group
+	renewing.Go("renew the lock of run "+x.id, func() { x.noteEnding(m.KeepAlive(held, x.picture())) })
+
+	x.stopRenewing = func() {
+		stop()
+		renewing.Wait()
+	}
 }
 
 // unlock releases the mutex. An interrupted run keeps it, so that no other run can intervene
 // before it is resumed. One that has paused has left nothing half done.
 func (x *run) unlock(end *ending) {
+	if x.stopRenewing != nil {
+		x.stopRenewing()
+	}
+
 	neverActed := x.begun() == 0 && !x.plan.Continues()
 	keeps := end.status == actions.Interrupted && !x.isPaused() && !neverActed
 	if x.plan.Mutex == nil || x.refused != nil || keeps {

@@ -19,8 +19,11 @@ import (
 // UnfinishedRestore blocks a plan that would use the data that a restore has left halfway. A new plan for
 // a service has read the record anyway; RestoreGuard reads it for all others.
 func (t *Tell) UnfinishedRestore(s fleet.Service, h record.History) {
-	if h.Restore.Unfinished {
-		run := sanitize.Line(h.Restore.Run)
+	switch run := sanitize.Line(h.HalfRestoredBy()); {
+	case run == "":
+	case !h.Restore.Unfinished:
+		t.Add("restore/unfinished", actions.Block, s.Name, "its data may be incomplete: run %s has not finished putting it back. Deploy again, or run: %s", run, advice.Action("service.rollback", s.Target()))
+	default:
 		t.Add("restore/unfinished", actions.Block, s.Name, "its data may be incomplete: the restore in run %s has not finished. "+
 			"If the data is right, make a backup with --override. Otherwise restore again, or where that run began: %s", run, advice.Command("runs rollback", run))
 	}
@@ -44,7 +47,9 @@ func RestoreGuard(w World) actions.Guard {
 			for _, name := range record.Services(nil, on.Records) {
 				has := record.Gather(name, on.Containers, on.Records)
 				usesData := func(target fleet.Target) bool { return usesRestoredData(target, name, has, on) }
-				if has.History.Restore.Unfinished && slices.ContainsFunc(started[engine], usesData) {
+				lock, _ := p.Mutex.(Lock)
+				completesIt := lock.Service.InPlace && lock.Moves && !has.History.Restore.Unfinished
+				if !completesIt && slices.ContainsFunc(started[engine], usesData) {
 					t.UnfinishedRestore(fleet.Service{Name: name}, has.History)
 				}
 			}
@@ -111,6 +116,9 @@ func usesRestoredData(t fleet.Target, service string, has record.Holdings, on sh
 	}
 
 	restore := has.History.Restore
+	if has.History.Change.Restoring != "" { // the files of its databases are being replaced too
+		has.Containers = slices.Concat(has.Containers, has.Project)
+	}
 	isOfRelease := slices.ContainsFunc(has.Containers, func(own *docker.Container) bool { return own.ID == c.ID })
 	newlyMountsData := !IsActive(c) && MountsAny(c, restore.Volumes...) && !slices.Contains(restore.Servers, c.Name)
 	return isOfRelease || slices.Contains(restore.Stopped, c.ID) || newlyMountsData

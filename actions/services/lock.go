@@ -23,8 +23,8 @@ import (
 // lockImage is the empty image from which lock containers are created.
 const lockImage = docker.LockImage
 
-// lockFor is how long a lock container is assumed to belong to a live run. A run that dies leaves
-// its lock container behind; after this time, other runs may take it over.
+// lockFor is how long the lock container of an earlier release, which renews no claim, is assumed
+// to belong to a live run.
 const lockFor = 2 * time.Hour
 
 // claimLimit is the timeout for checking the lock after a build. It is long because no user
@@ -65,6 +65,9 @@ type Lock struct {
 	Deploys bool
 	Moves   bool   // the run moves users
 	Rival   string // the run that this one takes over from
+
+	// CheckLive is called once the lock is held, and fails if the live release is not the one that the plan saw. It may be nil.
+	CheckLive func(context.Context, actions.RunRecord) error
 }
 
 func (l Lock) name() string { return "ringside-lock-" + l.Service.Name }
@@ -96,6 +99,13 @@ func (l Lock) Lock(ctx context.Context, run actions.RunRecord) error {
 	}
 	if got == 0 && !l.Back {
 		return fmt.Errorf("cannot lock service %s on any of its engines: %w", l.Service.Name, errors.Join(silent...))
+	}
+
+	if l.CheckLive != nil && !run.Back {
+		if err := l.CheckLive(ctx, run); err != nil {
+			_ = l.Unlock(ctx, run) // or it lapses
+			return fmt.Errorf("%w; %w", actions.ErrBlocked, err)
+		}
 	}
 	return nil
 }
@@ -163,6 +173,9 @@ func (l Lock) take(ctx context.Context, e *docker.Engine, run actions.RunRecord)
 		if err := e.Remove(ctx, c.ID, true, false); err != nil && !docker.IsNotFound(err) {
 			return err
 		}
+		if !l.Back && !run.Back && l.dismiss(ctx, e, c, run.ID) {
+			l.Rival = c.Labels[fleet.LabelRun]
+		}
 	}
 	return fmt.Errorf("engine %s: the lock container %s keeps changing", e.Spec().Name, l.name())
 }
@@ -177,6 +190,7 @@ func (l Lock) spec(run actions.RunRecord) docker.Spec {
 	} {
 		s.SetLabel(k, v)
 	}
+	s.SetLabel(record.LabelRenewed, "true")
 	if l.To != "" && !run.Back {
 		s.SetLabel(lockTo, string(l.To))
 		s.SetLabel(lockDeploys, strconv.FormatBool(l.Deploys))
@@ -244,6 +258,12 @@ func (l Lock) Unlock(ctx context.Context, run actions.RunRecord) error {
 
 	var wg safe.Group
 	for _, m := range locks {
+		if mayHaveLeftovers := run.Earlier != nil || l.Rival != ""; m.err == nil && mayHaveLeftovers {
+			wg.Go("remove the claims of "+run.ID, func() {
+				records, _ := m.engine.Records(ctx) // they do no harm
+				removeLockClaims(ctx, m.engine, records, run.ID, l.Rival)
+			})
+		}
 		if m.err == nil && hasNews {
 			wg.Go("record the outcome of "+run.ID, func() {
 				_ = Amend(ctx, m.engine, l.Service.Name, func(h *record.History) { *h = record.Merge(*h, learned) }) // the ledger has it too
@@ -288,7 +308,12 @@ func (t *Tell) Locks(ctx context.Context, env *actions.Env, w World, s fleet.Ser
 			}
 			continue
 		}
-		level, what := judge(ctx, env, lock)
+		level, what := judge(ctx, env, s, m.is)
+		if mayLapse := what == askTheHolder && record.IsRenewed(m.is); mayLapse && t.seesLapse(ctx, m) {
+			level, what = actions.Note, "that run no longer shows a sign of life; taking over its lock"
+		} else if mayLapse {
+			what += "; if that run has died, its lock lapses within two minutes"
+		}
 		t.locked(s, lock, level, what)
 	}
 	return takeover
@@ -309,10 +334,13 @@ func inLedger(ctx context.Context, env *actions.Env, run string) bool {
 	return slices.ContainsFunc(held, func(l actions.Lock) bool { return l.Run == run })
 }
 
+// askTheHolder is the advice for a lock whose run this machine cannot look up.
+const askTheHolder = "ask them, or override to take over the lock"
+
 // judge returns the finding level and advice for a lock container. The ledger knows whether local
-// runs and the team's are alive. Another account's process can be looked up; for other machines,
-// only the lock container's age is known.
-func judge(ctx context.Context, env *actions.Env, l actions.Lock) (actions.Level, string) {
+// runs and the team's are alive, and another account's process can be looked up.
+func judge(ctx context.Context, env *actions.Env, s fleet.Service, c *docker.Container) (actions.Level, string) {
+	l := heldBy(s, c)
 	if env.Ledger != nil {
 		run, err := env.Ledger.Run(ctx, l.Run)
 		isKnown := l.Actor.Host == env.Actor.Host || env.Team != nil || run.Actor.SharesMachine(env.Actor)
@@ -326,10 +354,10 @@ func judge(ctx context.Context, env *actions.Env, l actions.Lock) (actions.Level
 	if l.Actor.SharesMachine(env.Actor) && ledger.HasEnded(l.Actor) {
 		return actions.Warn, "its process has ended, and left that run unfinished; taking over its lock"
 	}
-	if time.Since(l.Since) > lockFor {
+	if !record.IsRenewed(c) && time.Since(l.Since) > lockFor {
 		return actions.Warn, fmt.Sprintf("the lock is more than %s old; taking it over", human.Span(lockFor))
 	}
-	return actions.Block, "ask them, or override to take over the lock"
+	return actions.Block, askTheHolder
 }
 
 // Busy describes who has locked a service, on this machine or another. It returns "" if no

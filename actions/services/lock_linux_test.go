@@ -34,7 +34,7 @@ func TestAColleaguesReleaseInPlace(t *testing.T) {
 		blog := fleet.Service{Name: "blog", InPlace: true, Engines: []string{"a"}}
 		spec := Lock{Service: blog, Moves: true}.spec(actions.RunRecord{ID: "1", Actor: c.holder})
 		lock := &docker.Container{Labels: spec.Config.Labels, Created: time.Now()}
-		if got, why := judge(t.Context(), &actions.Env{Actor: self}, heldBy(blog, lock)); got != c.lock {
+		if got, why := judge(t.Context(), &actions.Env{Actor: self}, blog, lock); got != c.lock {
 			t.Errorf("%s: its lock is a %v (%s), want a %v", name, got, why, c.lock)
 		}
 

@@ -221,6 +221,8 @@ func judgeAnswer(g fleet.Gate, a traffic.Answer, err error) string {
 		return err.Error()
 	case a.Cached:
 		return fmt.Sprintf("GET %s was served from a cache", g.Path)
+	case !g.Accepts(a.Status) && WantsLogin(a.Status):
+		return fmt.Sprintf("GET %s returned %d, expected %s; if that is right, set \"status: %[2]d\" under gate: in ringside.yaml", g.Path, a.Status, g.Expected())
 	case !g.Accepts(a.Status):
 		return fmt.Sprintf("GET %s returned %d, expected %s", g.Path, a.Status, g.Expected())
 	case g.Latency > 0 && a.Took > g.Latency:

@@ -5,10 +5,8 @@ import (
 	"errors"
 	"net/http"
 	"path/filepath"
-	"time"
 
 	"ringside/actions/impact"
-	"ringside/backends/base/retry"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
 	"ringside/backends/traffic"
@@ -17,21 +15,17 @@ import (
 // AwaitSite waits until the live release answers as its gate demands. If no request reaches it, that is no
 // error, and the result says why.
 func AwaitSite(ctx context.Context, w World, s fleet.Service, live fleet.Colour) (unchecked string, _ error) {
-	giveUp := time.Now().Add(s.Gate.Within)
-	for {
+	wait := Wait{Within: s.Gate.Within, Ask: func(ctx context.Context) error {
 		fault, unreached := askSite(ctx, w, s, live)
-		switch {
-		case unreached != nil:
-			return fleet.Reason(unreached), nil
-		case fault == "":
-			return "", nil
-		case time.Now().After(giveUp):
-			return "", errors.New(fault)
+		if unreached != nil {
+			unchecked = fleet.Reason(unreached)
+		} else if fault != "" {
+			return errors.New(fault)
 		}
-		if err := retry.Sleep(ctx, endedPace); err != nil {
-			return "", err
-		}
-	}
+		return nil
+	}}
+	err := wait.UntilAnswered(ctx)
+	return unchecked, err
 }
 
 // askSite asks through the proxies. If they give no answer of the application's, as behind a login, it asks that itself.

@@ -53,7 +53,7 @@ func (t *Tell) TakeOver(ctx context.Context, env *actions.Env, w World, s fleet.
 			continue
 		}
 		lock, to := heldBy(s, m.is), fleet.Colour(m.is.Labels[lockTo])
-		level, _ := judge(ctx, env, lock)
+		level, _ := judge(ctx, env, s, m.is)
 		if level != actions.Block || lock.Building || to != fleet.Blue && to != fleet.Green {
 			continue
 		}
@@ -102,11 +102,14 @@ type yielding struct {
 	since string // when this execution was planned, as a run ID
 	taken atomic.Pointer[actions.TakenOver]
 	held  sync.Map // the run's actions.Lock, by the engine on which it was seen
+
+	lastLook atomic.Int64 // Unix time, which also passes while a laptop sleeps
 }
 
 // Yield makes a run's steps stop, and undo nothing, once a rollback has taken over.
 func (l Lock) Yield(run string, steps []actions.Step) {
 	y := &yielding{lock: l, run: run, since: actions.NewID(time.Now())}
+	y.lastLook.Store(time.Now().Unix())
 
 	// A rollback may have come and gone while a deploy with a job waited for its turn.
 	var mayHaveWaited atomic.Bool
@@ -142,23 +145,31 @@ func (y *yielding) look(ctx context.Context, limit time.Duration) bool {
 			y.explainLoss(ctx, m.engine)
 		case m.is.Labels[fleet.LabelRun] == y.run:
 			y.held.Store(m.engine, heldBy(y.lock.Service, m.is))
+			y.lastLook.Store(time.Now().Unix())
 		case m.is.Labels[lockTookOver] == y.run:
 			by := heldBy(y.lock.Service, m.is)
 			y.taken.Store(new(actions.TakenOverBy(actions.RunRecord{ID: by.Run, Title: by.Title, Actor: by.Actor})))
+		default: // whoever took over may have been followed by others
+			y.readTakeover(ctx, m.engine)
 		}
 	}
 	return y.taken.Load() != nil
 }
 
-// explainLoss finds out why an engine has no lock container. If no rollback has come and gone, it was
-// pruned, and is put back.
-func (y *yielding) explainLoss(ctx context.Context, e *docker.Engine) {
+// readTakeover looks in the service's record for a run that has taken over, and has ended since.
+func (y *yielding) readTakeover(ctx context.Context, e *docker.Engine) (isRead bool) {
 	records, err := e.Records(ctx)
 	if last := record.Gather(y.lock.Service.Name, nil, records).History.Takeover; last.From == y.run && last.By > y.since {
 		y.taken.Store(new(actions.TakenOver("run " + last.By + " took over")))
 	}
+	return err == nil
+}
 
-	if seen, ok := y.held.Load(e); ok && err == nil && y.taken.Load() == nil {
+// explainLoss finds out why an engine has no lock container. If no other run has come and gone, it was
+// pruned, and is put back.
+func (y *yielding) explainLoss(ctx context.Context, e *docker.Engine) {
+	isRead := y.readTakeover(ctx, e)
+	if seen, ok := y.held.Load(e); ok && isRead && y.taken.Load() == nil {
 		was := seen.(actions.Lock)
 		_ = y.lock.take(context.WithoutCancel(ctx), e, actions.RunRecord{ID: y.run, Title: was.Title, Actor: was.Actor}) // it must not appear after the run's end
 	}
@@ -167,6 +178,10 @@ func (y *yielding) explainLoss(ctx context.Context, e *docker.Engine) {
 func (y *yielding) untilTaken(act func(context.Context, actions.Progress) error) func(context.Context, actions.Progress) error {
 	return func(ctx context.Context, pr actions.Progress) error {
 		gaveWay := actions.Notes{noteInconclusive: {"true"}, actions.NoteGaveWay: {"true"}}
+		if mayHaveSlept := time.Since(time.Unix(y.lastLook.Load(), 0)) > record.ClaimLife; mayHaveSlept {
+			y.look(ctx, claimLimit)
+			y.lastLook.Store(time.Now().Unix())
+		}
 		if why := y.taken.Load(); why != nil {
 			pr.Note(gaveWay)
 			return actions.NothingDone(*why)

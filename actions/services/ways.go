@@ -107,9 +107,8 @@ func (w Way) open(ctx context.Context, world World, s fleet.Service, c fleet.Col
 	x.ask = func(ctx context.Context) (traffic.Answer, error) { return ask(ctx, s.Gate.Path) }
 	x.visit = func(ctx context.Context) (traffic.Answer, error) {
 		site := cmp.Or(header.Get("X-Forwarded-Proto"), "http") + "://" + host
-		return traffic.Follow(site, s.Gate.Path, func(path, cookie string) (traffic.Answer, error) {
-			return traffic.At(route.Dial, host, traffic.WithCookie(header, cookie))(ctx, path)
-		})
+		seen, err := traffic.Visitor{Site: site, Header: header, Dial: route.Dial}.Visit(ctx, s.Gate.Path)
+		return seen.Answer, err
 	}
 	return x, nil
 }

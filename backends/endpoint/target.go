@@ -83,7 +83,7 @@ func Of(f *fleet.Fleet) (out []Target) {
 		if slices.ContainsFunc(out, func(t Target) bool { return t.Service == s.Name }) {
 			continue
 		}
-		if own := s.OwnProxy.URL; strings.HasPrefix(own, "https:") {
+		if own := s.OwnProxy.URL; strings.HasPrefix(own, "https:") || isForUsers(own) {
 			t := Target{Endpoint: fleet.Endpoint{Name: s.Name, Environment: s.Environment, Service: s.Name, URL: own + s.Gate.Path}, proxied: proxied(own)}
 			if asksLikeGate(s.Gate) {
 				t.gate = &s.Gate
@@ -216,4 +216,10 @@ func (t Target) prober() (p *prober, err error) {
 	}
 	p.roots = roots
 	return p, nil
+}
+
+// isForUsers reports whether a URL means the same on this machine as on its server.
+func isForUsers(text string) bool {
+	u, _, err := fleet.ParseEndpointURL(text)
+	return err == nil && u.Hostname() != "localhost" && !net.ParseIP(u.Hostname()).IsLoopback()
 }

@@ -151,6 +151,7 @@ ringside services history shop -o json | grep -om1 '"run": *"[^"]*' | head -n 1 
 }
 
 // After a kill or a cut connection in any step, each way out ends with a working site and every row.
+// So does a failing release after it.
 func TestRealSiteInPlaceInterrupted(t *testing.T) {
 	needsAllTests(t)
 	b := startShape(t, "n8n")
@@ -160,7 +161,7 @@ func TestRealSiteInPlaceInterrupted(t *testing.T) {
 	const cut = "ss -K dport = :22"
 	live, rows := 1, 0
 	for i, done := range []string{"pull and build", "store the release", "close the site", "save its data", "put its files", "with Compose", "test [12]", "open the site"} {
-		for k, way := range []string{"resume", "rollback"} {
+		for k, way := range []string{"resume", "rollback", "deploy again"} {
 			b.addRow()
 			rows++
 			b.setVersion(3 - live)
@@ -170,17 +171,26 @@ func TestRealSiteInPlaceInterrupted(t *testing.T) {
 			}
 			run := b.interrupt(" done .*"+done, accident)
 
-			if way == "rollback" && i > 1 && i%2 == 1 {
+			switch {
+			case way == "deploy again":
+				b.shell("ringside deploy shop --swap --yes --accept compose/older")
+			case way == "rollback" && i > 1 && i%2 == 1:
 				b.shell("ringside rollback shop --yes --reason test")
-			} else {
+			default:
 				b.shell("ringside runs " + way + " " + run + " --yes --reason test")
 			}
-			if way == "resume" {
+			if way != "rollback" {
 				live = 3 - live
 			}
 			t.Logf("%s after %q", way, done)
 			b.expectPage(live, rows)
 		}
+
+		b.addRow()
+		rows++
+		b.setVersion(3)
+		b.expect("! ringside deploy shop --swap --yes --reason test", "Its data is as it was before")
+		b.expectPage(live, rows)
 	}
 
 	b.setVersion(3)

@@ -101,6 +101,9 @@ func (p saving) saveAndRecord(ctx context.Context, s *saver) (m Manifest, err er
 	if restore := s.found.History.Restore; restore.Unfinished && restore.Run != p.Despite {
 		return m, fmt.Errorf("its data may be incomplete: the restore in run %s has not finished", restore.Run)
 	}
+	if err := checkNotBetweenReleases(s.found); err != nil && s.found.History.Change.Run != p.Despite {
+		return m, err
+	}
 	if err := s.endEarlierPause(ctx, s.found.Estate); err != nil {
 		return m, err
 	}

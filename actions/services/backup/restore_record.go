@@ -49,7 +49,14 @@ func (r *restorer) recordUnfinished(ctx context.Context, _ actions.Progress) err
 }
 
 func (r *restorer) recordFinished(ctx context.Context, _ actions.Progress) error {
-	return r.amendRecord(ctx, func(h *record.History) { h.Restore = record.Restore{Run: r.Run, Jobs: r.Jobs} })
+	return r.amendRecord(ctx, func(h *record.History) {
+		h.Restore = record.Restore{Run: r.Run, Jobs: r.Jobs}
+		if h.Change.IsUnfinished() { // its copy must not displace this data unasked
+			h.Change.Private = false
+			h.Change.Restoring = ""
+			h.Change.Serial++
+		}
+	})
 }
 
 // recordUndone leaves the record to a later restore, if there is one.

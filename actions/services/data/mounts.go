@@ -1,6 +1,7 @@
 package data
 
 import (
+	"slices"
 	"strings"
 
 	"ringside/backends/base/lazyregexp"
@@ -44,4 +45,13 @@ func FindMountOf(mounts []docker.Storage, at string) (found docker.Storage, ok b
 		}
 	}
 	return found, found.Path != ""
+}
+
+// IsKept reports whether a part with the given mounts still has some data. It may have moved to another path,
+// unless other data takes its place.
+func IsKept(had docker.Storage, mounts []docker.Storage) bool {
+	if i := slices.IndexFunc(mounts, func(m docker.Storage) bool { return m.Path == had.Path }); i >= 0 {
+		return mounts[i].Source() == had.Source()
+	}
+	return slices.ContainsFunc(mounts, func(m docker.Storage) bool { return m.Source() == had.Source() })
 }

@@ -34,6 +34,7 @@ type Source struct {
 
 	Owner    *docker.Container `json:"-"` // the server, or a container that mounts the files
 	Mounts   []docker.Storage  `json:"-"` // those with an SQL server's data
+	Unread   bool              `json:"-"` // the engine failed to say what is at its path
 	Excepted bool              `json:"-"` // by the configuration
 }
 

@@ -166,9 +166,10 @@ func (v surveyor) addWritten(ctx context.Context, c *docker.Container, m docker.
 
 	if m.OnHost != "" {
 		mode, err := v.on.Engine.ModeOf(ctx, c.ID, m.Path)
-		if err != nil && !docker.IsNotFound(err) {
-			return err
+		if ctx.Err() != nil {
+			return ctx.Err()
 		}
+		source.Unread = err != nil && !docker.IsNotFound(err)
 		source.IsFile = err == nil && !mode.IsDir() && mode.Type() != fs.ModeSymlink
 		if source.IsFile && (!mode.IsRegular() || IsSetting(m.Path)) {
 			return nil

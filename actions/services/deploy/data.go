@@ -124,15 +124,15 @@ func (l dataCheck) findLiveStores(ctx context.Context) (stores []record.Store) {
 }
 
 // judgeMounts says how a part's mounts differ from the live one's, and blocks the plan if it leaves data
-// behind. inUse has all that the release mounts on the engine.
-func (l dataCheck) judgeMounts(engine string, live docker.Spec, today compose.Container, inUse []string) {
+// behind.
+func (l dataCheck) judgeMounts(engine, part string, live docker.Spec, today compose.Container) {
 	for _, was := range live.Storage() {
 		source, readOnly := today.SourceAt(was.Path)
 		switch old := sanitize.Line(was.Source()); {
 		case was.Unnamed, path.Clean(source) == was.Source(), today.Copies(was.Path):
 		case was.OnHost != "" && isLasting(today.Relatives, was.Path):
-		case data.IsIn(was) && !readOnly && !slices.Contains(inUse, was.Source()):
-			l.AddOnce("data/left", actions.Block, engine, "the live files of %s are in %s, and this release would get %s: mount that again, or move the data first", was.Path, old, cmp.Or(source, "none"))
+		case data.IsIn(was) && !readOnly && !data.IsKept(was, today.Storage()):
+			l.AddOnce("data/left", actions.Block, engine, "the live files of %s are in %s, and this release would get %s: mount that again in %s, or move the data first and override this", was.Path, old, cmp.Or(source, "none"), part)
 		default:
 			l.Lead("differs/mounts", l.s.Name, "%s was %s, and becomes %s", was.Path, old, cmp.Or(source, "part of the container"))
 		}
@@ -141,6 +141,15 @@ func (l dataCheck) judgeMounts(engine string, live docker.Spec, today compose.Co
 	for _, m := range today.Storage() {
 		if source, _ := live.SourceAt(m.Path); source == "" && !live.Copies(m.Path) {
 			l.Lead("differs/mounts", l.s.Name, "mounts %s at %s", m.Source(), m.Path)
+		}
+	}
+}
+
+// judgeMountsOfDropped blocks the plan if a part that is gone leaves data which nothing in the release mounts.
+func (l dataCheck) judgeMountsOfDropped(engine string, live docker.Spec, inUse []string) {
+	for _, was := range live.Storage() {
+		if data.IsIn(was) && !was.Unnamed && !slices.Contains(inUse, was.Source()) {
+			l.AddOnce("data/left", actions.Block, engine, "the live files of %s are in %s, and this release would get none: mount that again, or move the data first", was.Path, sanitize.Line(was.Source()))
 		}
 	}
 }

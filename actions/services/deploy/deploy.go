@@ -154,6 +154,7 @@ func (d *deployment) plan(env *actions.Env, s fleet.Service, p params) (*actions
 		p.drafts[pl.Engine] = &record.History{}
 	}
 	lock := services.Lock{World: d.World, Service: s, Takeover: p.Takeover, To: p.Colour, Deploys: true, Moves: p.Swap != nil}
+	lock.CheckLive = func(ctx context.Context, run actions.RunRecord) error { return p.checkLive(ctx, d.World, s, run) }
 
 	verb := "deploy"
 	if p.Swap != nil {
@@ -246,6 +247,27 @@ func (d *deployment) plan(env *actions.Env, s fleet.Service, p params) (*actions
 	p.addVerdict(s, plan.Steps)
 	lock.Yield(p.Run, plan.Steps)
 	return plan, nil
+}
+
+// checkLive refuses a plan that a colleague's release has overtaken. A resume may have moved the users itself, and
+// is left to the guards; what cannot be read is left to the steps.
+func (p params) checkLive(ctx context.Context, w services.World, s fleet.Service, run actions.RunRecord) error {
+	if run.Earlier != nil {
+		return nil
+	}
+	if p.Swap != nil {
+		w = services.Without{World: w, Silent: p.Swap.Silent, Deaf: p.Swap.Deaf}
+	}
+	st := services.Look(ctx, w, s)
+	if st.Live == "" {
+		return nil
+	}
+
+	live, isUniform := st.Colour(st.Live).Release()
+	if isUniform && live.Run != "" && live.Run != p.Was.Run {
+		return services.ChangedSincePlan(s, live.Run)
+	}
+	return nil
 }
 
 func (p params) move(s fleet.Service) actions.Move {

@@ -1,6 +1,7 @@
 package deploy
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -114,9 +115,11 @@ func (l differenceCheck) compareParts(ctx context.Context, engine string, live r
 		if !recorded || p.Nth > 1 {
 			continue
 		}
-		spec, stays := today[p.Role]
-		if l.data.judgeMounts(engine, sealed, spec, inUse); stays {
+		if spec, stays := today[p.Role]; stays {
+			l.data.judgeMounts(engine, cmp.Or(p.Role, l.s.Compose.Service), sealed, spec)
 			variables.Compare(sealed, live.Run, spec.Spec)
+		} else {
+			l.data.judgeMountsOfDropped(engine, sealed, inUse)
 		}
 	}
 }

@@ -38,7 +38,8 @@ func (l *planner) planAdoption(ctx context.Context) {
 	deploy.JudgeSandbox(&l.Tell, l.s.Engines[0], l.p.Project, l.now.picture.Containers)
 
 	web := l.now.predecessorOf(l.s, l.s.Compose.Service, l.p.Was.Run)
-	if web == nil || web.Labels[fleet.LabelService] != "" {
+	isStored := l.now.Change.IsUnfinished() && l.now.layoutOf(l.p.Was.Run) != nil // by the run that was cut short
+	if web == nil || web.Labels[fleet.LabelService] != "" || isStored {
 		return
 	}
 
@@ -105,7 +106,7 @@ func (at server) readProject(ctx context.Context, c *docker.Container) (doc comp
 func (r *run) adopt(ctx context.Context, w workshop, now state) (record.Release, error) {
 	release := services.RecordOf(r.Was, r.From)
 	release.Project = r.Project
-	release.Layout = &record.Layout{Directory: r.Directory, Data: []string{path.Dir(r.Directory)}} // no file there is ours to remove
+	release.Layout = &record.Layout{Directory: r.Directory, Port: r.Layout.Port, Data: []string{path.Dir(r.Directory)}} // no file there is ours to remove
 
 	web := cmp.Or(now.containersOf(r.s.Compose.Service)...)
 	if web == nil {
@@ -133,7 +134,7 @@ func (r *run) adopt(ctx context.Context, w workshop, now state) (record.Release,
 	}
 
 	if r.s.Traffic != nil && doc.Services[web.Service] != nil {
-		doc.Services[web.Service].Unpublish(r.s.Ports.Container)
+		doc.Services[web.Service].Unpublish(cmp.Or(r.Layout.Port, r.s.Ports.Container))
 	}
 	return release, cmp.Or(w.write(ctx, release.Run+"/manifest.json", manifest{}), w.write(ctx, release.Run+"/compose.json", doc))
 }

@@ -26,7 +26,7 @@ func (r *run) hasReturned(now state) bool {
 	case "":
 		return !r.isLive(now)
 	default:
-		return c.Run < r.Run || c.To == r.Was.Run
+		return r.checkAsPlanned(now) == nil || c.To == r.Was.Run
 	}
 }
 
@@ -62,7 +62,7 @@ func (r *run) goBack(ctx context.Context, pr actions.Progress) error {
 	case change.Run != r.Run:
 		return actions.NothingDone(advice.Errorf("the service has changed since this run; use %s", advice.Action(rollbackID, r.s.Target())))
 	case r.Migration && hasStarted && !restores:
-		return actions.NothingDone(r.offerData(fmt.Errorf("%s cannot run after the contract migration", r.oldName())))
+		return actions.NothingDone(actions.Stale(r.offerData(fmt.Errorf("%s cannot run after the contract migration", r.oldName()))))
 	}
 
 	if wasOpen {
@@ -71,6 +71,9 @@ func (r *run) goBack(ctx context.Context, pr actions.Progress) error {
 	saved := change.Restoring
 	if restores {
 		saved = change.Saved
+	}
+	if err := r.requireOldImages(ctx, now); err != nil {
+		return actions.NothingDone(err)
 	}
 	if err := r.withdraw(ctx, pr, now, saved); err != nil {
 		return err
@@ -93,19 +96,20 @@ func (r *run) goBack(ctx context.Context, pr actions.Progress) error {
 	return r.conclude(ctx, pr, r.Was.Run, record.Returned)
 }
 
+func (r *run) requireOldImages(ctx context.Context, now state) error {
+	if now.layoutOf(r.Was.Run) == nil {
+		return nil
+	}
+	_, old, err := r.load(ctx, r.Was.Run)
+	if err != nil {
+		return err
+	}
+	return r.requireImages(ctx, old)
+}
+
 // withdraw stops the new release, and puts saved data back, unless that is "".
 func (r *run) withdraw(ctx context.Context, pr actions.Progress, now state, saved string) error {
-	kept := now.layoutOf(r.Will.Run) // its databases, if no layout says otherwise
-	if now.layoutOf(r.Was.Run) != nil {
-		_, old, err := r.load(ctx, r.Was.Run)
-		if err == nil {
-			err = r.requireImages(ctx, old)
-		}
-		if err != nil {
-			return actions.NothingDone(err)
-		}
-		kept = old.Layout
-	}
+	kept := cmp.Or(now.layoutOf(r.Was.Run), now.layoutOf(r.Will.Run)) // its databases keep running
 
 	err := r.amend(ctx, func(c *record.Change) {
 		c.Phase = record.Returning
@@ -178,7 +182,7 @@ func (r *run) restartColour(ctx context.Context, pr actions.Progress) error {
 	if err = errors.Join(err, old.restorePolicies(ctx, release.doc)); err == nil {
 		err = old.test(ctx, pr)
 	}
-	return cmp.Or(err, r.switchProxies(ctx, r.From, nil))
+	return errors.Join(err, r.switchProxies(ctx, r.From, nil)) // also after a failed test: the other port has nothing
 }
 
 func (r *run) describeReturn(change record.Change, hasStarted, restored bool) string {
@@ -193,6 +197,10 @@ func (r *run) describeReturn(change record.Change, hasStarted, restored bool) st
 	case !hasStarted, change.Saved == "", r.isRollback():
 		return text
 	}
+	what := "it"
+	if change.Unsaved != nil {
+		what = "all but " + human.Few(change.Unsaved, 3)
+	}
 	withData := advice.Action(rollbackID, r.s.Target()).WithFlag(withDataArg.Name)
-	return fmt.Sprintf("%s The data stays as %s left it; to put it back, run: %s", text, r.newName(), withData)
+	return fmt.Sprintf("%s The data stays as %s left it; to put %s back, run: %s", text, r.newName(), what, withData)
 }

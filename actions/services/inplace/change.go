@@ -50,13 +50,23 @@ func (r *run) load(ctx context.Context, release string) (state, *stored, error) 
 	return now, &stored{*now.Release(release), doc}, nil
 }
 
-// amend changes the Change on the server.
+// amend changes the run's Change on the server. Once another run has begun its own, this one may do nothing more.
 func (r *run) amend(ctx context.Context, change func(*record.Change)) error {
-	return services.Amend(ctx, r.engine, r.s.Name, func(h *record.History) {
+	return r.amendHistory(ctx, func(h *record.History) { change(&h.Change) })
+}
+
+func (r *run) amendHistory(ctx context.Context, change func(*record.History)) error {
+	var overtaken error
+	err := services.Amend(ctx, r.engine, r.s.Name, func(h *record.History) {
+		if other := h.Change.Run; other != r.Run && other != "" {
+			overtaken = services.ChangedSincePlan(r.s, other)
+			return
+		}
 		serial := h.Change.Serial
-		change(&h.Change)
+		change(h)
 		h.Change.Serial = serial + 1
 	})
+	return errors.Join(err, overtaken)
 }
 
 func (r *run) reach(ctx context.Context, phase record.Phase) error {
@@ -77,7 +87,11 @@ func (r *run) close(ctx context.Context, pr actions.Progress) error {
 	}
 
 	begun := r.beginChange(now)
-	if err := r.amend(ctx, func(c *record.Change) { *c = begun }); err != nil {
+	err = services.Amend(ctx, r.engine, r.s.Name, func(h *record.History) {
+		begun.Serial = h.Change.Serial + 1
+		h.Change = begun
+	})
+	if err != nil {
 		return err
 	}
 	if err := r.stopFor(ctx, to.Layout, now.layoutOf(r.Was.Run), now.layoutOf(now.Change.To)); err != nil {
@@ -89,8 +103,8 @@ func (r *run) close(ctx context.Context, pr actions.Progress) error {
 
 // proveWay checks all that the release needs, while users still have the old one.
 func (r *run) proveWay(ctx context.Context, now state, to *stored) error {
-	if c := now.Change; c.Run > r.Run && c.Phase != record.Returned && c.To != r.Was.Run {
-		return fmt.Errorf("run %s has changed the service since; make a new plan", c.Run)
+	if err := r.checkAsPlanned(now); err != nil && r.Rival == "" {
+		return err
 	}
 	if err := r.requireImages(ctx, to); err != nil {
 		return err
@@ -118,7 +132,7 @@ func (r *run) requireImages(ctx context.Context, of *stored) error {
 	return nil
 }
 
-// beginChange carries on from an unfinished change, whose copy is the last that an old release has accepted.
+// beginChange saves afresh. Only a rollback and a resume meet an unfinished change, and they need its copy.
 func (r *run) beginChange(now state) record.Change {
 	before := now.Change
 	c := record.Change{
@@ -127,6 +141,7 @@ func (r *run) beginChange(now state) record.Change {
 		From:      r.Was.Run,
 		To:        r.Will.Run,
 		Colour:    r.To,
+		Back:      r.isRollback(),
 		Phase:     record.Begun,
 		Since:     time.Now(),
 		Job:       before.Job,
@@ -146,9 +161,9 @@ func (r *run) beginChange(now state) record.Change {
 	return c
 }
 
-// findStopping returns all that runs of some releases, but for the databases that the first keeps. A part that is
+// findReplaced returns the containers of some releases, but for the databases that the first keeps. A part that is
 // in none, such as one of a profile that was started by hand, is left alone.
-func findStopping(now state, to *record.Layout, others ...*record.Layout) []*docker.Container {
+func findReplaced(now state, to *record.Layout, others ...*record.Layout) []*docker.Container {
 	stopping := slices.Clone(now.colours)
 	for _, c := range now.members {
 		isOurs := c.Labels[labelPart] != "" || slices.ContainsFunc(append(others, to), func(l *record.Layout) bool { return l.Member(c.Service).Name != "" })
@@ -156,7 +171,7 @@ func findStopping(now state, to *record.Layout, others ...*record.Layout) []*doc
 			stopping = append(stopping, c)
 		}
 	}
-	return slices.DeleteFunc(stopping, func(c *docker.Container) bool { return !services.IsActive(c) })
+	return stopping
 }
 
 // stopFor ends any Compose that is still at work, and stops what is in the way of a release: databases last.
@@ -172,7 +187,10 @@ func (r *run) stopFor(ctx context.Context, to *record.Layout, others ...*record.
 	}
 
 	var clients, databases []*docker.Container
-	for _, c := range findStopping(now, to, others...) {
+	for _, c := range findReplaced(now, to, others...) {
+		if !services.IsActive(c) {
+			continue
+		}
 		if slices.ContainsFunc(append(others, to), func(l *record.Layout) bool { return l.Member(c.Service).Database }) {
 			databases = append(databases, c)
 		} else {
@@ -262,7 +280,7 @@ func (r *run) placeFiles(ctx context.Context, pr actions.Progress, now state, to
 		if err := w.moveCopies(ctx, copies, to.Run, now); err != nil {
 			return err
 		}
-		return w.ship(ctx, pr, to.Run, to.Layout.Data)
+		return w.ship(ctx, pr, to)
 	})
 }
 
@@ -280,7 +298,7 @@ func (r *run) startNew(ctx context.Context, pr actions.Progress) error {
 func (r *run) testNew(ctx context.Context, pr actions.Progress) error {
 	err := r.forward().test(ctx, pr)
 	if err != nil && r.isRollback() && r.Restore == "" && ctx.Err() == nil {
-		return r.offerData(err)
+		return actions.Stale(r.offerData(err))
 	}
 	return err
 }

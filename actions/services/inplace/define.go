@@ -43,12 +43,17 @@ func define(ctx context.Context, s fleet.Service, on compose.Server, image strin
 	d.layout = record.Layout{Directory: s.Compose.DirectoryOf(d.Document.Name), Data: slices.Sorted(maps.Keys(d.Data)), Routes: s.Routes}
 	d.layout.Unset = d.Unset
 	d.layout.Untracked = d.Untracked[:min(len(d.Untracked), maxUntracked)]
+	if ports := d.part(s.Compose.Service).Ports; s.Ports.Container == 0 && len(ports) == 1 {
+		s.Ports.Container = ports[0]
+		d.layout.Port = ports[0]
+	}
 	if err := d.check(s); err != nil {
 		return nil, err
 	}
 	if d.manifest, err = readManifest(d.files); err != nil {
 		return nil, err
 	}
+	d.addParents()
 	if err := d.nameImages(s, image); err != nil {
 		return nil, err
 	}
@@ -222,7 +227,7 @@ func Surprises(ctx context.Context, s fleet.Service) (list []string) {
 		return strings.Split(err.Error(), "\n")
 	}
 	for _, n := range append(d.Notes, d.findStaleAssets()...) {
-		if n.Risk != compose.Harmless {
+		if n.Risk != compose.Harmless || n.IsAboutShipping() {
 			list = append(list, n.Text)
 		}
 	}

@@ -19,12 +19,13 @@ import (
 	"ringside/backends/docker/compose"
 )
 
-// manifest describes shipped files, by their paths on the server: "MODE SHA256", "link TARGET" or "directory".
+// manifest describes shipped files, by their paths on the server: "MODE SHA256", "link TARGET", "directory" or "parent MODE".
 type manifest map[string]string
 
 const (
-	isDirectory = "directory"
-	isInFlux    = "?" // a run was replacing it, so whatever is there is ours
+	isDirectory  = "directory"
+	parentPrefix = "parent "
+	isInFlux     = "?" // a run was replacing it, so whatever is there is ours
 )
 
 // listFiles returns the files on this machine, by their paths on the server. A directory for data lends only its owner and mode.
@@ -59,6 +60,31 @@ func readManifest(files map[string]string) (manifest, error) {
 		}
 	}
 	return m, nil
+}
+
+// addParents leaves out the directories that a container sees, since that needs their owner too.
+func (d *definition) addParents() {
+	mounted := slices.Clone(d.layout.Data)
+	for _, part := range d.Parts {
+		mounted = append(mounted, part.Shipped...)
+	}
+	for dir, mode := range d.Parents {
+		if !isWithin(dir, mounted...) {
+			d.manifest[dir] = fmt.Sprintf("%s%o", parentPrefix, mode)
+		}
+	}
+}
+
+// listWritable returns the paths of the server that a release mounts for writing.
+func listWritable(doc compose.Document) (paths []string) {
+	for name := range doc.Services {
+		for _, m := range doc.Storage(name) {
+			if m.Written && m.OnHost != "" {
+				paths = append(paths, m.OnHost)
+			}
+		}
+	}
+	return paths
 }
 
 func isWithin(name string, dirs ...string) bool {
@@ -97,6 +123,7 @@ func (w workshop) upload(ctx context.Context, release string, files map[string]s
 // shipment is what it takes to give the project's directory the files of a release.
 type shipment struct {
 	sent, wanted manifest
+	writable     []string // see listWritable
 	put, remove  []string
 	conflicts    []string // changed both there and by the release
 }
@@ -108,6 +135,7 @@ func (s *shipment) compare(found map[string]string, data []string) {
 		isOurs := s.sent[name] == isInFlux || !exists || strings.HasSuffix(s.sent[name], " "+sum)
 
 		switch {
+		case s.wanted[name] == "" && strings.HasPrefix(s.sent[name], parentPrefix):
 		case s.wanted[name] == "":
 			if isOurs && !isWithin(name, data...) {
 				s.remove = append(s.remove, name)
@@ -124,15 +152,50 @@ func (s *shipment) compare(found map[string]string, data []string) {
 func (s *shipment) listChanged() []string {
 	all := slices.AppendSeq(slices.Collect(maps.Keys(s.sent)), maps.Keys(s.wanted))
 	slices.Sort(all)
-	return slices.DeleteFunc(slices.Compact(all), func(name string) bool { return s.sent[name] == s.wanted[name] })
+	return slices.DeleteFunc(slices.Compact(all), func(name string) bool { return s.sent[name] == s.wanted[name] || s.isDatabase(name) })
+}
+
+// isInWritable reports whether a container may have deleted a shipped path on purpose.
+func (s *shipment) isInWritable(name string) bool {
+	return slices.ContainsFunc(s.writable, func(dir string) bool { return s.isListed(dir) && isWithin(path.Dir(name), dir) })
+}
+
+func (s *shipment) isListed(name string) bool { return s.sent[name] != "" || s.wanted[name] != "" }
+
+// isDatabase finds those among the files of a release that an earlier version has stored.
+func (s *shipment) isDatabase(name string) bool {
+	return s.isInWritable(name) && compose.IsOfDatabase(name, s.isListed)
+}
+
+// listOrders returns the input of shipScript.
+func (s *shipment) listOrders(project string) (lines []string) {
+	for _, name := range s.remove {
+		lines = append(lines, "-"+name)
+	}
+	for _, name := range slices.Sorted(maps.Keys(s.wanted)) {
+		mode, isParent := strings.CutPrefix(s.wanted[name], parentPrefix)
+		_, isPut := slices.BinarySearch(s.put, name)
+
+		switch {
+		case isParent && isPut && name != project:
+			lines = append(lines, "^"+mode+name)
+		case isParent:
+			lines = append(lines, "~"+mode+name)
+		case isPut:
+			lines = append(lines, "+"+name)
+		case !s.isInWritable(name):
+			lines = append(lines, "="+name)
+		}
+	}
+	return lines
 }
 
 const sumScript = `while IFS= read -r f; do
 	if [ -f "$host$f" ] && [ ! -h "$host$f" ]; then printf '%s\000' "$host$f"; fi
 done | xargs -0 -r sha256sum`
 
-func (w workshop) planShipment(ctx context.Context, release string, data []string) (shipment, error) {
-	s := shipment{sent: manifest{}}
+func (w workshop) planShipment(ctx context.Context, release string, doc compose.Document, data []string) (shipment, error) {
+	s := shipment{sent: manifest{}, writable: listWritable(doc)}
 	if err := w.load(ctx, "shipped.json", &s.sent); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return s, err
 	}
@@ -154,12 +217,24 @@ func (w workshop) planShipment(ctx context.Context, release string, data []strin
 	return s, err
 }
 
-// shipScript reads lines of - (remove), + (put) or = (put if it is missing), and a path. A directory that exists keeps its owner.
+// shipScript reads lines of a sign and a path. A directory that exists keeps its owner.
+//
+//   - remove it, unless it is a database in use
+//   - put it
+//     =       if it is missing, put it with all that it contains
+//     ~MODE   make that directory
+//     ^MODE   likewise, and close one that is still as mkdir has left it
 const shipScript = `while IFS= read -r line; do
-	from=$1/files${line#?} to=$host${line#?}
-	case $line in
-	-*) rm -f "$to" 2>/dev/null || rmdir "$to" 2>/dev/null || true; continue ;;
-	=*) if [ -e "$to" ] || [ -h "$to" ]; then continue; fi ;;
+	name=/${line#*/} sign=${line%%/*}
+	from=$1/files$name to=$host$name
+	case $sign in
+	-) [ -e "$to-wal" ] || rm -f "$to" 2>/dev/null || rmdir "$to" 2>/dev/null || true; continue ;;
+	=) [ -e "$to" ] || [ -h "$to" ] || { mkdir -p "${to%/*}"; cp -a "$from" "$to"; }; continue ;;
+	+) ;;
+	*)
+		if [ ! -d "$to" ]; then mkdir -p "$to"; chmod "${sign#?}" "$to"
+		elif [ "${sign%%[0-7]*}$(stat -c %u:%a "$to")" = ^0:755 ]; then chmod "${sign#?}" "$to"; fi
+		continue ;;
 	esac
 
 	if [ -h "$from" ] || [ ! -d "$from" ]; then
@@ -173,8 +248,8 @@ const shipScript = `while IFS= read -r line; do
 done`
 
 // ship gives the project's directory a release's files. One that was changed there stays as it is.
-func (w workshop) ship(ctx context.Context, pr actions.Progress, release string, data []string) error {
-	s, err := w.planShipment(ctx, release, data)
+func (w workshop) ship(ctx context.Context, pr actions.Progress, release *stored) error {
+	s, err := w.planShipment(ctx, release.Run, release.doc, release.Layout.Data)
 	if err != nil || len(s.sent)+len(s.wanted) == 0 {
 		return err
 	}
@@ -182,24 +257,18 @@ func (w workshop) ship(ctx context.Context, pr actions.Progress, release string,
 		pr.Log("warning: changed on the server, and so not replaced: %s", human.Few(s.conflicts, 5))
 	}
 
-	var lines strings.Builder
-	for _, name := range s.remove {
-		s.sent[name] = isInFlux
-		fmt.Fprintln(&lines, "-"+name)
+	var orders strings.Builder
+	for _, line := range s.listOrders(w.directory) {
+		fmt.Fprintln(&orders, line)
 	}
-	for _, name := range slices.Sorted(maps.Keys(s.wanted)) {
-		if _, isPut := slices.BinarySearch(s.put, name); isPut {
-			s.sent[name] = isInFlux
-			fmt.Fprintln(&lines, "+"+name)
-		} else {
-			fmt.Fprintln(&lines, "="+name)
-		}
+	for _, name := range slices.Concat(s.remove, s.put) {
+		s.sent[name] = isInFlux
 	}
 
 	if err := w.write(ctx, "shipped.json", s.sent); err != nil {
 		return err
 	}
-	if _, err := w.run(ctx, shipScript, lines.String(), release); err != nil {
+	if _, err := w.run(ctx, shipScript, orders.String(), release.Run); err != nil {
 		return err
 	}
 	return w.write(ctx, "shipped.json", s.wanted)

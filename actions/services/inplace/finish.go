@@ -20,6 +20,9 @@ import (
 const keptReleases = 5
 
 func (r *run) finish(ctx context.Context, pr actions.Progress) error {
+	if r.loginAdvice != "" {
+		pr.Note(actions.Notes{actions.NoteVerdict: {r.loginAdvice}})
+	}
 	return r.conclude(ctx, pr, r.Will.Run, record.Finished)
 }
 
@@ -31,9 +34,8 @@ func (r *run) conclude(ctx context.Context, pr actions.Progress, live string, en
 		return err
 	}
 
-	err = services.Amend(ctx, r.engine, r.s.Name, func(h *record.History) {
+	err = r.amendHistory(ctx, func(h *record.History) {
 		h.Change.Phase = end
-		h.Change.Serial++
 		if now.layoutOf(live) != nil {
 			r.markLive(h, now, live)
 			r.forgetOld(h, live)
@@ -74,7 +76,7 @@ func (r *run) markLive(h *record.History, now state, live string) {
 		case m.Name == r.s.Compose.Service:
 		case slices.ContainsFunc(now.containersOf(m.Name), services.IsActive):
 			release.Needs = append(release.Needs, record.Need{Engine: r.s.Engines[0], Part: m.Name})
-		case h.Change.Phase == record.Finished: // the watch has seen it exit with 0
+		case h.Change.Phase == record.Finished && !r.isStandIn: // the watch has seen it exit with 0
 			layout.Members[i].Job = true
 		}
 	}

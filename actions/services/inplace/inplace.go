@@ -23,7 +23,8 @@ import (
 // Strategy extends the actions of blue-green to the services that are deployed in place.
 type Strategy struct {
 	World services.World
-	Reach func(fleet.SSH) *ssh.Host
+	// Reach returns a shell beside an engine, or nil if there is none; see LoginOf.
+	Reach func(fleet.Engine) *ssh.Host
 }
 
 // IDs of the actions.
@@ -124,6 +125,10 @@ type params struct {
 	Directory string `json:"directory"`
 	move
 
+	Serial     int         `json:"serial,omitempty"` // of the Change that the plan saw
+	Unfinished *unfinished `json:"unfinished,omitempty"`
+	AsksFront  bool        `json:"asks_front,omitempty"` // "/" must not fail before the site opens
+
 	Hooks     []fleet.Hook       `json:"hooks,omitempty"`
 	Setups    deploy.ProxySetups `json:"setups,omitempty"`
 	Takeover  []string           `json:"takeover,omitempty"`
@@ -153,4 +158,7 @@ type params struct {
 
 func (p params) isRollback() bool { return p.Kind == rollbackID }
 
-func (p params) movesUsers() bool { return p.Kind != deployID || p.Swap != nil }
+// onlyAccepts reports whether a swap finds its release open already.
+func (p params) onlyAccepts() bool { return p.Kind == swapID && p.Was.Run == p.Will.Run }
+
+func (p params) movesUsers() bool { return (p.Kind != deployID || p.Swap != nil) && !p.onlyAccepts() }

@@ -5,10 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
-	"net/netip"
 	"slices"
-	"strings"
 	"time"
 
 	"ringside/actions"
@@ -21,15 +18,9 @@ import (
 	"ringside/backends/base/retry"
 	"ringside/backends/base/safe"
 	"ringside/backends/docker"
-	"ringside/backends/fleet"
-	"ringside/backends/traffic"
 )
 
-// Paces of the tests.
-const (
-	startPace = 100 * time.Millisecond
-	watchPace = 500 * time.Millisecond
-)
+const watchPace = 500 * time.Millisecond
 
 // crashLimit is how often a part may crash before it counts as failed. Under Compose, many do so until their database is up.
 const crashLimit = 5
@@ -58,90 +49,14 @@ func (l launch) test(ctx context.Context, pr actions.Progress) error {
 		gate.World = services.WithoutProxies(l.world)
 		gate.Service.Gate.Command = nil
 	}
-	return gate.Step(0).Do(ctx, pr)
-}
-
-// errRefuses marks an answer that shows a running application, which more time will not mend.
-var errRefuses = errors.New("check gate.path, gate.host, gate.headers and gate.status")
-
-// visit requests the gate's page at a port of the server, and follows its redirects.
-func (r *run) visit(ctx context.Context, address, site string) error {
-	at, err := netip.ParseAddrPort(address)
-	if err != nil {
+	if err := gate.Step(0).Do(ctx, pr); err != nil {
 		return err
 	}
-	route, err := r.engine.RouteTo(at)
-	if err != nil {
-		return err
-	}
-	defer route.Close()
 
-	header, err := traffic.GateHeaders(ctx, r.s.Gate)
-	if err != nil {
-		header = http.Header{} // only a rollback gets here
-	}
-	_, host, _ := strings.Cut(site, "://")
-	first := 0
-	last, err := traffic.Follow(site, r.s.Gate.Path, func(path, cookie string) (traffic.Answer, error) {
-		a, err := traffic.At(route.Dial, cmp.Or(r.s.Gate.Host, host), traffic.WithCookie(header, cookie))(ctx, path)
-		first = cmp.Or(first, a.Status)
-		return a, err
-	})
-
-	switch {
-	case errors.Is(err, traffic.ErrLoop):
-		return fmt.Errorf("GET %s %w; %w", r.s.Gate.Path, err, errRefuses)
-	case err != nil:
-		return fmt.Errorf("GET %s gets no answer: %s", r.s.Gate.Path, fleet.Reason(err))
-	case last.Status > http.StatusInternalServerError:
-		return fmt.Errorf("GET %s returned %d", r.s.Gate.Path, last.Status)
-	case last.Status == http.StatusInternalServerError, !r.s.Gate.Accepts(first):
-		return fmt.Errorf("GET %s returned %d; %w", r.s.Gate.Path, last.Status, errRefuses)
+	if l.AsksFront && l.release == l.Will.Run {
+		return l.awaitAnswer(ctx, func(ctx context.Context) error { return l.askFrontPage(ctx, l.colour) })
 	}
 	return nil
-}
-
-// askWeb only waits for the application; the gate judges its answers.
-func (l launch) askWeb(ctx context.Context) error {
-	address := l.s.Ports.On(l.s.Engines[0]).Address(l.colour)
-	if err := l.visit(ctx, address, "http://"+services.UserHost(l.s, address)); !errors.Is(err, errRefuses) {
-		return err
-	}
-	return nil
-}
-
-// askOwnProxy goes to the server itself, wherever DNS leads.
-func (r *run) askOwnProxy(ctx context.Context) error {
-	u, port, err := fleet.ParseEndpointURL(r.s.OwnProxy.URL)
-	if err != nil {
-		return err
-	}
-	return r.visit(ctx, fmt.Sprint("127.0.0.1:", port), u.Scheme+"://"+u.Host)
-}
-
-// awaitAnswer waits for gate.within, and then for as long as a part may be migrating.
-func (l launch) awaitAnswer(ctx context.Context, ask func(context.Context) error) error {
-	patience := map[string]*health.Patience{}
-	for began := time.Now(); ; {
-		unready := ask(ctx)
-		parts, err := l.readParts(ctx)
-		if err != nil || unready == nil {
-			return err
-		}
-
-		actions.ReportWait(ctx, unready.Error())
-		mayBeStarting := false
-		for _, c := range parts {
-			patience[c.ID] = cmp.Or(patience[c.ID], new(health.Patience))
-			mayBeStarting = !c.member.Database && patience[c.ID].HasTime(ctx, l.engine, c.Container) || mayBeStarting
-		}
-		if waited := time.Since(began); waited > l.s.Gate.Within && (!mayBeStarting || errors.Is(unready, errRefuses)) {
-			return fmt.Errorf("not ready after %s: %w%s", human.Span(waited), unready, l.describeWeb(ctx, parts))
-		}
-		if err := retry.Sleep(ctx, min(startPace+time.Since(began)/20, time.Second)); err != nil {
-			return err
-		}
-	}
 }
 
 func (l launch) describeWeb(ctx context.Context, parts []part) string {

@@ -52,6 +52,9 @@ func (r *run) activate(release *stored, colour fleet.Colour, h record.History) c
 		maps.DeleteFunc(service.Child("depends_on"), func(other string, _ any) bool { return release.Layout.Member(other).Name == "" })
 
 		fillsVolume := slices.ContainsFunc(doc.Storage(name), func(s docker.Storage) bool { return slices.Contains(release.Layout.Emptied, s.Volume) })
+		if m.Job {
+			service.SetLabel(fleet.LabelRoleKind, string(fleet.Job))
+		}
 		if m.Job || fillsVolume {
 			service.SetLabel(labelAttempt, attemptOf(h.Change, release.Run))
 		}
@@ -69,7 +72,7 @@ func (r *run) activate(release *stored, colour fleet.Colour, h record.History) c
 		web.SetLabel(fleet.LabelMigration, fleet.MigrationContract)
 	}
 	if at := r.s.Ports.On(r.s.Engines[0]); at.Blue != 0 {
-		web.Publish(at.IP, at.Port(colour), r.s.Ports.Container)
+		web.Publish(at.IP, at.Port(colour), cmp.Or(release.Layout.Port, r.s.Ports.Container, r.Layout.Port))
 		web.SetLabel(LabelIdlePort, fmt.Sprint(at.Port(colour.Other())))
 	}
 	return doc

@@ -65,8 +65,8 @@ func (l *planner) planDeploy(ctx context.Context) error {
 	}
 
 	for _, n := range d.Notes {
-		if n.Key == "untracked" { // a script's log must show it too
-			l.Lead("compose/untracked", l.s.Name, "%s", n.Text)
+		if n.IsAboutShipping() { // a script's log must show it too
+			l.Lead("compose/"+n.Key, l.s.Name, "%s", n.Text)
 		}
 	}
 	l.ComposeNotes(l.s, d.Notes)
@@ -264,6 +264,10 @@ func (l *planner) judgeData(ctx context.Context, d *definition) {
 		}
 		for _, had := range c.Storage {
 			isMounted := slices.ContainsFunc(storage, func(m docker.Storage) bool { return m.Source() == had.Source() })
+			inheritsMounts := d.Document.Services[m.Name]["volumes_from"] != nil
+			if stays := l.p.Layout.Member(m.Name).Name != ""; stays && !inheritsMounts {
+				isMounted = data.IsKept(had, d.Document.Storage(m.Name))
+			}
 			if data.IsIn(had) && !isMounted && !d.carriesOver(c, m, had) {
 				l.AddOnce("data/left", actions.Block, l.s.Name, "the live files of %s at %s are in %s, and this release would not use them: mount that again, or move the data first and then override this", m.Name, had.Path, had.Source())
 			}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"ringside/actions"
 	"ringside/actions/impact"
@@ -70,16 +71,26 @@ func (l *planner) refuseCanary() error {
 	return nil
 }
 
-// findLive sets the release and the colour that the plan leaves. After an unfinished change, that is the last one that worked.
+// findLive sets the release and the colour that the plan leaves. A deploy or a swap starts from where it will
+// have ended an unfinished change.
 func (l *planner) findLive() error {
 	change := l.now.Change
+	l.p.Serial = change.Serial
+	endsChange := change.IsUnfinished() && !l.Back
+	stays := change.Phase == record.Finished || (endsChange && l.now.hasOpened(l.s, l.present.Live))
+	if endsChange && !stays {
+		change = l.now.findUnfinished()
+	}
+
 	recorded, colour := change.From, change.Colour.Other()
-	if change.Phase == record.Finished {
-		recorded = change.To
-		colour = change.Colour
+	if stays {
+		recorded, colour = change.To, change.Colour
 	}
 
 	l.p.From = l.present.Live
+	if endsChange {
+		l.p.From = colour
+	}
 	if l.Back {
 		l.p.From = cmp.Or(l.p.From, colour)
 		l.Silent(l.present, actions.Warn, "its users reach the release only once it is back; then resume the run")
@@ -123,7 +134,7 @@ func (l *planner) planSwap(context.Context) error {
 	if l.now.Releases != nil {
 		newest = &l.now.Releases[0]
 	}
-	if newest == nil || newest.Layout == nil || newest.Run == l.p.Was.Run {
+	if newest == nil || newest.Layout == nil || (newest.Run == l.p.Was.Run && !l.now.Change.IsUnfinished()) {
 		return advice.Errorf("nothing to swap to; %w: no newer release is ready. Deploy first: %s", actions.ErrNoWay, advice.Command("deploy", l.s.Name))
 	}
 
@@ -138,7 +149,7 @@ func (l *planner) planSwap(context.Context) error {
 
 func (l *planner) planRollback(ctx context.Context) error {
 	change, withData := l.now.Change, l.args[withDataArg.Name] == "true"
-	wasRollback := change.To < change.From
+	wasRollback := l.now.IsRollingBack()
 
 	var target, saved string
 	switch left := l.now.layoutOf(l.p.Was.Run); {
@@ -203,29 +214,41 @@ func (m move) oldName() string { return cmp.Or(services.NameBeside(m.Was, m.Will
 func (m move) newName() string { return cmp.Or(services.NameBeside(m.Will, m.Was), "nothing") }
 
 func (l *planner) finish(ctx context.Context) (*actions.Plan, error) {
+	var ending string
+	if l.now.Change.IsUnfinished() && (l.p.Swap != nil || l.p.Kind == swapID) {
+		ending = l.planEnding()
+	}
 	if l.p.movesUsers() {
 		l.planDowntime()
 		l.judgeWebPort()
 		l.planGate(ctx)
-		l.UnfinishedRestore(l.s, l.now.History)
+		l.UnfinishedRestore(l.s, record.History{Restore: l.now.Restore}) // it completes that of a change itself
 	}
 	l.p.Takeover = l.Locks(ctx, l.env, l.world, l.s)
 
 	plan, err := newRun(l.server, l.p).plan(l.env)
-	if err == nil {
-		plan.Findings = l.LeadingFirst()
-		plan.Moves[0].WasDown = l.now.Change.IsUnfinished()
-		if l.p.Restore != "" {
-			plan.Outcome = "The data goes back to " + l.describeCopy() + ": users lose what they have written since." + describeUnsaved(l.now.Change, l.p.Restore)
-		}
+	if err != nil {
+		return nil, err
 	}
-	return plan, err
+	plan.Findings = l.LeadingFirst()
+	plan.Outcome = strings.TrimSpace(ending + " " + plan.Outcome)
+	if l.p.Restore != "" {
+		plan.Outcome = "The data goes back to " + l.describeCopy() + ": users lose what they have written since." + describeUnsaved(l.now.Change, l.p.Restore)
+	}
+	for i := range plan.Moves {
+		plan.Moves[i].WasDown = l.now.Change.IsUnfinished() && !l.now.hasOpened(l.s, l.present.Live)
+	}
+	return plan, nil
 }
 
 // planDowntime says what stops, and what a failure can bring back.
 func (l *planner) planDowntime() {
 	var stopped, open []string
-	for _, c := range findStopping(l.now, &l.p.Layout, l.now.layoutOf(l.p.Was.Run), l.adopted) {
+	restartsFirst := l.p.Unfinished != nil && !l.p.Unfinished.Accepts && l.p.Was.Run != ""
+	for _, c := range findReplaced(l.now, &l.p.Layout, l.now.layoutOf(l.p.Was.Run), l.adopted) {
+		if !services.IsActive(c) && !restartsFirst {
+			continue
+		}
 		l.p.Stops = append(l.p.Stops, c.Name)
 		stopped = append(stopped, cmp.Or(c.Service, fleet.Spoken(c.Name)))
 	}
@@ -285,5 +308,18 @@ func (l *planner) planGate(ctx context.Context) {
 	if !l.Back {
 		l.Addresses(l.present.Service, l.p.To)
 		l.p.FrontAt = l.VisitFrontPage(ctx, l.env, l.world, l.present).WorksAt()
+		l.p.AsksFront = l.mayAskFrontPage(ctx)
 	}
+}
+
+// mayAskFrontPage reports whether a server error at "/" would be the new release's own, before the site is open.
+func (l *planner) mayAskFrontPage(ctx context.Context) bool {
+	mayBeNeeded := func(m record.Member) bool { return m.Late && m.Name != l.s.OwnProxy.Part }
+	switch {
+	case l.p.Was.Run == "", l.s.Gate.Path == "/", l.env.Fleet.NoProbes, actions.WantsOnlyBlocks(ctx):
+		return false
+	case slices.ContainsFunc(l.p.Layout.Members, mayBeNeeded):
+		return false
+	}
+	return l.askFrontPage(ctx, l.p.From) == nil
 }

@@ -241,7 +241,7 @@ func (w workshop) add(ctx context.Context, release string, d *definition) error 
 		return err
 	}
 
-	s, err := w.planShipment(ctx, release, d.layout.Data)
+	s, err := w.planShipment(ctx, release, d.Document, d.layout.Data)
 	if err == nil && s.conflicts != nil {
 		err = fmt.Errorf("the release would overwrite what was changed on the server: %s. Make both copies the same, or remove the server's; if it is data, list it under compose.data in ringside.yaml", human.Few(s.conflicts, 5))
 	}

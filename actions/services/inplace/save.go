@@ -66,7 +66,7 @@ func (r *run) listData(ctx context.Context, now state) (found inventory, _ error
 		for _, m := range source.Storage() {
 			switch {
 			case data.IsScratch(m.Path):
-			case source.Excepted, slices.ContainsFunc(list.FindWriters(source), isOther), isWithin(r.store.path(), m.Source()):
+			case source.Excepted, source.Unread, slices.ContainsFunc(list.FindWriters(source), isOther), isWithin(r.store.path(), m.Source()):
 				found.unsaved = append(found.unsaved, m.Source())
 			default:
 				all = append(all, item{Source: m.Source(), Database: isDatabase})

@@ -46,17 +46,26 @@ func (x Strategy) findServer(s fleet.Service) (server, error) {
 		return server{}, err
 	}
 	spec := e.Spec()
+	shell := x.Reach(spec)
+	u, err := url.Parse(docker.Address(spec))
+	if err != nil || shell == nil {
+		return server{}, fmt.Errorf("%s is deployed in place, which runs Compose on its server: give the engine %s an ssh:// address", s.Name, spec.Name)
+	}
+	return server{world: x.World, s: s, engine: e, shell: shell, socket: cmp.Or(spec.Socket, u.Path)}, nil
+}
+
+// LoginOf returns how an engine's server is reached, if that is over SSH.
+func LoginOf(spec fleet.Engine) (_ fleet.SSH, isOverSSH bool) {
 	u, err := url.Parse(docker.Address(spec))
 	if err != nil || u.Scheme != "ssh" {
-		return server{}, fmt.Errorf("%s is deployed in place, which runs Compose on its server: give the engine %s an ssh:// address", s.Name, spec.Name)
+		return fleet.SSH{}, false
+	}
+	if spec.Login != nil {
+		return *spec.Login.SSH, true
 	}
 
 	port, _ := strconv.Atoi(u.Port())
-	login := fleet.SSH{Address: u.Hostname(), User: u.User.Username(), Port: port}
-	if spec.Login != nil {
-		login = *spec.Login.SSH
-	}
-	return server{world: x.World, s: s, engine: e, shell: x.Reach(login), socket: cmp.Or(spec.Socket, u.Path)}, nil
+	return fleet.SSH{Address: u.Hostname(), User: u.User.Username(), Port: port}, true
 }
 
 // state is what the engine has of a service.

@@ -30,6 +30,8 @@ type run struct {
 	documents map[string]compose.Document // by release
 	inventory *inventory
 
+	loginAdvice string // see tolerateLogin
+	isStandIn   bool   // it only ends the change of a run that has died
 	hasGoneBack bool   // or has tried to
 	restored    string // where users are after that
 }
@@ -42,13 +44,14 @@ func newRun(at server, p params) *run {
 
 // Keys of the steps that blue-green does not have.
 const (
-	stepStage  = "store-release"
-	stepClose  = "close"
-	stepSave   = "save"
-	stepFinish = "finish"
+	stepEndUnfinished = "end-unfinished"
+	stepStage         = "store-release"
+	stepClose         = "close"
+	stepSave          = "save"
+	stepFinish        = "finish"
 )
 
-var headings = map[string]string{stepClose: "close", stepSave: "save data", services.StepSwitch: "open"}
+var headings = map[string]string{stepEndUnfinished: "end unfinished", stepClose: "close", stepSave: "save data", services.StepSwitch: "open"}
 
 // together names the steps from closing the site to the end of the watch.
 const together = "users"
@@ -68,8 +71,11 @@ func (r *run) plan(env *actions.Env) (*actions.Plan, error) {
 	}
 
 	var steps []actions.Step
+	if r.Unfinished != nil {
+		steps = append(steps, r.endingStep())
+	}
 	if r.Kind == deployID {
-		steps = slices.Concat(r.hook(fleet.BeforeDeploy), setups, r.preparingSteps(), r.hook(fleet.AfterDeploy))
+		steps = slices.Concat(r.hook(fleet.BeforeDeploy), setups, steps, r.preparingSteps(), r.hook(fleet.AfterDeploy))
 	}
 	if r.Backup != "" {
 		steps = append(steps, backup.Step(env, r.world, r.s, r.Backup))
@@ -85,6 +91,9 @@ func (r *run) plan(env *actions.Env) (*actions.Plan, error) {
 	swap.DeclareWorkOn(env, r.s, steps)
 
 	lock := services.Lock{World: r.world, Service: r.s, Takeover: r.Takeover, Back: r.isRollback(), Deploys: r.Kind == deployID, Moves: r.movesUsers(), Rival: r.Rival}
+	if r.movesUsers() && r.Rival == "" {
+		lock.CheckLive = r.checkLive
+	}
 	if !r.isRollback() {
 		lock.To = r.To
 		lock.Yield(r.Run, steps)
@@ -99,6 +108,7 @@ func (r *run) plan(env *actions.Env) (*actions.Plan, error) {
 		Steps:         steps,
 		Parallel:      1,
 		Mutex:         lock,
+		Tidy:          r.store.release,
 		Urgent:        r.isRollback() && r.Restore == "",
 		WhyUncompared: "its own watch covers the site and every part",
 	}
@@ -109,6 +119,9 @@ func (r *run) plan(env *actions.Env) (*actions.Plan, error) {
 	m.Back = r.isRollback()
 	m.OneWay = r.Migration
 	services.Outline(plan, m)
+	if r.onlyAccepts() {
+		plan.Moves = nil
+	}
 	if runsJobs := r.movesUsers() && !r.isRollback() && !r.SkipJobs; runsJobs {
 		plan.Outcome = strings.TrimSpace(plan.Outcome + " " + describeJobs(r.Layout))
 	}
@@ -194,7 +207,7 @@ func (r *run) changingSteps() []actions.Step {
 	start.Effects = slices.Concat(r.starts(), actions.Uses.InManner(actions.ToMigrate, r.targets(r.Databases)...))
 
 	open := r.step(services.StepSwitch, "open the site", r.hasReached(record.Opened), r.openNew)
-	open.Effects = []actions.Effect{{Verb: actions.SendsUsers, Target: r.s.Target(), Identity: r.newName()}}
+	open.Effects = []actions.Effect{{Verb: actions.SendsUsers, Target: r.s.Target(), Identity: r.newName(), Detail: r}}
 
 	steps := []actions.Step{
 		r.closeStep(),

@@ -14,10 +14,12 @@ import (
 	"strings"
 
 	"ringside/actions"
+	"ringside/actions/services/record"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/safe"
 	"ringside/backends/docker"
 	"ringside/backends/docker/dump"
+	"ringside/backends/fleet"
 )
 
 // workshopTools are the programs that the scripts of a store call.
@@ -43,7 +45,30 @@ type store struct {
 const hostRoot = "/ringside-host"
 
 func (st *store) path(names ...string) string {
-	return path.Join(path.Dir(st.directory), ".ringside-releases", st.s.Name, path.Join(names...))
+	return path.Join(StorePath(st.s.Name, st.directory), path.Join(names...))
+}
+
+// StorePath returns where the server keeps the releases and the saved data of a project's directory.
+func StorePath(service, directory string) string {
+	return path.Join(path.Dir(directory), ".ringside-releases", service)
+}
+
+// DeleteStore deletes that. In a directory that Ringside has made, the files that are still as it sent them go too.
+func DeleteStore(ctx context.Context, pr actions.Progress, e *docker.Engine, s fleet.Service, directory string) error {
+	st := &store{server: server{s: s, engine: e}, directory: directory}
+	return st.open(ctx, nil, func(w workshop) error {
+		if path.Dir(directory) == fleet.ProjectsHome {
+			none := &stored{Release: record.Release{Run: "none", Layout: &record.Layout{}}}
+			if err := w.write(ctx, none.Run+"/manifest.json", manifest{}); err != nil {
+				return err
+			}
+			if err := w.ship(ctx, pr, none); err != nil {
+				return err
+			}
+		}
+		_, err := w.run(ctx, `cd /; rm -rf "$1"`, "", hostRoot+st.path())
+		return err
+	})
 }
 
 // workshop is a running container with the store, and with some data at mountOf.

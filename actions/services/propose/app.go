@@ -74,12 +74,13 @@ type App struct {
 	Within     time.Duration // how long the slowest part may take to turn healthy
 	Roles      []Role
 
-	InPlace  bool
-	Reason   string // for the strategy
-	Obstacle string // why it is not in place, though it should be
-	OwnProxy compose.Part
-	Routes   []fleet.FurtherRoute
-	Data     []string // directories of this machine
+	InPlace   bool
+	Reason    string // for the strategy
+	Obstacle  string // why it is not in place, though it should be
+	OwnProxy  compose.Part
+	Routes    []fleet.FurtherRoute
+	Data      []string // directories of this machine
+	Untracked []string // those of them that have files
 }
 
 // Role is a part besides the one that gets the users.
@@ -329,7 +330,7 @@ func (app App) Remarks() (remarks []string) {
 		}
 	}
 
-	remarks = append(remarks, app.describeUnrouted()...)
+	remarks = slices.Concat(remarks, app.describeUntracked(), app.describeUnrouted())
 	if app.Obstacle != "" {
 		remarks = append(remarks, app.Obstacle)
 	}

@@ -2,12 +2,14 @@ package propose
 
 import (
 	"cmp"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
+	"ringside/backends/docker"
 	"ringside/backends/docker/compose"
 	"ringside/backends/fleet"
 )
@@ -76,6 +78,29 @@ func TestACopyKeepsOnlyThePasswordsThatItsServersGet(t *testing.T) {
 	for name, want := range map[string]string{"db/password.txt": v.renew("hunter2"), "stripe_key.txt": "\n"} {
 		if got := new(Site).separateSecret(v, secret, EnvFile{Replaces: name}); got != want {
 			t.Errorf("%s: got %q, want %q", name, got, want)
+		}
+	}
+}
+
+func TestATakeoverFindsItsProject(t *testing.T) {
+	for _, c := range []struct{ runs, adopts, proposal string }{
+		{"shop=other", "shop", Adopt},
+		{"notes-app=docker.io/maker/notes blog=ghost", "notes-app", ""},
+		{"one=maker/notes two=maker/notes", "one, two have these images", ""},
+		{"blog=ghost", "There is blog", "no question"},
+		{"", "no Compose project to take over", "no question"},
+	} {
+		s := Site{App: App{Project: "shop", Web: compose.Part{Name: "web", Image: "maker/notes:2"}}, Servers: make([]Server, 1)}
+		for pair := range strings.FieldsSeq(c.runs) {
+			project, image, _ := strings.Cut(pair, "=")
+			s.Servers[0].Containers = append(s.Servers[0].Containers, &docker.Container{Project: project, Image: image})
+		}
+
+		if q := cmp.Or(s.AskOfExisting(), &Question{Proposal: "no question"}); q.Proposal != c.proposal {
+			t.Errorf("beside %s: got the proposal %q, want %q", c.runs, q.Proposal, c.proposal)
+		}
+		if err := s.findAdopted(); s.Project != c.adopts && !strings.Contains(strings.Replace(fmt.Sprint(err), " and ", ", ", 1), c.adopts) {
+			t.Errorf("beside %s: got %s (%v), want %q", c.runs, s.Project, err, c.adopts)
 		}
 	}
 }

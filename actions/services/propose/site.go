@@ -58,6 +58,11 @@ func (s *Site) Place() error {
 	if err := s.checkServers(); err != nil {
 		return err
 	}
+	if s.Existing == Adopt {
+		if err := s.findAdopted(); err != nil {
+			return err
+		}
+	}
 	s.chooseProject()
 	if err := s.findProxy(); err != nil {
 		return err

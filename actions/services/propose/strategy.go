@@ -5,12 +5,11 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"path"
+	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
-	"strings"
 
 	"ringside/backends/docker/compose"
 	"ringside/backends/fleet"
@@ -27,6 +26,9 @@ func (app *App) chooseStrategy(parts []compose.Part, given Answers, ask Asker) (
 	reason := findReasonForInPlace(parts, likelyWeb, given)
 	if reason == "" && given.Strategy == "" {
 		app.Reason = "a release is one image, which can run twice"
+		if likelyWeb.Writes {
+			app.Reason = "a release is one image; old and new share its data until the watch ends"
+		}
 		return nil
 	}
 
@@ -218,8 +220,6 @@ const (
 	Ship = "ship"
 )
 
-var dataWords = regexp.MustCompile(`(?i)data|db$|upload|storage|library|media|postgres|mysql|redis|system$|logs?$`)
-
 // ChooseData finds the relative directories that hold data. It asks where their files and Git leave that open.
 func (app *App) ChooseData(ctx context.Context, parts []compose.Part, given map[string]string, ask Asker) error {
 	kinds := map[string]string{}
@@ -242,6 +242,9 @@ func (app *App) ChooseData(ctx context.Context, parts []compose.Part, given map[
 				kinds[dir.Local] = Data
 			case dir.IsInDoubt(ctx):
 				kinds[dir.Local], err = ask(askAboutDirectory(part, dir))
+				if kinds[dir.Local] == Data {
+					app.Untracked = append(app.Untracked, dir.Local)
+				}
 			}
 			if err != nil {
 				return err
@@ -265,12 +268,24 @@ func askAboutDirectory(part compose.Part, dir compose.Relative) Question {
 	q := Question{
 		Text:     fmt.Sprintf("%s may write to %s, which has files. Is that data, which starts empty on the server, or shall each release ship them?", part.Name, name),
 		Choices:  []string{Data, Ship},
-		Proposal: Ship,
+		Proposal: Data,
 		Optional: true,
 	}
-	isData := dataWords.MatchString(name) || dataWords.MatchString(path.Base(dir.Target))
-	if isData && !strings.HasPrefix(dir.Target, "/etc/") {
-		q.Proposal = Data
+	here, _ := os.Getwd()
+	if rest, err := filepath.Rel(dir.Local, here); err == nil && filepath.IsLocal(rest) { // the project itself
+		q.Proposal = Ship
 	}
 	return q
+}
+
+// describeUntracked says how to ship a directory that was taken for data.
+func (app App) describeUntracked() (remarks []string) {
+	here, _ := os.Getwd()
+	for _, dir := range app.Untracked {
+		if rest, err := filepath.Rel(here, dir); err == nil {
+			dir = rest
+		}
+		remarks = append(remarks, fmt.Sprintf("%s is listed under data:, since it is writable and Git tracks nothing in it; to send its files, take it off that list, or give init --dir %[1]s=ship", dir))
+	}
+	return remarks
 }

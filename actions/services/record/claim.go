@@ -2,14 +2,16 @@ package record
 
 import (
 	"encoding/json"
+	"slices"
 	"strings"
 	"time"
 
 	"ringside/actions"
 	"ringside/backends/docker"
+	"ringside/backends/fleet"
 )
 
-// Claim tells the runs of all machines what a run is doing to an engine's data. It is stored like a
+// Claim tells all machines that a run is alive, and what it is doing to an engine's data. It is stored like a
 // History, but for no service, so earlier releases pass over it. Names in its JSON never change.
 type Claim struct {
 	Run      string           `json:"run"`
@@ -25,6 +27,9 @@ type Claim struct {
 const (
 	ClaimRenewal = 10 * time.Second
 	ClaimLife    = 3 * ClaimRenewal
+
+	// ClaimLapse is ClaimLife for a single reading of an engine, which may be a minute old.
+	ClaimLapse = ClaimLife + time.Minute
 )
 
 const claimPrefix = "ringside-claim-"
@@ -44,4 +49,25 @@ func Claims(records []docker.Record) (claims []Claim) {
 		}
 	}
 	return claims
+}
+
+// ClaimsOf returns those of one run.
+func ClaimsOf(run string, records []docker.Record) []Claim {
+	return slices.DeleteFunc(Claims(records), func(c Claim) bool { return c.Run != run })
+}
+
+// IsAlive reports whether a run of any machine has lately renewed a claim.
+func IsAlive(run string, records []docker.Record, now time.Time) bool {
+	return slices.ContainsFunc(ClaimsOf(run, records), func(c Claim) bool { return now.Sub(c.At) < ClaimLapse })
+}
+
+// LabelRenewed is on the lock container of a run that renews a claim. Locks of earlier releases lack it.
+const LabelRenewed = "ringside.lock.renewed"
+
+// IsRenewed reports whether a lock lasts for as long as its run's claim.
+func IsRenewed(lock *docker.Container) bool { return lock != nil && lock.Labels[LabelRenewed] != "" }
+
+// HasLapsed reports whether such a lock has outlived that. A new lock counts as the first claim, so a short run stores none.
+func HasLapsed(lock *docker.Container, records []docker.Record, now time.Time) bool {
+	return IsRenewed(lock) && now.Sub(lock.Created) >= ClaimLapse && !IsAlive(lock.Labels[fleet.LabelRun], records, now)
 }

@@ -10,6 +10,7 @@ import (
 // Layout is what a release in place consists of. Its Compose file is on the server, since it holds secrets.
 type Layout struct {
 	Directory string               `json:"directory"`         // the project's, on the server
+	Port      int                  `json:"port,omitempty"`    // the web part's only one, if the configuration names none
 	Members   []Member             `json:"members"`           // each comes after its dependencies
 	Data      []string             `json:"data,omitempty"`    // its relative directories that are not shipped
 	Emptied   []string             `json:"emptied,omitempty"` // the volumes that it fills from its images
@@ -72,7 +73,8 @@ type Change struct {
 	Run     string       `json:"run"`
 	From    string       `json:"from,omitempty"` // releases
 	To      string       `json:"to"`
-	Colour  fleet.Colour `json:"colour"` // that of To
+	Colour  fleet.Colour `json:"colour"`         // that of To
+	Back    bool         `json:"back,omitempty"` // a rollback; see History.IsRollingBack
 	Phase   Phase        `json:"phase"`
 	Since   time.Time    `json:"since"`         // when the site was closed
 	Job     string       `json:"job,omitempty"` // the last run of Compose on the server
@@ -88,6 +90,24 @@ func (c Change) IsUnfinished() bool { return c.Run != "" && c.Phase != Finished 
 
 // MayRestore reports whether putting the saved data back loses nothing of users.
 func (c Change) MayRestore() bool { return c.Private && c.Saved != "" && c.Unsaved == nil }
+
+// IsRollingBack reports whether the Change leads to an earlier release. Release 0.6 did not record that.
+func (h History) IsRollingBack() bool {
+	c, left := h.Change, h.Release(h.Change.From)
+	leadsToPrevious := left != nil && left.Layout != nil && left.Layout.Previous == c.To
+	return c.From != c.To && (c.Back || leadsToPrevious)
+}
+
+// HalfRestoredBy returns the run that has begun to put data back and has not finished, under either strategy, or "".
+func (h History) HalfRestoredBy() string {
+	switch {
+	case h.Restore.Unfinished:
+		return h.Restore.Run
+	case h.Change.Restoring != "":
+		return h.Change.Run
+	}
+	return ""
+}
 
 func (h History) textsInPlace() []string {
 	texts := append([]string{h.Change.Run, h.Change.From, h.Change.To, h.Change.Saved, string(h.Change.Colour)}, h.Change.Unsaved...)

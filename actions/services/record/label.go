@@ -110,8 +110,19 @@ func (h History) shownTexts() (texts []string) {
 // LabelMoves is set on the lock container of a run that moves users.
 const LabelMoves = "ringside.lock.moves"
 
-// moveLimit is how long such a lock excuses work that is between two colours. Its run may have died.
+// moveLimit is how long such a lock of an earlier release excuses work that is between two colours.
 const moveLimit = 15 * time.Minute
+
+// isMoving reports whether the run of a lock may still be moving users.
+func isMoving(lock *docker.Container, records []docker.Record) bool {
+	if lock.Labels[LabelMoves] == "" {
+		return false
+	}
+	if IsRenewed(lock) {
+		return !HasLapsed(lock, records, time.Now())
+	}
+	return time.Since(lock.Created) < moveLimit
+}
 
 // Unready ends the name of a container that is still being recreated.
 const Unready = "-unready"
@@ -138,7 +149,7 @@ func Gather(service string, containers []*docker.Container, records []docker.Rec
 	for _, c := range containers {
 		if c.Labels[fleet.LabelService] == service && !strings.HasSuffix(c.Name, Unready) {
 			out.Containers = append(out.Containers, c)
-		} else if c.Labels[fleet.LabelLock] == service && c.Labels[LabelMoves] != "" && time.Since(c.Created) < moveLimit {
+		} else if c.Labels[fleet.LabelLock] == service && isMoving(c, records) {
 			out.Mover = c
 		}
 	}

@@ -13,6 +13,8 @@ import (
 	"ringside/actions/services"
 	"ringside/actions/services/data"
 	"ringside/actions/services/deploy"
+	"ringside/actions/services/inplace"
+	"ringside/actions/services/record"
 	"ringside/backends/base/human"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -23,16 +25,17 @@ const ID = "service.remove"
 
 // params holds what a removal takes away.
 type params struct {
-	Run        string         `json:"run"`
-	Service    string         `json:"service"`
-	Project    string         `json:"project,omitempty"` // "" if other services keep it
-	Routes     []string       `json:"routes,omitempty"`  // the proxies whose file goes
-	Containers []doomed       `json:"containers,omitempty"`
-	Volumes    []fleet.Target `json:"volumes,omitempty"`
-	Kept       []string       `json:"kept,omitempty"` // volumes
-	DeleteData bool           `json:"delete_data,omitempty"`
-	Remains    []string       `json:"remains,omitempty"` // for the verdict
-	Takeover   []string       `json:"takeover,omitempty"`
+	Run         string         `json:"run"`
+	Service     string         `json:"service"`
+	Project     string         `json:"project,omitempty"` // "" if other services keep it
+	Routes      []string       `json:"routes,omitempty"`  // the proxies whose file goes
+	Containers  []doomed       `json:"containers,omitempty"`
+	Volumes     []fleet.Target `json:"volumes,omitempty"`
+	Kept        []string       `json:"kept,omitempty"`        // volumes
+	Directories []string       `json:"directories,omitempty"` // of releases in place, whose stores go
+	DeleteData  bool           `json:"delete_data,omitempty"`
+	Remains     []string       `json:"remains,omitempty"` // for the verdict
+	Takeover    []string       `json:"takeover,omitempty"`
 }
 
 // doomed is a container of the service.
@@ -81,6 +84,7 @@ func build(ctx context.Context, env *actions.Env, w services.World, s fleet.Serv
 		}
 	}
 	p.addRoutes(ctx, &t, w)
+	p.addStores(&t, estate.History)
 
 	forgetsRecord := p.DeleteData && estate.History.Releases != nil
 	if len(p.Routes)+len(p.Containers)+len(p.Volumes) == 0 && !forgetsRecord && t.Findings == nil {
@@ -179,6 +183,23 @@ func (p *params) addEngine(ctx context.Context, t *services.Tell, estate service
 		}
 	}
 	return nil
+}
+
+// addStores covers what releases in place keep on the server: copies of the data, and Compose files with their secrets.
+func (p *params) addStores(t *services.Tell, h record.History) {
+	for _, r := range h.Releases {
+		if r.Layout == nil || slices.Contains(p.Directories, r.Layout.Directory) {
+			continue
+		}
+
+		what := "the copies of its data and its rendered Compose files, in " + inplace.StorePath(p.Service, r.Layout.Directory)
+		if p.DeleteData {
+			p.Directories = append(p.Directories, r.Layout.Directory)
+			t.Lead("remove/copies", p.Service, "loses %s", what)
+		} else {
+			p.keep("%s", what)
+		}
+	}
 }
 
 // hasLooseData reports whether a later deploy would not find the container's data again.

@@ -9,6 +9,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/services"
+	"ringside/actions/services/inplace"
 	"ringside/actions/services/record"
 	"ringside/actions/services/swap"
 	"ringside/backends/docker"
@@ -71,6 +72,9 @@ func (p params) plan(env *actions.Env, w services.World, s fleet.Service) (*acti
 		}
 		add(stageVolumes, deleteVolume(e, v))
 	}
+	if p.Directories != nil {
+		add(stageVolumes, p.deleteStores(w, s))
+	}
 	add(stageRecord, p.closeRecord(env, w, s))
 
 	slices.SortStableFunc(plan.Steps, func(a, b actions.Step) int { return a.Stage - b.Stage })
@@ -115,6 +119,22 @@ func deleteVolume(e *docker.Engine, v fleet.Target) actions.Step {
 			return missing != nil, err
 		},
 		Do: func(ctx context.Context, _ actions.Progress) error { return e.RemoveVolume(ctx, v.Name) }}
+}
+
+func (p params) deleteStores(w services.World, s fleet.Service) actions.Step {
+	step := services.Repeatable(s, "delete-copies", "delete the server's copies of its data", func(ctx context.Context, pr actions.Progress) error {
+		e, err := services.FindEngine(w, s.Engines[0])
+		if err != nil {
+			return err
+		}
+		for _, directory := range p.Directories {
+			err = errors.Join(err, inplace.DeleteStore(ctx, pr, e, s, directory))
+		}
+		return err
+	})
+	step.Timeout = time.Hour
+	step.Undo, step.Undone, step.Final = nil, nil, "its data is gone"
+	return step
 }
 
 // closeRecord keeps the record for as long as the data, so that a later deploy finds that.

@@ -67,6 +67,9 @@ func (m move) checkWayBack(ctx context.Context) actions.Answer {
 	judge(ctx, m.world, &t, st, Params{Back: true, Wakes: m.Stop != nil && isAsleep(m.service, st.Colour(m.From))})
 	contractOnRecord(ctx, m.env, &t, st, m.Contract)
 	t.RolledBackBefore(st.Service, m.Was, actions.Warn)
+	if !m.plan.Underway() {
+		m.judgeReturn(ctx, &t, st)
+	}
 	return actions.Found(unblocked(t.Findings)...)
 }
 

@@ -200,16 +200,16 @@ func (m *moving) upStep() actions.Step {
 		}
 		for {
 			why := "no proxy answers"
-			for _, v := range present.ReadRoutes(ctx, sure) {
+			for i, v := range present.ReadRoutes(ctx, sure) {
 				if v == nil {
 					continue
 				}
 				side := v.Side(m.p.To)
-				if ok, reason := side.Ready(); ok || side.Serves() {
-					return nil
-				} else {
-					why = reason
+				ready, reason := side.Ready()
+				if ready || side.Serves() {
+					return m.checkWorthReturning(ctx, sure[i], v)
 				}
+				why = reason
 			}
 			select {
 			case <-ctx.Done():

@@ -13,8 +13,6 @@ import (
 	"ringside/actions/present"
 	"ringside/actions/services"
 	"ringside/actions/services/record"
-	"ringside/backends/base/human"
-	"ringside/backends/base/retry"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 )
@@ -110,12 +108,8 @@ func findPolicy(release *record.Release, c *docker.Container) string {
 
 // awaitAnswer waits for a colour that has just started, since few proxies have a health check that would.
 func awaitAnswer(ctx context.Context, w services.World, s fleet.Service, c fleet.Colour) error {
-	ctx, cancel := context.WithTimeout(ctx, s.Gate.Within)
-	defer cancel()
-
 	proxies := w.Proxies(s.Name)
-	for {
-		var failure error
+	ask := func(ctx context.Context) (failure error) {
 		for i, v := range present.ReadRoutes(ctx, proxies) {
 			if v == nil {
 				continue
@@ -125,13 +119,12 @@ func awaitAnswer(ctx context.Context, w services.World, s fleet.Service, c fleet
 				if err == nil && a.Status < http.StatusInternalServerError && (!v.Side(c).Checked() || v.Side(c).Serves()) {
 					return nil
 				}
-				failure = fmt.Errorf("%s has started, but does not serve after %s", c, human.Span(s.Gate.Within))
+				failure = fmt.Errorf("%s has started, but does not serve", c)
 			}
 		}
-		if failure == nil || !retry.Rest(ctx, verifyPace/2, nil) {
-			return cmp.Or(failure, ctx.Err())
-		}
+		return failure
 	}
+	return services.Wait{Ask: ask, Within: s.Gate.Within}.UntilAnswered(ctx)
 }
 
 // hasCopies reports whether a web container writes to a copy of a relative directory.

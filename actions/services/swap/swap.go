@@ -228,7 +228,7 @@ func (a *way) build(ctx context.Context, env *actions.Env, targets []fleet.Targe
 		p.NoteFrontPage(t.VisitFrontPage(ctx, env, a.World, st))
 	}
 	t.UnfinishedRestore(s, st.History)
-	p.Takeover = t.Locks(ctx, env, services.Without{World: a.World, Deaf: p.Deaf}, st.Service.Service)
+	p.Takeover = readLocksAndVariables(ctx, env, services.Without{World: a.World, Deaf: p.Deaf}, &t, st)
 	plan, err := a.plan(env, s, p)
 	if err == nil {
 		plan.Findings = t.Findings

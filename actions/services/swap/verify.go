@@ -1,6 +1,7 @@
 package swap
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/services"
+	"ringside/backends/base/evidence"
 	"ringside/backends/base/human"
 	"ringside/backends/base/safe"
 	"ringside/backends/docker"
@@ -87,7 +89,7 @@ func (v *verifying) watch(ctx context.Context, pr actions.Progress) error {
 			v.catchUp(ctx, began)
 		}
 		if err := v.look(ctx, over); err != nil {
-			return v.blame(err)
+			return v.blame(ctx, err)
 		}
 		pr.Amount(int64(min(past, v.p.Verify).Seconds()), int64(v.p.Verify.Seconds()), "seconds")
 		pause := min(verifyPace, v.p.Verify-past)
@@ -96,7 +98,7 @@ func (v *verifying) watch(ctx context.Context, pr actions.Progress) error {
 		} else if over {
 			summary := v.summary(ctx)
 			if err := v.judgeFrontPage(ctx); err != nil {
-				return v.blame(err)
+				return v.blame(ctx, err)
 			}
 			if v.s.InPlace { // its colour is only a port
 				summary = strings.Replace(summary, string(v.p.To), "release "+v.p.Will.Version, 1)
@@ -113,9 +115,28 @@ func (v *verifying) watch(ctx context.Context, pr actions.Progress) error {
 	}
 }
 
-func (v *verifying) blame(err error) error {
+// keepLog saves the end of the failing release's log. Users wait for their way back meanwhile, so a slow engine goes without.
+func (v *verifying) keepLog(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, verifyPace)
+	defer cancel()
+
+	e, isConfigured := v.Engine(cmp.Or(v.s.EnginesOf(v.p.To)...))
+	if !isConfigured {
+		return
+	}
+	webs, _ := e.Brief(ctx, fleet.LabelService+"="+v.s.Name, fleet.LabelColour+"="+string(v.p.To), fleet.LabelRun+"="+v.p.Will.Run)
+	if len(webs) == 0 {
+		return
+	}
+	if log, err := e.FailureLog(ctx, webs[0].ID); err == nil && len(log.Lines) > 0 {
+		evidence.Keep(ctx, evidence.Output{Source: "the container", Lines: log.Lines, More: log.More})
+	}
+}
+
+func (v *verifying) blame(ctx context.Context, err error) error {
+	v.keepLog(ctx)
 	if v.p.Contract {
-		return fmt.Errorf("NOT ROLLED BACK: %s is failing and stays live, because %s cannot run after the contract migration; deploy a fix: %w", v.p.To, labelled(v.p.From, v.p.Was), err)
+		return actions.Stale(fmt.Errorf("NOT ROLLED BACK: %s is failing and stays live, because %s cannot run after the contract migration; deploy a fix: %w", v.p.To, labelled(v.p.From, v.p.Was), err))
 	}
 	return fmt.Errorf("%s failed after the switch: %w", v.p.To, err)
 }

@@ -24,9 +24,10 @@ import (
 // Rendering is a whole project as one file for Compose on a server, and the files that it mounts.
 type Rendering struct {
 	Document Document
-	Parts    []RenderedPart    // each comes after its dependencies
-	Files    map[string]string // what is shipped: the path on this machine, by that on the server
-	Data     map[string]string // likewise, the directories that are not
+	Parts    []RenderedPart         // each comes after its dependencies
+	Files    map[string]string      // what is shipped: the path on this machine, by that on the server
+	Data     map[string]string      // likewise, the directories that are not
+	Parents  map[string]fs.FileMode // of the directories above what is shipped, by their paths on the server
 	Notes    []Note
 
 	Untracked []string // the shipped files that lie beside those of Git, and that another checkout lacks
@@ -64,11 +65,15 @@ func Render(ctx context.Context, src Source, server Server) (*Rendering, error) 
 		return nil, err
 	}
 
-	x := &renderer{reader: r, server: server, local: p, written: r.unresolved(ctx), out: &Rendering{Files: map[string]string{}, Data: map[string]string{}}}
+	x := &renderer{reader: r, server: server, local: p, written: r.unresolved(ctx), out: &Rendering{Files: map[string]string{}, Data: map[string]string{}, Parents: map[string]fs.FileMode{}}}
 	x.remote = copyProject(p)
 	for _, name := range ordered(p, p.ServiceNames(), func(_ string, d types.ServiceDependency) bool { return d.Required }) {
 		x.renderService(ctx, name)
 	}
+	for _, profile := range x.profiles {
+		x.openParentsOf(profile)
+	}
+	x.noteShipped()
 	x.noteVariables()
 	if err := errors.Join(x.errs...); err != nil {
 		return nil, err
@@ -84,6 +89,8 @@ type renderer struct {
 	local, remote *types.Project // with the paths of this machine, and of the server
 	written       func() (*types.Project, error)
 	variables     map[string]string
+	shipped       []string // as the user knows them
+	profiles      []string // for seccomp, on the server
 	out           *Rendering
 	errs          []error
 }
@@ -119,7 +126,9 @@ func (x *renderer) renderService(ctx context.Context, name string) {
 	}
 	for i, option := range s.SecurityOpt {
 		if m := seccomp.FindStringSubmatch(option); m != nil && path.Ext(m[1]) == ".json" && !path.IsAbs(m[1]) {
-			s.SecurityOpt[i] = "seccomp=" + ship("security_opt", x.local.RelativePath(m[1]))
+			profile := ship("security_opt", x.local.RelativePath(m[1]))
+			s.SecurityOpt[i] = "seccomp=" + profile
+			x.profiles = append(x.profiles, profile)
 		}
 	}
 
@@ -173,8 +182,11 @@ func (x *renderer) ship(ctx context.Context, source string) error {
 	staysData := isWritten && len(tracked) == 0 && slices.Contains(x.server.Data, there)
 	if x.describeRelative(source, "").IsData || staysData {
 		x.out.Data[there] = source
+		x.noteLocalData(there, source)
 		return nil
 	}
+	x.shipped = append(x.shipped, x.short(source))
+	x.addParents(source)
 
 	wanted := map[string]bool{".": true}
 	for _, file := range tracked {
@@ -211,9 +223,12 @@ func (x *renderer) ship(ctx context.Context, source string) error {
 		return nil
 	})
 
+	if isWritten {
+		x.withholdDatabases(there, source)
+	}
 	if leftOut != nil {
 		text := fmt.Sprintf("ships only what Git tracks in %s, since it is mounted for writing; not %s", x.short(source), human.Few(leftOut, 3))
-		x.notes = append(x.notes, Note{"untracked", sanitize.Line(text), Harmless})
+		x.notes = append(x.notes, Note{NoteUntracked, sanitize.Line(text), Harmless})
 	}
 	return err
 }

@@ -21,6 +21,8 @@ func decideExisting(ctx context.Context, a *cli.App, site *propose.Site) (err er
 		if site.Existing, err = askUntilValid(ctx, a, *q); err != nil {
 			return cli.Exitf(cli.ExitCancelled, "nothing was written: %w", err)
 		}
+	case q.Proposal == "":
+		return cli.Usagef("nothing was written: a project of another name has the same images. %s Add --existing adopt, or --existing copy", q.Text)
 	case a.Flags.Yes, q.Proposal == propose.Copy:
 		site.Existing = q.Proposal
 	}

@@ -43,7 +43,7 @@ func System(a *cli.App) cli.System {
 	s.Actions = slices.Concat(deploys, swap.Actions(a), []actions.Action{oneoff.Action(a)}, backup.Actions(a, deploy.FindProject), []actions.Action{deploy.Replace(a), removal.Action(a)})
 	s.Actions = inPlace(a).Extend(s.Actions)
 	s.Guards = append(deploy.Guards(a), swap.Guards(a)...)
-	s.Guards = append(s.Guards, services.RestoreGuard(a), backup.UpgradeGuard())
+	s.Guards = append(s.Guards, services.RestoreGuard(a), backup.UpgradeGuard(), inplace.ResumeGuard())
 	s.Checks = serviceChecks(a)
 	return cli.System{
 		System:   s,
@@ -62,7 +62,12 @@ func System(a *cli.App) cli.System {
 }
 
 func inPlace(a *cli.App) inplace.Strategy {
-	return inplace.Strategy{World: a, Reach: func(login fleet.SSH) *ssh.Host { return a.SSH.Reach(login) }}
+	return inplace.Strategy{World: a, Reach: func(e fleet.Engine) *ssh.Host {
+		if login, isOverSSH := inplace.LoginOf(e); isOverSSH {
+			return a.SSH.Reach(login)
+		}
+		return nil
+	}}
 }
 
 // serviceRow is a row of "services list" as it appears in "status".

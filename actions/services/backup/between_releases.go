@@ -1,0 +1,41 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"ringside/actions"
+	"ringside/actions/services"
+	"ringside/actions/services/data"
+	"ringside/actions/services/record"
+	"ringside/backends/docker"
+	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
+)
+
+// checkNotBetweenReleases fails while a change in place has the site closed, and may have migrated half of the data.
+func checkNotBetweenReleases(found *data.List) error {
+	change := found.History.Change
+	if !found.InPlace || !change.IsUnfinished() || change.Phase == record.Opened {
+		return nil
+	}
+
+	isOldWeb := func(c *docker.Container) bool { return services.IsActive(c) && c.Labels[fleet.LabelRun] == change.From }
+	if isReopened := change.From != "" && slices.ContainsFunc(found.Engines[0].Releases, isOldWeb); isReopened {
+		return nil
+	}
+	return advice.Errorf("its data may be half migrated: run %s has left it between two releases. First deploy again, or run: %s", change.Run, advice.Action("service.rollback", found.Target()))
+}
+
+// judgeClosedSite blocks the backup of such data, unless that run is alive: then the backup waits for its turn.
+func (p *saving) judgeClosedSite(ctx context.Context, t *services.Tell, env *actions.Env, w services.World, found *data.List) {
+	unsound := checkNotBetweenReleases(found)
+	if unsound == nil {
+		return
+	}
+	if holder, _ := services.Busy(ctx, env, w, found.Service); holder == "" {
+		t.Add("in-place/unfinished", actions.Block, found.Name, "%v", unsound)
+		p.Despite = cmp.Or(p.Despite, found.History.Change.Run)
+	}
+}

@@ -1,0 +1,270 @@
+package inplace
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"ringside/actions"
+	"ringside/actions/services"
+	"ringside/actions/services/record"
+	"ringside/backends/base/human"
+	"ringside/backends/base/retry"
+	"ringside/backends/docker"
+	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
+	"ringside/backends/ssh"
+)
+
+// findUnfinished returns the change that a run has left halfway. Its From is the last release that has worked, so
+// the rollback of a release that was never live counts as that release's own change.
+func (now state) findUnfinished() record.Change {
+	c := now.Change
+	if left := now.Release(c.From); !now.IsRollingBack() || left == nil || left.Kept {
+		return c
+	}
+
+	c.From, c.To = c.To, c.From
+	c.Colour = c.Colour.Other()
+	c.Back = false
+	if c.Phase < record.Shipped {
+		c.Phase = record.Shipped
+	} else {
+		c.Phase = record.Returning
+	}
+	return c
+}
+
+// hasOpened reports whether users have been given the release of the change. Its run may have died between the switch and its record.
+func (now state) hasOpened(s fleet.Service, routed fleet.Colour) bool {
+	c := now.Change
+	if c.Phase != record.Started || c.Private {
+		return c.Phase == record.Opened
+	}
+	if door := s.OwnProxy.Part; door != "" {
+		return now.layoutOf(c.To).Member(door).Late && slices.ContainsFunc(now.containersOf(door), services.IsActive)
+	}
+
+	awaitsStart := func(m record.Member) bool {
+		return m.Late && !m.Job && !slices.ContainsFunc(now.containersOf(m.Name), services.IsActive)
+	}
+	return routed == c.Colour && !slices.ContainsFunc(now.membersOf(c.To), awaitsStart)
+}
+
+func (now state) membersOf(release string) []record.Member {
+	if layout := now.layoutOf(release); layout != nil {
+		return layout.Members
+	}
+	return nil
+}
+
+// listJobs returns the names of the jobs that the change may have started: all, those that run, and those that
+// Compose has yet to start.
+func (now state) listJobs() (all, running, ahead []string) {
+	c := now.Change
+	isStarting := c.Phase == record.Shipped || c.Phase == record.Started
+	if !isStarting || c.Back || now.IsRollingBack() {
+		return nil, nil, nil
+	}
+
+	for _, m := range now.membersOf(c.To) {
+		if !m.Job || m.Late {
+			continue
+		}
+		job := cmp.Or(now.containersOf(m.Name)...)
+		hasStarted := job != nil && job.State != docker.Created && strings.HasPrefix(job.Labels[labelAttempt], c.To+"-")
+		mayBePruned := job == nil && c.Phase == record.Started
+
+		switch {
+		case hasStarted && services.IsActive(job) && job.State != docker.Restarting:
+			running = append(running, m.Name)
+		case hasStarted, mayBePruned:
+		case c.Job != "":
+			ahead = append(ahead, m.Name)
+		default:
+			continue
+		}
+		all = append(all, m.Name)
+	}
+	return all, running, ahead
+}
+
+// findCopyToRestore returns the saved data that goes back unasked with the change, or "".
+func (now state) findCopyToRestore(s fleet.Service) string {
+	c := now.Change
+	mayHaveChanged := c.Phase >= record.Shipped || c.Restoring != "" || c.Back
+	if mayHaveChanged && c.MayRestore() && !now.isReopened(s) {
+		return c.Saved
+	}
+	return c.Restoring
+}
+
+// checkJobsMayRun fails if they would run for a second time on the same data.
+func (now state) checkJobsMayRun(s fleet.Service) error {
+	c := now.Change
+	jobs, _, _ := now.listJobs()
+	hadData := c.Saved != "" || c.Unsaved != nil
+	if jobs == nil || !hadData || now.findCopyToRestore(s) != "" {
+		return nil
+	}
+
+	why := "users may have written to it since"
+	if c.Unsaved != nil {
+		why = "its copy lacks " + human.Few(c.Unsaved, 3)
+	}
+	back := advice.Action(rollbackID, s.Target())
+	if c.Saved != "" {
+		back = back.WithFlag(withDataArg.Name)
+	}
+	skip := advice.Command("deploy", s.Name).WithFlag("swap").WithFlag("skip-jobs")
+	return advice.Errorf("run %s has started %s, and the data cannot go back unasked: %s. To go back, run: %s; or if that job has done its work: %s", c.Run, human.Few(jobs, 3), why, back, skip)
+}
+
+// unfinished is another run's change, which a deploy or a swap ends before it begins its own.
+type unfinished struct {
+	Run     string `json:"run"`
+	Accepts bool   `json:"accepts,omitempty"` // its release stays; otherwise it goes back
+}
+
+// planEnding says how the unfinished change ends.
+func (l *planner) planEnding() string {
+	now := l.now
+	l.p.Unfinished = &unfinished{Run: now.Change.Run, Accepts: now.hasOpened(l.s, l.present.Live)}
+	if l.p.Unfinished.Accepts {
+		return "First Ringside accepts " + l.p.oldName() + ", which an unfinished run has opened to users."
+	}
+
+	now.Change = now.findUnfinished()
+	if err := now.checkJobsMayRun(l.s); err != nil && !l.p.SkipJobs {
+		l.Add("job/unfinished", actions.Block, l.s.Name, "%v", err)
+	}
+
+	text := "First Ringside ends an unfinished run: it "
+	if _, running, ahead := now.listJobs(); len(running)+len(ahead) > 0 {
+		text += "waits for " + human.Few(append(running, ahead...), 3) + ", and "
+	}
+	switch {
+	case l.p.Was.Run == "":
+		return text + "stops what that has started."
+	case now.findCopyToRestore(l.s) != "":
+		return text + "goes back to " + l.p.oldName() + ", with its data."
+	}
+	return text + "goes back to " + l.p.oldName() + ". The data stays as it is."
+}
+
+func (r *run) endingStep() actions.Step {
+	hasEnded := func(now state) bool { return now.Change.Run != r.Unfinished.Run || !now.Change.IsUnfinished() }
+	step := r.step(stepEndUnfinished, "end the unfinished run "+r.Unfinished.Run, hasEnded, r.endUnfinished)
+	if !r.Unfinished.Accepts {
+		step.Effects = slices.Concat(r.starts(), actions.Uses.InManner(actions.ToMigrate, r.targets(r.Databases)...))
+	}
+	return step
+}
+
+func (r *run) endUnfinished(ctx context.Context, pr actions.Progress) error {
+	now, err := r.read(ctx)
+	if err != nil {
+		return err
+	}
+	if r.Unfinished.Accepts {
+		return r.standInFor(now).finish(ctx, pr)
+	}
+
+	now.Change = now.findUnfinished()
+	earlier := r.standInFor(now)
+	if err := earlier.amend(ctx, func(c *record.Change) { *c = now.Change }); err != nil {
+		return err
+	}
+	if now, err = earlier.awaitJobs(ctx); err != nil {
+		return err
+	}
+	if err := now.checkJobsMayRun(r.s); err != nil && !r.SkipJobs && !actions.IsOverridden(ctx) {
+		return actions.NothingDone(actions.Stale(err))
+	}
+	return earlier.abandon(ctx, pr, now)
+}
+
+// standInFor returns the run of the server's change, as far as that is needed to end it.
+func (r *run) standInFor(now state) *run {
+	c := now.Change
+	p := params{Kind: swapID, Run: c.Run, Service: r.Service, Project: r.Project, Directory: r.Directory, Ways: r.Ways, Colours: r.Colours}
+	p.move = move{From: c.Colour.Other(), To: c.Colour, Was: describe(now.Release(c.From)), Will: describe(now.Release(c.To))}
+
+	if now.IsRollingBack() || c.From == c.To {
+		p.Kind = rollbackID
+	} else if to := now.Release(c.To); to != nil {
+		p.Migration = to.Contract
+	}
+	if layout := now.layoutOf(c.To); layout != nil {
+		p.Directory = layout.Directory
+	}
+
+	earlier := newRun(r.server, p)
+	earlier.env = r.env
+	earlier.isStandIn = true
+	return earlier
+}
+
+// awaitJobs lets the change's jobs come to their end, also those that its Compose is about to start.
+func (r *run) awaitJobs(ctx context.Context) (state, error) {
+	for composeRuns := true; ; {
+		now, err := r.read(ctx)
+		_, awaited, ahead := now.listJobs()
+		if composeRuns {
+			awaited = append(awaited, ahead...)
+		}
+		if err != nil || awaited == nil {
+			return now, err
+		}
+
+		actions.ReportWait(ctx, "the job "+awaited[0]+" has not ended")
+		if err := retry.Sleep(ctx, watchPace); err != nil {
+			return now, err
+		}
+		if ahead != nil {
+			limited, cancel := context.WithTimeout(ctx, askLimit)
+			job, err := ssh.Job{Host: r.shell, ID: now.Change.Job}.State(limited)
+			cancel()
+			if err != nil {
+				return now, err
+			}
+			composeRuns = job.Phase == ssh.Running
+		}
+	}
+}
+
+// abandon is goBack before a further release, which an old one that does not start must not hold up.
+func (r *run) abandon(ctx context.Context, pr actions.Progress, now state) error {
+	saved := now.findCopyToRestore(r.s)
+	keepsNewData := saved == "" && now.Change.Phase >= record.Shipped
+	if keepsNewData && now.Change.Saved != "" {
+		if err := r.keepCopy(ctx, pr, now.Change.Saved); err != nil {
+			return err
+		}
+	}
+	if err := r.withdraw(ctx, pr, now, saved); err != nil {
+		return err
+	}
+
+	err := r.requireOldImages(ctx, now)
+	if r.Migration && keepsNewData {
+		err = errors.New("it cannot run after the contract migration")
+	} else {
+		err = errors.Join(err, r.reopen(ctx, pr, now.layoutOf(r.Was.Run))) // without its images, it still gets its files back
+	}
+	if err != nil && ctx.Err() == nil {
+		pr.Log("warning: the site stays down until the new release is open, since %s does not work: %v", r.oldName(), err)
+	}
+	return r.conclude(ctx, pr, r.Was.Run, record.Returned)
+}
+
+// keepCopy keeps the last data that the old release has accepted from being pruned with the next change.
+func (r *run) keepCopy(ctx context.Context, pr actions.Progress, name string) error {
+	return r.store.open(ctx, nil, func(w workshop) error {
+		_, err := w.run(ctx, `[ ! -e "saved/$1" ] || { mkdir -p displaced; rm -rf "displaced/$1"; cp -al "saved/$1" displaced/; }`, "", name)
+		pr.Note(actions.Notes{actions.NoteVerdict: {"The data from before the unfinished run stays in " + w.path("displaced", name) + "."}})
+		return err
+	})
+}

@@ -1,0 +1,80 @@
+package inplace
+
+import (
+	"cmp"
+	"strings"
+	"testing"
+
+	"ringside/actions"
+	"ringside/actions/impact"
+	"ringside/actions/services/record"
+	"ringside/backends/docker"
+	"ringside/backends/fleet"
+)
+
+var shop = fleet.Service{Name: "shop", Compose: fleet.Compose{Service: "app"}}
+
+// killedIn returns a server on which the change from release 1 to 2 has got to a phase, with its job in a state.
+func killedIn(phase record.Phase, job docker.State) (now state) {
+	members := []record.Member{{Name: "migrate", Job: true}, {Name: "app"}}
+	now.Releases = []record.Release{
+		{Run: "2", Version: "2", Layout: &record.Layout{Members: members, Previous: "1"}},
+		{Run: "1", Version: "1", Layout: &record.Layout{Members: members}, Kept: true},
+	}
+	now.Change = record.Change{Serial: 9, Run: "2", From: "1", To: "2", Colour: fleet.Green, Phase: phase, Saved: "copy", Private: true}
+	now.members = []*docker.Container{{Service: "migrate", State: job, Labels: map[string]string{labelAttempt: "2-4"}}}
+	return now
+}
+
+func TestADeploySaysHowItEndsAnUnfinishedChange(t *testing.T) {
+	t.Parallel()
+	wasOpen := func(c *record.Change) { c.Private = false }
+	killedRollback := func(c *record.Change) { c.From, c.To, c.Colour = "2", "1", fleet.Blue }
+
+	for name, c := range map[string]struct {
+		now     state
+		edit    func(*record.Change)
+		routed  fleet.Colour
+		says    string
+		blocked bool
+	}{
+		"closed":              {now: killedIn(record.Closed, docker.Exited), says: "goes back to 1. The data stays"},
+		"migrating":           {now: killedIn(record.Shipped, docker.Running), says: "waits for migrate, and goes back to 1, with its data"},
+		"migrated":            {now: killedIn(record.Started, docker.Exited), says: "it goes back to 1, with its data"},
+		"switched":            {now: killedIn(record.Started, docker.Exited), edit: wasOpen, routed: fleet.Green, says: "accepts 2"},
+		"in its watch":        {now: killedIn(record.Opened, docker.Exited), edit: wasOpen, says: "accepts 2"},
+		"with an open port":   {now: killedIn(record.Started, docker.Exited), edit: wasOpen, says: "The data stays", blocked: true},
+		"before its job":      {now: killedIn(record.Shipped, docker.Created), edit: wasOpen, says: "The data stays"},
+		"an outside database": {now: killedIn(record.Shipped, docker.Running), edit: func(c *record.Change) { c.Unsaved = []string{"db"} }, says: "waits", blocked: true},
+		"in its rollback":     {now: killedIn(record.Closed, docker.Exited), edit: killedRollback, says: "goes back to 1, with its data"},
+	} {
+		l := planner{now: c.now}
+		l.s = shop
+		l.present.Live = cmp.Or(c.routed, fleet.Blue)
+		if c.edit != nil {
+			c.edit(&l.now.Change)
+		}
+		if err := l.findLive(); err != nil {
+			t.Fatal(err)
+		}
+
+		says := l.planEnding()
+		if blocked := actions.HasFinding(l.Findings, "job/unfinished"); !strings.Contains(says, c.says) || blocked != c.blocked {
+			t.Errorf("%s: got %q and %v; want %q, and a block: %t", name, says, l.Findings, c.says, c.blocked)
+		}
+	}
+}
+
+func TestAPlanIsOvertakenWhicheverRunIsOlder(t *testing.T) {
+	t.Parallel()
+	for _, id := range []string{"0", "3"} {
+		r := newRun(server{s: shop}, params{Kind: swapID, Run: id, Serial: 1, move: move{From: fleet.Blue, Was: impact.Release{Run: "1"}}})
+		for phase, want := range map[record.Phase]bool{record.Finished: true, record.Started: true, record.Returned: false} {
+			now := killedIn(phase, docker.Exited)
+			now.Releases[0].Kept = phase == record.Finished
+			if err := r.checkAsPlanned(now); (err != nil) != want {
+				t.Errorf("run %s after phase %d: got %v, want a refusal: %t", id, phase, err, want)
+			}
+		}
+	}
+}

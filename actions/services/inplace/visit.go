@@ -1,0 +1,191 @@
+package inplace
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"net/netip"
+	"sync"
+	"time"
+
+	"ringside/actions/health"
+	"ringside/actions/services"
+	"ringside/backends/base/human"
+	"ringside/backends/docker"
+	"ringside/backends/docker/compose"
+	"ringside/backends/fleet"
+	"ringside/backends/traffic"
+)
+
+// errRefuses marks an answer that shows a running application, which more time will not mend.
+var errRefuses = errors.New("check gate.path, gate.host, gate.headers and gate.status")
+
+// frontPageLimit is how long "/" may take. A slow one is left to the watch.
+const frontPageLimit = 5 * time.Second
+
+// visit requests a page at an address of the server. Only the service's own proxy has a further port for HTTPS.
+func (at server) visit(ctx context.Context, address, scheme, path string) (traffic.Visited, error) {
+	routes := serverRoutes{engine: at.engine}
+	defer routes.close()
+
+	v := traffic.Visitor{Site: scheme + "://" + cmp.Or(at.s.Gate.Host, services.UserHost(at.s, address))}
+	v.Header, _ = traffic.GateHeaders(ctx, at.s.Gate) // only a rollback gets here without them
+	v.Dial = func(ctx context.Context) (net.Conn, error) { return routes.dial(ctx, address) }
+
+	ports := at.s.Ports.On(at.s.Engines[0])
+	if isWebPort := address == ports.Address(fleet.Blue) || address == ports.Address(fleet.Green); !isWebPort {
+		v.DialHTTPS = func(ctx context.Context, port string) (net.Conn, error) { return routes.dial(ctx, "127.0.0.1:"+port) }
+	}
+	return v.Visit(ctx, path)
+}
+
+// serverRoutes keeps the routes to a server's ports open during one visit.
+type serverRoutes struct {
+	engine *docker.Engine
+	open   sync.Map // docker.Route by address
+}
+
+func (s *serverRoutes) dial(ctx context.Context, address string) (net.Conn, error) {
+	if route, isOpen := s.open.Load(address); isOpen {
+		return route.(docker.Route).Dial(ctx)
+	}
+
+	at, err := netip.ParseAddrPort(address)
+	if err != nil {
+		return nil, err
+	}
+	route, err := s.engine.RouteTo(at)
+	if err != nil {
+		return nil, err
+	}
+	s.open.Store(address, route)
+	return route.Dial(ctx)
+}
+
+func (s *serverRoutes) close() {
+	for _, route := range s.open.Range {
+		route.(docker.Route).Close()
+	}
+}
+
+// judgeVisit says what is wrong with the gate's page.
+func judgeVisit(gate fleet.Gate, seen traffic.Visited, err error) error {
+	isAccepted := gate.Accepts(seen.First)
+	if seen.Secure != 0 {
+		mayBeHealthy := seen.Secure < http.StatusBadRequest || services.WantsLogin(seen.Secure)
+		isAccepted = gate.Accepts(seen.Secure) || (isAccepted && mayBeHealthy)
+	}
+
+	switch {
+	case errors.Is(err, traffic.ErrLoop):
+		return fmt.Errorf("GET %s %w; %w", gate.Path, err, errRefuses)
+	case err != nil:
+		return fmt.Errorf("GET %s gets no answer: %s", gate.Path, fleet.Reason(err))
+	case seen.Status > http.StatusInternalServerError:
+		return fmt.Errorf("GET %s returned %d", gate.Path, seen.Status)
+	case seen.Status == http.StatusInternalServerError, !isAccepted:
+		return fmt.Errorf("GET %s returned %d; %w", gate.Path, seen.Status, errRefuses)
+	}
+	return nil
+}
+
+func (r *run) askGatePage(ctx context.Context, address, scheme string) error {
+	seen, err := r.visit(ctx, address, scheme, r.s.Gate.Path)
+	r.tolerateLogin(cmp.Or(seen.Secure, seen.First))
+	return judgeVisit(r.s.Gate, seen, err)
+}
+
+// tolerateLogin keeps a first release running whose page wants a login. The gate was only a guess, and there is no
+// better release to go back to.
+func (r *run) tolerateLogin(status int) {
+	if r.Was.Run != "" || !services.WantsLogin(status) || r.s.Gate.Accepts(status) {
+		return
+	}
+
+	r.s.Gate.Status = min(r.s.Gate.Status, status)
+	r.s.Gate.StatusTo = max(r.s.Gate.StatusTo, status)
+	r.loginAdvice = fmt.Sprintf("The site runs, but GET %s returns %d. If that is right, set \"status: %s\" under gate: in ringside.yaml, or name an open page with \"path:\". Otherwise the next release fails its test.",
+		r.s.Gate.Path, status, r.s.Gate.Expected())
+}
+
+// askWeb only waits for the application; the gate judges its answers.
+func (l launch) askWeb(ctx context.Context) error {
+	if err := l.askGatePage(ctx, l.s.Ports.On(l.s.Engines[0]).Address(l.colour), "http"); !errors.Is(err, errRefuses) {
+		return err
+	}
+	return nil
+}
+
+// askFrontPage fails only for a server error.
+func (at server) askFrontPage(ctx context.Context, colour fleet.Colour) error {
+	ctx, cancel := context.WithTimeout(ctx, frontPageLimit)
+	defer cancel()
+
+	seen, _ := at.visit(ctx, at.s.Ports.On(at.s.Engines[0]).Address(colour), "http", "/")
+	if seen.Status >= http.StatusInternalServerError {
+		return fmt.Errorf("GET / returned %d; %w", seen.Status, errFrontPage)
+	}
+	return nil
+}
+
+var errFrontPage = errors.New(`if that page needs the open site, set "no_probes: true" in ringside.yaml`)
+
+// askOwnProxy goes to the server itself, wherever DNS leads.
+func (r *run) askOwnProxy(ctx context.Context) error {
+	u, port, err := fleet.ParseEndpointURL(r.s.OwnProxy.URL)
+	if err != nil {
+		return err
+	}
+	err = r.askGatePage(ctx, fmt.Sprint("127.0.0.1:", port), u.Scheme)
+	if err == nil || u.Scheme != "https" || r.Was.Run != "" {
+		return err
+	}
+
+	if plain, _ := r.visit(ctx, "127.0.0.1:80", "http", r.s.Gate.Path); plain.Status/100 == 2 && plain.Secure == 0 {
+		return fmt.Errorf("%w; %w", err, errOnlyHTTP)
+	}
+	return err
+}
+
+var errOnlyHTTP = errors.New("the site answers without HTTPS: give its proxy a certificate, or begin the url under own_proxy: with http://")
+
+// awaitAnswer waits for gate.within, and then for as long as a part may be migrating.
+func (l launch) awaitAnswer(ctx context.Context, ask func(context.Context) error) error {
+	began := time.Now()
+	w := startWatch{launch: l, patience: map[string]*health.Patience{}}
+	unready := services.Wait{Ask: ask, Within: l.s.Gate.Within, Extend: w.mayBeStarting}.UntilAnswered(ctx)
+	if w.failure != nil {
+		return w.failure
+	}
+
+	parts, err := l.readParts(ctx)
+	if err != nil || unready == nil {
+		return err
+	}
+	return fmt.Errorf("not ready after %s: %w%s", human.Span(time.Since(began)), unready, l.describeWeb(ctx, parts))
+}
+
+// startWatch follows a release's parts while its site does not answer yet.
+type startWatch struct {
+	launch
+	patience map[string]*health.Patience // by container
+	failure  error
+}
+
+func (w *startWatch) mayBeStarting(ctx context.Context, answer error) (hasTime bool, _ error) {
+	var parts []part
+	parts, w.failure = w.readParts(ctx)
+	for _, c := range parts {
+		w.patience[c.ID] = cmp.Or(w.patience[c.ID], new(health.Patience))
+		mayMigrate := !c.member.Database && !compose.IsProxyImage(c.member.Named)
+		if mayMigrate && w.patience[c.ID].HasTime(ctx, w.engine, c.Container) {
+			hasTime = true
+		}
+	}
+
+	isUp := errors.Is(answer, errRefuses) || errors.Is(answer, errFrontPage) || errors.Is(answer, errOnlyHTTP)
+	return hasTime && !isUp, w.failure
+}

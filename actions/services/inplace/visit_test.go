@@ -1,0 +1,48 @@
+package inplace
+
+import (
+	"context"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"ringside/actions/impact"
+	"ringside/backends/fleet"
+	"ringside/backends/traffic"
+)
+
+func TestTheSiteIsJudgedBehindItsRedirectToHTTPS(t *testing.T) {
+	t.Parallel()
+	plain := httptest.NewServer(http.RedirectHandler("https://shop.example/", http.StatusPermanentRedirect))
+	defer plain.Close()
+
+	for status, works := range map[int]bool{200: true, 401: true, 404: false, 502: false} {
+		secure := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(status) }))
+		defer secure.Close()
+		v := traffic.Visitor{
+			Site: "http://shop.example",
+			Dial: func(context.Context) (net.Conn, error) { return net.Dial("tcp", plain.Listener.Addr().String()) },
+			DialHTTPS: func(context.Context, string) (net.Conn, error) {
+				return net.Dial("tcp", secure.Listener.Addr().String())
+			},
+		}
+
+		seen, err := v.Visit(t.Context(), "/")
+		if err = judgeVisit(fleet.Gate{Path: "/", Status: 200, StatusTo: 399}, seen, err); (err == nil) != works {
+			t.Errorf("users get %d: got %v, want it to pass: %t", status, err, works)
+		}
+	}
+}
+
+func TestOnlyAFirstReleaseMayWantALogin(t *testing.T) {
+	t.Parallel()
+	for was, want := range map[string]bool{"": true, "1": false} {
+		r := newRun(server{s: fleet.Service{Gate: fleet.Gate{Path: "/", Status: 200}}}, params{move: move{Was: impact.Release{Run: was}}})
+		r.tolerateLogin(http.StatusForbidden)
+		if r.s.Gate.Accepts(http.StatusForbidden) != want || strings.Contains(r.loginAdvice, `"status: 200-403"`) != want {
+			t.Errorf("after release %q: got the gate %s and %q", was, r.s.Gate.Expected(), r.loginAdvice)
+		}
+	}
+}

@@ -1,0 +1,52 @@
+package services
+
+import (
+	"context"
+	"net/http"
+	"time"
+
+	"ringside/actions"
+	"ringside/backends/base/retry"
+)
+
+// Wait is the wait for a site that has just started.
+type Wait struct {
+	Ask    func(context.Context) error
+	Within time.Duration
+
+	// Extend is called after each bad answer. It may grant time beyond Within, or end the wait with an error. It may be nil.
+	Extend func(ctx context.Context, answer error) (hasTime bool, _ error)
+}
+
+// UntilAnswered shows each bad answer, and returns the last once the time is up.
+func (w Wait) UntilAnswered(ctx context.Context) error {
+	const firstPause = 100 * time.Millisecond
+
+	for began := time.Now(); ; {
+		answer := w.Ask(ctx)
+		if answer == nil {
+			return nil
+		}
+		actions.ReportWait(ctx, answer.Error())
+
+		hasTime := time.Since(began) <= w.Within
+		if w.Extend != nil {
+			isExtended, err := w.Extend(ctx, answer)
+			if err != nil {
+				return err
+			}
+			hasTime = hasTime || isExtended
+		}
+		if !hasTime {
+			return answer
+		}
+		if err := retry.Sleep(ctx, min(firstPause+time.Since(began)/20, time.Second)); err != nil {
+			return err
+		}
+	}
+}
+
+// WantsLogin reports whether a status may come from a healthy site that is closed to strangers.
+func WantsLogin(status int) bool {
+	return status == http.StatusUnauthorized || status == http.StatusForbidden
+}
