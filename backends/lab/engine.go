@@ -23,6 +23,7 @@ import (
 // Start.
 type Engine struct {
 	roleStarts []*RoleStart // guarded by mu
+	hostDisk   *HostDisk    // likewise
 
 	lab     *Lab
 	opts    EngineOptions

@@ -65,6 +65,11 @@ func (e *Engine) unpack(a *answer, r *http.Request, c *instance) {
 // pack sends files of the writable layer or a whole volume, filled with zeros.
 func (e *Engine) pack(a *answer, r *http.Request, c *instance) {
 	asked := path.Clean(r.URL.Query().Get("path"))
+	if d := e.hostDiskOf(c); d != nil {
+		d.pack(a, asked)
+		return
+	}
+
 	e.mu.Lock()
 	files := maps.Clone(c.files)
 	maps.DeleteFunc(files, func(file string, _ int64) bool {

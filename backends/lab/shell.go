@@ -63,6 +63,10 @@ func (s *shell) shells() []string {
 // command runs an exec request's command directly, without a shell. Like dockerd, it reports
 // a missing command in the output stream.
 func (s *shell) command(argv []string) int {
+	if d := s.engine.hostDiskOf(s.exec.container); d != nil {
+		return d.Run(argv, s.in, s.out)
+	}
+
 	name := path.Base(argv[0])
 	if slices.Contains(s.shells(), name) {
 		return s.asShell(name, argv[1:])

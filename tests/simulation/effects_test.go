@@ -44,6 +44,7 @@ func (p *process) followPlans(a *cli.App) {
 
 	var systems screen.Systems
 	for _, entry := range a.Entries() {
+		entry.System.Actions = reachShop(a, entry.System.Actions)
 		systems = append(systems, entry.System)
 	}
 	a.Actions = append(systems, screen.System{Guards: []actions.Guard{{Name: "simulation", Check: note, Asked: actions.AtPlanning}}}).Registry()
@@ -139,6 +140,7 @@ func (w *world) findUndeclaredOnEngine(p *process, engine, request string) strin
 	query, _ := url.ParseQuery(found[4])
 
 	switch {
+	case collection == "images" && isOfShop(ref):
 	case collection == "containers" && ref == "create":
 		w.creators[engine+"/"+query.Get("name")] = p
 	case collection == "containers":
@@ -164,6 +166,9 @@ func (p *process) declaresVolume(engine, name string) bool {
 }
 
 func (w *world) findUndeclaredContainer(p *process, engine, id string, c lab.ContainerSpec, operation string) string {
+	if isOfShop(c.Name) {
+		return unless(p.declaresName(fleet.KindService, "shop"), "the container "+c.Name)
+	}
 	if strings.HasPrefix(c.Name, "ringside-") { // a lock or a scratch container, through which a volume can be written
 		for _, m := range c.Mounts {
 			if writes := operation == "archive" || operation == "exec"; writes && !m.ReadOnly && !p.declaresVolume(engine, m.Name) {

@@ -329,6 +329,9 @@ func (w *world) compare(engine string, now map[string]*thing) {
 		if strings.HasPrefix(t.Name, "ringside-") || t.Labels["ringside.sandbox.serial"] != "" { // Ringside's own records and scratch containers
 			continue
 		}
+		if t.kind == "container" && isOfShop(t.Name) { // Compose replaces them
+			continue
+		}
 		if !slices.ContainsFunc(suspects, func(p *process) bool { return w.mayDestroy(p, t) }) {
 			w.fail("destroyed", "%v removed the %s %s/%s%s, which no plan allowed", suspects, t.kind, engine, t.Name, strings.Join(t.RepoTags, ","))
 		}

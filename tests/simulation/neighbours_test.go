@@ -109,7 +109,9 @@ func (w *world) secondWriter(p *process, t, other *thing) {
 		place := cmp.Or(m.Name, m.Source)
 		warning := regexp.MustCompile(`(?m)warn: .*(` + regexp.QuoteMeta(place) + `|same volumes)`)
 		if !slices.ContainsFunc(slices.Concat(t.makers, other.makers, []*run{p.run}), func(r *run) bool { return r != nil && warning.MatchString(r.plans) }) {
-			w.fail("destroyed", "%v started %s while %s writes to %s, and did not warn of it", p, t.Name, other.Name, place)
+			if !isOfShop(t.Name) { // its parts share their volume by design
+				w.fail("destroyed", "%v started %s while %s writes to %s, and did not warn of it", p, t.Name, other.Name, place)
+			}
 		}
 	}
 }

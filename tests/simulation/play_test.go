@@ -103,7 +103,7 @@ func (w *world) until(done func() bool) {
 				w.note("    %s: exit %d", filepath.Base(p.link), p.code)
 				w.restored = append(w.restored, w.reported(p))
 			}
-			if !p.dead.Load() && p.run != nil && p.family() == "service" && !slices.Contains(dataActions, p.run.kind) {
+			if !p.dead.Load() && p.run != nil && p.family() == "service" && !p.run.copiesData() {
 				pause = 100 * time.Millisecond
 			}
 			if !p.dead.Load() && p.run != nil && p.run.kind == maintenance.ID && time.Since(p.confirmed) > 75*time.Second {
@@ -182,7 +182,7 @@ func (w *world) happen(event string) {
 		w.annexes = append(w.annexes, annexes[object](w))
 		w.configure()
 		w.pass(0)
-		if d, ok := w.annexes[len(w.annexes)-1].(*serviceData); ok {
+		if d, ok := w.annexes[len(w.annexes)-1].(interface{ deploy() }); ok {
 			d.deploy()
 		}
 	case "it": // "it succeeded", "it says TEXT" or "it omits TEXT", in written sequences only

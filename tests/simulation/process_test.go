@@ -69,6 +69,9 @@ type run struct {
 	plans    string
 }
 
+// copiesData also means that the run moves no users of web.
+func (r *run) copiesData() bool { return slices.Contains(dataActions, r.kind) || r.first.has("shop") }
+
 // goroutineLabels returns the profiler labels of this goroutine. New goroutines inherit them, so
 // they show which process dials. The runtime keeps this function for callers outside it.
 //
@@ -304,7 +307,7 @@ func (p *process) connect(c *conn, server string) {
 		}
 		w.requested(p, server, request)
 		isTransfer := strings.Contains(request, "/archive") || strings.Contains(request, "/exec")
-		if fault == "unanswered" && isTransfer && p.run != nil && slices.Contains(dataActions, p.run.kind) {
+		if fault == "unanswered" && isTransfer && p.run != nil && p.run.copiesData() {
 			fault = "disconnect" // a transfer may take hours while its engine answers; only TCP would end it
 		}
 		cut := map[string]func(){"kill-after": p.kill, "disconnect": func() { c.Close() }, "unanswered": func() {}}[fault]

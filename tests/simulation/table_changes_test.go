@@ -108,6 +108,10 @@ func (c *cell) replaceTarget() string {
 		return "^" + server + " .*/containers/(" + id + "|" + name + `)($|[/?])`
 	case "idle-colour":
 		return c.replaceIdleColour()
+	case "release":
+		c.launch("ben", "deploy shop "+slowJob+" --swap", "", "--override", "mine")
+		c.happen("it succeeded")
+		return c.findIDs("e2", func(t *thing) bool { return t.kind == "container" && isOfShop(t.Name) })
 	case "volume":
 		c.askEngine(server, http.MethodDelete, "volumes/"+name)
 		c.lab.Engine(server).AddVolume(lab.VolumeSpec{Name: name, Size: 1e9})

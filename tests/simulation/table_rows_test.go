@@ -142,6 +142,14 @@ func onData(command string) row {
 		hold: "e1/" + store, replace: "container e1/" + store, rival: "deploy web 4"}.gentle()
 }
 
+// inPlace acts on a service with that strategy. From closing the site to the end of the watch, nothing may pause it.
+func inPlace(line string) row {
+	return row{setup: []string{"add in-place"}, line: line, hold: "e2", replace: "release", rival: "deploy shop 3 --swap"}.gentle().
+		without("its lock keeps other releases out", "waves/replaced")
+}
+
+const closedSite = "it has the site closed from its first step on"
+
 func onCanary(verb string) row {
 	return row{setup: []string{"add canary", "ben$ ringside swap web # meanwhile 1", "wait 4s"}, line: "services " + verb + " web",
 		hold: "e2", neighbour: "stop-engine e2"}.
@@ -302,6 +310,10 @@ var rows = map[string]row{
 	"service.promote": onCanary("promote").final().unblocked("the running swap judges the release, not the promotion", failedNeighbour),
 	"service.abort":   onCanary("abort").unblocked(wayBack, newHold, failedNeighbour).without(onlyRecords, atRollback).without(noApproval, atApproval),
 	"service.exec":    onContainer("", "").with(row{line: "services exec web -- echo hello"}).gentle().final().without(onlyOnce, atApproval, atResume),
+
+	"in-place:service.deploy":   inPlace("deploy shop 4 --swap").with(row{firstWave: "store-release"}),
+	"in-place:service.swap":     inPlace("swap shop").after("aoi$ ringside deploy shop 4").without(closedSite, betweenWaves),
+	"in-place:service.rollback": inPlace("rollback shop").after("aoi$ ringside deploy shop 4 --swap").without(closedSite, betweenWaves).without(noApproval, atApproval),
 
 	"service.backup": onData("backup web").inOneWave().without(onlyRecords, atRollback).with(row{rival: "services backup web"}).
 		unblocked("it only uses the data, which no hold forbids", newHold),

@@ -99,6 +99,11 @@ func TestEveryActionIsInTheTable(t *testing.T) {
 			t.Errorf("%s has no row in table_rows_test.go", id)
 		}
 	}
+	for _, id := range []string{"service.deploy", "service.swap", "service.rollback"} {
+		if _, listed := rows["in-place:"+id]; !listed {
+			t.Errorf("%s has no row for a service in place", id)
+		}
+	}
 	for name := range rows {
 		if !slices.Contains(registered, actionOf(name)) {
 			t.Errorf("the row %s is for no action", name)

@@ -33,6 +33,8 @@ type Host struct {
 
 	// Asked, if set, is called with the name and the arguments of each script, before it runs.
 	Asked func(script string, args []string)
+	// Plays, if set, answers every script in the host's stead.
+	Plays func(script string, args []string, input []byte) (output string)
 
 	mu      sync.Mutex
 	boot    int // how often it has booted
@@ -66,6 +68,10 @@ func (h *Host) Serve(_ context.Context, s Session) int {
 	input, _ := io.ReadAll(in)
 	if h.Asked != nil {
 		h.Asked(strings.TrimPrefix(name, "ringside-"), args)
+	}
+	if h.Plays != nil {
+		io.WriteString(s, h.Plays(strings.TrimPrefix(name, "ringside-"), args, input))
+		return 0
 	}
 	boots := h.boots()
 	h.mu.Lock()
