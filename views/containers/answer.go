@@ -41,15 +41,32 @@ func (it *item) answer(t *kit.Theme, snap *screen.Snapshot) screen.Answer {
 
 	a.AddVitals(t, it.listVitals(snap.Now)...)
 	a.AddFact("Serves", human.Few(sharing.SitesOf(it.c), 4))
-	if it.src.facts != nil {
-		var names []string
-		d := sharing.Of(it.src.facts).DependentsOf(it.c)
-		for _, c := range slices.Concat(d.Declared, d.Callers, d.Routed) {
-			names = append(names, fleet.Spoken(c.Name))
-		}
-		a.AddFact("Needed by", human.Few(names, 4))
-	}
+	a.AddFact("Needed by", it.src.nameDependents(it.c))
 	return a
+}
+
+// dependents is who needs one container, according to one reading of its engine.
+type dependents struct {
+	facts *docker.Facts
+	of    *docker.Container
+	names string
+}
+
+// nameDependents remembers its last answer, which takes a pass over the whole engine.
+func (s *source) nameDependents(c *docker.Container) string {
+	if s.facts == nil {
+		return ""
+	}
+
+	if s.dependents.facts != s.facts || s.dependents.of != c {
+		var names []string
+		d := sharing.Of(s.facts).DependentsOf(c)
+		for _, other := range slices.Concat(d.Declared, d.Callers, d.Routed) {
+			names = append(names, fleet.Spoken(other.Name))
+		}
+		s.dependents = dependents{s.facts, c, human.Few(names, 4)}
+	}
+	return s.dependents.names
 }
 
 // describeState is for a container without a problem.

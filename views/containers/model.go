@@ -96,6 +96,7 @@ func (l *list) read(f *fleet.Fleet, state *watch.State, problems []impact.Proble
 		delete(old, e.Name)
 		was := p.source
 		p.source = readSource(state, e)
+		p.dependents = was.dependents
 		silenced := (was.entry.Err != nil) != (p.entry.Err != nil)
 		switch {
 		case p.facts != was.facts || !maps.Equal(p.troubles, troubled[e.Name]):

@@ -74,6 +74,8 @@ type source struct {
 	entry watch.Entry
 	facts *docker.Facts      // nil until the first response
 	stats *docker.StatsFacts // for the visible containers; nil until the first sample
+
+	dependents dependents
 }
 
 func sourceName(engine string) string { return "docker/" + engine }

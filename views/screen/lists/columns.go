@@ -42,21 +42,28 @@ func (l *List[S, T]) measureColumns() {
 	}
 	if l.isMeasured = true; l.contents == nil {
 		l.contents = make([]kit.Content, len(l.columns))
+		l.measuredCount = 0
 	}
+
+	items := l.all
+	if len(items) == l.measuredCount && len(items) > measuredRows { // a reading must not cost a pass over all
+		items = slices.Collect(l.Lines(true))
+	}
+	l.measuredCount = len(l.all)
 
 	for i, c := range l.columns {
 		l.contents[i].IsName = c.Key == cmp.Or(l.kind.NameColumn, "name")
-		l.measureColumn(c, &l.contents[i])
+		l.measureColumn(c, items, &l.contents[i])
 	}
 	l.table.SetContents(l.contents)
 }
 
-func (l *List[S, T]) measureColumn(c Column[S, T], content *kit.Content) {
+func (l *List[S, T]) measureColumn(c Column[S, T], items []T, content *kit.Content) {
 	first := c.Cell(l.s, l.all[0])
 	needsAttention := first.Text != "" && (first.Style == l.theme.Bad || first.Style == l.theme.Warn)
 	content.Varies = content.Varies || needsAttention || c.Priority == 0
 
-	for n, it := range l.all {
+	for n, it := range items {
 		if n >= measuredRows && content.Varies && !content.IsName {
 			return
 		}

@@ -73,10 +73,11 @@ type List[S any, T Keyed] struct {
 	empty   string
 	awaited string // the key of the row that had the cursor before a reload
 
-	preview    previewPane
-	contents   []kit.Content // of columns
-	isMeasured bool
-	showsMinor bool
+	preview       previewPane
+	contents      []kit.Content // of columns
+	isMeasured    bool
+	measuredCount int // of all, when they were last measured
+	showsMinor    bool
 
 	order      *Order[T]
 	reverse    bool // reverses the order's default direction
