@@ -2,6 +2,7 @@ package console
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -99,5 +100,18 @@ func TestPreviewsGoBySizeUntilTheUserChooses(t *testing.T) {
 	}
 	if want := []bool{true, false, true, true}; !slices.Equal(hidden, want) {
 		t.Errorf("hidden: got %v, want %v", hidden, want)
+	}
+}
+
+func TestADaemonsNameMeansItOnTheMarkedHosts(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, func(o *Options) { o.Fleet.Hosts = []fleet.Host{{Name: "h1"}, {Name: "h2"}} })
+	r.o.Store.Put(fleet.Reading{Source: survey.Name + "/h1", Facts: &survey.Facts{Units: []survey.Unit{{Name: "swiftd"}}}})
+	r.tick()
+	r.home.selection = []fleet.Target{{Kind: fleet.KindHost, Name: "h1"}, {Kind: fleet.KindHost, Name: "h2"}}
+
+	choices, exact := r.finder.targetsNamed(nil, "swiftd")
+	if got, want := fmt.Sprint(choices), "[[h1/swiftd h2/swiftd]]"; got != want || !exact {
+		t.Errorf("got %s, exact: %t; want exactly %s", got, exact, want)
 	}
 }

@@ -141,7 +141,7 @@ func (fd *finder) targetsNamed(entries []entry, text string) (choices [][]fleet.
 		return [][]fleet.Target{selected}, true
 	}
 	if units := fd.daemonOnSelection(text); units != nil {
-		choices = append(choices, units)
+		return [][]fleet.Target{units}, true
 	}
 	if unit, ok := fd.overview.unitNamed(text); ok {
 		choices = append(choices, []fleet.Target{unit})
