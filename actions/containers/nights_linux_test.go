@@ -286,10 +286,30 @@ func TestWhatAStartWroteStaysBehind(t *testing.T) {
 	s.must(update + "; ringside projects rollback mail" + yes)
 	s.prints("docker exec mail-server-1 cat /www/release /data/schema /etc/hostname", "mail 1\nmail 2\n"+hostname)
 
-	s.says(4, "docker exec mail-server-1 sh -c 'echo 1234 >/secret.key'; publish_mail 3; "+update+" --accept none", "data/key")
+	// The run is done in part: it removes the image that was rolled back.
+	s.says(3, "sleep 1; docker exec mail-server-1 sh -c 'echo 1234 >/secret.key'; publish_mail 3; "+update+" --accept none", "data/key")
 	s.must(update + " --accept data/key")
 	s.prints("docker exec mail-server-1 cat /data/schema", "mail 3")
 	s.says(0, "sleep 1; "+update, "no other container has its /secret.key")
+}
+
+func TestEarlyDataIsNotLost(t *testing.T) {
+	s := newServer(t)
+	if s == nil {
+		return
+	}
+	const update = "ringside containers recreate --all --verify 1s --keep 1s --yes --accept none --reason test"
+	const publish = `publish app $1 'echo started >>/www/list.json'; `
+	s.must("install_into app; set 1; " + publish + "docker run -d --name app --network none $registry/app")
+	s.prints("docker exec app cat /www/list.json", "started")
+	s.must(`echo row >list.json; docker cp list.json app:/www/
+		docker exec app sh -c 'echo photo >/www/a.jpg; echo mine >/www/config.php'`)
+
+	s.must("set 2; " + publish + update)
+	s.must("set 3; " + publish + update)
+	s.prints("docker exec app cat /www/a.jpg /www/list.json | xargs", "photo row started started")
+	s.must("sleep 1; " + update)
+	s.prints("for c in $(docker ps -aq); do docker cp $c:/www/config.php . 2>/dev/null || :; done; cat config.php", "mine")
 }
 
 func TestAProxyIsTestedAsItWouldStart(t *testing.T) {

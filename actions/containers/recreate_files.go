@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"ringside/actions"
@@ -23,7 +24,7 @@ func describeConflicts(files []string) string {
 
 // planFiles also reports what an earlier run has found, since only a run can look into the new image.
 func (b *recreateBuilder) planFiles(ctx context.Context, d *draft) error {
-	legacy := remains.PlanHandover(ctx, d.e, d.c)
+	legacy := remains.PlanHandover(ctx, d.e, d.c, b.findInherited(d))
 	b.findings = append(b.findings, legacy.Findings...)
 	d.HandsOver = legacy.CanHandOver
 	d.HasFiles = legacy.HasFiles
@@ -38,6 +39,17 @@ func (b *recreateBuilder) planFiles(ctx context.Context, d *draft) error {
 		d.tell(findingConflict, actions.Warn, describeConflicts(d.Yields))
 	}
 	return d.planForCompose(ctx, legacy, b.replaced)
+}
+
+// findInherited returns the data that an update has carried into the container, or into its kept copy.
+func (b *recreateBuilder) findInherited(d *draft) (names []string) {
+	for _, a := range b.history {
+		isSuccessor := slices.Contains(predecessors(d.c), fmt.Sprintf("%.12s", a.Old.ID))
+		if isSuccessor || standsFor(d.c, a.Old.ID) {
+			names = append(names, a.StartFiles.Carried...)
+		}
+	}
+	return names
 }
 
 // refuseConflicts returns an error for those of some files that the plan has not given up.

@@ -143,7 +143,7 @@ func (x expired) checkUnneeded(ctx context.Context, e *docker.Engine, c *docker.
 	case x.Serves && !works(successor):
 		return errors.New(x.Successor + " does not work")
 	case x.HandedOver && isHeir:
-		return remains.CheckNoKeyLost(ctx, e, c.ID, successor.ID, x.StartFiles)
+		return remains.CheckLeftFiles(ctx, e, c.ID, successor.ID, x.StartFiles)
 	}
 	return remains.CheckNothingLost(ctx, e, c, successor.ID, x.StartFiles)
 }

@@ -31,8 +31,9 @@ func Behind(ctx context.Context, e *docker.Engine, c *docker.Container) Legacy {
 	return l
 }
 
-// PlanHandover reads the files of a container whose successor is to get them.
-func PlanHandover(ctx context.Context, e *docker.Engine, c *docker.Container) Legacy {
+// PlanHandover reads the files of a container whose successor is to get them. inherited is what
+// earlier updates have carried.
+func PlanHandover(ctx context.Context, e *docker.Engine, c *docker.Container, inherited []string) Legacy {
 	l, left := readLegacy(ctx, e, c)
 	if l.Findings != nil {
 		return l
@@ -53,7 +54,7 @@ func PlanHandover(ctx context.Context, e *docker.Engine, c *docker.Container) Le
 	l.HasFiles = err == nil && own.roots != nil
 	if err != nil {
 		tell("data/layer", actions.Warn, "the new container would lack "+human.Few(own.roots, 3)+": "+err.Error())
-	} else if s, err := surveyFiles(ctx, e, c, own); err != nil {
+	} else if s, err := surveyFiles(ctx, e, c, own, inherited); err != nil {
 		l.Findings = append(l.Findings, actions.NotChecked("data/start-unknown", c.Engine+"/"+c.Name, "which files its start wrote; the new container gets them all: "+fleet.Reason(err)))
 	} else {
 		l.StartFiles = s.start

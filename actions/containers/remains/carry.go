@@ -112,7 +112,7 @@ func FindUnwritten(ctx context.Context, e *docker.Engine, id string, names []str
 // CheckNothingLost returns an error unless the successor has the very files that the old container
 // wrote outside volumes, apart from logs, caches and what was meant to stay behind.
 func CheckNothingLost(ctx context.Context, e *docker.Engine, old *docker.Container, successor string, start StartFiles) error {
-	if err := CheckNoKeyLost(ctx, e, old.ID, successor, start); err != nil {
+	if err := CheckLeftFiles(ctx, e, old.ID, successor, start); err != nil {
 		return err
 	}
 	files, err := readSelection(ctx, e, old.ID, labelsOf(old).wants)
@@ -128,9 +128,18 @@ func CheckNothingLost(ctx context.Context, e *docker.Engine, old *docker.Contain
 	return checkBothHave(ctx, e, old.ID, successor, files.without(isUnchanged))
 }
 
-// CheckNoKeyLost returns an error if the old container has the only copy of a key.
-func CheckNoKeyLost(ctx context.Context, e *docker.Engine, old, successor string, start StartFiles) error {
-	return checkBothHave(ctx, e, old, successor, selectNamed(start.Keys))
+// CheckLeftFiles returns an error if the old container has the only copy of a key, or of a file
+// that was taken for a start's, but that the successor has not written.
+func CheckLeftFiles(ctx context.Context, e *docker.Engine, old, successor string, start StartFiles) error {
+	if err := checkBothHave(ctx, e, old, successor, selectNamed(start.Keys)); err != nil || start.Unproven == nil {
+		return err
+	}
+
+	unwritten, err := FindUnwritten(ctx, e, successor, start.Unproven)
+	if err != nil {
+		return err
+	}
+	return checkBothHave(ctx, e, old, successor, selectNamed(unwritten))
 }
 
 func checkBothHave(ctx context.Context, e *docker.Engine, old, successor string, files selection) error {

@@ -26,6 +26,9 @@ type StartFiles struct {
 	Times   map[string]time.Time `json:"times,omitempty"` // when each was written
 	Keys    []string             `json:"keys,omitempty"`  // those that keep the old container from expiring
 	Started time.Time            `json:"started,omitzero"`
+
+	Unproven []string `json:"unproven,omitempty"` // those that may be data, unless the successor writes them too
+	Carried  []string `json:"carried,omitempty"`  // data that the successor gets, and passes on even if its start rewrites it
 }
 
 func (f StartFiles) has(name string) bool { return !f.Times[name].IsZero() }
@@ -101,11 +104,13 @@ type survey struct {
 	heads     map[string][]byte
 	unread    []string // the roots with too many files, which are carried whole
 	databases []string // files and directories
+	inherited []string // what earlier updates carried
 	start     StartFiles
 }
 
-func surveyFiles(ctx context.Context, e *docker.Engine, c *docker.Container, files selection) (s survey, err error) {
+func surveyFiles(ctx context.Context, e *docker.Engine, c *docker.Container, files selection, inherited []string) (s survey, err error) {
 	s.files = files
+	s.inherited = inherited
 	if s.info, err = statFiles(ctx, e, c.ID, s.chooseFiles()); err != nil {
 		return s, err
 	}
@@ -118,11 +123,10 @@ func surveyFiles(ctx context.Context, e *docker.Engine, c *docker.Container, fil
 			withContent = append(withContent, name)
 		}
 	}
-	if !hasStartFiles {
-		return s, nil
+	if hasStartFiles {
+		s.heads, err = readEach(withContent, func(name string) ([]byte, error) { return readHead(ctx, e, c.ID, name) })
 	}
 
-	s.heads, err = readEach(withContent, func(name string) ([]byte, error) { return readHead(ctx, e, c.ID, name) })
 	s.sortFiles(c)
 	return s, err
 }
@@ -166,14 +170,31 @@ func (s *survey) sortFiles(c *docker.Container) {
 	for _, name := range names {
 		info := s.info[name]
 		isImageDirectory := info.Mode.IsDir() && !s.files.added[name]
-		mustBeCarried := labels.carries(name) || s.isOfDatabase(name)
+		isKey := s.heads[name] != nil && looksLikeKey(name, s.heads[name])
+		mustBeCarried := labels.carries(name) || s.isOfDatabase(name) || (s.isData(c, name) && !isKey)
 		if isImageDirectory || mustBeCarried || !seemsWrittenByStart(c, info.Mtime) {
 			continue
 		}
 
 		s.start.Times[name] = info.Mtime
-		if head := s.heads[name]; head != nil && looksLikeKey(name, head) {
+		if isKey {
 			s.start.Keys = append(s.start.Keys, name)
+		}
+	}
+
+	if s.canCarryAll() {
+		s.start = StartFiles{}
+	}
+	s.noteData()
+}
+
+func (s *survey) noteData() {
+	for _, name := range slices.Sorted(maps.Keys(s.info)) {
+		switch {
+		case !s.start.has(name) && s.mayBeData(name):
+			s.start.Carried = append(s.start.Carried, name)
+		case s.start.has(name) && (s.mayBeData(name) || s.isShortNote(name)):
+			s.start.Unproven = append(s.start.Unproven, name)
 		}
 	}
 }

@@ -61,6 +61,36 @@ func TestWhatStaysBehind(t *testing.T) {
 	}
 }
 
+func TestTheKindOfAFileCounts(t *testing.T) {
+	const first, soon, restart = 1001, 1060, 5001
+	c := &docker.Container{Created: time.Unix(1000, 0), Finished: time.Unix(4999, 0), Started: time.Unix(5000, 0)}
+	for _, tt := range []struct {
+		at                            int64
+		files, wantLeft, wantUnproven string
+	}{
+		{first, "/site.conf /uploads/a.png /uploads/.initialized /first-day.jpg", "/site.conf /uploads/.initialized", "/site.conf"},
+		{first, "/inherited.json /note /tmp/x.bin", "/note /tmp/x.bin", "/note"},
+		{soon, "/config.php /setup.done /plugin.jar", "/plugin.jar /setup.done", ""},
+		{restart, "/list.json /FIRST_START_DONE", "/FIRST_START_DONE", ""},
+		{first, "/tls.key /tls.crt", "", ""},
+		{soon, "/tls.key /.configured", "/.configured /tls.key", "/tls.key"},
+		{first, "/a.sqlite /etc/timezone /site.conf", "", ""},
+		{first, "/a.sqlite /migrated", "/migrated", ""},
+	} {
+		s := survey{files: selectNamed(strings.Fields(tt.files)), info: map[string]docker.FileInfo{}, inherited: []string{"/inherited.json"}}
+		s.heads = map[string][]byte{"/tls.key": []byte("PRIVATE KEY-----")}
+		for _, name := range s.files.roots {
+			s.info[name] = docker.FileInfo{Mtime: time.Unix(tt.at, 1), Size: 30}
+		}
+		s.sortFiles(c)
+
+		left, unproven := strings.Join(s.files.only(s.start.has).leaves(), " "), strings.Join(s.start.Unproven, " ")
+		if left != tt.wantLeft || unproven != tt.wantUnproven {
+			t.Errorf("%s: got %q left and %q unproven, want %q and %q", tt.files, left, unproven, tt.wantLeft, tt.wantUnproven)
+		}
+	}
+}
+
 func TestABadLabelIsNamed(t *testing.T) {
 	for _, text := range []string{"tmp", "/a /b", "/a["} {
 		if got := labelsOf(&docker.Container{Labels: map[string]string{labelLeave: text}}); got.invalid == nil || got.leave != nil {
