@@ -230,8 +230,7 @@ func (s *Screen) doList(l lister, id keymap.ID) tea.Cmd {
 	case keymap.Open:
 		return s.open()
 	case keymap.WhatIf:
-		s.ask.shown = !s.ask.shown
-		s.fitLists()
+		return s.toggleWhatIf(l)
 	case keymap.ChangeRings:
 		return s.ringsMenu()
 	case keymap.NextSafe:
@@ -249,6 +248,17 @@ func (s *Screen) doList(l lister, id keymap.ID) tea.Cmd {
 		l.Do(id)
 	}
 	return nil
+}
+
+// toggleWhatIf shows or hides the panel. If nothing is marked, it marks the selected row.
+func (s *Screen) toggleWhatIf(l lister) tea.Cmd {
+	if s.question().asks() {
+		s.ask.shown = !s.ask.shown
+	} else {
+		s.ask.shown = true
+		l.Do(keymap.Mark)
+	}
+	return s.rethink()
 }
 
 // Turn switches to a page and closes the detail view.

@@ -36,6 +36,12 @@ func TestWhatIfFollowsTheMarks(t *testing.T) {
 	r.page(nodesPage).Press("home", "space").See("If sw001 (4 disks) goes down")
 }
 
+func TestWhatIfWithoutMarksTakesTheSelection(t *testing.T) {
+	r := newRobot(t, troubled(t), 80, 21).page(nodesPage)
+	r.Press("i").See("If sw001 (4 disks) goes down")
+	r.Press("space").See("If 2 nodes go down")
+}
+
 // The screen never waits for a what-if. It keeps showing the previous answer, runs one
 // computation at a time, and eventually answers the latest question.
 func TestWhatIfIsWorkedOutBeside(t *testing.T) {
