@@ -403,6 +403,18 @@ func TestCursorDoesNotFollowAnAcknowledgedProblem(t *testing.T) {
 	}
 }
 
+func TestProblemsThatScrolledAwayAreCounted(t *testing.T) {
+	s := home(powered(picture(true)), 80, 12, screen.Look{Theme: kit.NewTheme(true, false)})
+	if got := s.View(); strings.Contains(got, " above") {
+		t.Errorf("nothing is above the first problem:\n%s", got)
+	}
+
+	s.Do(keymap.Last)
+	if got := s.View(); !strings.Contains(got, " above") {
+		t.Errorf("the worst problems left without a sign:\n%s", got)
+	}
+}
+
 func BenchmarkRefreshAndView(b *testing.B) {
 	snap := powered(picture(true))
 	for i := range 10_000 {

@@ -285,16 +285,28 @@ func (p *pane) note() string {
 		return ""
 	}
 	notes := p.Notes(p.theme)
-	if n := p.below(); n > 0 && len(notes) > 0 {
-		notes = append([]string{fmt.Sprintf("%s %s %d below", notes[0], p.theme.Glyph.Bullet, n)}, notes...)
+	if unseen := p.describeUnseen(); unseen != "" && len(notes) > 0 {
+		notes = append([]string{notes[0] + " " + p.theme.Glyph.Bullet + " " + unseen}, notes...)
 	}
 	return kit.Longest(notes, p.w-kit.Width(p.Name)-9)
 }
 
-// below counts the problems that are below the visible area.
-func (p *pane) below() (n int) {
-	_, to := p.table.Visible()
-	for i := to; i < len(p.shown); i++ {
+// describeUnseen says how many problems are above and below the visible area.
+func (p *pane) describeUnseen() string {
+	top, end := p.table.Visible()
+
+	var parts []string
+	if n := p.countProblems(0, top); n > 0 {
+		parts = append(parts, fmt.Sprintf("%d above", n))
+	}
+	if n := p.countProblems(end, len(p.shown)); n > 0 {
+		parts = append(parts, fmt.Sprintf("%d below", n))
+	}
+	return strings.Join(parts, ", ")
+}
+
+func (p *pane) countProblems(from, to int) (n int) {
+	for i := from; i < min(to, len(p.shown)); i++ {
 		if p.shown[i].Problem != "" && !p.folded(i) {
 			n++
 		}
