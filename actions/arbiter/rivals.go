@@ -166,7 +166,7 @@ func findDataOf(job impact.Role, service, engine string, on sharing.Picture) (da
 	has := record.Gather(service, on.Containers, on.Records)
 	for _, c := range on.Containers {
 		isAdopted := slices.ContainsFunc(has.Containers, func(own *docker.Container) bool { return own.ID == c.ID })
-		if isStore(c, has.History.ComposeProject()) && !isAdopted {
+		if isStore(c, has.History.ComposeProject()) && !isAdopted && c.ID != job.ID {
 			data = append(data, impact.ContainerTarget(c))
 		}
 	}

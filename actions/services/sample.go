@@ -72,6 +72,13 @@ func (g Gate) sample(ctx, starting context.Context, p actions.Progress) error {
 			return nil
 		})
 	}
+	if g.Service.Gate.ToleratesLogin && len(askers) > 0 && !g.Service.InPlace {
+		a, _ := askers[0].ask(ctx) // the sample judges a failure
+		if line := DescribeLogin(g.Service.Gate, a.Status); line != "" {
+			g.limits.Store(line, nil)
+		}
+	}
+
 	var good atomic.Int64
 	return g.onAll(func(i int, way Way) error {
 		slowest, err := g.count(ctx, askers[i], func() { p.Amount(good.Add(1), int64(len(g.Ways)*g.size()), "requests") })
@@ -221,7 +228,7 @@ func judgeAnswer(g fleet.Gate, a traffic.Answer, err error) string {
 		return err.Error()
 	case a.Cached:
 		return fmt.Sprintf("GET %s was served from a cache", g.Path)
-	case !g.Accepts(a.Status) && WantsLogin(a.Status):
+	case !g.Accepts(a.Status) && fleet.WantsLogin(a.Status):
 		return fmt.Sprintf("GET %s returned %d, expected %s; if that is right, set \"status: %[2]d\" under gate: in ringside.yaml", g.Path, a.Status, g.Expected())
 	case !g.Accepts(a.Status):
 		return fmt.Sprintf("GET %s returned %d, expected %s", g.Path, a.Status, g.Expected())

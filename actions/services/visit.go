@@ -2,11 +2,12 @@ package services
 
 import (
 	"context"
-	"net/http"
+	"fmt"
 	"time"
 
 	"ringside/actions"
 	"ringside/backends/base/retry"
+	"ringside/backends/fleet"
 )
 
 // Wait is the wait for a site that has just started.
@@ -46,7 +47,11 @@ func (w Wait) UntilAnswered(ctx context.Context) error {
 	}
 }
 
-// WantsLogin reports whether a status may come from a healthy site that is closed to strangers.
-func WantsLogin(status int) bool {
-	return status == http.StatusUnauthorized || status == http.StatusForbidden
+// DescribeLogin returns a line for the verdict if a gate has only tolerated a status, and otherwise "".
+func DescribeLogin(g fleet.Gate, status int) string {
+	g.ToleratesLogin = false
+	if g.Accepts(status) || !fleet.WantsLogin(status) {
+		return ""
+	}
+	return fmt.Sprintf("The site runs, but GET %s returns %d. If that is right, set \"status: %[2]d\" under gate: in ringside.yaml, or name an open page with \"path:\". Otherwise the next release fails its test.", g.Path, status)
 }

@@ -371,7 +371,7 @@ var failures = map[string]string{
 }
 
 func lastCheck(get func(string) string) string {
-	out := get("check_status")
+	out := strings.TrimPrefix(get("check_status"), "* ") // the next check is under way
 	if words := failures[out]; words != "" {
 		out = words + ": " + out
 	}

@@ -51,7 +51,8 @@ func (r *restorer) recordUnfinished(ctx context.Context, _ actions.Progress) err
 func (r *restorer) recordFinished(ctx context.Context, _ actions.Progress) error {
 	return r.amendRecord(ctx, func(h *record.History) {
 		h.Restore = record.Restore{Run: r.Run, Jobs: r.Jobs}
-		if h.Change.IsUnfinished() { // its copy must not displace this data unasked
+		if h.Change.Run != "" { // what it knows of the data no longer holds
+			h.Change.Migrated = nil
 			h.Change.Private = false
 			h.Change.Restoring = ""
 			h.Change.Serial++

@@ -149,6 +149,8 @@ func (d *deployment) plan(env *actions.Env, s fleet.Service, p params) (*actions
 	s = services.Narrowed(s, p.Without)
 	s.Compose.Project = p.Origin.Project
 	s.Compose.CopiesAll = !p.Origin.Lasting
+	isNewSite := p.Was.Run == "" && slices.ContainsFunc(p.Setups, func(x proxySetup) bool { return x.Routes })
+	s.Gate.ToleratesLogin = isNewSite && p.Swap != nil
 	p.drafts = map[string]*record.History{}
 	for _, pl := range p.Places {
 		p.drafts[pl.Engine] = &record.History{}

@@ -62,6 +62,11 @@ func ResumeGuard() actions.Guard {
 		} else if err := r.checkAsPlanned(now); err != nil {
 			t.Refuse("in-place/overtaken", r.s.Name, "%v", err)
 		}
+		if now.Change.Run == r.Run && now.Change.Phase == record.Returned && !r.SkipJobs {
+			if err := now.checkJobsMayRun(r.s); err != nil {
+				t.Add("job/unfinished", actions.Block, r.s.Name, "%v", err)
+			}
+		}
 		if failure := now.Failure(r.Will.Run, ""); failure != nil && failure.Trial == record.Watch {
 			t.FailedBefore(impact.Service{Service: r.s, History: now.History}, []actions.RunRecord{*plan.Origin}, r.Will)
 		}

@@ -111,7 +111,12 @@ func (r *run) requireOldImages(ctx context.Context, now state) error {
 func (r *run) withdraw(ctx context.Context, pr actions.Progress, now state, saved string) error {
 	kept := cmp.Or(now.layoutOf(r.Was.Run), now.layoutOf(r.Will.Run)) // its databases keep running
 
+	jobs, _, _ := now.listJobs()
 	err := r.amend(ctx, func(c *record.Change) {
+		if jobs != nil && saved == "" {
+			c.Migrated = jobs
+			c.WasCut = !r.hasFailed
+		}
 		c.Phase = record.Returning
 		c.Attempt = c.Serial
 		c.Private = saved != "" && c.Private

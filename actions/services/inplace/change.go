@@ -87,6 +87,9 @@ func (r *run) close(ctx context.Context, pr actions.Progress) error {
 	}
 
 	begun := r.beginChange(now)
+	if begun.Unmigrated, err = r.keepCopy(ctx, pr, now.Change); err != nil {
+		return actions.NothingDone(fmt.Errorf("nothing was stopped: %w", err))
+	}
 	err = services.Amend(ctx, r.engine, r.s.Name, func(h *record.History) {
 		begun.Serial = h.Change.Serial + 1
 		h.Change = begun
@@ -143,7 +146,7 @@ func (r *run) beginChange(now state) record.Change {
 		Colour:    r.To,
 		Back:      r.isRollback(),
 		Phase:     record.Begun,
-		Since:     time.Now(),
+		Since:     cmp.Or(r.downSince, time.Now()),
 		Job:       before.Job,
 		Restoring: before.Restoring,
 	}
@@ -157,6 +160,9 @@ func (r *run) beginChange(now state) record.Change {
 	if !now.isReopened(r.s) && before.Phase != record.Opened {
 		c.Private = before.Private
 		c.Since = before.Since
+	}
+	if keepsNewData := r.Ends && r.Restore == "" && !c.MayRestore(); keepsNewData {
+		c.Migrated, _, _ = now.listJobs()
 	}
 	return c
 }
@@ -210,9 +216,13 @@ func (r *run) stop(ctx context.Context, containers []*docker.Container) error {
 }
 
 func (r *run) saveData(ctx context.Context, pr actions.Progress) error {
-	if r.Ends || r.Was.Run == "" && r.Stops == nil {
+	if r.Ends {
 		return r.reach(ctx, record.Saved)
 	}
+	if r.Was.Run == "" && r.Stops == nil {
+		return r.skipSaving(ctx)
+	}
+
 	now, err := r.read(ctx)
 	if err != nil {
 		return err
@@ -235,6 +245,20 @@ func (r *run) saveData(ctx context.Context, pr actions.Progress) error {
 			c.Saved = name
 			c.Unsaved = unsaved
 			c.Private = true
+		}
+	})
+}
+
+// skipSaving is for a first release: without containers, its data cannot be listed.
+func (r *run) skipSaving(ctx context.Context) error {
+	inherits, err := r.mayInheritData(ctx)
+	if err != nil {
+		return err
+	}
+	return r.amend(ctx, func(c *record.Change) {
+		c.Phase = record.Saved
+		if inherits {
+			c.Unsaved = []string{"what an earlier installation has left"}
 		}
 	})
 }

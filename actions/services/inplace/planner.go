@@ -178,6 +178,9 @@ func (l *planner) planRollback(ctx context.Context) error {
 	case withData:
 		l.p.Restore = saved
 		l.Add("data/restored", actions.Warn, l.s.Name, "users lose what they have written since %s; it is set aside on the server. Of a mount above 1 GiB, only SQLite files go back", l.describeCopy())
+		if change.Saved == saved && change.Unmigrated != "" {
+			l.Add("data/migrated", actions.Warn, l.s.Name, "this does not undo the job of an earlier run; the data from before that is in %s", change.Unmigrated)
+		}
 	case l.p.Ends && change.MayRestore():
 		l.Lead("data/restored", l.s.Name, "its data goes back too, unless the site has been open since it was saved")
 	default:
@@ -217,6 +220,8 @@ func (l *planner) finish(ctx context.Context) (*actions.Plan, error) {
 	var ending string
 	if l.now.Change.IsUnfinished() && (l.p.Swap != nil || l.p.Kind == swapID) {
 		ending = l.planEnding()
+	} else if l.p.movesUsers() && !l.Back {
+		l.judgeJobsOf(l.now)
 	}
 	if l.p.movesUsers() {
 		l.planDowntime()

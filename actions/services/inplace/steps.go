@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -30,10 +31,12 @@ type run struct {
 	documents map[string]compose.Document // by release
 	inventory *inventory
 
-	loginAdvice string // see tolerateLogin
-	isStandIn   bool   // it only ends the change of a run that has died
-	hasGoneBack bool   // or has tried to
-	restored    string // where users are after that
+	loginAdvice string    // see tolerateLogin
+	downSince   time.Time // set if the site has stayed down since an unfinished change
+	hasFailed   bool      // a step has, and not because the run was stopped
+	isStandIn   bool      // it only ends the change of a run that has died
+	hasGoneBack bool      // or has tried to
+	restored    string    // where users are after that
 }
 
 func newRun(at server, p params) *run {
@@ -265,6 +268,7 @@ func (r *run) releasing(do func(context.Context, actions.Progress) error) func(c
 	return func(ctx context.Context, pr actions.Progress) error {
 		err := do(ctx, pr)
 		if err != nil {
+			r.hasFailed = r.hasFailed || !errors.Is(ctx.Err(), context.Canceled)
 			r.store.release()
 		}
 		return err

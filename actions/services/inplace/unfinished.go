@@ -105,6 +105,9 @@ func (now state) findCopyToRestore(s fleet.Service) string {
 func (now state) checkJobsMayRun(s fleet.Service) error {
 	c := now.Change
 	jobs, _, _ := now.listJobs()
+	if c.WasCut && jobs == nil {
+		jobs = c.Migrated
+	}
 	hadData := c.Saved != "" || c.Unsaved != nil
 	if jobs == nil || !hadData || now.findCopyToRestore(s) != "" {
 		return nil
@@ -114,32 +117,41 @@ func (now state) checkJobsMayRun(s fleet.Service) error {
 	if c.Unsaved != nil {
 		why = "its copy lacks " + human.Few(c.Unsaved, 3)
 	}
-	back := advice.Action(rollbackID, s.Target())
-	if c.Saved != "" {
-		back = back.WithFlag(withDataArg.Name)
-	}
 	skip := advice.Command("deploy", s.Name).WithFlag("swap").WithFlag("skip-jobs")
+	if c.Saved == "" || c.From == "" {
+		return advice.Errorf("run %s has started %s, on data that has no copy. If that job may run twice, override this; if it has done its work, run: %s", c.Run, human.Few(jobs, 3), skip)
+	}
+	back := advice.Action(rollbackID, s.Target()).WithFlag(withDataArg.Name)
 	return advice.Errorf("run %s has started %s, and the data cannot go back unasked: %s. To go back, run: %s; or if that job has done its work: %s", c.Run, human.Few(jobs, 3), why, back, skip)
+}
+
+func (l *planner) judgeJobsOf(now state) {
+	switch err, last := now.checkJobsMayRun(l.s), now.Change; {
+	case l.p.SkipJobs:
+	case err != nil:
+		l.Add("job/unfinished", actions.Block, l.s.Name, "%v", err)
+	case last.Migrated != nil: // a warning would stop the script that deploys the fix
+		l.Lead("job/again", l.s.Name, "%s runs again, on data that it has already changed; --skip-jobs leaves it out", human.Few(last.Migrated, 3))
+	}
 }
 
 // unfinished is another run's change, which a deploy or a swap ends before it begins its own.
 type unfinished struct {
-	Run     string `json:"run"`
-	Accepts bool   `json:"accepts,omitempty"` // its release stays; otherwise it goes back
+	Run      string `json:"run"`
+	Accepts  bool   `json:"accepts,omitempty"` // its release stays; otherwise it goes back
+	WasFirst bool   `json:"was_first,omitempty"`
 }
 
 // planEnding says how the unfinished change ends.
 func (l *planner) planEnding() string {
 	now := l.now
-	l.p.Unfinished = &unfinished{Run: now.Change.Run, Accepts: now.hasOpened(l.s, l.present.Live)}
+	l.p.Unfinished = &unfinished{Run: now.Change.Run, Accepts: now.hasOpened(l.s, l.present.Live), WasFirst: now.Change.From == ""}
 	if l.p.Unfinished.Accepts {
 		return "First Ringside accepts " + l.p.oldName() + ", which an unfinished run has opened to users."
 	}
 
 	now.Change = now.findUnfinished()
-	if err := now.checkJobsMayRun(l.s); err != nil && !l.p.SkipJobs {
-		l.Add("job/unfinished", actions.Block, l.s.Name, "%v", err)
-	}
+	l.judgeJobsOf(now)
 
 	text := "First Ringside ends an unfinished run: it "
 	if _, running, ahead := now.listJobs(); len(running)+len(ahead) > 0 {
@@ -183,7 +195,9 @@ func (r *run) endUnfinished(ctx context.Context, pr actions.Progress) error {
 	if err := now.checkJobsMayRun(r.s); err != nil && !r.SkipJobs && !actions.IsOverridden(ctx) {
 		return actions.NothingDone(actions.Stale(err))
 	}
-	return earlier.abandon(ctx, pr, now)
+	err = earlier.abandon(ctx, pr, now)
+	r.downSince = earlier.downSince
+	return err
 }
 
 // standInFor returns the run of the server's change, as far as that is needed to end it.
@@ -239,11 +253,6 @@ func (r *run) awaitJobs(ctx context.Context) (state, error) {
 func (r *run) abandon(ctx context.Context, pr actions.Progress, now state) error {
 	saved := now.findCopyToRestore(r.s)
 	keepsNewData := saved == "" && now.Change.Phase >= record.Shipped
-	if keepsNewData && now.Change.Saved != "" {
-		if err := r.keepCopy(ctx, pr, now.Change.Saved); err != nil {
-			return err
-		}
-	}
 	if err := r.withdraw(ctx, pr, now, saved); err != nil {
 		return err
 	}
@@ -255,16 +264,41 @@ func (r *run) abandon(ctx context.Context, pr actions.Progress, now state) error
 		err = errors.Join(err, r.reopen(ctx, pr, now.layoutOf(r.Was.Run))) // without its images, it still gets its files back
 	}
 	if err != nil && ctx.Err() == nil {
+		r.downSince = now.Change.Since
 		pr.Log("warning: the site stays down until the new release is open, since %s does not work: %v", r.oldName(), err)
 	}
 	return r.conclude(ctx, pr, r.Was.Run, record.Returned)
 }
 
-// keepCopy keeps the last data that the old release has accepted from being pruned with the next change.
-func (r *run) keepCopy(ctx context.Context, pr actions.Progress, name string) error {
-	return r.store.open(ctx, nil, func(w workshop) error {
-		_, err := w.run(ctx, `[ ! -e "saved/$1" ] || { mkdir -p displaced; rm -rf "displaced/$1"; cp -al "saved/$1" displaced/; }`, "", name)
-		pr.Note(actions.Notes{actions.NoteVerdict: {"The data from before the unfinished run stays in " + w.path("displaced", name) + "."}})
+// keepCopy saves the data from before the last change's jobs from being pruned with this one. It returns its path, or "".
+func (r *run) keepCopy(ctx context.Context, pr actions.Progress, last record.Change) (string, error) {
+	const script = `[ ! -e "saved/$1" ] || { mkdir -p displaced; rm -rf "displaced/$1"; cp -al "saved/$1" displaced/; }`
+	if last.Migrated == nil || last.Saved == "" || r.isRollback() {
+		return "", nil
+	}
+
+	kept := r.store.path("displaced", last.Saved)
+	pr.Note(actions.Notes{actions.NoteVerdict: {"The data from before the job of run " + last.Run + " stays in " + kept + "."}})
+	return kept, r.store.open(ctx, nil, func(w workshop) error {
+		_, err := w.run(ctx, script, "", last.Saved)
 		return err
 	})
+}
+
+// mayInheritData reports whether a first release starts on data that a removed service or Compose has left.
+func (r *run) mayInheritData(ctx context.Context) (bool, error) {
+	now, release, err := r.load(ctx, r.Will.Run)
+	if err != nil {
+		return false, err
+	}
+	if isFirstAttempt := now.Change.Attempt == 0; !isFirstAttempt {
+		return slices.ContainsFunc(now.Outcomes, func(o record.Outcome) bool { return o.Trial == record.Watch && !o.Failed }), nil
+	}
+
+	var names []string
+	for _, volume := range release.doc.Volumes {
+		names = append(names, volume.Text("name"))
+	}
+	missing, err := r.engine.LacksVolumes(ctx, names...)
+	return len(missing) < len(names), err
 }

@@ -78,3 +78,16 @@ func TestAPlanIsOvertakenWhicheverRunIsOlder(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyTheJobOfAStoppedRunBlocksAfterItsReturn(t *testing.T) {
+	t.Parallel()
+	for _, wasCut := range []bool{true, false} {
+		now := killedIn(record.Returned, docker.Exited)
+		now.Change.Private = false
+		now.Change.Migrated = []string{"migrate"}
+		now.Change.WasCut = wasCut
+		if err := now.checkJobsMayRun(shop); (err != nil) != wasCut {
+			t.Errorf("stopped: %t; got %v", wasCut, err)
+		}
+	}
+}

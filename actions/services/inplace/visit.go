@@ -75,7 +75,7 @@ func (s *serverRoutes) close() {
 func judgeVisit(gate fleet.Gate, seen traffic.Visited, err error) error {
 	isAccepted := gate.Accepts(seen.First)
 	if seen.Secure != 0 {
-		mayBeHealthy := seen.Secure < http.StatusBadRequest || services.WantsLogin(seen.Secure)
+		mayBeHealthy := seen.Secure < http.StatusBadRequest || fleet.WantsLogin(seen.Secure)
 		isAccepted = gate.Accepts(seen.Secure) || (isAccepted && mayBeHealthy)
 	}
 
@@ -98,17 +98,15 @@ func (r *run) askGatePage(ctx context.Context, address, scheme string) error {
 	return judgeVisit(r.s.Gate, seen, err)
 }
 
-// tolerateLogin keeps a first release running whose page wants a login. The gate was only a guess, and there is no
-// better release to go back to.
+// tolerateLogin keeps a release running whose page wants a login, if there is no better one: in a first deploy,
+// where the gate was only a guess, and on the way back.
 func (r *run) tolerateLogin(status int) {
-	if r.Was.Run != "" || !services.WantsLogin(status) || r.s.Gate.Accepts(status) {
-		return
+	isFirst := r.Was.Run == "" || (r.Unfinished != nil && r.Unfinished.WasFirst)
+	isWayBack := r.hasGoneBack || r.isStandIn
+	if line := services.DescribeLogin(r.s.Gate, status); line != "" && (isFirst || isWayBack) {
+		r.s.Gate.ToleratesLogin = true
+		r.loginAdvice = line
 	}
-
-	r.s.Gate.Status = min(r.s.Gate.Status, status)
-	r.s.Gate.StatusTo = max(r.s.Gate.StatusTo, status)
-	r.loginAdvice = fmt.Sprintf("The site runs, but GET %s returns %d. If that is right, set \"status: %s\" under gate: in ringside.yaml, or name an open page with \"path:\". Otherwise the next release fails its test.",
-		r.s.Gate.Path, status, r.s.Gate.Expected())
 }
 
 // askWeb only waits for the application; the gate judges its answers.
@@ -144,7 +142,8 @@ func (r *run) askOwnProxy(ctx context.Context) error {
 		return err
 	}
 
-	if plain, _ := r.visit(ctx, "127.0.0.1:80", "http", r.s.Gate.Path); plain.Status/100 == 2 && plain.Secure == 0 {
+	plain, _ := r.visit(ctx, "127.0.0.1:80", "http", r.s.Gate.Path)
+	if answers := plain.Status/100 == 2 || fleet.WantsLogin(plain.Status); answers && plain.Secure == 0 {
 		return fmt.Errorf("%w; %w", err, errOnlyHTTP)
 	}
 	return err

@@ -41,8 +41,13 @@ func TestOnlyAFirstReleaseMayWantALogin(t *testing.T) {
 	for was, want := range map[string]bool{"": true, "1": false} {
 		r := newRun(server{s: fleet.Service{Gate: fleet.Gate{Path: "/", Status: 200}}}, params{move: move{Was: impact.Release{Run: was}}})
 		r.tolerateLogin(http.StatusForbidden)
-		if r.s.Gate.Accepts(http.StatusForbidden) != want || strings.Contains(r.loginAdvice, `"status: 200-403"`) != want {
+		if r.s.Gate.Accepts(http.StatusForbidden) != want || strings.Contains(r.loginAdvice, `"status: 403"`) != want {
 			t.Errorf("after release %q: got the gate %s and %q", was, r.s.Gate.Expected(), r.loginAdvice)
+		}
+
+		r.hasGoneBack = true
+		if r.tolerateLogin(http.StatusForbidden); !r.s.Gate.Accepts(http.StatusForbidden) {
+			t.Errorf("after release %q: a login blocks the way back", was)
 		}
 	}
 }

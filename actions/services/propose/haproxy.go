@@ -40,6 +40,7 @@ func (s *Site) haproxyAdditions() []Addition {
 	for _, c := range fleet.Colours {
 		backends.line("backend %s_%s\n  mode http\n  option httpchk", s.Name, c)
 		backends.line("  http-check send meth GET uri %s ver HTTP/1.1 hdr Host %s", s.Health, s.Domain)
+		backends.line("  http-check expect status 200-399,401,403") // a page may want a login
 		for i, address := range s.Upstreams(fleet.Publish{Blue: s.Blue, Green: s.Green}.Port(c)) {
 			backends.line("  server %s %s check inter 1s", s.Servers[i].Name, address)
 		}

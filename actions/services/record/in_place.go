@@ -83,6 +83,10 @@ type Change struct {
 	Unsaved   []string `json:"unsaved,omitempty"`   // what that lacks
 	Private   bool     `json:"private,omitempty"`   // no user can have written since; cleared before one could
 	Restoring string   `json:"restoring,omitempty"` // a copy that is partly put back
+
+	Migrated   []string `json:"migrated,omitempty"`   // the jobs whose work has stayed in the data, although the release went back
+	WasCut     bool     `json:"was_cut,omitempty"`    // it went back because its run was stopped, and not for a failure
+	Unmigrated string   `json:"unmigrated,omitempty"` // where the data is from before such jobs of the change before
 }
 
 // IsUnfinished reports whether the service may be between two releases.
@@ -111,6 +115,7 @@ func (h History) HalfRestoredBy() string {
 
 func (h History) textsInPlace() []string {
 	texts := append([]string{h.Change.Run, h.Change.From, h.Change.To, h.Change.Saved, string(h.Change.Colour)}, h.Change.Unsaved...)
+	texts = append(append(texts, h.Change.Unmigrated), h.Change.Migrated...)
 	for _, r := range h.Releases {
 		if l := r.Layout; l != nil {
 			texts = append(texts, l.Directory, l.Saved, l.Previous)
