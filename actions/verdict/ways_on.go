@@ -8,6 +8,10 @@ import (
 
 // ContinuingHelps reports whether a stopped run may get further in its direction, once the cause is fixed.
 func ContinuingHelps(r *actions.RunRecord) bool {
+	if hasLostItsService(r) {
+		return false
+	}
+
 	failures, hopeless := 0, 0
 	for _, s := range r.Steps {
 		if s.Status != actions.Failed || (r.Back && !s.Undoing) {
@@ -34,7 +38,7 @@ func UndoingHelps(r *actions.RunRecord) bool {
 	isRestorable := func(s actions.StepRecord) bool {
 		return s.Ran() && s.Final == "" && s.Notes[actions.NoteNothingToUndo] == nil
 	}
-	if r.Back || !slices.ContainsFunc(r.Steps, isRestorable) || hasMovedForGood(r) {
+	if r.Back || !slices.ContainsFunc(r.Steps, isRestorable) || hasMovedForGood(r) || hasLostItsService(r) {
 		return false
 	}
 	if HasChangedNothing(r) {
@@ -66,4 +70,9 @@ func hasReturned(r *actions.RunRecord) bool {
 // HasChangedNothing reports whether a run has stopped before any step acted.
 func HasChangedNothing(r *actions.RunRecord) bool {
 	return !r.Back && !slices.ContainsFunc(r.Steps, func(s actions.StepRecord) bool { return s.Acted })
+}
+
+// hasLostItsService reports whether another run has taken over a change in place, and so has ended it.
+func hasLostItsService(r *actions.RunRecord) bool {
+	return len(r.Consent.Moves) == 1 && r.Consent.Moves[0].InPlace && endedByTakeover(r)
 }

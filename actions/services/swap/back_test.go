@@ -120,14 +120,15 @@ func TestRollbackWithoutProxies(t *testing.T) {
 	}
 }
 
-// If the rollback target is also unhealthy, users stay on it but the run fails.
+// If an override sends users back to an unhealthy colour, they stay on it but the run fails.
 func TestRollbackToTheSick(t *testing.T) {
 	t.Parallel()
 	l, r := newLab(t, shape{releases: map[string]lab.Release{"team/web:1": {Errors: 60}}})
 	r.load(t)
 	r.done(t, "service.deploy", argsOf("service.deploy"))
 	r.fleet.Services[0].Verify = hopeless // enough requests must arrive to compute an error rate
-	rec := r.act(t, "service.rollback", nil)
+	id, err := r.Start(t.Context(), r.build(t, "service.rollback", nil), actions.Approval{Confirmed: true, Override: "sure"})
+	rec := r.ended(t, id, err)
 	if rec.Status != actions.Failed || on(l) != "blue" || !strings.Contains(rec.Steps[len(rec.Steps)-1].Error, "it is unhealthy too") {
 		t.Errorf("%s, users are on %s\n%s", rec.Status, on(l), steps(rec))
 	}
