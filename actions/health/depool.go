@@ -3,6 +3,7 @@ package health
 import (
 	"cmp"
 	"context"
+	"net/http"
 	"net/netip"
 	"slices"
 
@@ -96,17 +97,57 @@ func (n *neighbourhood) findFrontSites(ctx context.Context, p *actions.Plan, hos
 		place := fleet.Target{Kind: fleet.KindHost, Name: t.host}
 		noted := n.noteClient(ctx, p, t.host)
 		m, visits := n.findMachine(ctx, place, &noted), n.Memory.visitsTo(place, p)
-		if m == nil {
-			continue
-		}
-		for _, was := range noted.sorted(func(t thing) bool { return t.Kind == kindSite && !t.Answer.IsDenial() }) {
-			sites = append(sites, sharedSite{was.key() + " on " + t.host, func(ctx context.Context) bool {
-				visitor := m.visitor(visits, func(answers.Site) bool { return was.Inside })
-				return visits.ask(ctx, visitor, was.Site).WorseThan(was.Answer) == ""
-			}})
+		if m != nil && !n.fleet.NoProbes {
+			sites = append(sites, m.listSharedSites(t.host, visits, noted)...)
 		}
 	}
 	return sites
+}
+
+// listSharedSites includes the sites that failed or varied when they were noted. That is how a broken peer
+// looks that is still in the pool, and then the host may be the last that works.
+func (m *machine) listSharedSites(front string, v *visits, noted snapshot) (sites []sharedSite) {
+	for _, site := range m.sites[:min(len(m.sites), mostSites)] {
+		key := kindSite + " " + site.String()
+		was, isSteady := noted.Things[key]
+		if _, latest := v.recall(site); !isSteady && latest.IsFromCatchAll(site, m.sites) {
+			continue
+		}
+
+		// The broken peer may have given all the refusals that were noted.
+		if !isSteady || was.Answer.Status >= http.StatusBadRequest {
+			sites = append(sites, sharedSite{key + " on " + front, func(ctx context.Context) bool { return m.servesSomeRequests(ctx, v, site) }})
+		}
+		if !isSteady || was.Answer.IsDenial() {
+			continue
+		}
+		sites = append(sites, sharedSite{key + " on " + front, func(ctx context.Context) bool {
+			visitor := m.visitor(v, func(answers.Site) bool { return was.Inside })
+			return v.ask(ctx, visitor, site).WorseThan(was.Answer) == ""
+		}})
+	}
+	return sites
+}
+
+// servesSomeRequests asks until one of the servers behind a site answers well.
+func (m *machine) servesSomeRequests(ctx context.Context, v *visits, site answers.Site) bool {
+	const tries = 6
+	isInside := !m.isOwnAddress(ctx, site.Bind)
+	for range tries {
+		denialsLeft, latest := v.recall(site)
+		risksBan := denialsLeft <= spareDenials && (latest.IsDenial() || latest.Status == 0)
+		if risksBan || latest.Status == http.StatusUnauthorized {
+			return false
+		}
+
+		answer := v.ask(ctx, m.visitor(v, func(answers.Site) bool { return isInside }), site)
+		isGood := !answer.IsBroken() && answer.Status < http.StatusBadRequest
+		if isGood || answer.ProvesNothing() {
+			return true
+		}
+		isInside = isInside || answer.DialErr != nil
+	}
+	return false
 }
 
 // findSharedPools covers what does not speak HTTP. A pool fails if it is seen to have no server left.
