@@ -114,6 +114,7 @@ func (s *haproxySection) addServersTo(c *config) {
 // applyHAProxyOptions lets the last of each option win.
 func (m *Member) applyHAProxyOptions(options []string) {
 	isChecked, interval := false, 2*time.Second
+	hasNoWeight := false
 	m.Fall = 3
 	for i, option := range options {
 		switch value := wordAfter(options[i:], option); {
@@ -121,6 +122,8 @@ func (m *Member) applyHAProxyOptions(options []string) {
 			isChecked = option == "check"
 		case option == "disabled", option == "enabled":
 			m.Off = option == "disabled"
+		case option == "weight":
+			hasNoWeight = value == "0"
 		case option == "fall":
 			m.Fall, _ = strconv.Atoi(value)
 		case option == "inter":
@@ -132,6 +135,7 @@ func (m *Member) applyHAProxyOptions(options []string) {
 		}
 	}
 
+	m.Off = m.Off || hasNoWeight
 	if isChecked {
 		m.Interval = interval
 	}

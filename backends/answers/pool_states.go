@@ -68,7 +68,9 @@ func parsePoolStates(out string) (PoolStates, error) {
 	for line := range strings.SplitSeq(rest, "\n") {
 		fields := strings.Split(line, ",")
 		switch message, isOfServer := strings.CutPrefix(line, "Server "); {
-		case len(fields) == 3:
+		case len(fields) == 4 && fields[3] == "0": // without weight it gets no visitors, though its status is UP
+			s.ByName[fields[0]+"/"+fields[1]] = Drained
+		case len(fields) == 4:
 			s.ByName[fields[0]+"/"+fields[1]] = parseMemberState(fields[2])
 		case isOfServer:
 			name, news, _ := strings.Cut(message, " ")

@@ -17,7 +17,7 @@ s = socket.socket(socket.AF_UNIX); s.connect(sys.argv[1]); s.sendall(sys.argv[2]
 for socket; do
 	socket=${socket#*@}
 	case $socket in :* | \*:*) socket=127.0.0.1:${socket#*:} ;; esac
-	table=$(ask "$socket" | cut -d, -f1,2,18)
+	table=$(ask "$socket" | cut -d, -f1,2,18,19)
 	case $table in '# pxname'*) printf 'socket\n%s\n' "$table"; exit ;; esac
 done
 

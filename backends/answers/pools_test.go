@@ -67,14 +67,15 @@ func TestEachProxyNamesItsPools(t *testing.T) {
 
 func TestAServersStateComesFromSocketOrJournal(t *testing.T) {
 	for out, want := range map[string]MemberState{
-		"socket\nshop,a,UP":              Up,
-		"socket\nshop,a,no check":        Up,
-		"socket\nshop,a,UP 2/3":          Failing,
-		"socket\nshop,a,DOWN 1/2":        Down,
-		"socket\nshop,a,MAINT":           Drained,
-		"socket\nshop,b,UP":              Unlisted,
-		"journal\n":                      Up,
-		"journal\nServer shop/a is DOWN": Down,
+		"socket\nshop,a,UP,1":                                  Up,
+		"socket\nshop,a,no check,1":                            Up,
+		"socket\nshop,a,UP 2/3,1":                              Failing,
+		"socket\nshop,a,DOWN 1/2,1":                            Down,
+		"socket\nshop,a,MAINT,1":                               Drained,
+		"socket\nshop,b,UP,1":                                  Unlisted,
+		"socket\nshop,a,UP,0":                                  Drained,
+		"journal\n":                                            Up,
+		"journal\nServer shop/a is DOWN":                       Down,
 		"journal\nServer shop/a is DOWN\nServer shop/a is UP":  Up,
 		"journal\nServer shop/a is DOWN\nNew worker":           Up,
 		"journal\nServer shop/a is going DOWN for maintenance": Drained,
@@ -82,6 +83,21 @@ func TestAServersStateComesFromSocketOrJournal(t *testing.T) {
 	} {
 		if states, err := parsePoolStates(out); err != nil || states.Of("shop/a") != want {
 			t.Errorf("%q: got %q (%v), want %q", out, states.Of("shop/a"), err, want)
+		}
+	}
+}
+
+func TestAServerWithoutWeightIsOff(t *testing.T) {
+	for options, want := range map[string]bool{
+		"check weight 0":     true,
+		"weight 0 enabled":   true,
+		"disabled weight 5":  true,
+		"weight 0 weight 10": false,
+	} {
+		var m Member
+		m.applyHAProxyOptions(strings.Fields(options))
+		if m.Off != want {
+			t.Errorf("%s: got %t, want %t", options, m.Off, want)
 		}
 	}
 }
