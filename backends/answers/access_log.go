@@ -41,7 +41,7 @@ type Requests struct {
 
 	Refused      int // on pages where that was rare; they are not in Total
 	SinceRefusal int
-	OnDeadPage   int // the refusals of one busy page that has not worked since
+	OnDeadPage   int // the failures of one busy page that has not worked since
 }
 
 //go:embed access_log.sh
@@ -96,16 +96,12 @@ func (r Requests) areOftenRefused() bool {
 	return share >= 0.25 && !hasEnded
 }
 
-// AreTurnedAway reports whether the refusals alone are a loss.
-func (r Requests) AreTurnedAway() bool {
-	const enough = 5
-	return (r.areOftenRefused() && r.Refused >= enough) || r.OnDeadPage >= enough
-}
-
 // AreWorse reports whether the failures are beyond chance.
 func (r Requests) AreWorse() bool {
+	const enough = 5
+	areTurnedAway := r.areOftenRefused() && r.Refused >= enough
 	hasErrors := r.haveMoreErrors() && r.Errors >= 3 && r.chance() < 0.01
-	return !r.AreTooFew() && (hasErrors || r.AreTurnedAway())
+	return !r.AreTooFew() && (hasErrors || areTurnedAway || r.OnDeadPage >= enough)
 }
 
 // ListFailingPaths returns a shell command that counts the latest failures in a log by path, without queries.

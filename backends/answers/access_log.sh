@@ -46,7 +46,7 @@ count() {
 	}
 	failed && (status < 500 || status == 503) {
 		if (!after) { refusals[page]++; goodInRow[page] = 0 }
-		else if (credit[page] > 0 && refusals[page] * 5 < served[page]) { refused++; refusedOn[page]++; sinceRefusal = 0 }
+		else if (credit[page] > 0 && refusals[page] * 5 < served[page]) { refused++; failedOn[page]++; sinceRefusal = 0 }
 		next
 	}
 	!after {
@@ -59,13 +59,17 @@ count() {
 		next
 	}
 	credit[page] > 0 { total++; errors += failed; since = failed ? 0 : since + 1; sinceRefusal++; stillWorks[page] += !failed }
+	credit[page] > 0 && failed { failedOn[page]++ }
 	END {
 		for (i = n; i > 0 && (earlier < 30 || (seconds[n] - seconds[i] + 86410) % 86400 <= 70); i--)
-			if (credit[pages[i]] > 0) { earlier++; visits[pages[i]]++; earlierErrors += failures[i]; if (!earlierErrors) clean++ }
-		for (page in refusedOn) {
-			isBusy = visits[page] >= 3 && visits[page] * 50 >= earlier && refusedOn[page] * 20 >= total + refused
+			if (credit[pages[i]] > 0) { earlier++; visits[pages[i]]++; flaws[pages[i]] += failures[i]; earlierErrors += failures[i]; if (!earlierErrors) clean++ }
+		for (page in failedOn) {
+			# In a few seconds, a busy page may get less than its usual share.
+			wasBusy = visits[page] * 20 >= earlier
+			isBusy = wasBusy || (visits[page] * 50 >= earlier && failedOn[page] * 20 >= total + refused)
+			wasSound = visits[page] >= 3 && flaws[page] * 5 < visits[page]
 			isScanned = page ~ /\/\.|wp-login|wp-admin|xmlrpc|phpmyadmin/
-			if (isBusy && !isScanned && !stillWorks[page] && refusedOn[page] > dead) dead = refusedOn[page]
+			if (isBusy && wasSound && !isScanned && !stillWorks[page] && failedOn[page] > dead) dead = failedOn[page]
 		}
 		# An outage that had ended is no baseline: it was severe, or ten more errors were due since.
 		wasSevere = earlierErrors * 4 > earlier && clean >= 12

@@ -106,13 +106,17 @@ func TestVisitorsWhoAreTurnedAway(t *testing.T) {
 		earlier, after string
 		lost           bool
 	}{
-		"a lost fallback":         {well, round(404, 200, 404), true},
-		"a limit for everybody":   {well, visits(1, "/", 200) + visits(1, "/", 429), true},
-		"a dead API":              {well, round(200, 400, 200), true},
-		"again, after a rollback": {round(200, 400, 200), round(200, 400, 200), true},
-		"scanners are denied":     {well, round(200, 200, 403), false},
-		"a crawler":               {well, well + visits(30, "/old", 404), false},
-		"a mild limit":            {well, well + visits(1, "/", 429), false},
+		"a lost fallback":          {well, round(404, 200, 404), true},
+		"a limit for everybody":    {well, visits(1, "/", 200) + visits(1, "/", 429), true},
+		"a dead API":               {well, round(200, 400, 200), true},
+		"again, after a rollback":  {round(200, 400, 200), round(200, 400, 200), true},
+		"scanners are denied":      {well, round(200, 200, 403), false},
+		"a dead page in a lull":    {well, visits(20, "/", 200) + round(200, 500, 200), true},
+		"a closed page in a lull":  {well, visits(20, "/", 200) + round(200, 404, 200), true},
+		"a stray error":            {well, well + well + round(200, 500, 200), false},
+		"a page that often failed": {round(200, 500, 200) + well, visits(20, "/", 200) + round(200, 500, 200), false},
+		"a crawler":                {well, well + visits(30, "/old", 404), false},
+		"a mild limit":             {well, well + visits(1, "/", 429), false},
 	} {
 		file := filepath.Join(t.TempDir(), "access.log")
 		read := func(log string, mark Mark) LogReading {
