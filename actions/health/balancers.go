@@ -69,6 +69,13 @@ func (c Comparer) readServers(ctx context.Context, w *placeWatch, s *snapshot) {
 
 	states, errs := map[string]answers.PoolStates{}, map[string]error{}
 	for _, t := range w.before.sorted(func(t thing) bool { return t.Kind == kindServer }) {
+		s.markRead(kindServer)
+		if !w.hasSettled(s.At) { // an earlier answer would decide nothing
+			t.State, t.Says = pending, "must stay up"
+			s.add(t)
+			continue
+		}
+
 		front := t.Member.Front
 		if _, isRead := states[front]; !isRead {
 			states[front], errs[front] = c.readPoolStates(ctx, front, t.Member.Sockets)
@@ -80,7 +87,6 @@ func (c Comparer) readServers(ctx context.Context, w *placeWatch, s *snapshot) {
 			w.judgeServer(&t, states[front].Of(t.Member.Name), time.Since(w.began))
 		}
 		s.add(t)
-		s.markRead(kindServer)
 	}
 }
 

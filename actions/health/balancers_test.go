@@ -26,3 +26,21 @@ func TestACanaryWaitsForItsHealthCheck(t *testing.T) {
 		}
 	}
 }
+
+func TestAFrontIsAskedOnceItsServerHasSettled(t *testing.T) {
+	server := thing{Kind: kindServer, Name: "shop/web1 on lb"}
+	w := &placeWatch{before: newSnapshot(), began: time.Now()}
+	w.Settle = 10 * time.Second
+	w.expects.Stirs = true
+	w.before.add(server)
+
+	// This front has no SSH address, so asking it leaves the server unread.
+	for watched, want := range map[time.Duration]condition{time.Second: pending, w.Settle: unread} {
+		now := newSnapshot()
+		now.At = w.began.Add(watched)
+		Comparer{}.readServers(t.Context(), w, &now)
+		if got := now.Things[server.key()].State; got != want {
+			t.Errorf("after %s: got %q, want %q", watched, got, want)
+		}
+	}
+}
