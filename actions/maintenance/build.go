@@ -95,7 +95,7 @@ func (r *round) build(ctx context.Context, targets []fleet.Target) (*actions.Pla
 	}
 	if len(s.later) > 0 {
 		offer, options := b.offerDeadDisks(now, s)
-		text := fmt.Sprintf("the run will pause for %s%s%s", s.later, now.down()+r.describeAbsent()+o.describeDrained(now), offer)
+		text := fmt.Sprintf("the run will pause for %s%s%s", s.later, now.down()+r.describeAbsent()+r.describeRecovery(s.Waves)+o.describeDrained(now), offer)
 		b.findings = append(b.findings, actions.NewFinding("maintenance/waits", actions.Warn, "", text).Offering(options...))
 	}
 	r.Waves = s.Waves
@@ -259,7 +259,10 @@ func (b *builder) describe(now *picture, s schedule) {
 	if len(now.Clusters) > 0 {
 		count += ", " + b.Rule.String()
 	}
-	b.say("waves", actions.Note, "", "%s: %s; planned again before each wave", count, s.Limit)
+	if len(s.later) == 0 || len(s.Waves) > 1 { // or it would say that all hosts can reboot together
+		count += ": " + s.Limit.String()
+	}
+	b.say("waves", actions.Note, "", "%s; planned again before each wave", count)
 	for _, ring := range slices.Sorted(maps.Keys(s.Handoffs)) {
 		b.say("handoffs", actions.Warn, ring, "writes to %s rely on handoffs: one host holds too many of their primaries", human.Count(s.Handoffs[ring], "partition"))
 	}

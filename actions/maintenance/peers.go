@@ -143,7 +143,17 @@ func (r *round) confirmStandIns(ctx context.Context, wave, down []string) bool {
 
 func (r *round) describeAbsent() (text string) {
 	for _, name := range slices.Sorted(maps.Keys(r.absent)) {
-		text += "; " + name + " does not work on " + fleet.Fold(r.absent[name])
+		text += "; " + name + " cannot count on " + fleet.Fold(r.absent[name])
 	}
 	return text
+}
+
+// describeRecovery names the peers that are out of service and go first, since that may mend them.
+func (r *round) describeRecovery(planned [][]string) string {
+	absent := slices.Concat(slices.Collect(maps.Values(r.absent))...)
+	first := slices.DeleteFunc(slices.Concat(planned...), func(h string) bool { return !slices.Contains(absent, h) })
+	if len(first) == 0 {
+		return ""
+	}
+	return "; that changes if maintenance brings " + fleet.Fold(first) + " back into service"
 }

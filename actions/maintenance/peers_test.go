@@ -51,6 +51,16 @@ func TestPeersNeverGoDownTogether(t *testing.T) {
 	r.systems[name(1)].Install(map[string]string{fleet.MarkerFile: "host=another"})
 	id, err := r.runner.Start(t.Context(), plan, confirmed)
 	r.must(err)
-	r.until(id, func(p Progress) bool { return strings.Contains(p.Waiting, "role db does not work on "+name(1)) })
+	r.until(id, func(p Progress) bool { return strings.Contains(p.Waiting, "role db cannot count on "+name(1)) })
 	r.is("", "")
+}
+
+func TestAPauseNamesThePeerThatMayRecover(t *testing.T) {
+	r := &round{absent: map[string][]string{"role web": {"web2", "web3"}}}
+	if got := r.describeRecovery([][]string{{"db1", "web2"}}); !strings.Contains(got, "brings web2 back") {
+		t.Errorf("got %q, want only web2", got)
+	}
+	if got := r.describeRecovery([][]string{{"db1"}}); got != "" {
+		t.Errorf("got %q, although no broken peer goes first", got)
+	}
 }
