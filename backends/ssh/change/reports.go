@@ -115,9 +115,13 @@ func reported(err error) bool {
 	return errors.As(err, new(failure)) || errors.As(err, new(Stopped)) || errors.As(err, new(Declined))
 }
 
+// systemctlHint is the line that systemctl prints after its error.
+var systemctlHint = lazyregexp.New(`\nSee "systemctl .* for details\.$`)
+
 // complaint returns the error in the output of a tool that failed.
 func complaint(job ssh.JobState) error {
 	output := strings.TrimSpace(sanitize.Lines(string(job.Output))) // a tool may insist on colour
+	output = systemctlHint.ReplaceAllString(output, "")
 	why := output[strings.LastIndexByte(output, '\n')+1:]
 	for _, m := range errorLine.FindAllStringSubmatch(output, -1) {
 		if strings.HasPrefix(m[1], "Traceback") {

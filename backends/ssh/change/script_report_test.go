@@ -65,3 +65,11 @@ func TestATracebackIsReportedByItsCause(t *testing.T) {
 		t.Errorf("got %q, want the exception", got)
 	}
 }
+
+func TestAFailedSystemctlGivesItsErrorAndNotItsHint(t *testing.T) {
+	const want = "Job for nginx.service failed."
+	output := want + "\nSee \"systemctl status nginx.service\" and \"journalctl -xeu nginx.service\" for details.\n"
+	if got := complaint(ssh.JobState{Code: 1, Output: []byte(output)}); got.Error() != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
