@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"path"
 	"slices"
+	"strings"
 	"time"
 
 	"ringside/backends/base/lazyregexp"
@@ -46,12 +47,15 @@ func (s *survey) mayBeMarker(name string) bool {
 // mayBeData reports whether somebody could miss a file.
 func (s *survey) mayBeData(name string) bool {
 	isScratch := disposable.MatchString(name) && !document.MatchString(name) && !dataPlace.MatchString(name)
-	return s.info[name].Mode.IsRegular() && !s.mayBeMarker(name) && !isScratch && !programFile.MatchString(name)
+	isInstalled := programFile.MatchString(name) && !strings.HasPrefix(name, "/home/") && !dataPlace.MatchString(name)
+	return s.info[name].Mode.IsRegular() && !s.mayBeMarker(name) && !isScratch && !isInstalled
 }
 
-// isShortNote reports whether only its size makes a file look like a marker.
+// isShortNote reports whether a file that looks like a marker may as well be a user's text.
 func (s *survey) isShortNote(name string) bool {
-	return s.mayBeMarker(name) && s.info[name].Size > 0 && !markerName.MatchString(path.Base(name)) && !disposable.MatchString(name)
+	isAmongData := dataPlace.MatchString(name) && !strings.HasPrefix(path.Base(name), ".")
+	isNamedAsMarker := markerName.MatchString(path.Base(name)) && !isAmongData
+	return s.mayBeMarker(name) && s.info[name].Size > 0 && !isNamedAsMarker && !disposable.MatchString(name)
 }
 
 // isData reports whether a file is carried although it has the time of a start. What a restart wrote is
@@ -79,6 +83,8 @@ func (s *survey) canCarryAll() bool {
 		}
 	}
 
-	isPrivateKey := func(name string) bool { return bytes.Contains(s.heads[name], []byte("PRIVATE KEY-----")) }
+	isPrivateKey := func(name string) bool {
+		return bytes.Contains(s.heads[name], []byte("PRIVATE KEY-----")) || generatedSecret.MatchString(string(s.heads[name]))
+	}
 	return s.databases != nil || slices.ContainsFunc(s.start.Keys, isPrivateKey)
 }

@@ -206,6 +206,8 @@ var (
 	keyName    = lazyregexp.New(`(?i)(^|[._-])((api|app|secret|private|master)?key(file|store)?|secrets?|token|password|credentials|salt|cookie)([._-]|$)|^id_(rsa|ecdsa|ed25519)$|\.(p12|pfx|jks)$`)
 	keyContent = lazyregexp.New(`PRIVATE KEY-----|(?im)^[\s"'{]*(app|secret|encryption|master)_?key\w*["']?\s*[=:]\s*\S{16}`)
 	publicFile = lazyregexp.New(`\.(pub|js|css|map|html|svg|png)$`)
+
+	generatedSecret = lazyregexp.New(`(?i)(secret|salt)["']?\s*(=>|[=:,])\s*["']?[\w+/=-]{20}`) // as Node-RED's _credentialSecret
 )
 
 // findDatabase returns the file or the directory of the database that a file shows, or "".
@@ -229,7 +231,8 @@ func (s *survey) isOfDatabase(name string) bool {
 }
 
 func looksLikeKey(name string, head []byte) bool {
-	return !publicFile.MatchString(name) && (keyName.MatchString(path.Base(name)) || keyContent.MatchString(string(head)))
+	hasKey := keyContent.MatchString(string(head)) || generatedSecret.MatchString(string(head))
+	return !publicFile.MatchString(name) && (keyName.MatchString(path.Base(name)) || hasKey)
 }
 
 // report says what is carried and what stays. written is the size of the whole layer.

@@ -73,12 +73,14 @@ func TestTheKindOfAFileCounts(t *testing.T) {
 		{soon, "/config.php /setup.done /plugin.jar", "/plugin.jar /setup.done", ""},
 		{restart, "/list.json /FIRST_START_DONE", "/FIRST_START_DONE", ""},
 		{first, "/tls.key /tls.crt", "", ""},
+		{first, "/.config.runtime.json", "", ""},
+		{soon, "/home/a/train.py /data/setup.txt", "/data/setup.txt", "/data/setup.txt"},
 		{soon, "/tls.key /.configured", "/.configured /tls.key", "/tls.key"},
 		{first, "/a.sqlite /etc/timezone /site.conf", "", ""},
 		{first, "/a.sqlite /migrated", "/migrated", ""},
 	} {
 		s := survey{files: selectNamed(strings.Fields(tt.files)), info: map[string]docker.FileInfo{}, inherited: []string{"/inherited.json"}}
-		s.heads = map[string][]byte{"/tls.key": []byte("PRIVATE KEY-----")}
+		s.heads = map[string][]byte{"/tls.key": []byte("PRIVATE KEY-----"), "/.config.runtime.json": []byte(`{"_credentialSecret": "0123456789abcdef01234567"}`)}
 		for _, name := range s.files.roots {
 			s.info[name] = docker.FileInfo{Mtime: time.Unix(tt.at, 1), Size: 30}
 		}
