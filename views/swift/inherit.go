@@ -16,5 +16,6 @@ func (s *Screen) Inherit(earlier screen.Screen) tea.Cmd {
 	turn := s.Turn(old.Strip().At)
 	s.nodes.Inherit(old.nodes)
 	s.disks.Inherit(old.disks)
+	s.problem = old.problem
 	return tea.Batch(turn, s.Refresh(s.snap))
 }
