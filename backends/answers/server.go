@@ -154,7 +154,7 @@ func (c *config) readMain(flag string, usual ...string) (file, text string) {
 	return "", ""
 }
 
-var errNoConfiguration = errors.New("Ringside cannot find the configuration of its web server")
+var errNoConfiguration = errors.New("Ringside cannot find the configuration of its web server") //lint:ignore ST1005 it begins with a name
 
 func (c *config) flagValues(flag string) (values []string) {
 	for i, arg := range c.Args {

@@ -119,10 +119,10 @@ func (now state) checkJobsMayRun(s fleet.Service) error {
 	}
 	skip := advice.Command("deploy", s.Name).WithFlag("swap").WithFlag("skip-jobs")
 	if c.Saved == "" || c.From == "" {
-		return advice.Errorf("run %s has started %s, on data that has no copy. If that job may run twice, override this; if it has done its work, run: %s", c.Run, human.Few(jobs, 3), skip)
+		return advice.Errorf("run %s has started %s, on data that has no copy. If that job may run twice, override this; if you have checked that it was not cut short, run: %s", c.Run, human.Few(jobs, 3), skip)
 	}
 	back := advice.Action(rollbackID, s.Target()).WithFlag(withDataArg.Name)
-	return advice.Errorf("run %s has started %s, and the data cannot go back unasked: %s. To go back, run: %s; or if that job has done its work: %s", c.Run, human.Few(jobs, 3), why, back, skip)
+	return advice.Errorf("run %s has started %s, and the data cannot go back unasked: %s. To go back, run: %s; or, if you have checked that the job was not cut short: %s", c.Run, human.Few(jobs, 3), why, back, skip)
 }
 
 func (l *planner) judgeJobsOf(now state) {
