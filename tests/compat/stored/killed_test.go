@@ -186,6 +186,10 @@ func (k killed) rollBack(w *world) {
 func (k killed) undo(w *world, id string) {
 	w.t.Helper()
 	r := k.again(w, "rollback", id)
+	if k.completion != "" && r.code == cli.ExitFailed && strings.Contains(r.err, "ringside "+k.completion) {
+		r = w.run("", yes+k.completion)
+	}
+
 	switch {
 	case k.final && strings.Contains(r.err, "cannot be undone"):
 	case r.code != 0:

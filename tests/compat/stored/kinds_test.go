@@ -32,6 +32,8 @@ type killed struct {
 	final  bool              // a rollback leaves the effect in place
 	// unsure is set if nothing shows whether the step took place, so a resume must not repeat it.
 	unsure bool
+	// completion is what a rollback advises, with exit code 3, while a daemon runs the undone configuration.
+	completion string
 }
 
 func (k killed) name() string { return strings.TrimSuffix(k.kind+"-"+k.variant, "-") }
@@ -211,7 +213,7 @@ var kinds = []killed{
 	{kind: "hosts.copy", since: 1, shape: shells, line: "hosts copy h1 motd FARM/h1/motd", done: file("h1", "motd", "hello")},
 	{kind: "hosts.stamp", since: 1, shape: shells, line: "hosts stamp h1", done: file("h1", "etc/ringside/marker", "host=h1")},
 	{kind: "changes.preview", since: 1, shape: shells, line: "apply c --dry-run"},
-	{kind: "changes.apply", since: 1, shape: shells, setup: []string{"apply c --dry-run"}, line: "apply c h1", done: file("h1", "etc/d.conf", "8")},
+	{kind: "changes.apply", since: 1, shape: shells, setup: []string{"apply c --dry-run"}, line: "apply c h1", completion: "units restart h1/d", done: file("h1", "etc/d.conf", "8")},
 	{kind: "changes.apply", variant: "playbook", since: 2, shape: playbook, setup: []string{"apply c --dry-run"}, line: "apply c h1",
 		killWhen: attemptHas("pid"), afterStop: saveHost, left: loadHost, done: file("h1", "etc/d.conf", "8")},
 	{kind: "hosts.maintain", since: 2, shape: rebooting, line: "hosts maintain sw[001-002]", at: "reboot", done: maintained, final: true},
