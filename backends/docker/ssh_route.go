@@ -140,12 +140,16 @@ func (r *sshRoute) enter(ctx context.Context, way entrance, stderr io.Writer) (n
 	if way.program == "" {
 		return r.host.Dial(ctx, "unix", way.socket)
 	}
+	return r.host.DialCommand(ctx, way.command()+" system dial-stdio", stderr)
+}
 
-	command := way.program
+// command returns how the host's shell calls the docker program for this engine.
+func (way entrance) command() string {
+	command := cmp.Or(way.program, "docker")
 	if way.socket != "" {
 		command += " -H " + ssh.Quote("unix://"+way.socket)
 	}
-	return r.host.DialCommand(ctx, command+" system dial-stdio", stderr)
+	return command
 }
 
 // search finds an entrance at which the engine answers. failed is the one that has stopped working, or
