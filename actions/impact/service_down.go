@@ -19,6 +19,7 @@ func downProblem(s *Service, why string) Problem {
 
 	var looping, paused, failing []fleet.Target
 	var isRemoved bool
+	var pauser string
 	for _, engine := range s.Colour(s.Live).Engines {
 		if engine.Behind {
 			continue
@@ -31,6 +32,7 @@ func downProblem(s *Service, why string) Problem {
 				looping = append(looping, ContainerTarget(c))
 			case c.State == docker.Paused:
 				paused = append(paused, ContainerTarget(c))
+				pauser = cmp.Or(pauser, s.describePauser(c))
 			case c.State != docker.Running, c.Health == docker.Unhealthy:
 				failing = append(failing, ContainerTarget(c))
 			}
@@ -39,6 +41,9 @@ func downProblem(s *Service, why string) Problem {
 
 	idle := s.Colour(s.Live.Other())
 	switch idleIsUp, _ := idle.Up(); {
+	case pauser != "":
+		p.Text = fmt.Sprintf("%s is live but paused%s", s.Live, pauser)
+		p.Advise("if that backup has stopped, run %s", advice.Action("container.unpause", paused...))
 	case idleIsUp && idle.Failed == "":
 		p.Advise("swap to the idle colour, which is healthy: %s", advice.Action("service.swap", s.Target()))
 	case isRemoved:

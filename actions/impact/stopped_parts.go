@@ -163,7 +163,7 @@ func stoppedPartProblems(s *Service) (out []Problem) {
 			trouble = "has no container"
 			p.Advise("create it again: %s", CatchUp(s.Service).WithFlag("start-missing"))
 		case c.State == docker.Paused:
-			trouble = "is paused"
+			trouble = "is paused" + s.describePauser(c)
 			p.Advise("put it on hold, or run %s", advice.Action("container.unpause", part.target()))
 		default:
 			p.Since = c.Finished

@@ -26,6 +26,22 @@ type Estate struct {
 	Project string // Compose's, from the record; "" if it has none
 	History record.History
 	Engines []EngineEstate
+	Silent  []SilentEngine // see ReadReachableEstate
+}
+
+// SilentEngine is one that could not be read.
+type SilentEngine struct {
+	Name string
+	Err  error
+}
+
+// CheckWhole fails if an engine is silent.
+func (e Estate) CheckWhole() error {
+	var errs []error
+	for _, silent := range e.Silent {
+		errs = append(errs, silent.Err)
+	}
+	return errors.Join(errs...)
 }
 
 // EngineEstate is the share of one engine.
@@ -39,19 +55,36 @@ type EngineEstate struct {
 
 // ReadEstate fails unless every engine answers. It asks no proxy.
 func ReadEstate(ctx context.Context, w World, s fleet.Service) (Estate, error) {
+	estate, _ := ReadReachableEstate(ctx, w, s)
+	return estate, estate.CheckWhole()
+}
+
+// ReadReachableEstate fails only if no engine answers. The estate's service has only those that do.
+func ReadReachableEstate(ctx context.Context, w World, s fleet.Service) (Estate, error) {
 	ctx, cancel := bound.Silence(ctx, estateLimit)
 	defer cancel()
 
-	estate := Estate{Service: s, Engines: make([]EngineEstate, len(s.Engines))}
+	shares := make([]EngineEstate, len(s.Engines))
 	errs := make([]error, len(s.Engines))
 	safe.Each("read an engine of "+s.Name, s.Engines, safe.AllAtOnce, func(i int, name string) {
-		on := &estate.Engines[i]
+		on := &shares[i]
 		if on.Engine, errs[i] = FindEngine(w, name); errs[i] == nil {
 			on.Picture, errs[i] = sharing.Inspect(ctx, on.Engine)
 		}
 	})
-	if err := errors.Join(errs...); err != nil {
-		return estate, err
+
+	estate := Estate{Service: s}
+	estate.Service.Engines = nil
+	for i, name := range s.Engines {
+		if errs[i] != nil {
+			estate.Silent = append(estate.Silent, SilentEngine{name, errs[i]})
+			continue
+		}
+		estate.Service.Engines = append(estate.Service.Engines, name)
+		estate.Engines = append(estate.Engines, shares[i])
+	}
+	if estate.Engines == nil {
+		return estate, estate.CheckWhole()
 	}
 
 	for i, on := range estate.Engines {

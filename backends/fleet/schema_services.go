@@ -70,6 +70,8 @@ var service = &shape{kind: kindObject, doc: "A service with two colours, one of 
 	{name: "backups", shape: &shape{kind: kindObject, doc: "Backups of the service's databases and volumes.", fields: []field{
 		{name: "directory", shape: &shape{kind: kindText, max: 4096, doc: "Where they go on this machine. Default: ~/ringside-backups."}},
 		{name: "before_migration", shape: &shape{kind: kindBool, doc: "Whether a deploy makes one before it runs the release's jobs."}},
+		{name: "keep", shape: &shape{kind: kindNumber, min: 1, max: 100000, doc: "How many complete ones stay in the directory. Those before migrations are counted apart. Default: all stay."}},
+		{name: "max_age", shape: span("The service has a problem once its last complete backup is older than this. Default: never.")},
 		{name: "except", shape: dataNames("Data that no backup needs, by its name in \"services show\".")},
 		{name: "include", shape: dataNames("Directories of the host to save even if they hold more than 2 GB.")},
 		{name: "pause", shape: dataNames("Data whose writers may be paused for more than a moment, while its database files are copied.")},

@@ -72,6 +72,8 @@ type Service struct {
 type Backups struct {
 	Directory       string // "" for the default
 	BeforeMigration bool
+	Keep            int           // 0 for all
+	MaxAge          time.Duration // 0 for any
 
 	Except  []string // names of data that is disposable, or saved by other means
 	Include []string // directories of the host that are saved whatever their size

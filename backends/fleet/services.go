@@ -417,6 +417,8 @@ func (d *decoder) upkeep(v *value, s *Service) {
 	s.Backups.Except = v.get("backups").get("except").texts()
 	s.Backups.Include = v.get("backups").get("include").texts()
 	s.Backups.Pause = v.get("backups").get("pause").texts()
+	s.Backups.Keep = v.get("backups").number("keep")
+	s.Backups.MaxAge = d.span(v.get("backups"), "max_age", 0)
 	s.Backups.BeforeMigration = v.get("backups").true("before_migration")
 	if dir := v.get("backups").str("directory"); dir != "" {
 		s.Backups.Directory = d.path(dir)

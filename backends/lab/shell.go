@@ -90,7 +90,7 @@ func (s *shell) asShell(name string, args []string) int {
 	s.name = name
 	for i, a := range args {
 		if strings.HasPrefix(a, "-") && strings.HasSuffix(a, "c") && i+1 < len(args) {
-			if s.emptyVolume(args[i+1]) {
+			if s.emptyVolume(args[i+1]) || s.confirmTools(args[i+1]) {
 				return 0
 			}
 			return s.script(args[i+1])

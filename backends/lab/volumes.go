@@ -100,6 +100,18 @@ func (s *shell) emptyVolume(script string) bool {
 	return true
 }
 
+// toolsScript matches the script with which a restore lists the programs that an image lacks.
+var toolsScript = lazyregexp.New(`(?s)^for tool; do\s+command -v.*printf %s '([^']*)'`)
+
+// confirmTools reports whether the script is that one, and answers that none is missing.
+func (s *shell) confirmTools(script string) bool {
+	found := toolsScript.FindStringSubmatch(script)
+	if found != nil {
+		fmt.Fprint(s.out, found[1])
+	}
+	return found != nil
+}
+
 // volumeMounts returns the container's volume mounts.
 func (c *instance) volumeMounts() []MountSpec {
 	return slices.DeleteFunc(slices.Clone(c.spec.Mounts), func(m MountSpec) bool { return cmp.Or(m.Type, "volume") != "volume" })

@@ -351,7 +351,7 @@ var found = map[string]string{
 	"a restore gets no answer about its scratch container, while the service is down": `
 		add data
 		aoi$ ringside services backup web
-		aoi$ ringside services restore web BACKUP # unanswered 13
+		aoi$ ringside services restore web BACKUP # unanswered 19
 		it says runs with the data that it had`,
 	"two runs create and rename containers on a slow engine": `
 		add stock

@@ -15,6 +15,7 @@ func TestRealApplicationUpgradesItsDatabase(t *testing.T) {
 		t.Skip("set RINGSIDE_TEST_POSTGRES_18 to a directory with conda-forge's postgresql 18, or run .ci/run all-site")
 	}
 	b := startBareServers(t, 1)
+	b.shrinkServerDisk()
 	b.addImage("postgres:15", "postgres")
 	b.addImage("postgres:18", "postgres", newer)
 	b.shell(application + "\nsed -i '/^  wiki:/,/pages:/d; s/, wiki]/]/; s/postgres:15/postgres:18/' compose.yaml")
@@ -29,6 +30,11 @@ func TestRealApplicationUpgradesItsDatabase(t *testing.T) {
 	b.shell("sed -i s/postgres:15/postgres:18/ compose.yaml")
 	b.expect("! "+replaceDB, "mount the volume at /var/lib/postgresql instead")
 	b.shell("sed -i s,postgresql/data,postgresql, compose.yaml")
+
+	const dbStart = "docker inspect -f '{{.State.StartedAt}}' shop-db-1"
+	started := b.withData(leaveFree(serverDisk, 40) + "; " + dbStart)
+	b.expect("! "+replaceDB, "no room for the upgrade")
+	b.expectOnServer("rm "+serverDisk+"/ballast; "+dbStart, started)
 
 	run := b.killUpgrade()
 	b.expect("! "+replaceDB, "runs resume "+run)

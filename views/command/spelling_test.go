@@ -97,6 +97,8 @@ var sharedFlags = map[string][2]string{
 	"wait":         {"how long to wait instead of exiting as blocked, or for a host to return", "build deploy hosts power retire rollback services swap swift"},
 	"pause":        {"the time between waves", "hosts power"},
 	"wave":         {"hosts per wave", "apply hosts install power units"},
+
+	"without-saving": {"make no copy of the present data", "deploy services swap"},
 }
 
 // otherWords are the spellings that lost to one in sharedFlags.

@@ -108,6 +108,7 @@ func (p *Painter) Paint(state *watch.State, l Ledger, now time.Time) Snapshot {
 
 	s.Problems = slices.Concat(s.Problems, impact.TeamProblems(l.Team, now), ofRuns, maintenance.Overdue(l.Runs, now), l.Own)
 	s.Problems = impact.AddRestores(s.Problems, s.Services, state, l.Runs, now)
+	s.Problems = append(s.Problems, impact.LateBackups(s.Services, now)...)
 	p.onset.Fill(s.Problems, read, now)
 	s.Problems = l.Memory.Complete(s.Problems, state, s.Quiet)
 	impact.RateUnprobed(s.Problems, now)

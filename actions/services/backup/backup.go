@@ -40,7 +40,8 @@ type saving struct {
 	Judged  bool   `json:"judged,omitempty"`  // a last step fails if it is incomplete; earlier releases had none
 	Despite string `json:"despite,omitempty"` // the run of an unfinished restore, whose data an override has accepted
 
-	Uses []fleet.Target `json:"uses,omitempty"` // the containers and volumes with its data
+	Uses    []fleet.Target `json:"uses,omitempty"`    // the containers and volumes with its data
+	Expired []string       `json:"expired,omitempty"` // the backups that are deleted after it
 }
 
 // ProjectFinder returns the Compose project of a service whose record names none, as before its adoption.
@@ -109,11 +110,11 @@ func dataOf(s fleet.Service) fleet.Target {
 
 func (find ProjectFinder) buildBackup(ctx context.Context, env *actions.Env, w services.World, s fleet.Service, args actions.Args) (*actions.Plan, error) {
 	p := saving{Run: actions.NewID(env.Now()), Service: s.Name, Verify: args["verify"] == "true", Judged: true}
-	found, err := data.Read(ctx, w, s)
+	found, err := data.ReadReachable(ctx, w, s)
 	if errors.Is(err, data.ErrNotDeployed) {
 		if p.Project, err = find(ctx, env.Fleet, w, s); err == nil {
 			s.Compose.Project = p.Project
-			found, err = data.Read(ctx, w, s)
+			found, err = data.ReadReachable(ctx, w, s)
 		}
 	}
 	if err != nil {
@@ -124,7 +125,7 @@ func (find ProjectFinder) buildBackup(ctx context.Context, env *actions.Env, w s
 	leftOut := listLeftOut(ctx, found)
 	if len(found.Wanted()) == 0 && len(p.Uses) == 0 {
 		nothing := fmt.Errorf("%s has no database, volume or directory that can be saved. %s", s.Name, strings.Join(describeLeftOut(leftOut), " "))
-		return nil, fmt.Errorf("backup: %w", cmp.Or(checkPartsExist(found), nothing))
+		return nil, fmt.Errorf("backup: %w", cmp.Or(found.CheckWhole(), checkPartsExist(found), nothing))
 	}
 
 	to := s
@@ -143,8 +144,19 @@ func (find ProjectFinder) buildBackup(ctx context.Context, env *actions.Env, w s
 	for _, text := range leftOut {
 		t.Add("backup/left-out", actions.Note, s.Name, "leaves out %s", text)
 	}
-	JudgeStalls(ctx, &t, found)
+	judgeStalls(ctx, &t, found)
 	judgeGaps(ctx, &t, found, p.Dir)
+
+	var hoped record.Verification
+	if p.Verify {
+		hoped = record.Verified
+	}
+	if p.Verify && slices.ContainsFunc(found.Wanted(), data.Source.IsServer) {
+		t.Add("backup/room", actions.Note, s.Name, "verifies a database only if its server has room for a second copy")
+	}
+	if found.Silent == nil {
+		p.Expired = planRetention(&t, s, &folder{Manifest: newManifest(found, env.Now()), dir: p.Dir}, hoped)
+	}
 	return t.Into(p.plan(env, w, s))
 }
 

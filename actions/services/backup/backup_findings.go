@@ -21,8 +21,21 @@ const planLimit = 20 * time.Second
 // momentTables is the size of tables that a dump reads in a moment.
 const momentTables = 50e6
 
-// JudgeStalls says in a plan what a backup's users will notice.
-func JudgeStalls(ctx context.Context, t *services.Tell, found *data.List) {
+// PlanBeforeMigration describes the backup of Step in a deploy's plan, and returns those that it replaces.
+func PlanBeforeMigration(ctx context.Context, t *services.Tell, env *actions.Env, w services.World, found *data.List, dir string) (expired []string) {
+	judgeStalls(ctx, t, found)
+	if found.Backups.Keep == 0 {
+		return nil
+	}
+
+	planned := &folder{Manifest: newManifest(found, env.Now()), dir: dir}
+	planned.BeforeMigration = true
+	_, planned.LiveRun = readLiveRelease(ctx, w, found.Service)
+	return planRetention(t, found.Service, planned, "")
+}
+
+// judgeStalls says in a plan what a backup's users will notice.
+func judgeStalls(ctx context.Context, t *services.Tell, found *data.List) {
 	ctx, cancel := context.WithTimeout(ctx, planLimit)
 	defer cancel()
 
@@ -76,6 +89,10 @@ func judgeLocks(ctx context.Context, t *services.Tell, found *data.List, s data.
 func judgeGaps(ctx context.Context, t *services.Tell, found *data.List, dir string) {
 	ctx, cancel := context.WithTimeout(ctx, planLimit)
 	defer cancel()
+
+	for _, silent := range found.Silent {
+		t.Add("backup/incomplete", actions.Note, found.Name, "will be incomplete: %s does not answer", silent.Name)
+	}
 
 	free, isKnown := findRoom(dir)
 	for _, s := range found.Wanted() {

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -29,6 +30,9 @@ func (p saving) plan(env *actions.Env, w services.World, s fleet.Service) (*acti
 	if p.Judged {
 		steps = append(steps, p.completeStep())
 	}
+	if p.Expired != nil {
+		steps = append(steps, p.expireStep(s))
+	}
 	for i := range steps {
 		steps[i].Target = dataOf(s)
 		steps[i].Effects = actions.Uses.On(p.Uses...)
@@ -49,8 +53,8 @@ func (p saving) plan(env *actions.Env, w services.World, s fleet.Service) (*acti
 }
 
 // Step returns the step that saves a service's data before a migration. A rollback keeps the backup.
-func Step(env *actions.Env, w services.World, s fleet.Service, dir string) actions.Step {
-	p := saving{Dir: dir}
+func Step(env *actions.Env, w services.World, s fleet.Service, dir string, expired []string) actions.Step {
+	p := saving{Dir: dir, Expired: expired}
 	return p.saveStep(copier{w, env, s}, p.saveBeforeMigration)
 }
 
@@ -65,7 +69,7 @@ func (p saving) saveStep(c copier, save func(context.Context, *saver) error) act
 	skipIf(&step, func() bool { return exists(p.Dir) })
 
 	return withUndo(step, func(ctx context.Context, pr actions.Progress) error {
-		estate, err := services.ReadEstate(ctx, c.world, c.service)
+		estate, err := services.ReadReachableEstate(ctx, c.world, c.service)
 		if err != nil { // which must not be in a rollback's way
 			pr.Log("not checked: whether the backup has left a container paused: %v", err)
 			return nil
@@ -85,17 +89,39 @@ func (p saving) saveOnRequest(ctx context.Context, s *saver) error {
 
 // saveBeforeMigration fails only for a database that could be saved.
 func (p saving) saveBeforeMigration(ctx context.Context, s *saver) error {
-	s.isFatal = func(gap Gap) bool { return gap.isDatabase && !gap.isLasting }
+	s.isFatal = func(gap Gap) bool { return gap.isDatabase && !gap.isLasting() }
+	s.isBeforeMigration = true
 	m, err := p.saveAndRecord(ctx, s)
 	if errors.Is(err, errNothingSaved) {
 		s.pr.Note(actions.Notes{actions.NoteVerdict: append([]string{"No backup was made before the migration."}, describeLeftOut(m.LeftOut)...)})
 		return nil
 	}
+	if err != nil {
+		return err
+	}
+
+	if err := p.expire(s.pr, s.service); err != nil {
+		s.pr.Log("warning: %v", err)
+	}
+	return nil
+}
+
+func (p saving) expireStep(s fleet.Service) actions.Step {
+	return services.Repeatable(s, "expire", "delete "+human.Count(len(p.Expired), "old backup"), func(_ context.Context, pr actions.Progress) error {
+		return p.expire(pr, s)
+	})
+}
+
+func (p saving) expire(pr actions.Progress, s fleet.Service) error {
+	deleted, err := deleteExpired(p.Dir, s.Backups.Keep, p.Expired)
+	for _, name := range deleted {
+		pr.Log("deleted the old backup %s", name)
+	}
 	return err
 }
 
 func (p saving) saveAndRecord(ctx context.Context, s *saver) (m Manifest, err error) {
-	if s.found, err = data.Read(ctx, s.world, s.service); err != nil {
+	if s.found, err = data.ReadReachable(ctx, s.world, s.service); err != nil {
 		return m, err
 	}
 	if restore := s.found.History.Restore; restore.Unfinished && restore.Run != p.Despite {
@@ -106,6 +132,10 @@ func (p saving) saveAndRecord(ctx context.Context, s *saver) (m Manifest, err er
 	}
 	if err := s.endEarlierPause(ctx, s.found.Estate); err != nil {
 		return m, err
+	}
+
+	if last := s.found.History.Backup; filepath.Dir(last.Dir) == filepath.Dir(p.Dir) && exists(last.Dir) {
+		_ = markVerification(last.Dir, last.Verification) // earlier releases have it only in the record
 	}
 
 	s.addUnreachable(ctx)
@@ -120,7 +150,7 @@ func (p saving) saveAndRecord(ctx context.Context, s *saver) (m Manifest, err er
 	lines := slices.Concat([]string{heading + p.Dir}, describeLeftOut(m.LeftOut), describeCures(s.service, m.Missing))
 	s.pr.Note(actions.Notes{actions.NoteVerdict: lines})
 
-	err = s.amendRecord(ctx, func(h *record.History) {
+	err = s.amendReachable(ctx, m, func(h *record.History) {
 		h.SetBackup(p.summarise(m, s.env.Actor.Host))
 		if p.Despite != "" && h.Restore.Run == p.Despite {
 			h.Restore = record.Restore{Run: p.Despite}
@@ -132,9 +162,20 @@ func (p saving) saveAndRecord(ctx context.Context, s *saver) (m Manifest, err er
 	return m, nil
 }
 
+// amendReachable changes the record on each engine that has answered a backup.
+func (c copier) amendReachable(ctx context.Context, m Manifest, change func(*record.History)) (err error) {
+	for _, name := range c.service.Engines {
+		e, isConfigured := c.world.Engine(name)
+		if isConfigured && !slices.ContainsFunc(m.Missing, func(gap Gap) bool { return gap.Engine == name }) {
+			err = errors.Join(err, services.Amend(ctx, e, c.service.Name, change))
+		}
+	}
+	return err
+}
+
 // summarise returns what the service's record keeps of a backup.
 func (p saving) summarise(m Manifest, machine string) record.Backup {
-	b := record.Backup{Began: m.Began, Machine: sanitize.Line(machine), Dir: sanitize.Line(p.Dir), Incomplete: m.Missing != nil}
+	b := record.Backup{Began: m.Began, Machine: sanitize.Line(machine), Dir: sanitize.Line(p.Dir), Incomplete: m.Missing != nil, Excepted: m.Excepted}
 	if p.Verify {
 		b.Verification = record.Verifying
 	}
@@ -154,21 +195,66 @@ func (p saving) verifyStep(c copier) actions.Step {
 			return err
 		}
 
-		summary := p.summarise(from.Manifest, c.env.Actor.Host)
-		summary.Verification = record.Verified
 		failure := c.verify(ctx, pr, from)
-		if failure != nil {
-			summary.Verification = record.Unloadable
-		}
-		if err := c.amendRecord(ctx, func(h *record.History) { h.SetBackup(summary) }); err != nil {
-			pr.Log("warning: the service's page will not show this result: %v", err)
-		}
+		p.recordVerification(ctx, pr, c, from, judgeVerification(ctx, failure))
 
-		if from.Missing == nil {
-			pr.Note(actions.Notes{actions.NoteVerdict: {"Verified: it restores."}})
+		if lacksRoom(failure) { // the run ends here, and this disk must not fill up as well
+			unverified := fmt.Errorf("not verified: no room for %w. The backup is kept; free some space, or leave out --verify", failure)
+			return errors.Join(unverified, p.expire(pr, c.service))
+		}
+		if failure == nil && from.Missing == nil {
+			pr.Note(actions.Notes{actions.NoteVerdict: describeVerified(from.Items)})
 		}
 		return failure
 	})
+}
+
+func judgeVerification(ctx context.Context, failure error) record.Verification {
+	switch {
+	case failure == nil:
+		return record.Verified
+	case lacksRoom(failure):
+		return record.NoRoom
+	case ctx.Err() != nil:
+		return record.Verifying
+	}
+	return record.Unloadable
+}
+
+func (p saving) recordVerification(ctx context.Context, pr actions.Progress, c copier, from *folder, result record.Verification) {
+	if result == record.NoRoom && from.has(failedFile) { // an earlier attempt has shown more
+		return
+	}
+	if err := markVerification(from.dir, result); err != nil {
+		pr.Log("warning: the backup's directory will not show this result: %v", err)
+	}
+
+	summary := p.summarise(from.Manifest, c.env.Actor.Host)
+	summary.Verification = result
+	if err := c.amendReachable(ctx, from.Manifest, func(h *record.History) { h.SetBackup(summary) }); err != nil {
+		pr.Log("warning: the service's page will not show this result: %v", err)
+	}
+}
+
+// describeVerified tells what a server has loaded from what was only read.
+func describeVerified(items []Item) []string {
+	var loaded, copied []data.Source
+	for _, it := range items {
+		if it.IsServer() {
+			loaded = append(loaded, it.Source)
+		} else {
+			copied = append(copied, it.Source)
+		}
+	}
+
+	asFiles := "Only copied as files, and not started: " + data.Describe(copied) + "."
+	switch {
+	case copied == nil:
+		return []string{"Verified: it restores."}
+	case loaded == nil:
+		return []string{"Verified: its files are intact.", asFiles}
+	}
+	return []string{"Verified: it restores " + data.Describe(loaded) + ", and its files are intact.", asFiles}
 }
 
 func (p saving) completeStep() actions.Step {
@@ -192,7 +278,7 @@ func describeGaps(pr actions.Progress, s fleet.Service, gaps []Gap) error {
 	for _, gap := range gaps {
 		texts = append(texts, gap.Text)
 	}
-	for _, line := range describeCures(s, slices.DeleteFunc(gaps, func(gap Gap) bool { return !gap.isLasting })) {
+	for _, line := range describeCures(s, gaps) {
 		pr.Log("%s", line)
 	}
 	return fmt.Errorf("it would be incomplete, and empty: %s", strings.Join(texts, "; "))

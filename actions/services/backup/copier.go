@@ -47,8 +47,8 @@ func (c copier) scratchName(purpose string) string {
 	return fmt.Sprintf("%s-%s-%.6s", c.service.Name, purpose, actions.Hash(c.env.Actor.User, c.env.Actor.Host))
 }
 
-// verify restores a backup on trial.
-func (c copier) verify(ctx context.Context, pr actions.Progress, from *folder) error {
+// verify restores a backup on trial. An item without room does not keep the others from theirs.
+func (c copier) verify(ctx context.Context, pr actions.Progress, from *folder) (noRoom error) {
 	if err := from.check(ctx, pr); err != nil {
 		return err
 	}
@@ -60,11 +60,13 @@ func (c copier) verify(ctx context.Context, pr actions.Progress, from *folder) e
 		} else {
 			err = verifyFiles(ctx, pr, from, it)
 		}
-		if err != nil {
+		if lacksRoom(err) {
+			noRoom = fmt.Errorf("%s: %w", it.Source, err)
+		} else if err != nil {
 			return fmt.Errorf("%s: %w", it.Source, err)
 		}
 	}
-	return nil
+	return noRoom
 }
 
 // verifyServer loads an item into a throwaway server, which has the real one's settings but none of its data.
@@ -78,20 +80,42 @@ func (l loader) verifyServer(ctx context.Context, it Item) error {
 		return err
 	}
 
+	second := secondCopy{engine: e, kind: it.Kind, size: l.from.sizeWhenLoaded(it)}
 	var settings []docker.Storage
 	for _, m := range live.Storage {
 		if !m.Written || data.IsSetting(m.Path) {
 			m.Written = false
 			settings = append(settings, m)
+		} else if data.IsIn(m) {
+			second.paths = append(second.paths, m.Path)
 		}
 	}
-	return withTwin(ctx, e, l.scratchName("verify"), live, settings, func(id string) error {
-		return l.loadServer(ctx, it, dump.Server{Engine: e, Container: id, Kind: it.Kind})
+	if second.paths == nil {
+		second.paths = []string{"/"}
+	}
+
+	name := l.scratchName("verify")
+	if err := second.checkRoom(ctx, l.pr, name, docker.Idle(live.ImageID)); err != nil {
+		return err
+	}
+	return withTwin(ctx, l.pr, e, name, live, settings, func(id string) error {
+		return second.whileRoomLasts(ctx, id, func(ctx context.Context) error {
+			return l.loadServer(ctx, it, dump.Server{Engine: e, Container: id, Kind: it.Kind})
+		})
 	})
 }
 
+// watchScratch has a throwaway container removed even if Ringside is killed.
+func watchScratch(ctx context.Context, pr actions.Progress, e *docker.Engine, id string) *docker.Watchdog {
+	watchdog, err := e.StartWatchdog(ctx, docker.RemoveContainer, id)
+	if err != nil {
+		pr.Log("if this run is killed, its throwaway container stays until the next one: %v", err)
+	}
+	return watchdog
+}
+
 // withTwin runs a container's image with its variables and secrets, with the given mounts and no network.
-func withTwin(ctx context.Context, e *docker.Engine, name string, of *docker.Container, mounts []docker.Storage, use func(id string) error) error {
+func withTwin(ctx context.Context, pr actions.Progress, e *docker.Engine, name string, of *docker.Container, mounts []docker.Storage, use func(id string) error) (err error) {
 	original, err := e.Original(ctx, of.ID)
 	if err != nil {
 		return err
@@ -110,7 +134,11 @@ func withTwin(ctx context.Context, e *docker.Engine, name string, of *docker.Con
 		spec.Host.Binds = append(spec.Host.Binds, bind)
 	}
 
+	var watchdog *docker.Watchdog
+	defer func() { watchdog.Release(err) }() // after a failure, the removal may have failed too
+
 	return e.WithScratch(ctx, name, spec, func(id string) error {
+		watchdog = watchScratch(ctx, pr, e, id)
 		if err := copySettings(ctx, e, of.ID, id); err != nil {
 			return err
 		}

@@ -37,15 +37,20 @@ type Manifest struct {
 	Items       []Item    `json:"items"`
 	LeftOut     []string  `json:"left_out,omitempty"` // on purpose or not
 	Missing     []Gap     `json:"missing,omitempty"`  // with any, the backup is incomplete
+	Excepted    []string  `json:"excepted,omitempty"` // see record.Backup
 
 	Release Release           `json:"release,omitzero"` // the live one
 	Jobs    map[string]string `json:"jobs,omitempty"`   // see record.History.JobsOnData
+
+	BeforeMigration bool   `json:"before_migration,omitempty"`
+	LiveRun         string `json:"live_run,omitempty"` // the run that has deployed Release
 }
 
 // Item is a source as it was saved.
 type Item struct {
 	data.Source
 	Catalog  dump.Catalog `json:"catalog,omitzero"`
+	Size     int64        `json:"size,omitempty"`     // of those databases on the server
 	Files    []string     `json:"files"`              // one for each database, or the volume's archive
 	Roles    string       `json:"roles,omitempty"`    // the file with PostgreSQL's
 	Accounts string       `json:"accounts,omitempty"` // the file with MySQL's
@@ -73,6 +78,7 @@ const (
 	newestFormat = 2
 	manifestFile = "backup.json"
 	sumsFile     = "SHA256SUMS" // as sha256sum writes it
+	ignoreFile   = ".gitignore"
 	draftEnding  = ".partial"
 )
 
@@ -102,18 +108,19 @@ func beginDraft(dir string, pr actions.Progress) (*draft, error) {
 	if err := os.MkdirAll(d.dir, 0o700); err != nil {
 		return nil, err
 	}
-	if err := keepOutOfGit(d.dir); err != nil {
+	if err := addNote(d.dir, ignoreFile, "*\n"); err != nil {
 		return nil, errors.Join(err, os.RemoveAll(d.dir))
 	}
 	return d, nil
 }
 
-func keepOutOfGit(dir string) error {
-	f, err := os.OpenFile(filepath.Join(dir, ".gitignore"), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+// addNote adds a small file that has no checksum.
+func addNote(dir, name, text string) error {
+	f, err := os.OpenFile(filepath.Join(dir, name), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return err
 	}
-	_, err = f.WriteString("*\n")
+	_, err = f.WriteString(text)
 	return errors.Join(err, f.Close())
 }
 
@@ -133,7 +140,7 @@ func findRoom(dir string) (free int64, isKnown bool) {
 func (d *draft) checkRoom(size int64) error {
 	free, isKnown := findRoom(d.dir)
 	if isKnown && size > free-d.reserve {
-		return fmt.Errorf("no space left for it in %s", filepath.Dir(d.dir))
+		return noRoomError{fmt.Errorf("no space left for it in %s", filepath.Dir(d.dir))}
 	}
 	d.room = min(free-d.reserve, syncEvery)
 	return nil
@@ -182,10 +189,12 @@ func (d *draft) write(name string, fill func(io.Writer) error) (err error) {
 	if err != nil {
 		return err
 	}
+	before := d.meter.done
 	defer func() {
 		f.Close()
 		if err != nil {
 			_ = os.Remove(f.Name()) // no manifest names it
+			d.meter.done = before
 		}
 	}()
 

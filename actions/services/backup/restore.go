@@ -3,6 +3,7 @@ package backup
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -64,6 +65,10 @@ func buildRestore(ctx context.Context, env *actions.Env, w services.World, s fle
 	if err == nil {
 		err = cmp.Or(checkDeployed(found), checkPartsExist(found))
 	}
+	needsDeploy := errors.Is(err, data.ErrNotDeployed) || found != nil && found.Absent != nil
+	if needsDeploy && from.Release != (Release{}) {
+		err = fmt.Errorf("%w. The backup was made under release %s", err, from.Release.withCommit())
+	}
 	if err != nil {
 		return nil, fmt.Errorf("restore: %w", err)
 	}
@@ -84,7 +89,8 @@ func buildRestore(ctx context.Context, env *actions.Env, w services.World, s fle
 		return nil, fmt.Errorf("restore: %s has none of the backup's databases and volumes; first deploy it, with --swap --start-missing", s.Name)
 	}
 
-	p.judgeFit(&t, env.Fleet, s, readLiveRelease(ctx, w, s), from.Manifest)
+	live, _ := readLiveRelease(ctx, w, s)
+	p.judgeFit(&t, env.Fleet, s, live, from.Manifest)
 	p.refuseOtherEnvironments(&t, env.Fleet, found, from)
 	p.chooseWriters(&t, env.Fleet, found, p.places())
 	p.inheritWriters(&t, found)

@@ -22,16 +22,24 @@ type Release struct {
 
 func (r Release) String() string { return sanitize.Line(cmp.Or(r.Version, services.Short(r.Digest))) }
 
+// withCommit is for a release whose image may be gone, as with its server.
+func (r Release) withCommit() string {
+	if r.Commit == "" {
+		return r.String()
+	}
+	return fmt.Sprintf("%s (commit %s)", r, sanitize.Line(r.Commit))
+}
+
 func (r Release) is(other Release) bool {
 	sameCommit := r.Commit != "" && r.Commit == other.Commit
 	return sameCommit || r == other || (r.Digest != "" && r.Digest == other.Digest)
 }
 
-// readLiveRelease returns zero if that is unknown.
-func readLiveRelease(ctx context.Context, w services.World, s fleet.Service) (r Release) {
+// readLiveRelease also returns the run that has deployed it. Both are zero if that is unknown.
+func readLiveRelease(ctx context.Context, w services.World, s fleet.Service) (r Release, run string) {
 	st := services.Look(ctx, w, s)
 	if st.Live == "" {
-		return r
+		return r, ""
 	}
 
 	live := st.Colour(st.Live)
@@ -40,7 +48,7 @@ func readLiveRelease(ctx context.Context, w services.World, s fleet.Service) (r 
 	if recorded := live.Record(); recorded.Clean {
 		r.Commit = recorded.Commit
 	}
-	return r
+	return r, running.Run
 }
 
 // judgeFit says whether the live release is the one that wrote the backup's data, and what follows if not.
@@ -57,7 +65,9 @@ func (p *restoring) judgeFit(t *services.Tell, f *fleet.Fleet, s fleet.Service, 
 	case isKnown && live.is(from.Release):
 		why = "another release than the live one has last migrated the backup's data"
 	case isKnown:
-		why = fmt.Sprintf("the backup was made under release %s, and %s is live", from.Release, live)
+		why = fmt.Sprintf("the backup was made under release %s, and %s is live", from.Release.withCommit(), live)
+	case from.Release != Release{}:
+		why += ", which was made under release " + from.Release.withCommit()
 	}
 
 	if s.Has(fleet.Job) {

@@ -40,7 +40,7 @@ func (p *restoring) matchItems(ctx context.Context, t *services.Tell, from *fold
 			return err
 		}
 		if !to.IsServer() {
-			if to.Image = findImageWithShell(ctx, on); to.Image == "" {
+			if to.Image = findImageWithShell(ctx, on, toolsToLoad(to)...); to.Image == "" {
 				t.Refuse("restore/no-shell", to.Engine, "needs an image with a shell and rm to empty %s; run there: docker create busybox", to)
 			}
 		}

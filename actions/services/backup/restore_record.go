@@ -30,7 +30,7 @@ func (c copier) amendRecord(ctx context.Context, change func(*record.History)) e
 // checkNoRestoreSince fails if a restore has begun or ended since a survey. One with an override
 // does not wait for a running backup.
 func (c copier) checkNoRestoreSince(ctx context.Context, found *data.List) error {
-	estate, err := services.ReadEstate(ctx, c.world, c.service)
+	estate, err := services.ReadReachableEstate(ctx, c.world, found.Service)
 	if err != nil {
 		return err
 	}

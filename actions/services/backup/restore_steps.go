@@ -18,6 +18,7 @@ import (
 	"ringside/backends/base/human"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 )
 
 // restorer is one execution of a restore.
@@ -126,12 +127,15 @@ func (r *restorer) open() (*folder, error) {
 }
 
 func (r *restorer) checkStep() actions.Step {
-	return services.Check(actions.Step{Key: "check", Name: "check the backup's files"}, func(ctx context.Context, pr actions.Progress) error {
+	return services.Check(actions.Step{Key: "check", Name: "check the backup's files, and the tools that load them"}, func(ctx context.Context, pr actions.Progress) error {
 		from, err := r.open()
 		if err != nil {
 			return err
 		}
-		return from.check(ctx, pr)
+		if err := from.check(ctx, pr); err != nil {
+			return err
+		}
+		return r.checkTools(ctx)
 	})
 }
 
@@ -150,7 +154,9 @@ func (r *restorer) verifyStep() actions.Step {
 			}
 			it := from.Items[l.Item]
 			it.Source = l.To
-			if err := r.loaderOf(from, pr).verifyServer(ctx, it); err != nil {
+			if err := r.loaderOf(from, pr).verifyServer(ctx, it); lacksRoom(err) {
+				return advice.Errorf("no room to try %s: %w; free some space, or add %s", l.To, err, advice.Flag("without-verifying"))
+			} else if err != nil {
 				return fmt.Errorf("%s: %w. A dump needs the version that made it, or a later one. If only the throwaway container is at fault, add --without-verifying", l.To, err)
 			}
 		}
@@ -230,7 +236,7 @@ func (r *restorer) savePresent(ctx context.Context, pr actions.Progress, dir str
 		items = append(items, Item{Source: l.To, wanted: l.Only})
 	}
 
-	isReplaced := func(gap Gap) bool { return !gap.isLasting || gap.Cure != byExcept } // a hidden database stays
+	isReplaced := func(gap Gap) bool { return gap.Cure != byExcept } // a hidden database stays
 	whole := saver{copier: r.copier, found: found, pr: pr, isFatal: isReplaced, isAnySize: true}
 	_, err = whole.save(ctx, items, dir)
 	r.isPresentSaved = err == nil

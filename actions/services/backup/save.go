@@ -17,6 +17,7 @@ import (
 	"ringside/actions/services/data"
 	"ringside/backends/base/human"
 	"ringside/backends/base/sanitize"
+	"ringside/backends/docker"
 	"ringside/backends/docker/dump"
 	"ringside/backends/fleet"
 )
@@ -26,11 +27,15 @@ type Gap struct {
 	Name   string `json:"name"`             // for the configuration
 	Source string `json:"source,omitempty"` // the Key of what it is in
 	Text   string `json:"text"`
-	Cure   string `json:"cure"` // the list under backups: in which the name closes the gap
+	Cure   string `json:"cure"`             // the list under backups: in which the name closes the gap; "" if another backup may
+	Engine string `json:"engine,omitempty"` // if that has not answered
 
 	isDatabase bool
-	isLasting  bool // no second attempt could save it
+	remedy     string // what to do before another backup, if that is known
 }
+
+// isLasting reports whether no second attempt could save it.
+func (g Gap) isLasting() bool { return g.Cure != "" }
 
 // The lists under backups:.
 const (
@@ -44,10 +49,19 @@ type limitError struct{ why, cure string }
 
 func (e limitError) Error() string { return e.why }
 
-// describeCures returns the lines for the configuration that close the gaps.
+// describeCures says how to close the gaps. Only the lasting ones get lines for the configuration.
 func describeCures(s fleet.Service, gaps []Gap) (lines []string) {
+	for _, gap := range gaps {
+		line := "To save it, " + cmp.Or(gap.remedy, "fix that") + ", and back up again."
+		if !gap.isLasting() && !slices.Contains(lines, line) {
+			lines = append(lines, line)
+		}
+	}
+
 	b := s.Backups
-	hasSection := b.Directory != "" || b.BeforeMigration || len(b.Except)+len(b.Include)+len(b.Pause) > 0
+	hasRetention := b.Keep > 0 || b.MaxAge > 0
+	hasLists := len(b.Except)+len(b.Include)+len(b.Pause) > 0
+	hasSection := b.Directory != "" || b.BeforeMigration || hasRetention || hasLists
 
 	for _, cure := range []struct {
 		key, purpose string
@@ -55,7 +69,8 @@ func describeCures(s fleet.Service, gaps []Gap) (lines []string) {
 	}{{byInclude, "save it", b.Include}, {byPause, "save it with a longer pause", b.Pause}, {byExcept, "do without it", b.Except}} {
 		names := slices.Clone(cure.names)
 		for _, gap := range gaps {
-			if (gap.Cure == cure.key || cure.key == byExcept) && !slices.Contains(names, gap.Name) {
+			helps := gap.Cure == cure.key || cure.key == byExcept && gap.isLasting()
+			if helps && !slices.Contains(names, gap.Name) {
 				names = append(names, gap.Name)
 			}
 		}
@@ -79,11 +94,13 @@ type saver struct {
 	found *data.List
 	pr    actions.Progress
 
-	isFatal   func(Gap) bool // such a gap leaves no backup at all
-	isAnySize bool           // directories need not be included
+	isFatal           func(Gap) bool // such a gap leaves no backup at all
+	isAnySize         bool           // directories need not be included
+	isBeforeMigration bool
 
-	draft *draft
-	gaps  []Gap
+	draft    *draft
+	gaps     []Gap
+	watchdog *docker.Watchdog // of the container of withFiles, once that has copies of databases
 }
 
 func itemsOf(sources []data.Source) (items []Item) {
@@ -133,17 +150,25 @@ func (s *saver) save(ctx context.Context, items []Item, dir string) (m Manifest,
 
 var errNothingSaved = errors.New("nothing could be saved")
 
+// newManifest returns one that says only whose backup it is.
+func newManifest(found *data.List, now time.Time) Manifest {
+	return Manifest{Service: found.Name, Environment: found.Environment, Project: found.Project, Began: now.UTC()}
+}
+
 func (s *saver) beginManifest(ctx context.Context) Manifest {
-	return Manifest{
-		Service:     s.service.Name,
-		Environment: s.service.Environment,
-		Project:     s.found.Project,
-		Engines:     s.service.Engines,
-		Began:       s.env.Now().UTC(),
-		Release:     readLiveRelease(ctx, s.world, s.service),
-		Jobs:        s.found.History.JobsOnData(),
-		LeftOut:     listLeftOut(ctx, s.found),
+	m := newManifest(s.found, s.env.Now())
+	m.Engines = s.service.Engines
+	m.Release, m.LiveRun = readLiveRelease(ctx, s.world, s.service)
+	m.Jobs = s.found.History.JobsOnData()
+	m.LeftOut = listLeftOut(ctx, s.found)
+	m.BeforeMigration = s.isBeforeMigration
+
+	for _, source := range s.found.Sources {
+		if source.ExceptsDatabase() {
+			m.Excepted = append(m.Excepted, source.Key())
+		}
 	}
+	return m
 }
 
 // listLeftOut names what a complete backup lacks.
@@ -165,9 +190,18 @@ func listLeftOut(ctx context.Context, found *data.List) []string {
 
 // addUnreachable adds the gaps for data that is in no source.
 func (s *saver) addUnreachable(ctx context.Context) {
+	for _, silent := range s.found.Silent {
+		s.gaps = append(s.gaps, Gap{
+			Name:       "any data on " + silent.Name,
+			Engine:     silent.Name,
+			Text:       sanitize.Line("any data on " + silent.Name + ", which does not answer: " + fleet.Reason(silent.Err)),
+			isDatabase: s.found.Absent != nil,
+			remedy:     "bring " + silent.Name + " back",
+		})
+	}
 	for _, part := range s.found.Absent {
-		if !slices.Contains(s.service.Backups.Except, part) {
-			s.gaps = append(s.gaps, Gap{Name: part, Text: "any data of " + part + ", which has no container", Cure: byExcept})
+		if s.found.Silent == nil && !slices.Contains(s.service.Backups.Except, part) {
+			s.gaps = append(s.gaps, Gap{Name: part, Text: "any data of " + part + ", which has no container", remedy: "deploy with --swap --start-missing"})
 		}
 	}
 
@@ -189,7 +223,7 @@ func (s *saver) findFatalGap() error {
 
 // addGap notes why a source is missing, or the named thing within it.
 func (s *saver) addGap(source data.Source, within string, cause error) *Gap {
-	gap := Gap{Name: path.Join(source.Name(), within), Cure: byExcept, Source: source.Key()}
+	gap := Gap{Name: path.Join(source.Name(), within), Source: source.Key()}
 	what := source.String()
 	if within != "" {
 		what = within + " of " + what
@@ -198,7 +232,8 @@ func (s *saver) addGap(source data.Source, within string, cause error) *Gap {
 
 	if limit, ok := errors.AsType[limitError](cause); ok {
 		gap.Cure = limit.cure
-		gap.isLasting = true
+	} else if lacksRoom(cause) {
+		gap.remedy = "free some space"
 	}
 	s.gaps = append(s.gaps, gap)
 	return &s.gaps[len(s.gaps)-1]
@@ -260,6 +295,10 @@ func (s *saver) saveServer(ctx context.Context, it *Item) error {
 		}
 		it.Files = append(it.Files, name)
 		it.Catalog.Databases = append(it.Catalog.Databases, d)
+	}
+
+	if it.Files != nil {
+		it.Size, _ = server.Measure(ctx, it.Catalog.Databases...) // without it, a trial goes by the dumps
 	}
 	return s.saveAccounts(ctx, server, it)
 }

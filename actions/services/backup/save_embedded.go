@@ -69,14 +69,14 @@ is_sound() {
 size_of() { set -- $(du -sk "$1" 2>/dev/null); echo "${1:-0}"; }
 room() { df -Pk / | { read -r _; read -r _ _ _ free _; echo "$free"; }; }
 
-large=$1
-shift
+large=$1 reserved=$2
+shift 2
 for database; do
-	size=$(size_of "$database") attempts=5
-	[ "$(room)" -gt $((size + size / 2)) ] || { echo 'the server has no room for a copy' >&2; exit 1; }
+	size=$(size_of "$database") log=$(size_of "$database-wal") attempts=5
+	[ "$(room)" -gt $((reserved + size + size / 2 + log)) ] || { rm -rf snapshot; echo 'the server has no room for a copy' >&2; exit 1; }
 	if [ "$size" -gt "$large" ]; then
 		attempts=2
-		[ -f "$database" ] || [ -n "$(generation "$database")" ] || attempts=0
+		[ -f "$database" ] || [ -n "$(generation "$database")" ] || attempts=0 reserved=$((reserved + size))
 	fi
 	while [ $attempts -gt 0 ] && ! is_sound "$database" 2>/dev/null; do attempts=$((attempts - 1)); done
 	[ $attempts -gt 0 ] || printf '%s %s\n' "$size" "$database"
@@ -123,7 +123,11 @@ func (s *saver) flush(ctx context.Context, it *Item) {
 	switch e := s.found.On(it.Engine).Engine; {
 	case it.Database == dump.Redis:
 		if err := dump.FlushRedis(ctx, e, it.Owner.ID); err != nil {
-			s.addMissingDatabase(it.Source, "", limitError{"its writes since its own last snapshot: " + err.Error(), byExcept})
+			// The older snapshot is still saved, so no database is missing.
+			gap := s.addGap(it.Source, "", fmt.Errorf("its writes since its own last snapshot: %w", err))
+			if !dump.MayFlushLater(err) {
+				gap.Cure = byExcept
+			}
 		}
 	case it.IsFile:
 		if _, err := e.ModeOf(ctx, it.Owner.ID, it.Path+"-wal"); err == nil {
@@ -160,6 +164,10 @@ func (s *saver) saveEmbedded(ctx context.Context, at mounted, it *Item, database
 
 // copyEmbedded copies on the server if it can, so that a pause does not last for the download.
 func (s *saver) copyEmbedded(ctx context.Context, at mounted, it *Item, databases []string, archive *tar.Writer) error {
+	if s.watchdog == nil {
+		s.watchdog = watchScratch(ctx, s.pr, at.Engine, at.id)
+	}
+
 	torn, size, err := copyLive(ctx, at, databases)
 	if err != nil {
 		s.pr.Detail("%s: its databases are read directly: %v", it.Source, err)
@@ -186,7 +194,8 @@ func copyLive(ctx context.Context, at mounted, databases []string) (torn []strin
 		return nil, 0, errors.New("no image has a shell")
 	}
 
-	lines, err := readScript(ctx, at.Engine, at.id, copyLiveScript, append([]string{strconv.Itoa(int(momentSize) >> 10)}, databases...)...)
+	limits := []string{strconv.Itoa(int(momentSize) >> 10), fmt.Sprint(data.Margin(0) >> 10)}
+	lines, err := readScript(ctx, at.Engine, at.id, copyLiveScript, append(limits, databases...)...)
 	for _, line := range lines {
 		number, name, _ := strings.Cut(line, " ")
 		if !slices.Contains(databases, name) {
@@ -228,13 +237,18 @@ func (s *saver) mayStall(it *Item) bool {
 	return !s.found.IsInUse(it.Source) || s.found.Names(names, it.Source) || slices.ContainsFunc(names, isWithin)
 }
 
-// whilePaused holds an item's writers still. It records them first, for the run that follows a killed one.
+// whilePaused holds an item's writers still. If Ringside is killed, a watchdog ends the pause. Failing
+// that, the next run does, from the record.
 func (s *saver) whilePaused(ctx context.Context, it *Item, do func(context.Context) error) (err error) {
 	e := s.found.On(it.Engine).Engine
-	now, err := data.Read(ctx, s.world, s.service) // a deploy may have added some
+	now, err := data.ReadReachable(ctx, s.world, s.found.Service) // a deploy may have added some
 	if err != nil {
 		return err
 	}
+	if !slices.Contains(now.Service.Engines, it.Engine) {
+		return now.CheckWhole()
+	}
+
 	var ids, names []string
 	for _, c := range now.FindWriters(it.Source) {
 		if c.State == docker.Running {
@@ -249,9 +263,16 @@ func (s *saver) whilePaused(ctx context.Context, it *Item, do func(context.Conte
 	if err := services.Amend(ctx, e, s.service.Name, func(h *record.History) { h.Paused = ids }); err != nil {
 		return err
 	}
+	watchdog, err := e.StartWatchdog(ctx, docker.EndPause, ids...)
+	if err != nil {
+		s.pr.Log("warning: if this run is killed, %s stays paused until the next one: %v", human.Few(names, 3), err)
+	}
+
 	began := time.Now()
 	defer func() {
-		err = cmp.Or(s.unpause(context.WithoutCancel(ctx), e, ids), err)
+		stillPaused := s.unpause(context.WithoutCancel(ctx), e, ids)
+		watchdog.Release(stillPaused)
+		err = cmp.Or(stillPaused, err)
 		s.pr.Log("%s: paused for %s", human.Few(names, 3), human.Span(time.Since(began)))
 	}()
 
@@ -267,10 +288,13 @@ func (s *saver) whilePaused(ctx context.Context, it *Item, do func(context.Conte
 			return err
 		}
 	}
-	if err := do(paused); err != nil {
-		return cmp.Or(context.Cause(paused), err)
+	if err = do(paused); err != nil {
+		err = cmp.Or(context.Cause(paused), err)
 	}
-	return nil
+
+	checking, cancel := context.WithTimeout(ctx, momentLimit)
+	defer cancel()
+	return cmp.Or(e.CheckPaused(checking, ids...), err)
 }
 
 // unpauseLimit is how long a backup keeps trying to end its pause, as over a link that has dropped.

@@ -26,7 +26,7 @@ func TestAnUnknownDatabaseIsNoted(t *testing.T) {
 		change(&source, &on)
 
 		var told services.Tell
-		JudgeStalls(t.Context(), &told, &data.List{Estate: services.Estate{Service: fleet.Service{Engines: []string{"a"}}, Engines: []services.EngineEstate{on}}, Sources: []data.Source{source}})
+		judgeStalls(t.Context(), &told, &data.List{Estate: services.Estate{Service: fleet.Service{Engines: []string{"a"}}, Engines: []services.EngineEstate{on}}, Sources: []data.Source{source}})
 		isNoted := slices.ContainsFunc(told.Findings, func(f actions.Finding) bool { return f.ID() == "backup/plain-files" && f.Leads })
 		if want := name == "unknown"; isNoted != want {
 			t.Errorf("%s: got %v, want the note: %v", name, told.Findings, want)

@@ -24,20 +24,42 @@ type Upgrade struct {
 	record.Upgrade
 	downtime
 	Server   data.Source    `json:"server"`
+	Size     int64          `json:"size,omitempty"` // of its databases
 	Old      fleet.Target   `json:"old"`
 	Earlier  record.Restore `json:"earlier,omitzero"`
 	Takeover []string       `json:"takeover,omitempty"`
 }
 
 // PlanUpgrade finds the server's writers, and says what will happen.
-func PlanUpgrade(t *services.Tell, env *actions.Env, found *data.List, server data.Source, move record.Upgrade) *Upgrade {
+func PlanUpgrade(ctx context.Context, t *services.Tell, env *actions.Env, found *data.List, server data.Source, move record.Upgrade) *Upgrade {
 	u := &Upgrade{Upgrade: move, Server: server, Old: data.Targets(found.Service, server)[0], Earlier: found.History.Restore}
 	u.Server.Inner = nil // a database that needs no backup still has to move
 	u.chooseWriters(t, env.Fleet, found, []data.Source{server})
 
 	t.Add("replace/upgrade", actions.Warn, found.Name, "is down while a dump of %s is loaded into %s, in %s", u.Part, u.Version, u.To)
 	t.Lead("replace/kept", found.Name, "%s stays as it is; settings that were made in it, as in pg_hba.conf or by ALTER SYSTEM, do not move", u.describeKept())
+	u.measure(ctx, t, found)
 	return u
+}
+
+// measure sets the size, which the run compares with the new volume's disk.
+func (u *Upgrade) measure(ctx context.Context, t *services.Tell, found *data.List) {
+	ctx, cancel := context.WithTimeout(ctx, planLimit)
+	defer cancel()
+
+	var err error
+	server := dump.Server{Engine: found.On(u.Engine).Engine, Container: u.Server.Container, Kind: u.Server.Kind}
+	if u.Size, err = server.Measure(ctx); err != nil {
+		t.Add("replace/room", actions.Warn, found.Name, "not checked: whether the server has room for a second copy: %s", fleet.Reason(err))
+		return
+	}
+
+	need := secondCopy{kind: server.Kind, size: u.Size}.estimate()
+	t.Add("replace/room", actions.Note, found.Name, "needs %s free on %s, and stops nothing without that", human.Size(need), u.Engine)
+	home, _ := findHome(found.Service)
+	if free, isKnown := findRoom(home); isKnown && free < u.Size {
+		t.Add("replace/dump-room", actions.Warn, found.Name, "its dump may not fit: the databases take %s, and %s has %s free", human.Size(u.Size), home, human.Size(free))
+	}
 }
 
 func (u Upgrade) describeKept() string { return cmp.Or(u.Kept, "the old container") }

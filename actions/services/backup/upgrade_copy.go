@@ -38,8 +38,8 @@ func (x *upgrader) findNew(ctx context.Context) (*docker.Container, error) {
 }
 
 // withIsolated runs a stopped container's server on its files, where no client can reach it.
-func (x *upgrader) withIsolated(ctx context.Context, c *docker.Container, use func(dump.Server) error) error {
-	return withTwin(ctx, x.engine, x.twinName(), c, c.Storage, func(id string) error {
+func (x *upgrader) withIsolated(ctx context.Context, pr actions.Progress, c *docker.Container, use func(dump.Server) error) error {
+	return withTwin(ctx, pr, x.engine, x.twinName(), c, c.Storage, func(id string) error {
 		server := dump.Server{Engine: x.engine, Container: id, Kind: x.Server.Kind}
 		if _, err := awaitServer(ctx, server, startLimit); err != nil {
 			return err
@@ -72,13 +72,34 @@ func (x *upgrader) setUpNewServer(ctx context.Context, pr actions.Progress) erro
 		}
 	}
 
-	return x.withIsolated(ctx, fresh, func(server dump.Server) error {
+	if err := x.checkRoom(ctx, pr, fresh); err != nil {
+		return err
+	}
+	return x.withIsolated(ctx, pr, fresh, func(server dump.Server) error {
 		dir, err := server.FindDirectory(ctx)
 		if holder, _ := data.FindMountOf(fresh.Storage, dir); err == nil && holder.Source() != x.To {
 			return actions.Stale(fmt.Errorf("%s keeps its files in %s, outside the volume at %s; correct that in the Compose file", x.Version, dir, x.Path))
 		}
 		return err
 	})
+}
+
+func (x *upgrader) newCopy() secondCopy {
+	return secondCopy{engine: x.engine, kind: x.Server.Kind, size: x.Size, paths: []string{x.Path}}
+}
+
+// checkRoom measures the disk of the new volume, before anything stops.
+func (x *upgrader) checkRoom(ctx context.Context, pr actions.Progress, fresh *docker.Container) error {
+	idle := docker.Idle(fresh.ImageID)
+	idle.Host.SecurityOpt = []string{"label=disable"} // as in withVolume
+	idle.Remount(x.Path, x.To)
+
+	err := x.newCopy().checkRoom(ctx, pr, x.twinName(), idle)
+	if lacksRoom(err) {
+		return fmt.Errorf("no room for the upgrade: %w. Free some space, or mount a directory on another disk. "+
+			"To go without a second copy: back up, remove the container and volume of %s, deploy with --swap --start-missing, and restore with --without-verifying", err, x.Part)
+	}
+	return err
 }
 
 // copyDatabases dumps the old server only after its container has stopped, so that no write comes later.
@@ -93,8 +114,11 @@ func (x *upgrader) copyDatabases(ctx context.Context, pr actions.Progress) error
 	}
 
 	pr.Note(actions.Notes{actions.NoteVerdict: {"The dump is in " + from.dir}})
-	return x.withIsolated(ctx, fresh, func(server dump.Server) error {
-		if err := (loader{x.copier, from, pr, asItWas}).loadServer(ctx, from.Items[0], server); err != nil {
+	return x.withIsolated(ctx, pr, fresh, func(server dump.Server) error {
+		err := x.newCopy().whileRoomLasts(ctx, server.Container, func(ctx context.Context) error {
+			return loader{x.copier, from, pr, asItWas}.loadServer(ctx, from.Items[0], server)
+		})
+		if err != nil {
 			return err
 		}
 		for name, text := range rights {
@@ -123,7 +147,7 @@ func (x *upgrader) dumpOldServer(ctx context.Context, pr actions.Progress) (*fol
 	dir += "-before-upgrade"
 
 	rights := map[string]string{}
-	err = x.withIsolated(ctx, old, func(server dump.Server) error {
+	err = x.withIsolated(ctx, pr, old, func(server dump.Server) error {
 		twin := x.Server
 		twin.Container = server.Container
 		twin.Owner = nil

@@ -57,7 +57,7 @@ func (c copier) withVolume(ctx context.Context, e *docker.Engine, s data.Source,
 }
 
 // withFiles is withVolume with a shell, if any image on the engine has one.
-func (s *saver) withFiles(ctx context.Context, it *Item, use func(mounted) error) error {
+func (s *saver) withFiles(ctx context.Context, it *Item, use func(mounted) error) (err error) {
 	on := s.found.On(it.Engine)
 	source := it.Source
 
@@ -67,22 +67,32 @@ func (s *saver) withFiles(ctx context.Context, it *Item, use func(mounted) error
 	}
 	source.Image = cmp.Or(image, source.Image)
 
+	defer func() {
+		s.watchdog.Release(err)
+		s.watchdog = nil
+	}()
 	return s.withVolume(ctx, on.Engine, source, readOnly, func(id string) error {
 		return use(mounted{on.Engine, id, image != "" && on.Engine.StartScratch(ctx, id) == nil})
 	})
 }
 
-// findImageWithShell prefers the service's own. It returns "" if there is none.
-func findImageWithShell(ctx context.Context, on services.EngineEstate) string {
+// findImageWithShell prefers one that has the tools in their usual places, and then the service's own.
+// It returns "" if there is none.
+func findImageWithShell(ctx context.Context, on services.EngineEstate, tools ...string) (image string) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 
 	for _, c := range slices.Concat(on.LongLived, on.Releases, on.Picture.Containers) {
-		if on.Engine.HasShell(ctx, c.ID) {
+		if !on.Engine.HasShell(ctx, c.ID) {
+			continue
+		}
+		has := func(file string) bool { _, err := on.Engine.ModeOf(ctx, c.ID, file); return err == nil }
+		if !slices.ContainsFunc(tools, func(tool string) bool { return !has("/bin/"+tool) && !has("/usr/bin/"+tool) }) {
 			return c.ImageID
 		}
+		image = cmp.Or(image, c.ImageID)
 	}
-	return ""
+	return image
 }
 
 // companions end the names of the files that belong to an SQLite database.

@@ -7,6 +7,7 @@ import (
 	"ringside/actions/services/record"
 	"ringside/backends/base/human"
 	"ringside/backends/docker"
+	"ringside/backends/docker/dump"
 )
 
 // State is what the last backup has of a source.
@@ -16,6 +17,7 @@ type State string
 const (
 	Verified State = "verified"
 	Saved    State = "saved"
+	Partly   State = "partly saved"
 	Doubtful State = "may not restore"
 	Unsaved  State = "not saved"
 	Excepted State = "excepted"
@@ -37,15 +39,41 @@ func (l *List) StateOf(s Source) State {
 		return Unsaved
 	case last.IsDoubtful():
 		return Doubtful
-	case last.Verification == record.Verified:
+	case l.LacksDatabaseOf(s):
+		return Partly
+	case last.Verification == record.Verified && s.Database == "": // no server was started on such files
 		return Verified
 	}
 	return Saved
 }
 
+// ExceptsDatabase reports whether the configuration keeps a database of the source out of backups.
+// Redis does not count, since whoever excepts it uses it as a cache.
+func (s Source) ExceptsDatabase() bool {
+	switch {
+	case s.IsServer():
+		return s.Excepted || len(s.Inner) > 0
+	case s.Database != "":
+		return s.Excepted && s.Database != dump.Redis
+	}
+	return s.Excepted && databaseName.MatchString(s.Path) || slices.ContainsFunc(s.Inner, databaseName.MatchString)
+}
+
+// LacksDatabaseOf reports whether a database of the source is excepted, or was at the last backup.
+func (l *List) LacksDatabaseOf(s Source) bool {
+	return s.ExceptsDatabase() || slices.Contains(l.History.LastBackup().Excepted, s.Key())
+}
+
+// Margin returns the room that a second copy of some data must leave on a server, for the live data to grow.
+func Margin(size int64) int64 { return min(max(size/2, 64<<20), 1<<30) }
+
 // DescribeBackup returns a backup's age with what speaks for or against it, or "none".
 func DescribeBackup(b record.Backup, now time.Time) string {
 	age := human.Relative(b.Began, now)
+	if b.Excepted != nil {
+		age += ", " + string(Partly)
+	}
+
 	switch {
 	case b.Began.IsZero():
 		return "none"
@@ -55,6 +83,8 @@ func DescribeBackup(b record.Backup, now time.Time) string {
 		return "incomplete, " + age
 	case b.IsDoubtful():
 		return "verification unfinished, " + age
+	case b.Verification == record.NoRoom:
+		return age + ", not verified: no room"
 	case b.Verification == record.Verified:
 		return age + ", verified"
 	}

@@ -20,6 +20,8 @@ func TestOnlyAGoodBackupReassures(t *testing.T) {
 		{record.Backup{Saved: []string{uploads.Key()}, Verification: record.Verified}, Verified, true},
 		{record.Backup{Saved: []string{uploads.Key()}, Verification: record.Verifying}, Doubtful, false},
 		{record.Backup{Saved: []string{uploads.Key()}, Verification: record.Unloadable}, Doubtful, false},
+		{record.Backup{Saved: []string{uploads.Key()}, Verification: record.NoRoom}, Saved, true},
+		{record.Backup{Saved: []string{uploads.Key()}, Excepted: []string{uploads.Key()}}, Partly, true},
 		{record.Backup{Incomplete: true, Verification: record.Verified}, Unsaved, false},
 	} {
 		var list List
@@ -42,5 +44,18 @@ func TestTheSystemsDirectoriesAreNoData(t *testing.T) {
 		if got := IsIn(docker.Storage{Path: "/data", OnHost: onHost, Written: true}); got != want {
 			t.Errorf("%s: got %t, want %t", onHost, got, want)
 		}
+	}
+}
+
+func TestTheLastGoodBackupOutlastsFailures(t *testing.T) {
+	var h record.History
+	h.SetBackup(record.Backup{Began: time.Unix(1, 0), Dir: "good"})
+	h.SetBackup(record.Backup{Began: time.Unix(2, 0), Incomplete: true})
+	for _, result := range []record.Verification{record.Verifying, record.NoRoom, record.Unloadable} {
+		h.SetBackup(record.Backup{Began: time.Unix(3, 0), Verification: result})
+	}
+
+	if got := record.Merge(h).LastGoodBackup(); got.Dir != "good" {
+		t.Errorf("got %+v, want the first backup", got)
 	}
 }

@@ -34,10 +34,22 @@ func Read(ctx context.Context, w services.World, s fleet.Service) (*List, error)
 	if err != nil {
 		return nil, err
 	}
+	return surveyDeployed(ctx, estate)
+}
 
+// ReadReachable is Read for the engines that answer. The list's Silent has the others.
+func ReadReachable(ctx context.Context, w services.World, s fleet.Service) (*List, error) {
+	estate, err := services.ReadReachableEstate(ctx, w, s)
+	if err != nil {
+		return nil, err
+	}
+	return surveyDeployed(ctx, estate)
+}
+
+func surveyDeployed(ctx context.Context, estate services.Estate) (*List, error) {
 	hasReleases := slices.ContainsFunc(estate.Engines, func(on services.EngineEstate) bool { return len(on.Releases) > 0 })
 	if estate.Project == "" && !hasReleases {
-		return nil, fmt.Errorf("%s %w", s.Name, ErrNotDeployed)
+		return nil, cmp.Or(estate.CheckWhole(), fmt.Errorf("%s %w", estate.Name, ErrNotDeployed))
 	}
 	return Survey(ctx, estate)
 }

@@ -59,9 +59,10 @@ type params struct {
 
 	Carries bool `json:"carries,omitempty"` // the web containers have copies that they write to
 
-	Backup     string  `json:"backup,omitempty"` // the directory for the one before the jobs
-	Assets     *assets `json:"assets,omitempty"`
-	KeepImages int     `json:"keep_images,omitempty"`
+	Backup     string   `json:"backup,omitempty"`  // the directory for the one before the jobs
+	Expired    []string `json:"expired,omitempty"` // the backups that are deleted after it
+	Assets     *assets  `json:"assets,omitempty"`
+	KeepImages int      `json:"keep_images,omitempty"`
 
 	Unapplied  []string `json:"unapplied,omitempty"`  // for the verdict, since --yes shows no notes
 	Unsearched []string `json:"unsearched,omitempty"` // paths of shared volumes that may hold a database

@@ -119,7 +119,7 @@ func (l *replaceCheck) planUpgrade(ctx context.Context, env *actions.Env, w serv
 
 	p.Part.MovedAt = move.Path
 	p.Part.MovedTo = move.To
-	p.Upgrade = backup.PlanUpgrade(&l.Tell, env, l.found, l.server, move)
+	p.Upgrade = backup.PlanUpgrade(ctx, &l.Tell, env, l.found, l.server, move)
 	p.Upgrade.Takeover = l.Locks(ctx, env, w, l.s)
 	return nil
 }

@@ -62,7 +62,7 @@ func (d *deployment) addRoles(env *actions.Env, s fleet.Service, p params, plan 
 		return []actions.Step{services.Event{Hook: h, Run: p.Run, By: p.Release.By, From: p.Colour.Other(), To: p.Colour, Was: p.Was, Will: p.Release}.Step(s)}
 	}
 	if p.Backup != "" {
-		jobs = slices.Insert(jobs, 0, backup.Step(env, d.World, s, p.Backup))
+		jobs = slices.Insert(jobs, 0, backup.Step(env, d.World, s, p.Backup, p.Expired))
 	}
 	if p.Carries {
 		making = append(making, swap.CarryStep(d.World, s, services.StepCarry, p.Was.Run, p.Run))

@@ -112,7 +112,9 @@ func (r *run) proveWay(ctx context.Context, now state, to *stored) error {
 	if err := r.requireImages(ctx, to); err != nil {
 		return err
 	}
-	if err := r.takeInventory(ctx, now); err != nil && !r.isRollback() {
+
+	needsCopy := !r.isRollback() || r.Restore != "" && !r.Ends
+	if err := r.takeInventory(ctx, now); err != nil && needsCopy {
 		return err
 	}
 	return nil

@@ -36,6 +36,8 @@ const (
 
 var withDataArg = actions.Arg{Name: "with-data", Flag: true, OnlyIfGiven: true, Default: "false", Help: "in place: also put the data back as it was before the release"}
 
+var withoutSavingArg = actions.Arg{Name: "without-saving", Flag: true, OnlyIfGiven: true, Default: "false", Help: "in place: make no copy of the data on the server"}
+
 // Extend returns the actions, of which deploy, swap and rollback now go by a service's strategy.
 func (x Strategy) Extend(all []actions.Action) []actions.Action {
 	planners := map[string]func(*planner, context.Context) error{
@@ -56,6 +58,8 @@ func (x Strategy) extend(plain actions.Action, plan func(*planner, context.Conte
 	extended := plain
 	if plain.ID == rollbackID {
 		extended.Args = append(slices.Clip(plain.Args), withDataArg)
+	} else {
+		extended.Args = append(slices.Clip(plain.Args), withoutSavingArg)
 	}
 
 	extended.Why = func(env *actions.Env, targets []fleet.Target) string {
@@ -82,6 +86,7 @@ func (x Strategy) extend(plain actions.Action, plan func(*planner, context.Conte
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", plain.Verb, err)
 		}
+		l.planWithoutSaving()
 		return l.finish(ctx)
 	}
 
@@ -148,6 +153,8 @@ type params struct {
 	Layout    record.Layout  `json:"layout,omitzero"` // a member without an Image has yet to get one
 	Origin    record.Origin  `json:"origin,omitzero"`
 	Backup    string         `json:"backup,omitempty"`
+	Expired   []string       `json:"expired,omitempty"` // the backups that are deleted after it
+	SkipSave  bool           `json:"skip_save,omitempty"`
 	Adopts    bool           `json:"adopts,omitempty"` // Was is what "docker compose up" has started
 
 	// Of a rollback.

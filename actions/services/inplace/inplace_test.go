@@ -101,6 +101,9 @@ func TestDatabasesAreSavedAtAnySize(t *testing.T) {
 	if err := v.fit(20*saveLimit, sizes); err != nil || !slices.Equal(v.unsaved, []string{"/a-photos"}) {
 		t.Errorf("unsaved: %v (%v), want only the photos", v.unsaved, err)
 	}
+	if v.fit(4*saveLimit+1, sizes) == nil {
+		t.Error("the copies leave no room for the live database")
+	}
 	if v.fit(saveLimit, sizes) == nil {
 		t.Error("a database fits on a disk of half its size")
 	}

@@ -12,7 +12,7 @@ import (
 func adaptMenu(a actions.Action) func(*actions.Menu, *actions.Env, []fleet.Target) {
 	return func(menu *actions.Menu, env *actions.Env, targets []fleet.Target) {
 		if s, _ := services.Find(env, targets[0]); !s.InPlace {
-			menu.HiddenArgs = []string{withDataArg.Name}
+			menu.HiddenArgs = []string{withDataArg.Name, withoutSavingArg.Name}
 			return
 		}
 

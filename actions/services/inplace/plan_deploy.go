@@ -125,7 +125,7 @@ func (l *planner) planOptions(ctx context.Context) (err error) {
 	if l.s.Backups.BeforeMigration && l.p.Was.Run != "" { // any start may migrate
 		l.p.Backup, err = backup.NewDir(l.s, l.p.Run, l.env.Now())
 		if found, unread := data.Read(ctx, l.world, l.s); unread == nil { // otherwise its step fails, and stalls nobody
-			backup.JudgeStalls(ctx, &l.Tell, found)
+			l.p.Expired = backup.PlanBeforeMigration(ctx, &l.Tell, l.env, l.world, found, l.p.Backup)
 		}
 	}
 	return err

@@ -21,6 +21,7 @@ import (
 	"ringside/backends/docker/dump"
 	"ringside/backends/docker/sharing"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 )
 
 // saveLimit is the size up to which files are copied while users wait. Databases are copied at any size.
@@ -37,6 +38,14 @@ type item struct {
 type inventory struct {
 	items   []item
 	unsaved []string
+	size    int64 // of the copy
+}
+
+func (l *planner) planWithoutSaving() {
+	l.p.SkipSave = l.args[withoutSavingArg.Name] == "true"
+	if l.p.SkipSave && l.p.movesUsers() {
+		l.Add("in-place/unsaved", actions.Warn, l.s.Name, "its data is not copied first, so only a backup can undo what the release does to it")
+	}
 }
 
 func sourcesOf(items []item) (sources []string) {
@@ -66,7 +75,7 @@ func (r *run) listData(ctx context.Context, now state) (found inventory, _ error
 		for _, m := range source.Storage() {
 			switch {
 			case data.IsScratch(m.Path):
-			case source.Excepted, source.Unread, slices.ContainsFunc(list.FindWriters(source), isOther), isWithin(r.store.path(), m.Source()):
+			case r.SkipSave, source.Excepted, source.Unread, slices.ContainsFunc(list.FindWriters(source), isOther), isWithin(r.store.path(), m.Source()):
 				found.unsaved = append(found.unsaved, m.Source())
 			default:
 				all = append(all, item{Source: m.Source(), Database: isDatabase})
@@ -110,50 +119,92 @@ func (r *run) takeInventory(ctx context.Context, now state) error {
 	if err == nil && found.items != nil {
 		err = r.store.open(ctx, sourcesOf(found.items), func(w workshop) error { return w.measure(ctx, &found) })
 	}
-	if err == nil {
+
+	switch {
+	case err == nil:
 		r.inventory = &found
+	case errors.Is(err, errNoRoom) && !r.isRollback():
+		return advice.Errorf("%w; free some space, or make a backup and add %s", err, advice.Flag(withoutSavingArg.Name))
+	case errors.Is(err, errNoRoom) && r.Restore != "":
+		return fmt.Errorf("%w; free some space, or leave out --with-data and restore a backup", err)
 	}
 	return err
 }
 
+// measureSQLiteScript prints the kilobytes that copy_sqlite copies of each argument.
+const measureSQLiteScript = sqliteFunctions + `for d; do
+	if [ -d "$d" ]; then
+		each_sqlite "$d" | while IFS= read -r f; do du -sk "$d/$f" "$d/$f-wal" 2>/dev/null || true; done
+	else du -sk "$d"; fi | { total=0; while read -r size _; do total=$((total + size)); done; echo $total; }
+done`
+
 func (w workshop) measure(ctx context.Context, found *inventory) error {
+	sizes, err := w.readSizes(ctx, measureScript, found.items)
+	if err != nil || len(sizes) != 1+len(found.items) {
+		return fmt.Errorf("cannot measure the data: %w", cmp.Or(err, io.ErrUnexpectedEOF))
+	}
+	free := sizes[0]
+	if err := found.fit(free, sizes[1:]); err != nil {
+		return err
+	}
+
+	partial := slices.DeleteFunc(slices.Clone(found.items), func(it item) bool { return !it.Partial })
+	if len(partial) == 0 {
+		return nil
+	}
+	if sizes, err = w.readSizes(ctx, measureSQLiteScript, partial); err != nil {
+		return fmt.Errorf("cannot measure the data: %w", err)
+	}
+	for _, size := range sizes {
+		found.size += size
+	}
+	return checkRoom(free, found.size)
+}
+
+func (w workshop) readSizes(ctx context.Context, script string, items []item) (sizes []int64, _ error) {
 	var mounts []string
-	for _, it := range found.items {
+	for _, it := range items {
 		mounts = append(mounts, mountOf(it.Source))
 	}
-	out, err := w.run(ctx, measureScript, "", mounts...)
 
-	var sizes []int64
+	out, err := w.run(ctx, script, "", mounts...)
 	for text := range strings.FieldsSeq(out) {
 		kilobytes, _ := strconv.ParseInt(text, 10, 64)
 		sizes = append(sizes, kilobytes<<10)
 	}
-	if err != nil || len(sizes) != 1+len(mounts) {
-		return fmt.Errorf("cannot measure the data: %w", cmp.Or(err, io.ErrUnexpectedEOF))
-	}
-	return found.fit(sizes[0], sizes[1:])
+	return sizes, err
 }
 
-// fit chooses what to copy. It leaves as much room again, for what a restore displaces.
+var errNoRoom = errors.New("no room to save the databases")
+
+// checkRoom counts a copy twice, for what a restore displaces.
+func checkRoom(free, size int64) error {
+	if need := 2*size + data.Margin(size); size > 0 && need > free {
+		return fmt.Errorf("%w: the server has %s free, and needs %s", errNoRoom, human.Size(free), human.Size(need))
+	}
+	return nil
+}
+
+// fit chooses what to copy.
 func (v *inventory) fit(free int64, sizes []int64) error {
-	var need int64
+	v.size = 0
 	for i, it := range v.items {
 		if it.Database {
-			need += 2 * sizes[i]
+			v.size += sizes[i]
 		}
 	}
-	if need > free {
-		return fmt.Errorf("no room to save the databases: the server has %s free, and needs %s; free some space, or list one under backups.except", human.Size(free), human.Size(need))
+	if err := checkRoom(free, v.size); err != nil {
+		return err
 	}
 
 	for i, it := range v.items {
 		switch {
 		case it.Database:
-		case sizes[i] > saveLimit, need+2*sizes[i] > free:
+		case sizes[i] > saveLimit, checkRoom(free, v.size+sizes[i]) != nil:
 			v.items[i].Partial = true
 			v.unsaved = append(v.unsaved, it.Source)
 		default:
-			need += 2 * sizes[i]
+			v.size += sizes[i]
 		}
 	}
 	return nil
@@ -181,6 +232,7 @@ copy_sqlite() {
 // copyScript makes the directory $1, whole or not at all, with the index $2. One that exists stays.
 const copyScript = sqliteFunctions + `name=$1 part=${1%/*}/.part
 if [ ! -e "$name" ]; then
+	trap 'rm -rf "$part"' EXIT
 	rm -rf "$part"; mkdir -p "$part"; printf %s "$2" >"$part/index.json"; shift 2
 	while [ $# -gt 0 ]; do
 		if $2 && [ -d "/ringside-data/$1" ]; then mkdir "$part/$1"; copy_sqlite "/ringside-data/$1" "$part/$1"
@@ -233,15 +285,43 @@ func (r *run) save(ctx context.Context, pr actions.Progress, now state) (name st
 	}
 
 	name = actions.NewID(time.Now())
-	return name, r.store.open(ctx, sourcesOf(items), func(w workshop) (err error) {
-		for _, c := range findUsers(now, items) {
-			if err := r.engine.Pause(ctx, c.ID); err != nil {
-				return err
-			}
-			defer func() { err = errors.Join(err, r.wake(ctx, c.ID)) }()
-		}
-		return w.copyAside(ctx, "saved/"+name, items)
+	return name, r.store.open(ctx, sourcesOf(items), func(w workshop) error {
+		return r.whilePaused(ctx, pr, findUsers(now, items), func() error { return w.copyAside(ctx, "saved/"+name, items) })
 	})
+}
+
+// whilePaused fails if a pause has ended before do.
+func (r *run) whilePaused(ctx context.Context, pr actions.Progress, users []*docker.Container, do func() error) (err error) {
+	var ids []string
+	for _, c := range users {
+		ids = append(ids, c.ID)
+	}
+	if ids == nil {
+		return do()
+	}
+
+	watchdog, err := r.engine.StartWatchdog(ctx, docker.EndPause, ids...)
+	if err != nil {
+		pr.Log("if this run is killed now, its databases stay paused: %v", err)
+	}
+	defer func() {
+		var stillPaused error
+		for _, id := range ids {
+			stillPaused = errors.Join(stillPaused, r.wake(ctx, id))
+		}
+		watchdog.Release(stillPaused)
+		err = errors.Join(err, stillPaused)
+	}()
+
+	for _, id := range ids {
+		if err := r.engine.Pause(ctx, id); err != nil {
+			return err
+		}
+	}
+	if err := do(); err != nil {
+		return err
+	}
+	return r.engine.CheckPaused(ctx, ids...)
 }
 
 // findUsers returns the running containers that mount some of the items.

@@ -81,7 +81,7 @@ func (r *run) plan(env *actions.Env) (*actions.Plan, error) {
 		steps = slices.Concat(r.hook(fleet.BeforeDeploy), setups, steps, r.preparingSteps(), r.hook(fleet.AfterDeploy))
 	}
 	if r.Backup != "" {
-		steps = append(steps, backup.Step(env, r.world, r.s, r.Backup))
+		steps = append(steps, backup.Step(env, r.world, r.s, r.Backup, r.Expired))
 	}
 	if r.isRollback() {
 		steps = slices.Concat(r.hook(fleet.BeforeRollback), r.changingSteps(), r.hook(fleet.AfterRollback))

@@ -12,7 +12,8 @@ type Backup struct {
 	Began        time.Time    `json:"began"`
 	Machine      string       `json:"machine,omitempty"`
 	Dir          string       `json:"dir,omitempty"`
-	Saved        []string     `json:"saved,omitempty"` // the data that it has whole, each as ENGINE/NAME
+	Saved        []string     `json:"saved,omitempty"`    // the data that it has whole, each as ENGINE/NAME
+	Excepted     []string     `json:"excepted,omitempty"` // likewise, the data of which the configuration excepts a database
 	Incomplete   bool         `json:"incomplete,omitempty"`
 	Verification Verification `json:"verification,omitempty"`
 }
@@ -25,10 +26,23 @@ const (
 	Verifying  Verification = "begun"
 	Verified   Verification = "passed"
 	Unloadable Verification = "failed"
+	NoRoom     Verification = "no-room" // which says nothing against the backup
 )
 
-// IsDoubtful reports whether a verification was asked for, and has not passed.
-func (b Backup) IsDoubtful() bool { return b.Verification != "" && b.Verification != Verified }
+// IsDoubtful reports whether a verification has begun, and has not passed.
+func (b Backup) IsDoubtful() bool {
+	return !slices.Contains([]Verification{"", Verified, NoRoom}, b.Verification)
+}
+
+// LastGoodBackup returns the latest that is complete and not doubtful.
+func (h History) LastGoodBackup() Backup {
+	for _, b := range []Backup{h.Backup, h.EarlierBackup} {
+		if b.Began.Equal(h.BackedUp) {
+			return b
+		}
+	}
+	return Backup{Began: h.BackedUp}
+}
 
 // LastBackup returns the latest backup, whichever release has made it.
 func (h History) LastBackup() Backup {
@@ -44,10 +58,17 @@ func (h *History) SetBackup(b Backup) {
 		return
 	}
 
+	if !b.Began.Equal(h.Backup.Began) {
+		h.EarlierBackup = h.LastGoodBackup()
+		h.EarlierBackup.Saved = nil
+	}
+
 	h.Backup = b
 	if !b.Incomplete && !b.IsDoubtful() {
 		h.BackedUp = b.Began
 		h.Unsaved = nil
+	} else if h.BackedUp.Equal(b.Began) { // a second verification has failed
+		h.BackedUp = h.EarlierBackup.Began
 	}
 }
 
@@ -115,6 +136,9 @@ func (h *History) mergeData(other History) {
 	}
 	if other.Backup.Began.After(h.Backup.Began) {
 		h.Backup = other.Backup
+	}
+	if other.EarlierBackup.Began.After(h.EarlierBackup.Began) {
+		h.EarlierBackup = other.EarlierBackup
 	}
 	h.Paused = slices.Concat(h.Paused, other.Paused)
 

@@ -73,7 +73,7 @@ func parseOnce(label string) History {
 
 // shownTexts returns everything that may end up on a screen.
 func (h History) shownTexts() (texts []string) {
-	texts = append(texts, h.Restore.Run, h.Backup.Machine, h.Backup.Dir)
+	texts = append(texts, h.Restore.Run, h.Backup.Machine, h.Backup.Dir, h.EarlierBackup.Machine, h.EarlierBackup.Dir)
 	for _, u := range h.Upgrades {
 		texts = append(texts, u.Run, u.Version, u.Kept, u.To)
 	}

@@ -34,6 +34,8 @@ type History struct {
 	Paused   []string  `json:"paused,omitempty"`   // IDs of the containers that a backup is holding still
 	Change   Change    `json:"change,omitzero"`
 
+	EarlierBackup Backup `json:"earlier_backup,omitzero"` // the last good one before Backup
+
 	// Stopping holds the start times, by ID, of the containers that were last asked to stop.
 	Stopping map[string]time.Time `json:"stopping,omitempty"`
 }

@@ -243,15 +243,17 @@ func (p params) judgeDeleted(ctx context.Context, t *services.Tell, env *actions
 	}
 
 	last := estate.History.LastBackup()
-	var names, unsaved []string
+	var names, unsaved, excepted []string
 	for _, v := range p.Volumes {
 		names = append(names, v.Name)
 		i := slices.IndexFunc(found.Sources, func(s data.Source) bool { return slices.Contains(data.Targets(estate.Service, s), v) })
-		isUnsaved := slices.Contains(estate.History.Left, v.Name) && (last.Incomplete || slices.Contains(estate.History.Unsaved, v.Name))
+		isUnsaved := slices.Contains(estate.History.Left, v.Name) && (last.Incomplete || last.Excepted != nil || slices.Contains(estate.History.Unsaved, v.Name))
 		if i >= 0 {
 			isUnsaved = found.StateOf(found.Sources[i]) == data.Unsaved
 		}
-		if isUnsaved {
+		if i >= 0 && found.LacksDatabaseOf(found.Sources[i]) {
+			excepted = append(excepted, v.Name)
+		} else if isUnsaved {
 			unsaved = append(unsaved, v.Name)
 		}
 	}
@@ -262,6 +264,9 @@ func (p params) judgeDeleted(ctx context.Context, t *services.Tell, env *actions
 		t.Add("remove/unsaved", actions.Warn, p.Service, "loses data whose last backup may not restore")
 	case unsaved != nil && !last.Began.IsZero():
 		t.Add("remove/unsaved", actions.Warn, p.Service, "loses data that the last backup has left out, in %s", strings.Join(unsaved, ", "))
+	}
+	if excepted != nil {
+		t.Add("remove/unsaved", actions.Warn, p.Service, "is only partly saved: it loses a database that backups.except leaves out, in %s", strings.Join(excepted, ", "))
 	}
 	return nil
 }

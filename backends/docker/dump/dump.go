@@ -143,6 +143,44 @@ func (s Server) FindDirectory(ctx context.Context) (string, error) {
 	return path.Clean(sanitize.Line(lines[0])), err
 }
 
+// Measure returns the bytes that databases take with their indexes, or all of them if none is named.
+func (s Server) Measure(ctx context.Context, only ...Database) (bytes int64, _ error) {
+	lines, err := s.readLines(ctx, scripts[s.Kind].sizes)
+	for _, line := range lines {
+		size, name, _ := strings.Cut(line, " ")
+		if len(only) == 0 || (Catalog{Databases: only}).Has(name) {
+			n, _ := strconv.ParseInt(size, 10, 64)
+			bytes += n
+		}
+	}
+	return bytes, err
+}
+
+// ToolsToLoad returns the programs that Load calls, in the form that CheckTools takes.
+func ToolsToLoad(kind string) []string { return scripts[kind].loaders }
+
+// ToolsToSave is the same for Save and SaveAccounts.
+func ToolsToSave(kind string) []string { return scripts[kind].savers }
+
+const checkTools = `for tool; do
+	command -v "${tool% or *}" >/dev/null || command -v "${tool#* or }" >/dev/null || printf '%s, ' "$tool"
+done`
+
+// ErrNoTool is followed by the names of programs.
+var ErrNoTool = errors.New("the image lacks")
+
+// CheckTools fails unless a running container has the programs. Each is "NAME", or "NAME or NAME".
+func CheckTools(ctx context.Context, e *docker.Engine, container string, tools ...string) error {
+	missing := bound.NewOutput(bound.Small)
+	if err := RunScript(ctx, e, container, checkTools, nil, missing, tools...); err != nil {
+		return fmt.Errorf("cannot run sh: %w", err)
+	}
+	if names := strings.TrimSuffix(missing.String(), ", "); names != "" {
+		return fmt.Errorf("%w %s", ErrNoTool, sanitize.Line(names))
+	}
+	return nil
+}
+
 // FindLocked returns the tables that take no writes while Save reads them, and their size.
 func (s Server) FindLocked(ctx context.Context) (tables []string, bytes int64, _ error) {
 	if s.Kind != MySQL {

@@ -2,11 +2,13 @@ package dump
 
 import (
 	"context"
+	"errors"
 	"io"
 	"slices"
 	"strings"
 
 	"ringside/backends/docker"
+	"ringside/backends/fleet"
 )
 
 // flushRedis reads the server's arguments, one in a line, and tries every place where people keep its
@@ -37,8 +39,16 @@ if ! says aof_enabled:1 && [ "$(ask CONFIG GET save)" != save ]; then
 	answer=$(ask BGSAVE)
 	case $answer in *started* | *'already in progress'*) ;; *) echo "$answer" >&2; exit 1 ;; esac
 	while says rdb_bgsave_in_progress:1; do sleep 0.2; done
-	says rdb_last_bgsave_status:ok || { echo 'its snapshot has failed' >&2; exit 1; }
+	says rdb_last_bgsave_status:ok || { echo '` + snapshotFailed + `' >&2; exit 1; }
 fi`
+
+const snapshotFailed = "its snapshot has failed"
+
+// MayFlushLater reports whether an error of FlushRedis comes from the link or the disk, and not from the set-up.
+func MayFlushLater(err error) bool {
+	_, isOfEngine := errors.AsType[*fleet.Error](err)
+	return isOfEngine || strings.Contains(err.Error(), snapshotFailed)
+}
 
 // FlushRedis makes Redis or Valkey write all that it has acknowledged to its files.
 func FlushRedis(ctx context.Context, e *docker.Engine, container string) error {

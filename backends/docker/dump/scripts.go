@@ -9,6 +9,9 @@ type tools struct {
 	load      string // takes the saved name, the new name, whether the saved owners stay, and the collation
 	directory string // prints where the files are
 	accounts  string // prints the SQL that creates them
+	sizes     string // prints the bytes and the name of each database
+
+	savers, loaders []string // the programs that these call
 }
 
 // setting prints the first variable that has a value, or the contents of its NAME_FILE, as the
@@ -43,6 +46,9 @@ var scripts = map[string]tools{
 		extension: ".pgdump",
 		directory: `sql -c 'SHOW data_directory'`,
 		accounts:  `pg_dumpall -w --roles-only`,
+		sizes:     `sql -F ' ' -c "SELECT pg_database_size(oid), datname FROM pg_database WHERE NOT datistemplate AND has_database_privilege(oid, 'CONNECT')"`,
+		savers:    []string{"pg_dump", "pg_dumpall"},
+		loaders:   []string{"psql", "pg_isready", "pg_restore", "cat"},
 		login: setting + `unset PGHOST PGHOSTADDR PGDATABASE
 user=$(setting POSTGRES_USER POSTGRESQL_USERNAME PGUSER)
 PGUSER=${user:-postgres} PGPASSWORD=$(setting POSTGRES_PASSWORD POSTGRESQL_PASSWORD PGPASSWORD)
@@ -85,6 +91,9 @@ sql -d "$2" -c ANALYZE`,
 		extension: ".sql",
 		directory: `sql -e 'SELECT @@datadir'`,
 		accounts:  printMySQLAccounts,
+		sizes:     `sql -e "/*!80003 SET information_schema_stats_expiry = 0 */; SELECT concat(sum(data_length + index_length), ' ', table_schema) FROM information_schema.tables GROUP BY table_schema"`,
+		savers:    []string{"mariadb-dump or mysqldump"},
+		loaders:   []string{"mariadb or mysql", "cat", "sed"},
 		login: setting + `unset MYSQL_HOST MARIADB_HOST
 client=$(command -v mariadb || echo mysql)
 sql() { "$client" -u"$user" --default-character-set=utf8mb4 --max-allowed-packet=1G -NB "$@"; }
@@ -101,7 +110,8 @@ printf '%s\n' "${other:-root}" "$(setting MARIADB_DATABASE MYSQL_DATABASE)"
 sql -e "SELECT schema_name, default_collation_name FROM information_schema.schemata
 	WHERE schema_name NOT IN ('mysql', 'information_schema', 'performance_schema', 'sys') AND schema_name NOT LIKE '#%' ORDER BY 1"`,
 
-		// Only InnoDB has snapshots. Other tables are locked, and go into a file so that no link delays their writers.
+		// Only InnoDB has snapshots. Other tables are locked, and go into a file so that no link delays their writers,
+		// provided that the server has room for it.
 		save: `dump=$(command -v mariadb-dump || echo mysqldump) database=$1
 case $("$dump" --help) in
 *set-gtid-purged*) how=--set-gtid-purged=OFF ;;
@@ -115,9 +125,13 @@ set -f
 shift
 if [ -n "$locked" ]; then
 	file=$(sql -e 'SELECT @@tmpdir')/ringside-$$.sql
-	trap 'rm -f "$file"' EXIT
-	(umask 077; save --lock-tables -- "$database" $locked >"$file")
-	cat "$file"
+	need=$(sql -e "SELECT coalesce(sum(data_length), 0) * 3 DIV 1024 + 65536 FROM information_schema.tables WHERE table_schema = '$database' AND engine <> 'InnoDB'")
+	free=$(df -Pk "${file%/*}" 2>/dev/null | { read -r _ && IFS=' ' read -r _ _ _ free _ && echo "$free"; }) || free=0
+	if [ "$free" -gt "$need" ]; then
+		(umask 077; exec 3>"$file" 4<"$file"; rm "$file"; save --lock-tables -- "$database" $locked >&3; cat <&4)
+	else
+		save --lock-tables -- "$database" $locked
+	fi
 	for table in $locked; do set -- "$@" "--ignore-table=$database.$table"; done
 fi
 save --single-transaction --routines --events "$@" "$database"`,

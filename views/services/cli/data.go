@@ -85,4 +85,7 @@ func printData(ctx context.Context, a *cli.App, s impact.Service, now time.Time)
 	if last != "" {
 		fmt.Fprintln(a.Err, "\nLast backup: "+last+data.DescribePlace(s.History.LastBackup()))
 	}
+	if good := s.History.LastGoodBackup(); !good.Began.Equal(s.History.LastBackup().Began) {
+		fmt.Fprintln(a.Err, "Last complete backup: "+data.DescribeBackup(good, now)+data.DescribePlace(good))
+	}
 }

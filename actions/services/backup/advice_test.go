@@ -1,0 +1,36 @@
+package backup
+
+import (
+	"errors"
+	"io"
+	"slices"
+	"strings"
+	"testing"
+
+	"ringside/actions/services"
+	"ringside/actions/services/data"
+	"ringside/backends/fleet"
+)
+
+func TestOnlyLastingGapsMayBeExcepted(t *testing.T) {
+	var s saver
+	db := data.Source{Part: "db", Kind: "PostgreSQL"}
+	s.addGap(db, "shop", noRoomError{errors.New("full")})
+	s.addGap(db, "wiki", io.ErrUnexpectedEOF)
+	s.addGap(db, "hidden", limitError{"no password", byExcept})
+
+	want := []string{"To save it, free some space, and back up again.", "To save it, fix that, and back up again.", `To do without it, set under backups:  except: ["db/hidden"]`}
+	if got := describeCures(fleet.Service{Backups: fleet.Backups{Keep: 3}}, s.gaps); !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestARestoreNamesTheCommitToDeploy(t *testing.T) {
+	for _, live := range []Release{{}, {Version: "2"}} {
+		var tell services.Tell
+		new(restoring).judgeFit(&tell, nil, fleet.Service{}, live, Manifest{Release: Release{Version: "1", Commit: "c0ffee"}})
+		if got := tell.Findings[0].Text; !strings.Contains(got, "commit c0ffee") {
+			t.Errorf("with %+v live: got %q, want the commit", live, got)
+		}
+	}
+}

@@ -1,0 +1,126 @@
+package backup
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"ringside/actions/services"
+	"ringside/actions/services/record"
+	"ringside/backends/fleet"
+)
+
+// drawnBackup is what the test knows of a backup, without reading it.
+type drawnBackup struct {
+	folder
+	result    record.Verification
+	isForeign bool
+}
+
+func (b drawnBackup) isSound() bool { return b.Missing == nil && b.result != record.Unloadable }
+
+func drawBackup(r *rand.Rand, s fleet.Service, night int) (b drawnBackup) {
+	b.Manifest = Manifest{Service: s.Name, Environment: "production", Project: "shop", Began: time.Unix(1e9, 0).AddDate(0, 0, night)}
+	b.dir, _ = NewDir(s, "7k2p", b.Began)
+	b.LiveRun = fmt.Sprint(night / 6)
+	if b.BeforeMigration = r.IntN(4) == 0; !b.BeforeMigration {
+		b.result = []record.Verification{"", "", record.NoRoom, record.Verified, record.Unloadable}[r.IntN(5)]
+	}
+	if r.IntN(5) == 0 {
+		b.Missing = []Gap{{Name: "db"}}
+	}
+
+	if b.isForeign = r.IntN(4) == 0; b.isForeign {
+		*[]*string{&b.Service, &b.Environment, &b.Project, &b.dir}[r.IntN(4)] += "-other"
+	}
+	return b
+}
+
+func (b drawnBackup) write(t *testing.T) {
+	d, err := beginDraft(b.dir, unwatched{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	b.Items = []Item{{Files: []string{"uploads.tar"}}}
+	if err := errors.Join(d.write("uploads.tar", func(io.Writer) error { return nil }), d.finish(b.Manifest, b.dir), markVerification(b.dir, b.result)); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// Promise (data): Retention deletes only the service's own old backups that the plan has named, and only after a complete one.
+func TestRetentionOverDrawnNights(t *testing.T) {
+	for seed := range uint64(20) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			t.Parallel()
+			playRetention(t, rand.New(rand.NewPCG(seed, 0)))
+		})
+	}
+}
+
+func playRetention(t *testing.T, r *rand.Rand) {
+	home := t.TempDir()
+	s := fleet.Service{Name: "shop", Backups: fleet.Backups{Directory: home, Keep: r.IntN(4)}}
+	var present []drawnBackup // newest first
+	var strangers []string
+
+	for night := range 30 {
+		b := drawBackup(r, s, night)
+		var planned []string
+		if !b.isForeign {
+			planned = planRetention(new(services.Tell), s, &b.folder, record.Verified)
+		}
+		b.write(t)
+
+		stranger := []string{b.dir + ".tgz", b.dir + "/notes", strings.Replace(b.dir, "7k2p", "mine", 1) + "/backup.json"}[r.IntN(3)]
+		strangers = append(strangers, stranger)
+		_, err := deleteExpired(b.dir, s.Backups.Keep, planned)
+		if err := errors.Join(err, os.MkdirAll(filepath.Dir(stranger), 0o700), os.WriteFile(stranger, nil, 0o600)); err != nil {
+			t.Fatal(err)
+		}
+
+		present = slices.Insert(present, 0, b)
+		for i, old := range present {
+			why := findReasonToStay(present, i, s.Backups.Keep)
+			stays := old.has("uploads.tar")
+			if stays != (why != "") || !stays && !slices.Contains(planned, filepath.Base(old.dir)) {
+				t.Fatalf("night %d: %s stays: %t; reason to stay: %q; planned: %v", night, old.dir, stays, why, planned)
+			}
+		}
+		present = slices.DeleteFunc(present, func(old drawnBackup) bool { return !exists(old.dir) })
+	}
+
+	for _, file := range strangers {
+		if _, err := os.Stat(file); err != nil {
+			t.Error(err)
+		}
+	}
+}
+
+func findReasonToStay(present []drawnBackup, i, keep int) string {
+	fresh, old := present[0], present[i]
+	isInSeries := func(b drawnBackup) bool { return !b.isForeign && b.BeforeMigration == fresh.BeforeMigration }
+	isVerified := func(b drawnBackup) bool { return b.isSound() && b.result == record.Verified }
+	isAttempt := func(b drawnBackup) bool { return isInSeries(b) && b.BeforeMigration && b.LiveRun == fresh.LiveRun }
+	newer := slices.DeleteFunc(slices.Clone(present[:i]), func(b drawnBackup) bool { return !isInSeries(b) || !b.isSound() })
+
+	switch {
+	case keep == 0, fresh.isForeign, !fresh.isSound():
+		return "nothing may be deleted"
+	case !isInSeries(old):
+		return "it is of another series"
+	case len(newer) < keep:
+		return "it is recent"
+	case isVerified(old) && !slices.ContainsFunc(newer, isVerified):
+		return "it is the newest verified one"
+	case isAttempt(old) && !slices.ContainsFunc(present[i+1:], isAttempt):
+		return "it is from before the first attempt to migrate"
+	}
+	return ""
+}
