@@ -38,9 +38,9 @@ const (
 // nights is a shop with a small disk on each side, whose customers write without a rest.
 type nights struct{ bareServers }
 
+// shrinkServerDisk lasts until the engine stops, which unmounts it.
 func (b bareServers) shrinkServerDisk() {
 	b.withData("mount -t tmpfs -o size=500m small " + serverDisk)
-	b.run("restart", "server")
 }
 
 func startNights(t *testing.T) nights {
@@ -153,9 +153,9 @@ func (n nights) loseSecondServer() {
 	n.expect("ringside services show shop", "Last complete backup: ")
 }
 
-// leaveFree returns a command that fills a disk, but for some megabytes.
+// leaveFree returns a command that fills a tmpfs, but for some megabytes. It refuses the machine's own disk.
 func leaveFree(dir string, megabytes int) string {
-	return fmt.Sprintf("fallocate -l $(($(df -m --output=avail %s | tail -n 1) - %d))M %[1]s/ballast", dir, megabytes)
+	return fmt.Sprintf("free=$(df -m -t tmpfs --output=avail %s) || exit; fallocate -l $((${free##*Avail} - %d))M %[1]s/ballast", dir, megabytes)
 }
 
 func (n nights) fillOwnDisk() {
