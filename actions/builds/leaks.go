@@ -14,7 +14,7 @@ import (
 
 // judgeLeaks compares the private files in a build's image with those that are live, or else with its last image.
 func (x Set) judgeLeaks(ctx context.Context, env *actions.Env, t *services.Tell, b fleet.Build, leaks build.Leaks, records []build.Record) {
-	if leaks.Files == nil {
+	if leaks.Files == nil && leaks.Arguments == nil {
 		return
 	}
 
@@ -27,6 +27,12 @@ func (x Set) judgeLeaks(ctx context.Context, env *actions.Env, t *services.Tell,
 		isUnrecorded := wasBuilt && last.Private == nil
 		return slices.Contains(last.Private, leak.Name) || isUnrecorded && !leak.IsBackup
 	})
+
+	if live != nil {
+		exposure.NoteArguments(ctx, t, b.Name, leaks, engine, live.ImageID)
+	} else if e, ok := x.World.Engine(b.Engine); ok {
+		exposure.NoteArguments(ctx, t, b.Name, leaks, e, last.Image)
+	}
 }
 
 func (x Set) findLiveContainer(ctx context.Context, env *actions.Env, b fleet.Build) (*docker.Engine, *docker.Container) {

@@ -49,7 +49,7 @@ func (x Set) plan(env *actions.Env, p params) (*actions.Plan, error) {
 	}
 	plan := &actions.Plan{ID: p.Run, Kind: p.Kind, Title: p.title(), Params: raw, Parallel: 1, Harmless: len(p.Deploys) == 0}
 	for _, b := range p.Builds {
-		j, err := x.job(env, p.Run, b)
+		j, err := x.job(env, p, b)
 		if err != nil {
 			return nil, err
 		}

@@ -5,13 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
+	"slices"
 	"time"
 
 	"ringside/actions"
 	"ringside/actions/services"
 	"ringside/backends/base/evidence"
 	"ringside/backends/base/human"
+	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/build"
 	"ringside/backends/docker"
@@ -32,9 +33,11 @@ type job struct {
 	spec     fleet.Build
 	engine   *docker.Engine // nil if the build produces no container image
 	run, tag string
+	mustPull bool
+	builder  *build.Builder // while it builds
 }
 
-func (x Set) job(env *actions.Env, run string, b built) (*job, error) {
+func (x Set) job(env *actions.Env, p params, b built) (*job, error) {
 	spec, err := x.Store().Find(b.Name)
 	if err != nil {
 		return nil, err
@@ -44,7 +47,7 @@ func (x Set) job(env *actions.Env, run string, b built) (*job, error) {
 		return nil, fmt.Errorf("engine %s is not in the fleet any more", spec.Engine)
 	}
 	spec.Tag = b.Tag // a Compose file may pass it to the build
-	return &job{x.Store(), env, spec, e, run, b.Tag}, nil
+	return &job{store: x.Store(), env: env, spec: spec, engine: e, run: p.Run, tag: b.Tag, mustPull: p.Kind == RebuildID}, nil
 }
 
 func (j *job) ref() string { return j.spec.Repository + ":" + j.tag }
@@ -118,9 +121,12 @@ func (j *job) sweep(ctx context.Context, pr actions.Progress, run string) {
 var errOtherBase = errors.New("the image does not have the layers of its base")
 
 func (j *job) build(ctx context.Context, pr actions.Progress) error {
+	j.builder = services.NewBuilder(j.engine, pr)
+	j.builder.MustPull = j.mustPull
 	if err := j.attempt(ctx, pr, true); err != nil || j.engine == nil {
 		return err
 	}
+	services.NoteUnpulled(pr, j.builder)
 
 	// The runner would otherwise wait for the tag for as long as a build may take.
 	if ours, err := j.tagged(ctx); err == nil && !ours {
@@ -151,12 +157,8 @@ func (j *job) attempt(ctx context.Context, pr actions.Progress, withBase bool) e
 			r.State, r.Ended = build.Built, j.env.Now()
 			err = j.store.Put(r)
 		}
-		log := a.Log()
-		if r.Tail = log[max(0, len(log)-40):]; len(log) > 0 {
-			if err := pr.SaveLog(log); err != nil {
-				pr.Log("could not save the log: %v", err)
-			}
-		}
+		log := j.builder.Log()
+		r.Tail = log[max(0, len(log)-40):]
 		if err != nil {
 			evidence.Keep(ctx, evidence.Output{Source: "the build", Lines: log, IsBuild: true})
 		}
@@ -191,19 +193,18 @@ func (j *job) make(ctx context.Context, pr actions.Progress, a *build.Attempt, r
 	if err != nil {
 		return err
 	}
-	baseID := ""
+	var base build.Base
 	r.Private = sources.Leaks.Names()
 	if r.Revision = sources.Revision; withBase && j.engine != nil && sources.Base != "" && sources.Base != "scratch" {
-		if baseID, r.BaseDigest, err = j.pullBase(ctx, pr, sources.Base); err != nil {
+		if base, err = j.builder.FetchBase(ctx, sources); err != nil {
 			return fmt.Errorf("cannot get its base image: %w", err)
 		}
-		r.Base = sources.Base
+		r.Base, r.BaseDigest = sources.Base, base.Digest
 		pr.Detail("base %s is sha256 %s", r.Base, services.Short(r.BaseDigest))
-		pr.Amount(0, 0, "")
 	}
 	labels := map[string]string{fleet.LabelBuild: r.Build, fleet.LabelBuildRun: r.Run, fleet.LabelEnvironment: r.Environment,
 		fleet.LabelRevision: r.Revision, fleet.LabelBaseName: r.Base, fleet.LabelBaseDigest: r.BaseDigest}
-	if err := a.Run(ctx, labels, func(lines []string) { actions.LogToolOutput(pr, strings.Join(lines, "\n")) }); err != nil {
+	if err := a.Run(ctx, j.builder, sources, labels); err != nil {
 		return err
 	}
 	result, err := a.Result(ctx)
@@ -214,7 +215,8 @@ func (j *job) make(ctx context.Context, pr actions.Progress, a *build.Attempt, r
 	case j.engine != nil && result.Image == "":
 		err = errors.New(`it produced no container image: the template needs a docker builder with "commit": true`)
 	case j.engine != nil:
-		if err = j.checkBase(ctx, pr, result.Image, baseID, r); err == nil {
+		result.Image = j.findExported(ctx, result.Image)
+		if err = j.checkBase(ctx, pr, result.Image, base.ID, r); err == nil {
 			labels[fleet.LabelBaseName], labels[fleet.LabelBaseDigest] = r.Base, r.BaseDigest
 			err = j.stamp(ctx, a, result.Image, labels)
 		}
@@ -238,25 +240,23 @@ func (j *job) make(ctx context.Context, pr actions.Progress, a *build.Attempt, r
 	return nil
 }
 
-// pullBase pulls the latest version of the base image, so that a rebuild picks up its
-// fixes. An image that was built on the engine and never pushed is used as is, with its ID
-// as the digest.
-func (j *job) pullBase(ctx context.Context, pr actions.Progress, base string) (id, digest string, err error) {
-	if img, err := j.engine.ImageOf(ctx, base); err == nil && len(img.Digests) == 0 {
-		return img.ID, img.ID, nil
-	}
-	pr.Detail("pulling the base, %s", base)
-	if digest, err = j.engine.Pull(ctx, base, docker.Summed(pr.Amount)); err != nil {
-		// A name without a registry says nothing about where the image came from.
-		absent := docker.ShortImage(base) == base || docker.IsUnknownImage(err) && !docker.IsDenied(err)
-		if id := j.engine.MayBeLocal(ctx, base); absent && id != "" {
-			pr.Log("using the engine's own copy, which may lack fixes, because no registry provided the base: %s", fleet.Reason(err))
-			return id, id, nil
+// exportedManifest matches a line of BuildKit's own. Those of a step have a time after the number.
+var exportedManifest = lazyregexp.New(`^#\d+ exporting manifest (?:list )?(sha256:[0-9a-f]{64})`)
+
+// findExported returns the ID by which the engine knows the new image. buildx 0.13 reports the digest of
+// its configuration, while the containerd image store goes by that of its manifest.
+func (j *job) findExported(ctx context.Context, reported string) string {
+	for _, line := range slices.Backward(j.builder.Log()) {
+		m := exportedManifest.FindStringSubmatch(line)
+		if m == nil {
+			continue
 		}
-		return "", "", err
+		if image, err := j.engine.ImageOf(ctx, m[1]); err == nil && image.Labels[fleet.LabelBuildRun] == j.run {
+			return image.ID
+		}
+		break
 	}
-	img, err := j.engine.ImageOf(ctx, base)
-	return img.ID, digest, err
+	return reported
 }
 
 // checkBase checks that the new image has the layers of its base. It may not, for example if it

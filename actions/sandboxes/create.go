@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/services"
 	"ringside/backends/base/retry"
 	"ringside/backends/docker/routes"
 	"ringside/backends/fleet"
@@ -172,6 +173,11 @@ func (c creation) build(ctx context.Context, p actions.Progress) error {
 	if err != nil {
 		return actions.NothingDone(err)
 	}
+
+	e, _ := c.Set.Engine(s.RunsOn.Name)
+	r.Builder = services.NewBuilder(e, p)
+	defer services.NoteUnpulled(p, r.Builder)
+
 	failed, dropped := c.Provider.Build(ctx, r, s, p.Log), false
 	_, err = c.Update(ctx, func(s *sandbox.Sandbox, _ *sandbox.Facts) error {
 		if dropped = s.Deleting || s.Lost != ""; dropped {

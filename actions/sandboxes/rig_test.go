@@ -21,6 +21,7 @@ import (
 	"ringside/actions/runner/runnertest"
 	plans "ringside/actions/sandboxes"
 	"ringside/actions/store/ledger"
+	"ringside/backends/build"
 	"ringside/backends/cloud"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -30,6 +31,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
+	build.Supervise()
 	sandbox.ReadLimit = time.Minute
 	os.Exit(labtest.RunPatiently(m))
 }

@@ -13,48 +13,45 @@ import (
 
 	"ringside/backends/base/ownfile"
 	"ringside/backends/base/retry"
-	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
 )
 
-// Attempt is one execution of a build. Everything that it writes goes to a scratch
+// Attempt is one execution of a declared build. Everything that it writes goes to a scratch
 // directory. Close removes that directory, along with anything the build started that is
 // not part of its result.
 type Attempt struct {
+	workspace
 	store    *Store
 	spec     fleet.Build
 	run      string
-	scratch  scratch
-	inUse    *os.File // see hold
-	log      log
-	template template // set by prepare
-	release  func()   // tells the supervisor to clean up, and waits for it
+	template template // set by preparePacker
 }
-
-const scratchPrefix = "scratch-"
 
 // Begin prepares an attempt. engine returns the environment variables that point the docker
 // CLI at the build's engine; it may write files to dir.
-func (b *Store) Begin(spec fleet.Build, run string, engine func(dir string) ([]string, error)) (*Attempt, error) {
-	a := &Attempt{store: b, spec: spec, run: run, release: func() {}, log: log{packer: spec.Packer != "", secrets: learnSecrets(spec)}, scratch: scratch{Began: time.Now()}}
-	s := &a.scratch
-	err := ownfile.Dir(filepath.Join(b.dir, spec.Name))
-	if err == nil {
-		s.dir, err = os.MkdirTemp(filepath.Join(b.dir, spec.Name), scratchPrefix+run+"-")
+func (b *Store) Begin(spec fleet.Build, run string, engine func(dir string) ([]string, error)) (_ *Attempt, err error) {
+	a := &Attempt{store: b, spec: spec, run: run}
+	a.simulated = b.simulated
+	a.log.packer = spec.Packer != ""
+	a.log.hide(learnSecrets(spec), nil)
+
+	parent := filepath.Join(b.dir, spec.Name)
+	if err := ownfile.Dir(parent); err != nil {
+		return nil, err
 	}
-	if err == nil {
-		a.inUse = hold(s.dir)
-		s.Temp, err = os.MkdirTemp("", tempPrefix) // Packer's sockets need a short path
+	if err := a.open(parent, run); err != nil {
+		return nil, err
 	}
-	if err == nil && spec.Engine != "" && b.simulated == nil {
-		s.Docker, err = engine(s.dir)
+	if spec.Engine == "" || b.simulated != nil {
+		return a, nil
 	}
-	if err == nil {
-		err = s.save()
+
+	if a.engine, err = engine(a.scratch.dir); err == nil {
+		a.scratch.Docker = a.engine
+		err = a.scratch.save()
 	}
 	if err != nil {
-		defer a.inUse.Close()
-		return nil, errors.Join(err, s.sweep())
+		return nil, errors.Join(err, a.Close())
 	}
 	return a, nil
 }
@@ -62,67 +59,41 @@ func (b *Store) Begin(spec fleet.Build, run string, engine func(dir string) ([]s
 // Name is unique to the attempt. Close removes the containers whose names contain it.
 func (a *Attempt) Name() string { return a.scratch.name() }
 
-// Run runs the build and waits for it. labels are applied to an image built from a
-// Dockerfile. report receives the output a few times a second, cleaned and masked.
-func (a *Attempt) Run(ctx context.Context, labels map[string]string, report func(lines []string)) error {
-	spec, section, err := resolveCompose(ctx, a.store.fleet, a.spec)
-	if err != nil {
-		return err
+// Run runs the build and waits for it. labels are applied to an image built from a Dockerfile.
+func (a *Attempt) Run(ctx context.Context, builder *Builder, sources Sources, labels map[string]string) error {
+	a.env = []string{"RINGSIDE_BUILD=" + a.spec.Name, "RINGSIDE_ENVIRONMENT=" + a.spec.Environment, "RINGSIDE_REVISION=" + labels[fleet.LabelRevision],
+		"PACKER_TMP_DIR=" + a.scratch.dir, "CHECKPOINT_DISABLE=1", "PACKER_NO_COLOR=1",
+		"PACKER_CACHE_DIR=" + cmp.Or(os.Getenv("PACKER_CACHE_DIR"), filepath.Join(a.store.dir, ".cache"))}
+	if a.spec.Packer != "" {
+		return a.runPacker(ctx, builder)
 	}
-	a.spec = spec
 
-	command, dir, err := a.prepare(ctx, labels)
-	if err != nil {
-		return err
+	if fleet.IsEngineOnly(a.spec.Repository) {
+		a.env = append(a.env, withoutProvenance)
 	}
-	env := append([]string{"RINGSIDE_BUILD=" + a.spec.Name, "RINGSIDE_ENVIRONMENT=" + a.spec.Environment, "RINGSIDE_REVISION=" + labels[fleet.LabelRevision],
-		"TMPDIR=" + a.scratch.Temp, "PACKER_TMP_DIR=" + a.scratch.dir, "CHECKPOINT_DISABLE=1", "PACKER_NO_COLOR=1",
-		"PACKER_CACHE_DIR=" + cmp.Or(os.Getenv("PACKER_CACHE_DIR"), filepath.Join(a.store.dir, ".cache"))}, fleet.DockerEnv(a.scratch.Docker)...)
-	env = append(env, section.Env...)
-	out := &splitter{each: a.log.add}
-	ended := make(chan error, 1)
-	safe.Go("build "+a.spec.Name, func() {
-		defer close(ended)
-		defer out.flush()
-		if a.store.simulated != nil {
-			ended <- a.store.simulated.Run(ctx, command, dir, out)
-		} else {
-			ended <- a.supervised(ctx, command, dir, env, out)
-		}
-	})
-	tick := time.NewTicker(250 * time.Millisecond)
-	defer tick.Stop()
-	for running := true; running; {
-		select {
-		case <-tick.C:
-		case err = <-ended:
-			_, running = <-ended // once the channel is closed, all lines have arrived
-		}
-		if lines := a.log.news(); len(lines) > 0 {
-			report(lines)
-		}
+	flags := []string{"--iidfile", a.scratch.path(imageFile)}
+	for _, name := range slices.Sorted(maps.Keys(labels)) {
+		flags = append(flags, "--label", name+"="+labels[name])
 	}
-	if err != nil && !errors.Is(err, errSupervisor) {
-		file, _ := a.spec.Paths(a.store.fleet)
-		err = fmt.Errorf("%s failed (%w): %s%s", command[0], err, a.log.why(), siblingsHint(file))
-	}
-	return cmp.Or(ctx.Err(), err)
+	return builder.runDocker(ctx, &a.workspace, sources.Docker, flags)
 }
 
-// prepare returns the build's command and working directory. Several commands are separated by
-// andThen.
-func (a *Attempt) prepare(ctx context.Context, labels map[string]string) (command []string, dir string, _ error) {
-	file, dir := a.spec.Paths(a.store.fleet)
-	if a.spec.Packer == "" {
-		command = []string{"docker", "build", "--force-rm", "--iidfile", a.scratch.path(imageFile), "--file", file}
-		for _, name := range slices.Sorted(maps.Keys(labels)) {
-			command = append(command, "--label", name+"="+labels[name])
-		}
-		for _, v := range a.spec.Variables {
-			command = append(command, "--build-arg", v)
-		}
-		return slices.Concat(command, a.spec.Args, []string{"."}), dir, nil
+func (a *Attempt) runPacker(ctx context.Context, builder *Builder) error {
+	command, dir, err := a.preparePacker(ctx)
+	if err != nil {
+		return err
 	}
+	if err := builder.execute(ctx, &a.workspace, command, dir); err != nil {
+		file, _ := a.spec.Paths(a.store.fleet)
+		return fmt.Errorf("%w%s", err, siblingsHint(file))
+	}
+	return nil
+}
+
+// preparePacker returns the build's command and working directory. Several commands are separated by
+// andThen.
+func (a *Attempt) preparePacker(ctx context.Context) (command []string, dir string, _ error) {
+	file, dir := a.spec.Paths(a.store.fleet)
 	rel, err := filepath.Rel(dir, file)
 	if err == nil {
 		a.template, err = readTemplate(file)
@@ -144,19 +115,6 @@ func (a *Attempt) prepare(ctx context.Context, labels map[string]string) (comman
 		err = os.RemoveAll(a.manifestFile()) // left over from a manual build
 	}
 	return slices.Concat(command, a.spec.Args, []string{rel}), a.scratch.path(copyDir), err
-}
-
-// Log returns the end of the build's output, cleaned and masked.
-func (a *Attempt) Log() []string { return a.log.all() }
-
-// Close cleans up. Its error describes what may be left behind.
-func (a *Attempt) Close() error {
-	defer a.inUse.Close()
-	a.release()
-	if _, err := os.Stat(a.scratch.dir); errors.Is(err, os.ErrNotExist) {
-		return nil
-	}
-	return loadScratch(a.scratch.dir).sweep() // the supervisor failed, or never started
 }
 
 // Sweep cleans up after earlier attempts of a build whose supervisors also died, for

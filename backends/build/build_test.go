@@ -47,7 +47,7 @@ func TestDeclaredSecretThatIsAWord(t *testing.T) {
 	}
 	defer a.Close()
 	io.WriteString(&splitter{each: a.log.add}, "1,,ui,say,got zebraquux\nand 902817\n")
-	if got := a.Log(); !slices.Equal(got, []string{"got ********", "and ********"}) {
+	if got := a.log.all(); !slices.Equal(got, []string{"got ********", "and ********"}) {
 		t.Errorf("%q", got)
 	}
 }
@@ -65,7 +65,7 @@ func TestResult(t *testing.T) {
 		`{"packer_run_uuid": "0"}`:                                                                                                   "lists nothing",
 		`{`:                                                                                                                          "cannot read",
 	} {
-		a := &Attempt{store: &Store{}, spec: fleet.Build{Packer: "x"}, scratch: scratch{dir: t.TempDir()}}
+		a := &Attempt{store: &Store{}, spec: fleet.Build{Packer: "x"}, workspace: workspace{scratch: scratch{dir: t.TempDir()}}}
 		os.Mkdir(a.scratch.path(copyDir), 0o700)
 		os.WriteFile(a.scratch.path(copyDir, "disk"), []byte("hello"), 0o600)
 		os.WriteFile(a.manifestFile(), []byte(`{"builds": [`+builds+`]}`), 0o600)
@@ -143,6 +143,5 @@ func FuzzOutside(f *testing.F) {
 			t.Errorf("%q", shown)
 		}
 		parseManifest([]byte(text))
-		dockerfileBase([]byte(text), dockerFlags{})
 	})
 }

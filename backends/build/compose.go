@@ -5,20 +5,34 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
-	"strings"
 
 	"ringside/backends/docker"
 	"ringside/backends/docker/compose"
 	"ringside/backends/fleet"
 )
 
-// resolveCompose turns a build that names a Compose file into the Dockerfile build that the file
-// describes now. It also returns that section. Any other build is returned as it is.
-func resolveCompose(ctx context.Context, f *fleet.Fleet, spec fleet.Build) (_ fleet.Build, _ docker.Build, _ error) {
+// resolve returns the command line of a declared build that is not Packer's.
+func resolve(ctx context.Context, f *fleet.Fleet, spec fleet.Build) (b docker.Build, err error) {
 	if spec.Compose == "" {
-		return spec, docker.Build{}, nil
+		file, dir := spec.Paths(f)
+		b = docker.Build{Context: dir, Flags: []string{"--file=" + file}}
+	} else if b, err = readSection(ctx, f, spec); err != nil {
+		return b, err
 	}
 
+	for _, v := range spec.Variables { // the last value wins
+		b.Flags = append(b.Flags, "--build-arg="+v)
+	}
+	b.Flags = append(b.Flags, spec.Args...)
+
+	for _, c := range f.Credentials {
+		kept, _ := filepath.Abs(c.Password.File)
+		b.SecretFiles = append(b.SecretFiles, kept)
+	}
+	return b, nil
+}
+
+func readSection(ctx context.Context, f *fleet.Fleet, spec fleet.Build) (docker.Build, error) {
 	file, _ := spec.Paths(f)
 	settings := fleet.Compose{File: file, Service: cmp.Or(spec.Service, spec.Name)}
 	if s, isOfService := f.Service(spec.Name); isOfService {
@@ -28,25 +42,9 @@ func resolveCompose(ctx context.Context, f *fleet.Fleet, spec fleet.Build) (_ fl
 	section, err := compose.ReadBuild(ctx, settings, compose.StandIns(spec.Name, cmp.Or(spec.Tag, "latest")))
 	switch {
 	case err != nil:
-		return spec, docker.Build{}, err
-	case section.Dockerfile != "":
-		return spec, docker.Build{}, fmt.Errorf("%s: cannot use dockerfile_inline: move its text to a Dockerfile", file)
-	case !filepath.IsAbs(section.Context):
-		return spec, docker.Build{}, fmt.Errorf("%s: cannot build from a URL: clone it, and name the directory", file)
+		return docker.Build{}, err
+	case section.IsFromURL():
+		return docker.Build{}, fmt.Errorf("%s: cannot build from a URL: clone it, and name the directory", file)
 	}
-
-	var args []string
-	for _, flag := range section.Flags {
-		if dockerfile, ok := strings.CutPrefix(flag, "--file="); ok {
-			spec.Dockerfile = dockerfile
-		} else {
-			args = append(args, flag)
-		}
-	}
-	for _, v := range spec.Variables { // the last value wins
-		args = append(args, "--build-arg="+v)
-	}
-	spec.Compose, spec.Variables = "", nil
-	spec.Directory, spec.Args = section.Context, append(args, spec.Args...)
-	return spec, *section, nil
+	return *section, nil
 }

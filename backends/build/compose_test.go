@@ -23,12 +23,12 @@ func TestResolveCompose(t *testing.T) {
 	}
 
 	for service, want := range map[string]string{
-		"web": "Other [--build-arg=NPM_TOKEN --build-arg=V=7 --target=live] [NPM_TOKEN=x7Gq2LmZ90] <nil>",
+		"web": "Other --build-arg=NPM_TOKEN --build-arg=V=7 --target=live] [NPM_TOKEN=x7Gq2LmZ90] <nil>",
 		"far": "cannot build from a URL",
 		"db":  "has no build section",
 	} {
-		spec, section, err := resolveCompose(t.Context(), &fleet.Fleet{File: filepath.Join(dir, fleet.FileName)}, fleet.Build{Name: service, Compose: "compose.yaml", Tag: "7"})
-		if got := fmt.Sprintln(spec.Dockerfile, spec.Args, section.Env, err); !strings.Contains(got, want) {
+		b, err := resolve(t.Context(), &fleet.Fleet{File: filepath.Join(dir, fleet.FileName)}, fleet.Build{Name: service, Compose: "compose.yaml", Tag: "7"})
+		if got := fmt.Sprintln(b.Flags, b.Env, err); !strings.Contains(got, want) {
 			t.Errorf("%s: got %swant %s", service, got, want)
 		}
 	}

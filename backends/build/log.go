@@ -9,11 +9,13 @@ import (
 	"strings"
 	"sync"
 
+	"ringside/backends/base/bound"
 	"ringside/backends/base/evidence"
 	"ringside/backends/base/human"
 	"ringside/backends/base/redact"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/base/secrets"
+	"ringside/backends/docker/dockerfile"
 	"ringside/backends/fleet"
 )
 
@@ -22,6 +24,9 @@ const (
 	longestLine = 16 << 10 // bytes; a longer line is omitted, because truncating it could split a secret
 	shownLine   = 500      // bytes kept per line after masking
 	keptLines   = evidence.MaxLines
+
+	shortestSecret = 4
+	longestSecret  = 500 << 10 // BuildKit refuses a larger file
 )
 
 // splitter passes whole lines to its "each" callback, which must not retain them.
@@ -58,8 +63,8 @@ func (s *splitter) flush() {
 // log holds the last megabyte of a build's output. Lines are cleaned only when read, so a flood
 // of output costs little.
 type log struct {
-	packer  bool     // the lines are in Packer's machine-readable format
-	secrets []string // always masked; package secrets would skip a plain word or number
+	packer bool                  // the lines are in Packer's machine-readable format
+	masks  []func(string) string // see hide
 
 	mu          sync.Mutex
 	lines       []string
@@ -153,18 +158,33 @@ func (l *log) decode(line string) (kind, data string) {
 	return kind, unescape.Replace(l.mask(secrets.Mask(strings.ReplaceAll(data, "%!(PACKER_COMMA)", ","))))
 }
 
+// hide masks secrets in this log. Declared ones are masked even if they are a plain word or number.
+func (l *log) hide(declared, suspected []string) {
+	slices.SortFunc(declared, func(a, b string) int { return len(b) - len(a) }) // one may contain another
+	var pairs []string
+	for _, secret := range declared {
+		pairs = append(pairs, secret, secrets.Masked)
+	}
+	l.masks = slices.Insert(l.masks, 0, secrets.Own(slices.Concat(declared, suspected)), strings.NewReplacer(pairs...).Replace)
+}
+
 func (l *log) mask(text string) string {
-	for _, secret := range l.secrets {
-		text = strings.ReplaceAll(secrets.Mask(text), secret, secrets.Masked) // mask first, in case another secret contains this one
+	text = secrets.Mask(text)
+	for _, mask := range l.masks {
+		text = mask(text)
 	}
 	return text
 }
+
+// lintRule begins a warning of BuildKit. With a colon after it, the next word would be masked as its value.
+const lintRule = "SecretsUsedInArgOrEnv"
 
 // safeLines returns the non-blank lines of text, without control sequences or secrets.
 func safeLines(text string) (out []string) {
 	for line := range strings.Lines(text) {
 		line = strings.TrimRight(line, "\r\n")
 		line = sanitize.Line(line[strings.LastIndexByte(line, '\r')+1:]) // keep only the final state of a progress bar
+		line = strings.Replace(line, lintRule+": ", lintRule+" - ", 1)
 		if line = redact.Text(line[:min(len(line), 2*shownLine)]); len(line) > shownLine {
 			line = strings.ToValidUTF8(line[:shownLine], "") + "..."
 		}
@@ -185,10 +205,38 @@ func learnSecrets(spec fleet.Build) (declared []string) {
 			continue
 		}
 		for line := range strings.Lines(value) { // a multiline key is printed line by line
-			if secret := secrets.Add(cmp.Or(strings.TrimSpace(line), value)); len(secret) >= 4 && slices.Contains(spec.Secrets, name) {
+			if secret := secrets.Add(cmp.Or(strings.TrimSpace(line), value)); len(secret) >= shortestSecret && slices.Contains(spec.Secrets, name) {
 				declared = append(declared, secret)
 			}
 		}
 	}
 	return declared
+}
+
+// listSecrets returns what a command line passes with --secret, and its arguments that look like secrets.
+func listSecrets(flags dockerfile.Flags) (declared, suspected []string) {
+	values := slices.Clone(flags.SecretValues)
+	for _, file := range flags.SecretFiles {
+		if info, err := os.Stat(file); err == nil && info.Mode().IsRegular() { // reading would empty a pipe
+			text, _ := bound.File(file, longestSecret)
+			values = append(values, string(text))
+		}
+	}
+
+	for _, value := range values {
+		suspected = append(suspected, redact.InFile(value)...)
+		for _, line := range evidence.Split(value) {
+			if line = strings.TrimSpace(line); len(line) >= shortestSecret {
+				declared = append(declared, line)
+				suspected = append(suspected, redact.Parts(line, redact.Text(line))...)
+			}
+		}
+	}
+
+	for name, value := range flags.Arguments {
+		for _, secret := range redact.InVariables([]string{name + "=" + value}) {
+			suspected = append(suspected, evidence.Split(secret)...)
+		}
+	}
+	return declared, suspected
 }

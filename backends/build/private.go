@@ -2,7 +2,6 @@ package build
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"fmt"
 	"io/fs"
@@ -12,7 +11,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/moby/patternmatcher"
 	"github.com/moby/patternmatcher/ignorefile"
@@ -21,13 +19,13 @@ import (
 	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/redact"
 	"ringside/backends/docker"
-	"ringside/backends/fleet"
+	"ringside/backends/docker/dockerfile"
 )
 
-// Leaks are the private files that a build would copy into its image.
+// Leaks are the private files and values that a build would leave in its image.
 type Leaks struct {
-	IgnoreFile string // where a line keeps one out
-	Files      []Leak
+	Files     []Leak
+	Arguments []string // the names of those with a secret
 }
 
 // Names returns those of the files. It is never nil.
@@ -41,9 +39,10 @@ func (l Leaks) Names() []string {
 
 // Leak is one such file.
 type Leak struct {
-	Name     string // in the build's context
-	Path     string // in the image
-	IsBackup bool   // it is the manifest of one
+	Name       string // in the build's context
+	Path       string // in the image
+	IgnoreFile string // where a line keeps it out
+	IsBackup   bool   // it is the manifest of one
 }
 
 // IgnoreLine returns the line of .dockerignore that keeps the file out. For a backup, it covers later ones too.
@@ -69,29 +68,21 @@ var (
 	libraries = []string{".git", "node_modules", "vendor", "site-packages"}
 )
 
-const maxKey = 16 << 10
+const (
+	maxKey       = 16 << 10
+	ignoreSuffix = ".dockerignore"
+)
 
 // FindLeaks reads a build's Dockerfile and context as docker would. A file that Git tracks is not private.
-// It fails if ctx ends first.
-func FindLeaks(ctx context.Context, b docker.Build) (found Leaks, _ error) {
-	if !filepath.IsAbs(b.Context) { // a URL
-		return found, nil
-	}
-
-	flags := readDockerFlags(fleet.Build{Args: b.Flags})
-	text, _ := bound.File(flags.file, bound.Small) // the build reports that
-	found.IgnoreFile = filepath.Join(b.Context, ".dockerignore")
-	if own := flags.file + ".dockerignore"; exists(own) && usesBuildKit(ctx) {
-		found.IgnoreFile = own
-	}
-
-	copied := traceCopies([]byte(cmp.Or(b.Dockerfile, string(text))), flags, listPrivate(ctx, b, found.IgnoreFile))
+// declared names variables that are secret whatever they look like. It fails if ctx ends first.
+func FindLeaks(ctx context.Context, b docker.Build, declared ...string) (found Leaks, _ error) {
+	copied := tracePrivate(ctx, b)
 	for _, at := range slices.Sorted(maps.Keys(copied)) {
-		file := filepath.Join(b.Context, copied[at])
-		if !isTracked(ctx, file) {
-			found.Files = append(found.Files, Leak{Name: copied[at], Path: at, IsBackup: isManifest(file)})
-		}
+		leak := copied[at]
+		leak.Path = at
+		found.Files = append(found.Files, leak)
 	}
+	found.Arguments = findSecretArguments(b, declared)
 
 	if ctx.Err() != nil {
 		return Leaks{}, fmt.Errorf("cannot tell whether the build copies private files: %w", context.Cause(ctx))
@@ -99,27 +90,60 @@ func FindLeaks(ctx context.Context, b docker.Build) (found Leaks, _ error) {
 	return found, nil
 }
 
-// findLeaks takes a build as resolveCompose returns it.
-func (b *Store) findLeaks(ctx context.Context, spec fleet.Build, section docker.Build) (Leaks, error) {
-	file, dir := spec.Paths(b.fleet)
-	section.Context = dir
-	section.Flags = append([]string{"--file=" + file}, spec.Args...)
-	for _, v := range spec.Variables {
-		section.Flags = append(section.Flags, "--build-arg="+v)
+func findSecretArguments(b docker.Build, declared []string) (names []string) {
+	file := dockerfile.Read(b)
+	if base, ok := findSibling(b, file.Base().Name); ok {
+		names = findSecretArguments(base.Build, declared)
 	}
-	for _, c := range b.fleet.Credentials {
-		kept, _ := filepath.Abs(c.Password.File)
-		section.SecretFiles = append(section.SecretFiles, kept)
+
+	for _, name := range file.ArgumentsInImage() {
+		value := file.Flags.Arguments[name]
+		isSecret := slices.Contains(declared, name) || redact.Value(name, value, true) != value
+		if isSecret && value != "" && !slices.Contains(names, name) {
+			names = append(names, name)
+		}
 	}
-	return FindLeaks(ctx, section)
+	return names
 }
 
-// usesBuildKit reports whether docker build would. The older builder ignores Dockerfile.dockerignore.
-func usesBuildKit(ctx context.Context) bool {
-	ctx, cancel := context.WithTimeout(ctx, time.Minute)
-	defer cancel()
-	help, _ := output(ctx, nil, "docker", "build", "--help")
-	return strings.Contains(help, "--secret")
+// tracePrivate returns the private files of a build and its siblings, by their paths in its image.
+func tracePrivate(ctx context.Context, b docker.Build) map[string]Leak {
+	if b.IsFromURL() {
+		return nil
+	}
+
+	file := dockerfile.Read(b)
+	b.SecretFiles = slices.Concat(b.SecretFiles, file.Flags.SecretFiles)
+	inputs := map[string]map[string]Leak{"": {}}
+	for _, s := range b.Siblings {
+		s.Build.SecretFiles = slices.Concat(s.Build.SecretFiles, b.SecretFiles)
+		inputs[s.Name] = tracePrivate(ctx, s.Build)
+	}
+
+	ignoreFile := filepath.Join(b.Context, ignoreSuffix)
+	if own := file.Flags.File + ignoreSuffix; exists(own) && !lacksBuildKit(ctx) { // the classic builder does not read it
+		ignoreFile = own
+	}
+
+	b.SecretFiles = append(b.SecretFiles, followLinks(b.SecretFiles, b.Context)...)
+	for _, name := range listPrivate(ctx, b, ignoreFile) {
+		if full := filepath.Join(b.Context, name); !isTracked(ctx, full) {
+			inputs[""]["/"+name] = Leak{Name: name, IgnoreFile: ignoreFile, IsBackup: isManifest(full)}
+		}
+	}
+	return dockerfile.TraceCopies(file, inputs)
+}
+
+// followLinks returns the paths under which a walk of dir finds some files.
+func followLinks(files []string, dir string) (paths []string) {
+	root, _ := filepath.EvalSymlinks(dir)
+	for _, file := range files {
+		target, _ := filepath.EvalSymlinks(file)
+		if rest, err := filepath.Rel(root, target); err == nil {
+			paths = append(paths, filepath.Join(dir, rest))
+		}
+	}
+	return paths
 }
 
 // listPrivate returns the files with secrets that docker would send to the builder.

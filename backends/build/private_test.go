@@ -3,6 +3,7 @@ package build
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"os"
 	"os/exec"
@@ -11,6 +12,7 @@ import (
 	"testing"
 
 	"ringside/backends/docker"
+	"ringside/backends/docker/dockerfile"
 )
 
 func writeContext(t *testing.T, files map[string]string) docker.Build {
@@ -96,5 +98,34 @@ func TestACancelledSearchForLeaksFails(t *testing.T) {
 	cancel()
 	if leaks, err := FindLeaks(ctx, writeContext(t, nil)); !errors.Is(err, context.Canceled) {
 		t.Errorf("got %v and %v, want it cancelled", leaks, err)
+	}
+}
+
+func TestSecretsComeFromTheFinalCommandLine(t *testing.T) {
+	b := writeContext(t, map[string]string{".env": "", "feed.txt": "zebraquux\r\nsecond-line\r\n",
+		"Dockerfile": "FROM x AS make\nARG EARLY_TOKEN\nFROM x\nARG NPM_TOKEN VERSION UNSET_TOKEN\nCOPY . /app\n"})
+	b.Flags = append(b.Flags, strings.Fields("--secret id=t,src=./feed.txt --build-arg EARLY_TOKEN=fig-4711 --build-arg NPM_TOKEN=nut-0815 --build-arg VERSION=2.1.4")...)
+
+	leaks := mustFindLeaks(t, b)
+	if got := fmt.Sprint(leaks.Names(), leaks.Arguments); got != "[feed.txt] [NPM_TOKEN]" {
+		t.Errorf("got %s, want feed.txt and NPM_TOKEN", got)
+	}
+
+	var l log
+	l.hide(listSecrets(dockerfile.Read(b).Flags))
+	l.add([]byte("SecretsUsedInArgOrEnv: Do zebraquux second-line fig-4711 2.1.4"))
+	if got, want := l.why(), "SecretsUsedInArgOrEnv - Do ******** ******** ******** 2.1.4"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestPrivateFilesComeFromASibling(t *testing.T) {
+	sibling := writeContext(t, nil)
+	for text, want := range map[string]int{"FROM php": 1, "FROM x\nCOPY --from=php /app /www": 1, "FROM x\nCOPY --from=php /app/public /www": 0} {
+		b := writeContext(t, map[string]string{"Dockerfile": text})
+		b.Siblings = []docker.Sibling{{Name: "php", Build: sibling}}
+		if got := mustFindLeaks(t, b).Files; len(got) != want || want > 0 && filepath.Dir(got[0].IgnoreFile) != sibling.Context {
+			t.Errorf("%q: got %v, want %d of the sibling's", text, got, want)
+		}
 	}
 }

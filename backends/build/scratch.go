@@ -26,6 +26,7 @@ import (
 const (
 	notesFile = "notes.json" // the saved scratch struct
 	imageFile = "image"      // docker build's iidfile
+	inputFile = "Dockerfile" // if there is one, it is also the standard input
 	copyDir   = "copy"       // where Packer runs
 	keepDir   = "keep"       // the machine images
 )

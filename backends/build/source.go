@@ -17,6 +17,8 @@ import (
 	"ringside/backends/base/ownfile"
 	"ringside/backends/base/proc"
 	"ringside/backends/base/sanitize"
+	"ringside/backends/docker"
+	"ringside/backends/docker/dockerfile"
 	"ringside/backends/fleet"
 )
 
@@ -26,6 +28,10 @@ type Sources struct {
 	Base     string // the base image; "" if unknown, "scratch" for none
 	Plugins  bool   // packer init runs first
 	Leaks    Leaks
+	Docker   docker.Build // unless it is Packer's
+
+	platform    string // of the base
+	asksForPull bool
 }
 
 // Program returns the name of the program that runs a build.
@@ -37,22 +43,13 @@ func Program(spec fleet.Build) string {
 }
 
 // Check reads the sources of a build and checks that it can start.
-func (b *Store) Check(ctx context.Context, spec fleet.Build) (s Sources, _ error) {
-	spec, section, err := resolveCompose(ctx, b.fleet, spec)
-	if err != nil {
-		return s, err
-	}
-
+func (b *Store) Check(ctx context.Context, spec fleet.Build) (s Sources, err error) {
 	file, dir := spec.Paths(b.fleet)
 	if spec.Packer == "" {
-		text, err := ownfile.Read(file) // the file can run commands as this user
-		if err != nil {
+		if s, err = b.readDockerSources(ctx, spec); err != nil {
 			return s, err
 		}
-		s.Base = dockerfileBase(text, readDockerFlags(spec))
-		if s.Leaks, err = b.findLeaks(ctx, spec, section); err != nil {
-			return s, err
-		}
+		dir = s.Docker.Context
 	} else {
 		t, err := readTemplate(file)
 		if err != nil {
@@ -84,6 +81,27 @@ func (b *Store) Check(ctx context.Context, spec fleet.Build) (s Sources, _ error
 	}
 	s.Base, s.Revision = sanitize.Line(cmp.Or(spec.Base, s.Base)), revision(ctx, dir)
 	return s, nil
+}
+
+func (b *Store) readDockerSources(ctx context.Context, spec fleet.Build) (s Sources, err error) {
+	if s.Docker, err = resolve(ctx, b.fleet, spec); err != nil {
+		return s, err
+	}
+
+	file := dockerfile.Read(s.Docker)
+	if s.Docker.Dockerfile == "" {
+		if _, err := ownfile.Read(file.Flags.File); err != nil { // the file can run commands as this user
+			return s, err
+		}
+	}
+
+	s.Base, s.platform = file.Base().Name, file.Base().Platform
+	if sibling, ok := findSibling(s.Docker, s.Base); ok {
+		s.Base = sibling.Image
+	}
+	s.asksForPull = file.Flags.Pull
+	s.Leaks, err = FindLeaks(ctx, s.Docker, spec.Secrets...)
+	return s, err
 }
 
 func revision(ctx context.Context, dir string) string {

@@ -11,42 +11,6 @@ import (
 	"ringside/backends/fleet"
 )
 
-func TestDockerfileBase(t *testing.T) {
-	t.Setenv("FROM_THE_SHELL", "alpine:3")
-	const stages = "FROM debian:12 AS Release\nFROM golang AS debug\n"
-	for _, c := range []struct{ text, args, want string }{
-		{"FROM debian:12\nRUN true", "", "debian:12"},
-		{"from golang AS b\nFROM --platform=linux/amd64 \\\n alpine:3", "", "alpine:3"},
-		{"FROM debian:12 AS Base\nFROM golang AS b\nFROM base", "", "debian:12"},
-		{"ARG V=11\nARG R=\"debian\"\nFROM ${R}:$V\nARG R=x\nFROM ${R}:$V", "", "debian:12"},
-		{"FROM scratch", "", "scratch"},
-		{"FROM python:3\nCOPY <<EOF app.py\nfrom flask import Flask\nEOF\n", "", "python:3"},
-		{"FROM debian:12\r\nENV QUERY select name \\\r\n  from customers\r\n", "", "debian:12"},
-		{"# escape=`\nFROM debian:12\nRUN echo `\n from here", "", "debian:12"},
-		{"\ufeffFROM \\\n# a comment\n debian:12", "", "debian:12"},
-		{"# syntax=docker/dockerfile:1\nARG REG=r.example N=base\nARG IMG=${REG}/$N\nFROM ${IMG}:${TAG:-1}", "", "r.example/base:1"},
-		{"ARG V\nFROM debian:$V", "--build-arg=V=13", "debian:13"},
-		{"ARG FROM_THE_SHELL=debian\nFROM $FROM_THE_SHELL", "--build-arg FROM_THE_SHELL", "alpine:3"},
-		{stages, "--target release", "debian:12"},
-		{stages, "--no-cache --target=Release", "debian:12"},
-		{stages, "--build-context golang:latest=docker-image://golang:1.26", "golang:1.26"},
-		{"FROM a AS on-amd64\nFROM b AS on-arm64\nFROM on-$TARGETARCH", "--platform linux/amd64", "a"},
-
-		{"FROM debian:$UNSET", "", ""},
-		{"FROM debian:$V", "", ""}, // V is not declared
-		{"ARG BUILDARCH\nARG A=${BUILDARCH:-amd64}\nFROM $A/debian", "", ""},
-		{stages, "--target other", ""},
-		{stages, "--build-context debug=./dir", ""},
-		{stages, "-f Otherfile", ""},
-		{"# syntax=r.example/frontend\nFROM debian:12", "", ""},
-		{"FROM debian:12\nRUN <<EOF\n", "", ""},
-	} {
-		if got := dockerfileBase([]byte(c.text), readDockerFlags(fleet.Build{Variables: []string{"V=12"}, Args: strings.Fields(c.args)})); got != c.want {
-			t.Errorf("%q with %q: %q, want %q", c.text, c.args, got, c.want)
-		}
-	}
-}
-
 func TestTemplateBase(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[template]string{
@@ -88,7 +52,7 @@ func TestStrippedPaths(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer a.Close()
-		_, dir, err := a.prepare(t.Context(), nil)
+		_, dir, err := a.preparePacker(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -34,14 +34,14 @@ const grace = 2 * time.Minute
 
 var errSupervisor = errors.New("the process that supervises the build was killed")
 
-// supervised runs a command under a supervisor, which keeps running until a.release is
+// supervised runs a command under a supervisor, which keeps running until w.release is
 // called.
-func (a *Attempt) supervised(ctx context.Context, command []string, dir string, env []string, out io.Writer) error {
+func (w *workspace) supervised(ctx context.Context, command []string, dir string, env []string, out io.Writer) error {
 	self, err := executable()
 	if err != nil {
 		return err
 	}
-	cmd := proc.Command(context.Background(), self, append([]string{supervisorArg, a.scratch.dir, dir}, command...)...)
+	cmd := proc.Command(context.Background(), self, append([]string{supervisorArg, w.scratch.dir, dir}, command...)...)
 	cmd.Args[0], cmd.Env = "ringside", append(os.Environ(), env...)
 	proc.OwnSession(cmd)
 	leash, err1 := cmd.StdinPipe()
@@ -53,7 +53,7 @@ func (a *Attempt) supervised(ctx context.Context, command []string, dir string, 
 	if err := cmd.Start(); err != nil {
 		return err
 	}
-	a.release = func() {
+	w.release = func() {
 		leash.Close()
 		_ = cmd.Wait() // Close checks for leftovers
 	}
@@ -116,6 +116,10 @@ func (s *scratch) run(ctx context.Context, dir string, command []string) error {
 	}
 	cmd := proc.Command(ctx, command[0], command[1:]...)
 	cmd.Dir, cmd.Env = dir, append(os.Environ(), s.mark())
+	if input, err := os.Open(s.path(inputFile)); err == nil {
+		defer input.Close()
+		cmd.Stdin = input
+	}
 	proc.OwnGroup(cmd)
 	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = w, w, grace
 	cmd.Cancel = func() error { return proc.SignalGroup(cmd.Process.Pid, syscall.SIGINT) } // like ctrl-c

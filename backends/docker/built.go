@@ -2,74 +2,57 @@ package docker
 
 import (
 	"context"
-	"fmt"
-	"os"
-	"runtime"
-	"slices"
+	"path/filepath"
 	"strings"
 
 	"github.com/moby/moby/client"
 
-	"ringside/backends/base/evidence"
-	"ringside/backends/base/proc"
-	"ringside/backends/base/redact"
 	"ringside/backends/base/sanitize"
-	"ringside/backends/base/secrets"
-	"ringside/backends/fleet"
 )
 
 // Built is the repository of the images that are built for sandboxes. Its host keeps an
 // engine from looking for them on Docker Hub.
 const Built = "localhost/ringside-sandbox"
 
-// Build is a command line for docker build.
+// Build is a command line for docker build, which runs in its context.
 type Build struct {
 	Context    string
 	Flags      []string
-	Env        []string // secrets that the flags refer to
-	Dockerfile string   // its text, if the flags name no file
+	Env        []string  // secrets that the flags refer to
+	Dockerfile string    // its text, if the flags name no file
+	Siblings   []Sibling `json:",omitempty"`
 
 	SecretFiles, EnvFiles []string `json:"-"` // those of its Compose project
 }
 
-// BuildImage runs docker build on the engine. The build ends if this process dies.
-func (e *Engine) BuildImage(ctx context.Context, b Build, tag string) error {
-	op := "build " + sanitize.Line(b.Context)
-	dir, err := os.MkdirTemp("", "ringside-tls-")
-	if err != nil {
-		return e.fail(op, err)
-	}
-	defer os.RemoveAll(dir)
-	lending, stop := context.WithCancel(ctx)
-	defer stop()
-	env, err := e.Environ(lending, dir)
-	if err != nil {
-		return e.fail(op, err)
-	}
-	args := slices.Concat([]string{"build", "--force-rm", "--tag=" + tag}, b.Flags)
-	cmd := proc.Command(ctx, "docker", append(args, "--", b.Context)...)
-	var last evidence.Tail
-	out := &secrets.Writer{To: &last}
-	// A builder chosen by variable may be on another engine.
-	cmd.Env = slices.Concat(os.Environ(), b.Env, fleet.DockerEnv(env), []string{"BUILDX_BUILDER=", "BUILDKIT_PROGRESS=plain"})
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(b.Dockerfile), out, out
-	proc.Leash(cmd)
-	runtime.LockOSThread()
-	defer runtime.UnlockOSThread()
-	defer e.stock.changed()
-	if err = proc.Run(cmd); err == nil || ctx.Err() != nil {
-		return e.fail(op, ctx.Err())
-	}
-	_ = out.Flush() // a Tail never fails
+// IsFromURL reports whether the context is not a directory of this machine.
+func (b Build) IsFromURL() bool { return !filepath.IsAbs(b.Context) }
 
-	const quotedLines = 6
-	output := evidence.Output{Source: "docker build", Lines: last.Lines(), IsBuild: true}
-	telling := output.Last()
-	for _, line := range telling[max(0, len(telling)-quotedLines):] {
-		output.Quoted += fmt.Sprintf("%.300s | ", redact.Text(sanitize.Line(line)))
+// Sibling is another part of a Compose file, whose image a build reads.
+type Sibling struct {
+	Name    string // by which the Dockerfile refers to it
+	Service string
+	Image   string // the name that Compose gives it
+	Build   Build
+}
+
+// NoteBuild reports that another program has built an image on the engine.
+func (e *Engine) NoteBuild() { e.stock.changed() }
+
+// HasBuildArgument reports whether an image's history is known to have an argument.
+func (e *Engine) HasBuildArgument(ctx context.Context, image, name string) bool {
+	cl, err := e.open()
+	if _, invalid := imageName(image); err != nil || invalid != nil {
+		return false
 	}
-	evidence.Keep(ctx, output)
-	return e.fail(op, &reason{why: output.Quoted + err.Error()})
+
+	history, _ := cl.ImageHistory(ctx, image)
+	for _, layer := range history.Items {
+		if strings.Contains(layer.CreatedBy, " "+name+"=") || strings.HasSuffix(layer.CreatedBy, "ARG "+name) {
+			return true
+		}
+	}
+	return false
 }
 
 // Untag removes a name of an image, and the image if that was its last name. The engine

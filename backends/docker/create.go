@@ -215,6 +215,7 @@ func (e *Engine) Brief(ctx context.Context, labels ...string) ([]*Container, err
 // ImageFacts describes an image on an engine.
 type ImageFacts struct {
 	ID      string
+	Tags    []string
 	Digests []string // "repository@sha256:…"
 	Labels  map[string]string
 	Size    int64 // bytes
@@ -240,7 +241,7 @@ func (e *Engine) ImageOf(ctx context.Context, ref string) (ImageFacts, error) {
 	if err != nil {
 		return ImageFacts{}, e.fail("find image "+sanitize.Line(ref), err)
 	}
-	out := ImageFacts{ID: sanitize.Line(img.ID), Digests: sanitize.All(img.RepoDigests), Size: img.Size, Tagged: img.Metadata.LastTagTime,
+	out := ImageFacts{ID: sanitize.Line(img.ID), Tags: imageNames(img.RepoTags), Digests: sanitize.All(img.RepoDigests), Size: img.Size, Tagged: img.Metadata.LastTagTime,
 		platform: ocispec.Platform{OS: img.Os, Architecture: img.Architecture, Variant: img.Variant}}
 	if img.Config != nil {
 		out.Env = sanitize.All(img.Config.Env)

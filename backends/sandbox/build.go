@@ -23,7 +23,7 @@ import (
 // matches.
 func (e engine) Build(ctx context.Context, r Recipe, s *Sandbox, log Log) error {
 	members := r.project.Members
-	images, err := e.supply(ctx, members, s, log)
+	images, err := e.supply(ctx, r, s)
 	if err != nil {
 		return err
 	}

@@ -1,13 +1,17 @@
 package sandbox
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"time"
 
+	"ringside/backends/base/safe"
+	"ringside/backends/build"
 	"ringside/backends/docker"
 	"ringside/backends/docker/compose"
 )
@@ -18,40 +22,53 @@ type image struct {
 	volumes []string
 }
 
-// supply pulls and builds the images of all members concurrently.
-func (e engine) supply(ctx context.Context, members []compose.Member, s *Sandbox, log Log) ([]image, error) {
-	var mu sync.Mutex
-	say := func(format string, args ...any) {
-		mu.Lock()
-		defer mu.Unlock()
-		log(format, args...)
+// supplier gets the images of one sandbox, each once.
+type supplier struct {
+	engine
+	sandbox *Sandbox
+	members []compose.Member
+	builder *build.Builder
+	images  sync.Map // by compose.Supply, a func() (image, error)
+}
+
+// supply pulls and builds the images of all members concurrently. A build waits for the images that it reads.
+func (e engine) supply(ctx context.Context, r Recipe, s *Sandbox) ([]image, error) {
+	x := &supplier{engine: e, sandbox: s, members: r.Members(), builder: r.Builder}
+	x.builder.SupplySibling = x.supplySibling
+
+	images, errs := make([]image, len(x.members)), make([]error, len(x.members))
+	safe.Each("get an image", x.members, safe.AllAtOnce, func(i int, m compose.Member) { images[i], errs[i] = x.fetchOnce(ctx, m.Supply) })
+	return images, cmp.Or(errs...) // the others are often the same
+}
+
+func (x *supplier) supplySibling(ctx context.Context, s docker.Sibling) (string, error) {
+	from := compose.Supply{Service: s.Service, Build: &s.Build}
+	if i := slices.IndexFunc(x.members, func(m compose.Member) bool { return m.Service == s.Service }); i >= 0 {
+		from = x.members[i].Supply
 	}
-	same := func(i, j int) bool {
-		a, b := members[i].Supply, members[j].Supply
-		if a.Build == nil && b.Build == nil {
-			a.Service = b.Service
-			return a == b
-		}
-		return a.Service == b.Service
+	img, err := x.fetchOnce(ctx, from)
+	return img.name, err
+}
+
+func (x *supplier) fetchOnce(ctx context.Context, from compose.Supply) (image, error) {
+	key := compose.Supply{Service: from.Service}
+	if from.Build == nil {
+		key = from
+		key.Service = ""
 	}
-	out := make([]image, len(members))
-	return out, inOrder(len(members), same, func(i int) (err error) {
-		for j := range i {
-			if same(i, j) {
-				out[i] = out[j]
-				return nil
-			}
+	once, _ := x.images.LoadOrStore(key, sync.OnceValues(func() (image, error) { return x.fetch(ctx, from) }))
+	return once.(func() (image, error))()
+}
+
+func (x *supplier) fetch(ctx context.Context, from compose.Supply) (image, error) {
+	if from.Image != "" {
+		img, err := x.pulled(ctx, from, x.builder.Progress.Log)
+		if err == nil || from.Build == nil {
+			return img, err
 		}
-		from := members[i].Supply
-		if from.Image != "" {
-			if out[i], err = e.pulled(ctx, from, say); err == nil || from.Build == nil {
-				return err
-			}
-			say("%v", err)
-		}
-		out[i], err = e.built(ctx, from, s, say)
-		return err
-	})
+		x.builder.Progress.Log("%v", err)
+	}
+	return x.buildImage(ctx, from)
 }
 
 // pulled returns an image, which it first pulls if the pull policy says so.
@@ -70,20 +87,29 @@ func (e engine) pulled(ctx context.Context, from compose.Supply, log Log) (image
 	return image{from.Image, img.Volumes}, err
 }
 
-// built builds an image for this sandbox alone, unless an earlier attempt did.
-func (e engine) built(ctx context.Context, from compose.Supply, s *Sandbox, log Log) (image, error) {
+// buildImage builds an image for this sandbox alone. That of an earlier attempt stays only if containers
+// were made then, so that all parts are from the same sources.
+func (x *supplier) buildImage(ctx context.Context, from compose.Supply) (image, error) {
 	service := from.Service
 	if len(service) > 60 { // a tag has at most 128 characters
 		service = fmt.Sprintf("%.8x", sha256.Sum256([]byte(service)))
 	}
-	tag := docker.Built + ":" + s.Name + "_" + s.ID + "_" + service
-	img, err := e.ImageOf(ctx, tag)
-	if docker.IsNotFound(err) {
-		log("building %s", from.Service)
-		if err = e.BuildImage(ctx, *from.Build, tag); err == nil {
-			img, err = e.ImageOf(ctx, tag)
-		}
+	tag := docker.Built + ":" + x.sandbox.Name + "_" + x.sandbox.ID + "_" + service
+
+	earlier, err := x.ImageOf(ctx, tag)
+	hasContainers := slices.ContainsFunc(x.sandbox.Parts, func(p Part) bool { return p.Kind == Container && !p.copier })
+	if err == nil && hasContainers {
+		return image{tag, earlier.Volumes}, nil
 	}
+
+	if err := x.builder.Build(ctx, from.Service, *from.Build, tag); err != nil {
+		return image{}, err
+	}
+	if replaced, err := x.ImageOf(ctx, earlier.ID); err == nil && len(replaced.Tags) == 0 {
+		_ = x.Untag(ctx, replaced.ID) // the engine refuses if something still needs it
+	}
+
+	img, err := x.ImageOf(ctx, tag)
 	return image{tag, img.Volumes}, err
 }
 

@@ -18,6 +18,7 @@ import (
 	"ringside/backends/base/redact"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/base/secrets"
+	"ringside/backends/build"
 	"ringside/backends/docker/compose"
 	"ringside/backends/fleet"
 )
@@ -44,6 +45,8 @@ type Recipe struct {
 	Limit   int64          // memory limit; 0 if unlimited
 	Makes   []string       // what it creates, such as "db (postgres:16)"
 	Notes   []compose.Note // how it differs from what "docker compose up" would create
+
+	Builder *build.Builder // an engine's Build needs it
 
 	project  *compose.Project
 	userData string
@@ -193,6 +196,11 @@ func (s *Set) Check(ctx context.Context, t fleet.Template) (string, error) {
 		return "", Nowhere(t)
 	}
 	r, err := s.Recipe(ctx, &Lease{Name: "check", Template: t.Name})
+	for _, m := range r.Members() {
+		if isBuilt := m.Supply.Build != nil && m.Supply.Image == ""; isBuilt && err == nil {
+			err = build.CheckClient(ctx, *m.Supply.Build)
+		}
+	}
 	return strings.Join(r.Makes, ", "), err
 }
 

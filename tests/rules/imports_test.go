@@ -33,7 +33,7 @@ var layers = []layer{
 	{"backends/watch", []string{".", "backends"}},
 	{"backends/lab", []string{".", "backends/base", "backends/fleet"}},
 	{"backends/build", []string{".", "backends/base", "backends/fleet", "backends/docker"}},
-	{"backends/sandbox", []string{".", "backends/base", "backends/fleet", "backends/docker", "backends/cloud"}},
+	{"backends/sandbox", []string{".", "backends/base", "backends/fleet", "backends/docker", "backends/cloud", "backends/build"}},
 	{"backends/docker", []string{".", "backends/base", "backends/fleet", "backends/ssh"}},
 	{"backends/answers", []string{".", "backends/base", "backends/fleet", "backends/ssh"}},
 	{"backends/traffic", []string{".", "backends/base", "backends/fleet", "backends/ssh"}},

@@ -322,11 +322,17 @@ func (n need) define(ctx context.Context, e *docker.Engine, w wish, run string) 
 
 // provide gets the image and the networks that a part needs.
 func provide(ctx context.Context, pr actions.Progress, e *docker.Engine, in compose.Container) (err error) {
+	builder := services.NewBuilder(e, pr)
+	defer services.NoteUnpulled(pr, builder)
+
 	if in.Build != nil {
-		pr.Detail("building %s", in.Image)
-		err = e.BuildImage(ctx, *in.Build, in.Image)
+		err = builder.Build(ctx, in.Image, *in.Build, in.Image)
 	} else if _, err = e.ImageOf(ctx, in.Image); docker.IsNotFound(err) {
 		_, err = e.PullFor(ctx, in.Image, in.Platform, docker.Summed(pr.Amount))
+		if err != nil && in.FallbackBuild != nil {
+			pr.Log("%v", err)
+			err = builder.Build(ctx, in.Image, *in.FallbackBuild, in.Image)
+		}
 	}
 	if err == nil {
 		_, err = e.MakeNetworks(ctx, in.Spec)

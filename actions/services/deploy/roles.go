@@ -14,6 +14,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/impact"
 	"ringside/actions/services"
+	"ringside/actions/services/exposure"
 	"ringside/actions/services/record"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/docker"
@@ -153,6 +154,12 @@ func (l *roleCheck) readOwnImage(ctx context.Context, in *part, i int) (hasOne b
 	}
 	w := wish{s: l.s, engine: l.engines[i], remote: services.Remote(l.found[i].engine), colour: l.colour, role: in.role, tag: l.want.tag, ownImage: true}
 	in.Container, err = w.read(ctx)
+
+	if l.p.Was.Run == "" {
+		exposure.JudgeBuild(ctx, &l.Tell, l.s.Name, in.Build, l.found[i].engine, nil)
+	} else {
+		exposure.NoteBuild(ctx, &l.Tell, l.s.Name, in.Build, l.found[i].engine, in.Image)
+	}
 	return true, err
 }
 

@@ -3,8 +3,9 @@
 package exposure
 
 import (
+	"cmp"
 	"context"
-	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -17,7 +18,6 @@ import (
 	"ringside/backends/base/sanitize"
 	"ringside/backends/build"
 	"ringside/backends/docker"
-	"ringside/backends/docker/compose"
 	"ringside/backends/fleet"
 )
 
@@ -39,7 +39,7 @@ func JudgeFiles(t *services.Tell, subject string, leaks build.Leaks, wasThere fu
 
 	say := func(id string, level actions.Level, text string, files []build.Leak) {
 		if files != nil {
-			t.AddOnce(id, level, subject, "%s; %s", text, adviseIgnoring(leaks.IgnoreFile, files))
+			t.AddOnce(id, level, subject, "%s; %s", text, adviseIgnoring(files))
 		}
 	}
 	say("exposure/backup", actions.Block, "the build would copy backups into the image", backups)
@@ -59,6 +59,42 @@ func JudgeBuild(ctx context.Context, t *services.Tell, subject string, b *docker
 		return
 	}
 	JudgeFiles(t, subject, leaks, func(leak build.Leak) bool { return live != nil && Has(ctx, e, live, leak) })
+	NoteArguments(ctx, t, subject, leaks, e, cmp.Or(live, &docker.Container{}).ImageID)
+}
+
+// NoteBuild is JudgeBuild for an image that stays on its engine, and has no live container to compare it
+// with. A warning would come back in every plan, so only a backup gets one. earlier is as in NoteArguments.
+func NoteBuild(ctx context.Context, t *services.Tell, subject string, b *docker.Build, e *docker.Engine, earlier string) {
+	if b == nil {
+		return
+	}
+
+	leaks, err := build.FindLeaks(ctx, *b)
+	switch {
+	case err != nil:
+		t.Unseen("exposure/files-unread", actions.Block, subject, "%v", err)
+	case slices.ContainsFunc(leaks.Files, func(leak build.Leak) bool { return leak.IsBackup }):
+		t.AddOnce("exposure/backup", actions.Warn, subject, "the build would copy backups into the image; %s", adviseIgnoring(leaks.Files))
+	case leaks.Files != nil:
+		t.Lead("exposure/file", subject, "the build copies private files into the image; %s", adviseIgnoring(leaks.Files))
+	}
+	NoteArguments(ctx, t, subject, leaks, e, earlier)
+}
+
+// NoteArguments names the secret arguments that an image's history gains over an earlier image, which may be "".
+func NoteArguments(ctx context.Context, t *services.Tell, subject string, leaks build.Leaks, e *docker.Engine, earlier string) {
+	ctx, cancel := bound.Silence(ctx, askLimit)
+	defer cancel()
+
+	for _, name := range leaks.Arguments {
+		if earlier == "" || !e.HasBuildArgument(ctx, earlier, name) {
+			t.Lead("exposure/argument", subject, "%s", describeArgument(name))
+		}
+	}
+}
+
+func describeArgument(name string) string {
+	return "anyone with the image can read the build argument " + sanitize.Line(name) + " in its history; use a secret mount, or declare it only in an earlier stage"
 }
 
 // Has reports whether a container is known to have a private file already.
@@ -73,43 +109,34 @@ func Has(ctx context.Context, e *docker.Engine, c *docker.Container, leak build.
 	return err == nil
 }
 
-func adviseIgnoring(ignoreFile string, files []build.Leak) string {
-	var lines []string
-	for _, leak := range files {
-		lines = append(lines, leak.IgnoreLine())
-	}
-	slices.Sort(lines)
-
+func adviseIgnoring(files []build.Leak) string {
 	here, _ := os.Getwd()
-	ignoreFile = strings.TrimPrefix(ignoreFile, here+string(filepath.Separator))
-	return sanitize.Line(fmt.Sprintf("give each a line in %s: %s", ignoreFile, strings.Join(slices.Compact(lines), ", ")))
+	lines := map[string][]string{}
+	for _, leak := range files {
+		ignoreFile := strings.TrimPrefix(leak.IgnoreFile, here+string(filepath.Separator))
+		lines[ignoreFile] = append(lines[ignoreFile], leak.IgnoreLine())
+	}
+
+	var places []string
+	for _, ignoreFile := range slices.Sorted(maps.Keys(lines)) {
+		slices.Sort(lines[ignoreFile])
+		places = append(places, ignoreFile+": "+strings.Join(slices.Compact(lines[ignoreFile]), ", "))
+	}
+	return sanitize.Line("give each a line in " + strings.Join(places, "; in "))
 }
 
-// DescribeFiles says which private files the builds of a service's Compose file would copy.
+// DescribeFiles says what the builds of a service's Compose file would leave in their images.
 func DescribeFiles(ctx context.Context, s fleet.Service) (texts []string) {
-	for _, part := range readParts(ctx, s) {
-		if !part.Built {
-			continue
-		}
-		s.Compose.Service = part.Name
-		b, err := compose.ReadBuild(ctx, s.Compose, compose.StandIns(s.Name, "latest"))
+	for _, b := range services.ReadBuilds(ctx, s) {
+		leaks, err := build.FindLeaks(ctx, b)
 		if err != nil {
-			continue // a deploy reports it
-		}
-
-		if leaks, err := build.FindLeaks(ctx, *b); err != nil {
 			texts = append(texts, err.Error())
 		} else if leaks.Files != nil {
-			texts = append(texts, "a build copies private files into the image; "+adviseIgnoring(leaks.IgnoreFile, leaks.Files))
+			texts = append(texts, "a build copies private files into the image; "+adviseIgnoring(leaks.Files))
+		}
+		for _, name := range leaks.Arguments {
+			texts = append(texts, describeArgument(name))
 		}
 	}
 	return slices.Compact(slices.Sorted(slices.Values(texts)))
-}
-
-func readParts(ctx context.Context, s fleet.Service) []compose.Part {
-	if s.Compose.File == "" {
-		return nil
-	}
-	file, _ := compose.ReadOutlineOf(ctx, s.Compose, compose.StandIns(s.Name, "latest")) // a deploy reports it
-	return file.Parts
 }

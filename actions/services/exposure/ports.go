@@ -26,7 +26,7 @@ func JudgePorts(t *services.Tell, subject string, open []int, live *docker.Conta
 
 // DescribePorts names the database ports that a service's Compose file opens to everyone.
 func DescribePorts(ctx context.Context, s fleet.Service) (texts []string) {
-	for _, part := range readParts(ctx, s) {
+	for _, part := range services.ReadParts(ctx, s) {
 		for _, port := range part.OpenDatabasePorts {
 			texts = append(texts, part.Name+" "+describePort(port))
 		}

@@ -255,7 +255,13 @@ func (l *planner) planDowntime() {
 			continue
 		}
 		l.p.Stops = append(l.p.Stops, c.Name)
-		stopped = append(stopped, cmp.Or(c.Service, fleet.Spoken(c.Name)))
+
+		name, m := cmp.Or(c.Service, fleet.Spoken(c.Name)), l.p.Layout.Member(c.Service)
+		live := l.now.layoutOf(l.p.Was.Run).Member(c.Service)
+		if isAsLive := m.Sum == live.Sum && m.Named == live.Named; isAsLive && m.Database && m.Image == "" {
+			name += " (only if its image changes)"
+		}
+		stopped = append(stopped, name)
 	}
 	for _, m := range l.p.Layout.Members {
 		if l.now.keepsRunning(m) {

@@ -15,7 +15,6 @@ import (
 	"ringside/backends/base/human"
 	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/redact"
-	"ringside/backends/docker"
 	"ringside/backends/docker/compose"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
@@ -75,87 +74,6 @@ func (r *run) define(ctx context.Context) (*definition, error) {
 	}
 	r.defined = d
 	return d, nil
-}
-
-// fetchImages builds and pulls, each image once. Builds come first, since other parts may name what they make.
-func (r *run) fetchImages(ctx context.Context, pr actions.Progress) error {
-	d, err := r.define(ctx)
-	if err != nil {
-		return err
-	}
-
-	ids := map[string]string{} // by part
-	var stale []string
-	for _, builds := range []bool{true, false} {
-		for i, m := range r.Layout.Members {
-			part := d.part(m.Name)
-			if m.Image != "" || (part.Build != nil) != builds {
-				continue
-			}
-			if r.Adopts && m.Database { // a tag such as latest may have moved to another major version
-				part.PullPolicy = cmp.Or(part.PullPolicy, "missing")
-			}
-			for _, twin := range part.Twins {
-				ids[m.Name] = cmp.Or(ids[m.Name], ids[twin])
-			}
-
-			switch {
-			case ids[m.Name] != "":
-			case builds:
-				ids[m.Name], err = r.build(ctx, pr, part)
-			default:
-				ids[m.Name], err = r.pull(ctx, pr, part, &stale)
-			}
-			if err == nil {
-				r.Layout.Members[i].Image, err = r.pinImage(ctx, ids[m.Name], m)
-			}
-			if err != nil {
-				return fmt.Errorf("%s: %w", m.Name, err)
-			}
-		}
-	}
-
-	if stale != nil {
-		pr.Note(actions.Notes{actions.NoteVerdict: {"Not pulled, so the server's own copy is deployed: " + human.Few(stale, 4) + "."}})
-	}
-	return nil
-}
-
-func (r *run) build(ctx context.Context, pr actions.Progress, part compose.RenderedPart) (id string, _ error) {
-	pr.Detail("building %s", part.Name)
-	name := cmp.Or(part.Image, strings.ToLower(r.Project+"-"+part.Name)) // as Compose does: another Dockerfile may begin with it
-	if err := r.engine.BuildImage(ctx, *part.Build, name); err != nil {
-		return "", err
-	}
-	image, err := r.engine.ImageOf(ctx, name)
-	return image.ID, err
-}
-
-// pull falls back on the engine's copy, as Compose does. It adds those to stale that a registry once had.
-func (r *run) pull(ctx context.Context, pr actions.Progress, part compose.RenderedPart, stale *[]string) (id string, _ error) {
-	image, absent := r.engine.ImageOf(ctx, part.Image)
-	takesAny := part.PullPolicy == "missing" || part.PullPolicy == "if_not_present"
-	if part.PullPolicy == "never" || takesAny && absent == nil {
-		return image.ID, absent
-	}
-
-	pr.Detail("pulling %s", part.Image)
-	_, err := r.engine.PullFor(ctx, part.Image, part.Platform, docker.Summed(pr.Amount))
-	switch {
-	case err == nil:
-		image, err = r.engine.ImageOf(ctx, part.Image)
-	case absent == nil && ctx.Err() == nil && part.PullPolicy != "always":
-		pr.Detail("that failed, so the server's own copy is used")
-		if len(image.Digests) > 0 {
-			*stale = append(*stale, part.Image+" ("+fleet.Reason(err)+")")
-		}
-		err = nil
-	}
-
-	if stamp := image.Labels[fleet.LabelEnvironment]; err == nil && stamp != "" && fleet.Misplaced(stamp, r.s.Environment) {
-		err = fmt.Errorf("%s is labelled for %s, but this is production", part.Image, stamp)
-	}
-	return image.ID, err
 }
 
 // stage stores the release on the server, and proves what can be proven while the site is up. From then on,

@@ -57,6 +57,8 @@ type Container struct {
 	Notes []Note
 	Build *docker.Build // only with Source.Builds
 
+	FallbackBuild *docker.Build // for an Image that cannot be pulled
+
 	Project string // its name, as Compose determines it
 	Written string // the text of the project's files, before variables are filled in
 

@@ -282,7 +282,7 @@ func (c *conversion) needs() {
 			c.note("restart", Harmless, "docker compose restart %s does not restart a colour", name)
 		}
 		if other := c.project.AllServices()[name]; d.Required {
-			c.out.Needs = append(c.out.Needs, docker.Need{Project: c.project.Name, Service: name, Condition: d.Condition, Image: other.Image, Built: other.Build != nil})
+			c.out.Needs = append(c.out.Needs, docker.Need{Project: c.project.Name, Service: name, Condition: d.Condition, Image: other.Image, Built: isBuilt(other)})
 		}
 	}
 }

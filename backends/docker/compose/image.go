@@ -35,7 +35,9 @@ func (c *conversion) image() {
 	s := c.s
 	c.out.Platform = s.Platform
 	if !c.sandbox {
-		if s.Build != nil && c.Builds {
+		if prefersImage(s) && c.Builds {
+			c.out.FallbackBuild = c.build(s.Build)
+		} else if s.Build != nil && c.Builds {
 			c.out.Build = c.build(s.Build)
 		} else if s.Build != nil {
 			c.note("image", Harmless, "build is not run: a colour runs the image that you deploy")
@@ -62,7 +64,8 @@ func (c *conversion) image() {
 	}
 	if s.Build != nil {
 		out.Build = c.build(s.Build)
-		if s.PullPolicy == "" || out.NoPull || s.Image == "" { // an image of that name may be stale
+		mayBeStale := s.PullPolicy == "" && !prefersImage(s) // an image of that name
+		if mayBeStale || out.NoPull || s.Image == "" {
 			out.Image = ""
 			c.note("build", Harmless, "builds %s on the engine, under a name of its own%s", c.short(s.Build.Context), strings.TrimSuffix(" instead of "+s.Image, " instead of "))
 		} else {
@@ -72,8 +75,39 @@ func (c *conversion) image() {
 	c.out.Supply = out
 }
 
-// build converts a build section to a command line.
+// prefersImage reports whether a service is built only if its image cannot be pulled, since its source is a URL.
+func prefersImage(s types.ServiceConfig) bool {
+	isFromURL := s.Build != nil && !filepath.IsAbs(s.Build.Context)
+	mayPull := s.PullPolicy != types.PullPolicyBuild && s.PullPolicy != types.PullPolicyNever
+	return isFromURL && mayPull && s.Image != ""
+}
+
+func isBuilt(s types.ServiceConfig) bool { return s.Build != nil && !prefersImage(s) }
+
+// findDockerfile returns the value of --file.
+func findDockerfile(b *types.BuildConfig) string {
+	switch {
+	case b.DockerfileInline != "":
+		return "-"
+	case filepath.IsAbs(b.Dockerfile), !filepath.IsAbs(b.Context):
+		return b.Dockerfile
+	}
+
+	file := filepath.Join(b.Context, b.Dockerfile)
+	if _, err := os.Stat(file); err != nil && b.Dockerfile == "Dockerfile" { // docker build takes this spelling too
+		return cmp.Or(first(b.Context, []string{"dockerfile"}), file)
+	}
+	return file
+}
+
+// build converts a build section to a command line, together with those that must run before it.
 func (c *conversion) build(b *types.BuildConfig) *docker.Build {
+	out := c.convertBuild(b)
+	c.addSiblings(out, nil)
+	return out
+}
+
+func (c *conversion) convertBuild(b *types.BuildConfig) *docker.Build {
 	out := &docker.Build{Context: b.Context, Dockerfile: b.DockerfileInline, SecretFiles: c.listSecretFiles(c.project), EnvFiles: c.listEnvFiles(c.project)}
 	flag := func(name string, values ...string) {
 		for _, v := range values {
@@ -82,24 +116,9 @@ func (c *conversion) build(b *types.BuildConfig) *docker.Build {
 			}
 		}
 	}
-	file := b.Dockerfile
-	if filepath.IsAbs(b.Context) { // otherwise it is a URL
-		if !filepath.IsAbs(file) {
-			file = filepath.Join(b.Context, file)
-		}
-		if _, err := os.Stat(file); err != nil && b.Dockerfile == "Dockerfile" { // docker build takes this spelling too
-			file = cmp.Or(first(b.Context, []string{"dockerfile"}), file)
-		}
-		if _, err := os.Stat(file); err != nil {
-			c.bad("build", "%s does not exist: correct context or dockerfile", file)
-		} else if b.DockerfileInline == "" {
-			if err := ownfile.Check(file); err != nil {
-				c.bad("build", "%v", err)
-			}
-		}
-	}
-	if b.DockerfileInline != "" {
-		file = "-"
+	file := findDockerfile(b)
+	if !out.IsFromURL() {
+		c.checkSources(b.Context, file)
 	}
 	flag("file", file)
 	for _, name := range slices.Sorted(maps.Keys(b.Args)) {
@@ -124,10 +143,9 @@ func (c *conversion) build(b *types.BuildConfig) *docker.Build {
 		flag("secret", "id="+id+",env="+variable)
 	}
 	for _, name := range slices.Sorted(maps.Keys(b.AdditionalContexts)) {
-		if strings.HasPrefix(b.AdditionalContexts[name], types.ServicePrefix) {
-			c.bad("build.additional_contexts", "the image of another service cannot be a context: make it a stage of this Dockerfile")
+		if !strings.HasPrefix(b.AdditionalContexts[name], types.ServicePrefix) {
+			flag("build-context", name+"="+b.AdditionalContexts[name])
 		}
-		flag("build-context", name+"="+b.AdditionalContexts[name])
 	}
 	for _, key := range b.SSH {
 		flag("ssh", strings.TrimSuffix(key.ID+"="+key.Path, "="))
@@ -163,4 +181,17 @@ func (c *conversion) build(b *types.BuildConfig) *docker.Build {
 		c.note("build", Harmless, "builds only the image that it runs, without tags, cache_to and platforms")
 	}
 	return out
+}
+
+func (c *conversion) checkSources(context, file string) {
+	needed := file
+	if file == "-" {
+		needed = context
+	}
+
+	if _, err := os.Stat(needed); err != nil {
+		c.bad("build", "%s does not exist: correct context or dockerfile", needed)
+	} else if err := ownfile.Check(file); err != nil && file != "-" {
+		c.bad("build", "%v", err)
+	}
 }

@@ -13,9 +13,8 @@ import (
 
 	"ringside/backends/base/bound"
 	"ringside/backends/base/lazyregexp"
+	"ringside/backends/docker/dockerfile"
 )
-
-var copyLine = lazyregexp.New(`(?im)^\s*(?:COPY|ADD)\s(.*)`)
 
 // SumFiles returns a checksum of the files that the container gets from this machine, and of those that its
 // build copies. It is the same in every checkout, and "" if there are none.
@@ -52,18 +51,11 @@ func (c Container) buildInputs() (paths []string) {
 		return nil
 	}
 
-	dockerfile := strings.TrimPrefix(c.Build.Flags[0], "--file=")
-	text, _ := readSmall(dockerfile)
-	paths = []string{dockerfile}
-	for _, m := range copyLine.FindAllStringSubmatch(strings.ReplaceAll(cmp.Or(c.Build.Dockerfile, string(text)), "\\\n", " "), -1) {
-		words := strings.Fields(m[1])
-		if len(words) < 2 || strings.Contains(m[1], "--from=") {
-			continue
-		}
-		for _, word := range words[:len(words)-1] {
-			matches, _ := filepath.Glob(filepath.Join(c.Build.Context, strings.Trim(word, `[",`)))
-			paths = append(paths, matches...)
-		}
+	file := dockerfile.Read(*c.Build)
+	paths = []string{file.Flags.File}
+	for _, pattern := range file.CopiedPatterns() {
+		matches, _ := filepath.Glob(filepath.Join(c.Build.Context, pattern))
+		paths = append(paths, matches...)
 	}
 	return paths
 }

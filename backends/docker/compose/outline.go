@@ -8,7 +8,6 @@ import (
 	"maps"
 	"os"
 	"path"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -19,6 +18,7 @@ import (
 	"ringside/backends/base/databases"
 	"ringside/backends/base/lazyregexp"
 	"ringside/backends/docker"
+	"ringside/backends/docker/dockerfile"
 	"ringside/backends/fleet"
 )
 
@@ -109,7 +109,7 @@ func ReadOutlineOf(ctx context.Context, settings fleet.Compose, vars map[string]
 }
 
 func outlinePart(p *types.Project, s types.ServiceConfig) Part {
-	part := Part{Name: s.Name, Image: s.Image, Built: s.Build != nil, Scale: s.GetScale(),
+	part := Part{Name: s.Name, Image: s.Image, Built: isBuilt(s), Scale: s.GetScale(),
 		Command: strings.Join(slices.Concat(s.Entrypoint, s.Command), " "), Needs: slices.Sorted(maps.Keys(s.DependsOn))}
 	part.Restarts = s.Restart == types.RestartPolicyAlways || s.Restart == types.RestartPolicyUnlessStopped
 	if s.Deploy != nil && s.Deploy.RestartPolicy != nil {
@@ -126,14 +126,11 @@ func outlinePart(p *types.Project, s types.ServiceConfig) Part {
 		}
 	}
 
-	dockerfile := readDockerfile(s.Build)
-	part.Base = s.Image
-	for _, m := range fromLine.FindAllStringSubmatch(dockerfile, -1) {
-		part.Base = m[1]
-	}
-	part.readPorts(s, dockerfile)
+	file := readDockerfile(s.Build)
+	part.Base = cmp.Or(file.WrittenBase(), s.Image)
+	part.readPorts(s, file)
 	part.OpenDatabasePorts = findOpenDatabasePorts(s)
-	part.readHealth(s.HealthCheck, dockerfile)
+	part.readHealth(s.HealthCheck, file)
 	return part
 }
 
@@ -170,29 +167,26 @@ func (part *Part) readRelations(c *conversion) {
 }
 
 func sameBuildArgs(a, b *types.BuildConfig) bool {
-	return a == nil || b == nil || maps.Equal(a.Args.ToMapping(), b.Args.ToMapping())
+	if a == nil || b == nil {
+		return true
+	}
+	return maps.Equal(a.Args.ToMapping(), b.Args.ToMapping()) && maps.Equal(a.AdditionalContexts, b.AdditionalContexts)
 }
 
-// readDockerfile returns the text of a build's Dockerfile, with continued lines joined.
-func readDockerfile(b *types.BuildConfig) string {
+// readDockerfile returns an empty file if there is no build.
+func readDockerfile(b *types.BuildConfig) *dockerfile.File {
 	if b == nil {
-		return ""
+		return &dockerfile.File{}
 	}
-	file := b.Dockerfile
-	if !filepath.IsAbs(file) {
-		file = filepath.Join(b.Context, file)
+
+	flags := []string{"--file=" + findDockerfile(b), "--target=" + b.Target}
+	for _, argument := range b.Args.ToMapping().Values() {
+		flags = append(flags, "--build-arg="+argument)
 	}
-	text, _ := readSmall(file) // the build reports a missing file
-	return strings.NewReplacer("\\\r\n", " ", "\\\n", " ").Replace(cmp.Or(b.DockerfileInline, string(text)))
+	return dockerfile.Read(docker.Build{Context: b.Context, Flags: flags, Dockerfile: b.DockerfileInline})
 }
 
-var (
-	fromLine   = lazyregexp.New(`(?im)^\s*FROM\s+(?:--\S+\s+)*(\S+)`)
-	exposeLine = lazyregexp.New(`(?im)^\s*EXPOSE\s(.*)`)
-	healthLine = lazyregexp.New(`(?im)^\s*HEALTHCHECK\s.*`)
-)
-
-func (part *Part) readPorts(s types.ServiceConfig, dockerfile string) {
+func (part *Part) readPorts(s types.ServiceConfig, file *dockerfile.File) {
 	var listed []string
 	for _, p := range s.Ports {
 		if !strings.EqualFold(p.Protocol, "tcp") {
@@ -207,9 +201,7 @@ func (part *Part) readPorts(s types.ServiceConfig, dockerfile string) {
 		listed = s.Expose
 	}
 	if len(listed) == 0 {
-		for _, m := range exposeLine.FindAllStringSubmatch(dockerfile, -1) {
-			listed = append(listed, strings.Fields(m[1])...)
-		}
+		listed = file.Ports()
 	}
 
 	for _, text := range listed {
@@ -224,9 +216,9 @@ func (part *Part) readPorts(s types.ServiceConfig, dockerfile string) {
 // IsWebPort reports whether containers usually speak plain HTTP on a port.
 func IsWebPort(port int) bool { return slices.Contains(webPorts, port) }
 
-func (part *Part) readHealth(h *types.HealthCheckConfig, dockerfile string) {
+func (part *Part) readHealth(h *types.HealthCheckConfig, file *dockerfile.File) {
 	if h == nil {
-		part.HealthTest = healthLine.FindString(dockerfile)
+		part.HealthTest = file.HealthCheck()
 		return
 	}
 	if h.Disable {

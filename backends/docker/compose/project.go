@@ -83,6 +83,7 @@ func ReadProject(ctx context.Context, file, project string, vars map[string]stri
 		one.Service = name
 		for number := 1; number <= min(s.GetScale(), maxScale); number++ {
 			c := one.convert(p, unresolved, number)
+			c.out.OpenDatabasePorts = findOpenDatabasePorts(s)
 			if out.Members = append(out.Members, *c.out); number > 1 {
 				continue
 			}
@@ -139,10 +140,14 @@ func ordered(p *types.Project, services []string, follow func(string, types.Serv
 	return out
 }
 
+func (r *reader) activeProfiles() []string {
+	return strings.FieldsFunc(r.env["COMPOSE_PROFILES"], func(c rune) bool { return c == ',' || c == ' ' })
+}
+
 // enabled returns the project with only the services of the active profiles, and those that
 // they require.
 func (r *reader) enabled(p *types.Project) *types.Project {
-	profiles := strings.FieldsFunc(r.env["COMPOSE_PROFILES"], func(c rune) bool { return c == ',' || c == ' ' })
+	profiles := r.activeProfiles()
 	active := slices.DeleteFunc(p.ServiceNames(), func(name string) bool { return !p.Services[name].HasProfile(profiles) })
 	active = ordered(p, active, func(_ string, d types.ServiceDependency) bool { return d.Required })
 	return p.WithServicesDisabled(slices.DeleteFunc(p.ServiceNames(), func(name string) bool { return slices.Contains(active, name) })...)

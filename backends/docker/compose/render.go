@@ -37,10 +37,11 @@ type Rendering struct {
 // RenderedPart is one service of a Rendering.
 type RenderedPart struct {
 	Part
-	Build      *docker.Build
-	PullPolicy string
-	Platform   string
-	Shipped    []string // the paths on the server that it gets from this machine
+	Build         *docker.Build
+	FallbackBuild *docker.Build // for an Image that cannot be pulled
+	PullPolicy    string
+	Platform      string
+	Shipped       []string // the paths on the server that it gets from this machine
 }
 
 // Server is what a Rendering needs to know of its destination.
@@ -103,7 +104,11 @@ func (x *renderer) renderService(ctx context.Context, name string) {
 
 	part := RenderedPart{Part: outlinePart(x.local, c.s), PullPolicy: c.s.PullPolicy, Platform: c.s.Platform}
 	part.readRelations(c)
-	if c.s.Build != nil {
+	if prefersImage(c.s) {
+		part.FallbackBuild = c.build(c.s.Build)
+		text := fmt.Sprintf("%s is built from its URL only if %s cannot be pulled; to build it always, set pull_policy: build", name, c.s.Image)
+		x.notes = append(x.notes, Note{"build", sanitize.Line(text), Harmless})
+	} else if c.s.Build != nil {
 		part.Build = c.build(c.s.Build)
 	}
 	ship := func(key, source string) string {

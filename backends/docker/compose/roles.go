@@ -1,7 +1,6 @@
 package compose
 
 import (
-	"cmp"
 	"net/netip"
 	"slices"
 	"strings"
@@ -22,14 +21,14 @@ func (c *conversion) adapt() {
 	}
 	drop("scale", "port", "port-chosen", "port-closed")
 	if c.Role == fleet.Job && c.out.Build != nil {
-		c.out.Image = cmp.Or(c.s.Image, strings.ToLower(c.project.Name+"-"+c.Service))
+		c.out.Image = c.imageNameOf(c.s)
 	}
 	switch {
 	case c.Role == fleet.LongLived:
 		drop("name", "image", "restart", "mount")
 		if c.out.Build != nil {
-			c.out.Image = cmp.Or(c.s.Image, strings.ToLower(c.project.Name+"-"+c.Service))
-		} else if c.s.Build != nil && c.s.Image != "" {
+			c.out.Image = c.imageNameOf(c.s)
+		} else if isBuilt(c.s) && c.s.Image != "" {
 			c.note("image", Noticeable, "build is not run: unless the engine has %s, it is pulled; to build it, use docker compose up", c.s.Image)
 		}
 		c.standing()

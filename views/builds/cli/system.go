@@ -29,7 +29,10 @@ func System(a *cli.App) cli.System {
 	s.Actions = set.Actions()
 	for _, b := range a.Builds.Builds {
 		s.Checks = append(s.Checks, screen.Check{Kind: fleet.KindBuild, Name: b.Name, Do: func(ctx context.Context) (string, error) {
-			_, err := a.Builds.Check(ctx, b)
+			sources, err := a.Builds.Check(ctx, b)
+			if err == nil {
+				err = build.CheckClient(ctx, sources.Docker)
+			}
 			return "ready for " + build.Program(b), err
 		}})
 	}

@@ -143,7 +143,9 @@ func checkService(ctx context.Context, a *cli.App, s fleet.Service) (string, err
 	}
 	var shared []string
 	s.Compose.Project, shared = deploy.CheckData(ctx, a.Fleet, services.Without{World: a, Deaf: st.Deaf}, st.Service)
-	shared = slices.Concat(shared, exposure.DescribeFiles(ctx, s), exposure.DescribePorts(ctx, s))
+	ofBuilds, unbuildable := services.CheckBuilds(ctx, s)
+	errs = append(errs, unbuildable...)
+	shared = slices.Concat(shared, ofBuilds, exposure.DescribeFiles(ctx, s), exposure.DescribePorts(ctx, s))
 	for _, text := range append(shared, deploy.Unapplied(ctx, a.Fleet, a, s, deploy.Reported{Engines: st.Deaf, Errors: errs})...) {
 		a.Complain("note: %s: %s", s.Name, text)
 	}

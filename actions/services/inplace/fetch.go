@@ -1,0 +1,143 @@
+package inplace
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"ringside/actions"
+	"ringside/actions/services"
+	"ringside/actions/services/record"
+	"ringside/backends/base/human"
+	"ringside/backends/build"
+	"ringside/backends/docker"
+	"ringside/backends/docker/compose"
+	"ringside/backends/fleet"
+)
+
+// imageFetcher gets the images of one release.
+type imageFetcher struct {
+	*run
+	progress actions.Progress
+	builder  *build.Builder
+	ids      map[string]string // by part
+	stale    []string          // not pulled, though a registry once had them
+}
+
+// fetchImages builds and pulls, each image once. Builds come first, since other parts may name what they make.
+func (r *run) fetchImages(ctx context.Context, pr actions.Progress) error {
+	d, err := r.define(ctx)
+	if err != nil {
+		return err
+	}
+
+	f := &imageFetcher{run: r, progress: pr, builder: services.NewBuilder(r.engine, pr), ids: map[string]string{}}
+	f.builder.SupplySibling = f.supplySibling
+	for _, builds := range []bool{true, false} {
+		for i, m := range r.Layout.Members {
+			part := d.part(m.Name)
+			if mayBuild := part.Build != nil || part.FallbackBuild != nil; mayBuild != builds {
+				continue
+			}
+			if err := f.fetch(ctx, &r.Layout.Members[i]); err != nil {
+				return err
+			}
+		}
+	}
+
+	verdict := f.builder.Verdict()
+	if f.stale != nil {
+		verdict = append(verdict, "Not pulled, so the server's own copy is deployed: "+human.Few(f.stale, 4)+".")
+	}
+	if verdict != nil {
+		pr.Note(actions.Notes{actions.NoteVerdict: verdict})
+	}
+	return nil
+}
+
+// fetch fills in a member's image, unless it has one.
+func (f *imageFetcher) fetch(ctx context.Context, m *record.Member) (err error) {
+	if m.Image != "" {
+		return nil
+	}
+
+	part := f.defined.part(m.Name)
+	if f.Adopts && m.Database { // a tag such as latest may have moved to another major version
+		part.PullPolicy = cmp.Or(part.PullPolicy, "missing")
+	}
+	id := ""
+	for _, twin := range part.Twins {
+		id = cmp.Or(id, f.ids[twin])
+	}
+
+	switch {
+	case id != "":
+	case part.Build != nil:
+		if id, err = f.build(ctx, part, *part.Build); err != nil {
+			return err
+		}
+	default:
+		id, err = f.pull(ctx, part)
+	}
+	if err == nil {
+		m.Image, err = f.pinImage(ctx, id, *m)
+	}
+	if err != nil {
+		return fmt.Errorf("%s: %w", m.Name, err)
+	}
+	f.ids[m.Name] = id
+	return nil
+}
+
+// supplySibling returns the image that a part has in this release, which may be pulled or kept.
+func (f *imageFetcher) supplySibling(ctx context.Context, s docker.Sibling) (image string, _ error) {
+	i := slices.IndexFunc(f.Layout.Members, func(m record.Member) bool { return m.Name == s.Service })
+	if i < 0 {
+		return f.builder.BuildSibling(ctx, s)
+	}
+	err := f.fetch(ctx, &f.Layout.Members[i])
+	return f.Layout.Members[i].Image, err
+}
+
+func (f *imageFetcher) build(ctx context.Context, part compose.RenderedPart, what docker.Build) (id string, _ error) {
+	name := cmp.Or(part.Image, strings.ToLower(f.Project+"-"+part.Name)) // as Compose does
+	if err := f.builder.Build(ctx, part.Name, what, name); err != nil {
+		return "", err
+	}
+	image, err := f.engine.ImageOf(ctx, name)
+	return image.ID, err
+}
+
+// pull falls back on the engine's copy or on a build, as Compose does.
+func (f *imageFetcher) pull(ctx context.Context, part compose.RenderedPart) (id string, _ error) {
+	image, absent := f.engine.ImageOf(ctx, part.Image)
+	takesAny := part.PullPolicy == "missing" || part.PullPolicy == "if_not_present"
+	if part.PullPolicy == "never" || takesAny && absent == nil {
+		return image.ID, absent
+	}
+
+	f.progress.Detail("pulling %s", part.Image)
+	_, err := f.engine.PullFor(ctx, part.Image, part.Platform, docker.Summed(f.progress.Amount))
+	isUnpublished := len(image.Digests) == 0 || docker.IsUnknownImage(err) || docker.IsDenied(err)
+	switch {
+	case err == nil:
+		image, err = f.engine.ImageOf(ctx, part.Image)
+	case ctx.Err() != nil:
+	case part.FallbackBuild != nil && isUnpublished:
+		f.progress.Log("%v", err)
+		return f.build(ctx, part, *part.FallbackBuild)
+	case absent == nil && part.PullPolicy != "always":
+		f.progress.Detail("that failed, so the server's own copy is used")
+		if len(image.Digests) > 0 {
+			f.stale = append(f.stale, part.Image+" ("+fleet.Reason(err)+")")
+		}
+		err = nil
+	}
+
+	if stamp := image.Labels[fleet.LabelEnvironment]; err == nil && stamp != "" && fleet.Misplaced(stamp, f.s.Environment) {
+		err = fmt.Errorf("%s is labelled for %s, but this is production", part.Image, stamp)
+	}
+	return image.ID, err
+}
