@@ -211,7 +211,7 @@ func RunTarget(run actions.RunRecord) fleet.Target {
 	return t
 }
 
-// IsSuperseded reports whether later runs have done a run's work on all of its targets.
+// IsSuperseded reports whether later runs have done a run's work on all of its targets, or deleted its sandboxes.
 func IsSuperseded(run actions.RunRecord, later []actions.RunRecord) bool {
 	system, _, _ := strings.Cut(run.Kind, ".")
 	redone := map[string]bool{}
@@ -223,6 +223,13 @@ func IsSuperseded(run actions.RunRecord, later []actions.RunRecord) bool {
 		if related && r.Status == actions.Succeeded {
 			for _, t := range r.Targets {
 				redone[t.Key()] = true
+			}
+		}
+
+		for _, s := range r.Steps {
+			deletesSandbox := slices.ContainsFunc(s.Effects, func(e actions.Effect) bool { return e.Is(actions.Destroys, fleet.KindSandbox) })
+			if deletesSandbox && s.Status == actions.Succeeded {
+				redone[s.Target.Key()] = true
 			}
 		}
 	}

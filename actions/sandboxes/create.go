@@ -220,6 +220,8 @@ func (c creation) await(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	defer c.KeepLogIfLate(ctx, s)
+
 	pause := retry.Backoff{Min: 50 * time.Millisecond, Max: time.Second}
 	if s.RunsOn.Kind == fleet.KindEngine { // asking it is cheap
 		pause.Max = 100 * time.Millisecond

@@ -74,7 +74,7 @@ func members(_ context.Context, env *actions.Env, p *actions.Plan) actions.Answe
 			f.Key, f.Text = "lease", fmt.Sprintf("holds the lease of %s's sandbox %s, which cannot be reaped without it", owner, name)
 		case slices.ContainsFunc(effects, renames):
 			f.Text += ", and will not be deleted with it once renamed"
-		case owner == env.Actor.User:
+		case isOwner(env.Actor, owner):
 			f.Level = actions.Note
 		}
 		out = append(out, f)

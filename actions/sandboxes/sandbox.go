@@ -107,9 +107,15 @@ func (b *planner) say(key string, level actions.Level, s *sandbox.Sandbox, forma
 // others warns if the sandbox belongs to someone else who may still need it. A job's
 // sandbox also belongs to the account that runs the job.
 func (b *planner) others(s *sandbox.Sandbox) {
-	if now := b.set.Now(); s.Owner != b.env.Actor.User && (s.Job == "" || s.By != b.env.Actor.User) && s.Usable(now) == nil {
+	isOurs := isOwner(b.env.Actor, s.Owner) || s.Job != "" && s.By == b.env.Actor.User
+	if now := b.set.Now(); !isOurs && s.Usable(now) == nil {
 		b.say("owner", actions.Warn, s, "belongs to %s, whose lease runs for another %s", s.Owner, left(s.Ends, now))
 	}
+}
+
+// isOwner also accepts the person behind a shared account.
+func isOwner(a actions.Actor, owner string) bool {
+	return owner == a.User || owner != "" && owner == a.Person
 }
 
 // left returns the time until t in human-readable form.

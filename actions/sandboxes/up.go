@@ -143,8 +143,10 @@ func (b *planner) up(template string) (*actions.Plan, error) {
 	}
 	if s.Built {
 		b.judgeBuilt(s)
+		b.noteCompleted(s)
 	} else {
 		b.judgeDatabases(s, findOutside(recipe))
+		b.noteExposure(s, recipe)
 		o.Taken = b.reroute(s, recipe)
 		if o.Empty, err = b.skipUnreadable(s, recipe); err != nil {
 			return nil, err

@@ -131,6 +131,7 @@ func (h Handle) finish(ctx context.Context, s *Sandbox, log Log) error {
 func (h Handle) Sleep(ctx context.Context) error {
 	s, _, err := h.Read(ctx)
 	if err == nil {
+		h.recordInterrupted(ctx, s)
 		err = h.Provider.Stop(ctx, s)
 	}
 	if err == nil && s.Lost == "" {
@@ -154,6 +155,7 @@ func (h Handle) Wake(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	defer h.KeepLogIfLate(ctx, s)
 	return h.Provider.Start(ctx, s)
 }
 

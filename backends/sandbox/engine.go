@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -65,6 +64,7 @@ func (e engine) Read(ctx context.Context) ([]*Sandbox, time.Time, error) {
 	if err != nil {
 		return nil, time.Time{}, err
 	}
+	way := e.FindWay(ctx)
 	found := map[string]*Sandbox{}
 	of := func(name string, labels map[string]string) *Sandbox {
 		id := belongs(name, labels)
@@ -82,7 +82,7 @@ func (e engine) Read(ctx context.Context) ([]*Sandbox, time.Time, error) {
 			s.markers = append(s.markers, marker{c, serial})
 			continue
 		}
-		p := Part{Kind: Container, ID: c.ID, Name: c.Name, Running: up(c), Users: strangers(h, c.ID, s.ID), Addresses: e.addresses(c),
+		p := Part{Kind: Container, ID: c.ID, Name: c.Name, Running: up(c), Users: strangers(h, c.ID, s.ID), Addresses: addresses(c, way),
 			service: c.Service, needs: needsOf(c.Labels), always: c.Labels[labelRestart] == always, copier: c.Name == s.copier(), ran: c.State != docker.Created}
 		p.order, _ = strconv.Atoi(c.Labels[labelOrder])
 		s.Parts, s.outlets = append(s.Parts, p), append(s.outlets, h.Outlets[c.ID]...)
@@ -154,15 +154,11 @@ func strangers(h *docker.Holdings, part, sandbox string) (names []string) {
 }
 
 // addresses returns a container's published ports, without duplicates.
-func (e engine) addresses(c *docker.Container) (out []Address) {
-	host := "127.0.0.1"
-	if u, err := url.Parse(docker.Address(e.Spec())); err == nil && (u.Scheme == "tcp" || u.Scheme == "ssh") {
-		host = u.Hostname()
-	}
+func addresses(c *docker.Container, way docker.Way) (out []Address) {
 	ports := slices.Clone(c.Ports)
 	slices.SortStableFunc(ports, func(a, b docker.Port) int { return cmp.Or(int(a.Private)-int(b.Private), a.IP.Compare(b.IP)) }) // IPv4 first
 	for _, p := range ports {
-		a := Address{c.Service, int(p.Private), p.Protocol, host, int(p.Public)}
+		a := Address{Service: c.Service, Inside: int(p.Private), Protocol: p.Protocol, Host: way.Host, Port: int(p.Public), Tunnel: way.TunnelTo(p)}
 		if p.IP.IsValid() && !p.IP.IsUnspecified() {
 			a.Host = p.IP.String()
 		}
@@ -179,8 +175,13 @@ const (
 )
 
 // Start starts the containers, each as soon as its dependencies are ready. It does not rerun a
-// job, such as a migration, while a service that waited for it is running.
+// task that has completed, or one that a running service has waited for.
 func (e engine) Start(ctx context.Context, s *Sandbox) error {
+	tasks, err := e.listCompleted(ctx, s)
+	if err != nil {
+		return err
+	}
+
 	return inOrder(len(s.Parts), func(i, earlier int) bool {
 		return slices.ContainsFunc(s.Parts[i].needs, func(d compose.Dependency) bool { return d.Service == s.Parts[earlier].service })
 	}, func(i int) error {
@@ -188,7 +189,8 @@ func (e engine) Start(ctx context.Context, s *Sandbox) error {
 		served := func(o Part) bool {
 			return o.Running && slices.ContainsFunc(o.needs, func(d compose.Dependency) bool { return d.Service == p.service && d.Condition == completed })
 		}
-		if p.Kind != Container || p.copier || slices.ContainsFunc(s.Parts, served) {
+		isOver := slices.Contains(tasks, p.Name) || slices.ContainsFunc(s.Parts, served)
+		if p.Kind != Container || p.copier || isOver {
 			return nil
 		}
 		if p.always { // see Stop
@@ -264,13 +266,43 @@ func (e engine) awaited(ctx context.Context, p Part, toExit bool) (string, error
 		return "", advice.Errorf("%s exited with code %d; see %s", p.service, c.ExitCode, advice.Command("containers logs", c.Engine+"/"+c.Name))
 	case c.Health == docker.Unhealthy:
 		e.KeepLog(ctx, c.ID, p.service)
-		return "", advice.Errorf("%s is unhealthy; see %s", p.service, advice.Command("containers logs", c.Engine+"/"+c.Name))
+		return "", advice.Errorf("%s is unhealthy%s; see %s", p.service, e.quoteHealthCheck(ctx, c.ID), advice.Command("containers logs", c.Engine+"/"+c.Name))
 	case c.Health == docker.Starting:
 		return p.service + " is not healthy yet", nil
 	case c.State != docker.Running || toExit:
 		return fmt.Sprintf("%s is still %s", p.service, c.State), nil
 	}
 	return "", nil
+}
+
+func (e engine) quoteHealthCheck(ctx context.Context, id string) string {
+	d, err := e.Inspect(ctx, id)
+	if err != nil || len(d.HealthLog) == 0 {
+		return ""
+	}
+	last := d.HealthLog[len(d.HealthLog)-1]
+	said := strings.Join(strings.Fields(last.Output), " ")
+	return strings.TrimSuffix(fmt.Sprintf(": its check exits with code %d: %.200s", last.ExitCode, said), ": ")
+}
+
+// KeepLogIfLate passes on the log of the first part that is not ready, if the wait in ctx has been ended.
+func (h Handle) KeepLogIfLate(ctx context.Context, s *Sandbox) {
+	e, isEngine := h.Provider.(engine)
+	if !isEngine || ctx.Err() == nil {
+		return
+	}
+
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 3*time.Second)
+	defer cancel()
+	for _, p := range s.Parts {
+		if p.Kind != Container || p.copier {
+			continue
+		}
+		if waits, _ := e.awaited(ctx, p, s.awaits(p.service, completed)); waits != "" {
+			e.KeepLog(ctx, p.ID, p.service)
+			return
+		}
+	}
 }
 
 // Stop stops the containers. An engine that restarts would start those with "restart: always"

@@ -50,6 +50,8 @@ type Lease struct {
 	Awake  time.Time // when it was last started; zero while it is stopped
 	Used   Hours     // before Awake
 
+	Interrupted []string // the containers that a sleep has stopped; see nameExecution
+
 	Warned  time.Time
 	Stopped time.Time // when it was stopped because it had expired
 	Done    bool      // its owner no longer needs it
@@ -66,7 +68,7 @@ func (l *Lease) fields() map[string]any {
 	return map[string]any{"": &l.Name, ".id": &l.ID, ".owner": &l.Owner, ".by": &l.By, ".purpose": &l.Purpose, ".template": &l.Template, ".job": &l.Job, ".set": &l.Set,
 		".created": &l.Created, ".ends": &l.Ends, ".warn": &l.Warn, ".grace": &l.Grace, ".memory": &l.Memory, ".price": &l.Price,
 		".built": &l.Built, ".parts": &l.Listed, ".awake": &l.Awake, ".used": &l.Used, ".warned": &l.Warned, ".stopped": &l.Stopped,
-		".template-version": &l.Version, ".done": &l.Done, ".deleting": &l.Deleting, ".shared": &l.Shared, ".spared": &l.Spared}
+		".template-version": &l.Version, ".interrupted": &l.Interrupted, ".done": &l.Done, ".deleting": &l.Deleting, ".shared": &l.Shared, ".spared": &l.Spared}
 }
 
 // Labels returns the lease as labels or tags. Unset fields are omitted.

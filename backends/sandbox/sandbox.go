@@ -66,6 +66,7 @@ type Address struct {
 	Protocol string `json:"protocol"`
 	Host     string `json:"host"`
 	Port     int    `json:"port"`
+	Tunnel   string `json:"tunnel,omitempty"` // a command, if this machine cannot reach it directly
 }
 
 // Target returns the sandbox as a target. Its key is the name alone, so that one machine

@@ -84,17 +84,36 @@ func sandboxPage(t *testing.T) (page string, w workplace) {
 	}
 	t.Parallel()
 	page = pages(t)["../../docs/guides/sandboxes.md"] + pages(t)["../../docs/reference/sandboxes.md"]
-	l, err := lab.Start(lab.Options{Speed: 100, Engines: []lab.EngineOptions{{Name: "a", Images: []string{"postgres:16.4"}}, {Name: "b", Images: []string{"postgres:16.4"}}}})
+	images := []string{"postgres:16.4", "registry.example/team/shop:4.0"}
+	l, err := lab.Start(lab.Options{Speed: 100, Engines: []lab.EngineOptions{{Name: "a", Images: images}, {Name: "b", Images: images}}})
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { l.Close() })
 	files := map[string]string{"make": "#!/bin/sh\necho \"made $*\""}
-	for _, m := range regexp.MustCompile("(?s)`([a-z]+\\.yaml)`:\n\n```yaml\n(.*?)```").FindAllStringSubmatch(page, -1) {
+	for _, m := range regexp.MustCompile("(?s)`([a-z]+\\.yaml|\\.env)`:\n\n```[a-z]+\n(.*?)```").FindAllStringSubmatch(page, -1) {
 		files[m[1]] = m[2]
 	}
 	files["ringside.yaml"] += fmt.Sprintf("engines:\n  - {name: a, address: %q}\n  - {name: b, address: %q}\n", l.Engine("a").Address(), l.Engine("b").Address())
 	return page, newWorkplace(t, files)
+}
+
+// The only addition to the guide's commands is the answer to their question.
+func TestSandboxGuide(t *testing.T) {
+	_, w := sandboxPage(t)
+	said := w.run("desk", "ringside check")
+	for _, block := range regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(pages(t)["../../docs/guides/sandboxes.md"], -1) {
+		for line := range strings.Lines(block[1]) {
+			line, _, _ = strings.Cut(strings.TrimSpace(line), " #")
+			if !slices.Contains([]string{"list", "show", "reap"}, strings.Fields(line)[2]) {
+				line += " --yes --accept none --as tanaka"
+			}
+			said += w.run("desk", line)
+		}
+	}
+	if set := w.set(); !strings.Contains(said, "web:8080 at 127.0.0.1:") || len(set.Survey(t.Context(), set.Providers).Sandboxes) > 0 {
+		t.Errorf("want an address, and no sandbox in the end:\n%s", said)
+	}
 }
 
 func TestSandboxesInCI(t *testing.T) {
@@ -116,6 +135,9 @@ func TestSandboxesInCI(t *testing.T) {
 		out := w.run("runner", script, c.env...)
 		if !regexp.MustCompile(`made test DB=127\.0\.0\.1:\d+\n`).MatchString(out) || !strings.Contains(out, "deleted container") {
 			t.Errorf("%s:\n%s", system, out)
+		}
+		if !strings.Contains(out, "db opens its database port 5432") {
+			t.Errorf("%s was not told of the open port:\n%s", system, out)
 		}
 		if set := w.set(); len(set.Survey(t.Context(), set.Providers).Sandboxes) > 0 {
 			t.Errorf("%s left its sandbox behind", system)

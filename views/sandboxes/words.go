@@ -80,6 +80,11 @@ func Facts(r *plans.Row) (out [][2]string) {
 		addresses = append(addresses, Reach(a))
 	}
 	say("reach", addresses...)
+	for _, a := range r.Addresses() {
+		if a.Tunnel != "" {
+			say("tunnel", a.Tunnel)
+		}
+	}
 	for _, kind := range sandbox.PartKinds {
 		names := r.Names(kind, r.Use)
 		say(human.Count(len(names), kind), names...)

@@ -198,6 +198,11 @@ func printSandboxes(a *cli.App, rows []*plans.Row) error {
 			if a.Printf("%s", variables(r.Sandbox)); len(r.Addresses()) == 0 {
 				a.Complain("%s has no address, so only its name is set; if it is still booting, try: %s", r.Target(), advice.Command("sandbox show", r.Name).With("output", "env"))
 			}
+			for _, at := range r.Addresses() {
+				if at.Tunnel != "" {
+					a.Complain("this machine may need a tunnel to reach %s: %s", at.Service, at.Tunnel)
+				}
+			}
 			continue
 		}
 		a.Printf("%s: %s\n", r.Target(), strings.TrimSuffix(string(r.State(r.Now))+"; "+r.Purpose, "; "))
@@ -377,8 +382,11 @@ func sandboxPlan(ctx context.Context, a *cli.App, env *actions.Env, id string, t
 // tellNotes prints the plan's notes, which --yes would otherwise hide. They list what is
 // deleted and what is kept.
 func tellNotes(a *cli.App, p *actions.Plan) {
+	if !a.Flags.Yes || a.Flags.DryRun || p.Blocked() {
+		return
+	}
 	for _, f := range p.Findings {
-		if a.Flags.Yes && !a.Flags.DryRun && !p.Blocked() && f.Level == actions.Note && f.Guard == "sandbox" {
+		if isHidden := f.Level == actions.Note && !f.Leads; isHidden && f.Guard == "sandbox" {
 			a.Complain("%s: %s", f.Subject, f.Text)
 		}
 	}
