@@ -189,8 +189,9 @@ func (w *workshop) withEngine() *workshop {
 	w.repository = registry + "/built/" + strings.ToLower(rand.Text())
 	w.base = w.repository + ":base"
 	w.sh(`b=$(command -v busybox); mkdir -p root/bin root/tmp root/etc; echo root:x:0:0::/:/bin/sh >root/etc/passwd; cp $b root/bin/busybox
+		echo $WORKSHOP >root/etc/workshop # or BuildKit takes the steps of other tests from its cache
 		for l in $(ldd $b 2>&1 | grep -o '/[^ ]*'); do cp --parents -L $l root; done
-		for p in sh sleep chmod chown rm cat test id; do ln -s busybox root/bin/$p; done
+		for p in $($b --list | grep -vx busybox); do ln -s busybox root/bin/$p; done
 		tar -C root -c . | docker import -c "LABEL workshop=$WORKSHOP org.opencontainers.image.revision=of-the-base" - $1; docker push -q $1`, w.base)
 	w.t.Cleanup(func() { w.sh(`docker images -q $1 | sort -u | xargs docker rmi -f || true`, w.repository) })
 	return w
