@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"ringside/backends/base/evidence"
+	"ringside/backends/base/ownfile"
 	"ringside/backends/docker"
 	"ringside/backends/docker/dockerfile"
 )
@@ -166,7 +167,13 @@ func (w *workspace) writeDockerfile(what *docker.Build, original string) error {
 		what.Flags = append(what.Flags, "--file="+file)
 	}
 
-	err := os.WriteFile(file, []byte(what.Dockerfile), 0o600)
+	out, err := ownfile.Append(file)
+	if err != nil {
+		return err
+	}
+	_, err = out.WriteString(what.Dockerfile)
+	err = errors.Join(err, out.Close())
+
 	if info, absent := os.Stat(original + ignoreSuffix); absent == nil {
 		err = errors.Join(err, copyFile(original+ignoreSuffix, file+ignoreSuffix, info))
 	}
