@@ -17,6 +17,10 @@ func TestAFurtherFailedPartIsNews(t *testing.T) {
 	dead, failing := drive("11", "A", bmc.Critical), drive("2", "B", bmc.Warning)
 	pulled := dead
 	pulled.Text = "drive 11: missing"
+	renamed := drive("Bay 12", "A", bmc.Critical)
+	renamed.Key = dead.Label
+	rebuilding := drive("2", "C", bmc.Warning)
+	rebuilding.Text = "drive 2: rebuilding"
 	sensor := bmc.Fault{Label: "HDD", Text: "HDD: Drive Fault", Watches: "drive", Health: bmc.Critical}
 
 	for name, c := range map[string]struct {
@@ -25,6 +29,9 @@ func TestAFurtherFailedPartIsNews(t *testing.T) {
 	}{
 		"one is repaired":           {then: []bmc.Fault{dead}},
 		"one is pulled":             {then: []bmc.Fault{pulled, failing}},
+		"one gets a better name":    {then: []bmc.Fault{renamed, failing}},
+		"renamed by an upgrade":     {then: []bmc.Fault{renamed, failing}, upgraded: true},
+		"a replacement rebuilds":    {then: []bmc.Fault{dead, rebuilding}},
 		"a third fails":             {then: []bmc.Fault{dead, failing, drive("1", "C", bmc.Warning)}, isNews: true},
 		"a namesake fails":          {then: []bmc.Fault{dead, failing, drive("2", "", bmc.Warning)}, isNews: true},
 		"the failing one dies":      {then: []bmc.Fault{dead, drive("2", "B", bmc.Critical)}, isNews: true},

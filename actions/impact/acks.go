@@ -14,6 +14,7 @@ import (
 // and the problems whose alert it shares.
 func AckOf(p Problem, all []Problem) actions.Ack {
 	a := actions.Ack{Problem: p.ID, Subject: p.Subject, Text: p.Text, Critical: p.Severity == Critical, Members: p.Extent()}
+	p.extendToLabels(a.Members)
 	for _, effect := range all {
 		if effect.Cause == p.ID || slices.Contains(p.SharesAlert, effect.ID) || slices.Contains(p.SharesAlert, effect.Cause) {
 			maps.Copy(a.Members, effect.Extent())

@@ -1,6 +1,7 @@
 package impact
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -27,14 +28,26 @@ const namedFaults = 4
 func (p Problem) extendToParts(extent map[string]bool, parts []bmc.Fault) {
 	namesakes := map[string]int{}
 	for _, part := range parts {
-		namesakes[part.Label]++
+		key := cmp.Or(part.Key, part.Label)
+		namesakes[key]++
 		critical := p.Severity == Critical && part.Health == bmc.Critical
 
-		id := p.ID + partMark + part.Label
-		extent[fmt.Sprint(id, "/", namesakes[part.Label])] = critical
-		if part.Serial != "" {
+		id := p.ID + partMark + key
+		extent[fmt.Sprint(id, "/", namesakes[key])] = critical
+		if part.Serial != "" && !part.IsRebuilding() {
 			extent[id+"="+part.Serial] = critical
 		}
+	}
+}
+
+// extendToLabels adds the IDs that the parts have where only the problem's text is known.
+func (p Problem) extendToLabels(extent map[string]bool) {
+	for _, single := range p.Singles() {
+		parts := slices.Clone(single.Parts)
+		for i := range parts {
+			parts[i].Key = ""
+		}
+		single.extendToParts(extent, parts)
 	}
 }
 
@@ -62,7 +75,7 @@ func AddNamedParts(stored map[string]bool, text string, problems ...Problem) map
 // findNamedParts includes IPMI's sensors for the kinds of the named parts, which those releases left out.
 func findNamedParts(parts []bmc.Fault, text string) (named []bmc.Fault) {
 	isNamed := func(part bmc.Fault) bool {
-		return strings.Contains(" "+text, " "+part.Label+": ") || strings.Contains(" "+text, " "+part.Text)
+		return strings.Contains(" "+text, " "+part.Label+": ") || strings.Contains(" "+text, " "+cmp.Or(part.Key, part.Label)+": ") || strings.Contains(" "+text, " "+part.Text)
 	}
 
 	var others []bmc.Fault

@@ -125,6 +125,10 @@ var hostRules = [][]hostRule{
 			text: func(*host) string { return "left off by a restart" }, many: func(*host) string { return "hosts left off by a restart" },
 			why: func(l *host) string { return "run " + l.last().Run + " did not turn it on again" }, do: "power it on",
 			since: func(l *host) time.Time { return l.last().Until }},
+		{name: "left-off", severity: Critical, holds: leftOffUnseen, action: "power.on",
+			text: func(*host) string { return "left off by a restart" }, many: func(*host) string { return "hosts left off by a restart" },
+			why: func(l *host) string { return "run " + l.last().Run + " cut the power, and the BMC cannot be read now" }, do: "power it on",
+			since: func(l *host) time.Time { return l.last().Until }},
 		{name: "unasked", severity: Critical, off: true, holds: func(l *host) bool { return l.went(bmc.Off) && !l.explained() },
 			text: func(*host) string { return "powered off unexpectedly" }, many: func(*host) string { return "hosts powered off unexpectedly" },
 			why: whyChanged, do: "check its event log, then power it on", since: changed},
@@ -229,6 +233,14 @@ func leftOff(l *host) bool {
 	a := l.last()
 	gaveUp := a.restarts() && a.Failed && l.now.Sub(a.Until) < askedWindow
 	return gaveUp && l.fresh() && l.facts.Power == bmc.Off && l.entry.At.After(a.Until)
+}
+
+// leftOffUnseen is leftOff for a BMC that has not been read since.
+func leftOffUnseen(l *host) bool {
+	a := l.last()
+	gaveUp := a.LeftOff && a.Failed && l.now.Sub(a.Until) < askedWindow
+	wasSeenOn := l.facts != nil && l.facts.Power != bmc.Off && l.entry.At.After(a.Until)
+	return gaveUp && l.entry.Err != nil && !wasSeenOn
 }
 
 // overdue reports whether the last request timed out or has been pending too long.

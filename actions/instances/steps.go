@@ -112,6 +112,8 @@ func (m machine) destructiveStop(v cloud.Verb, loss cloud.StopLoss) actions.Step
 	return s
 }
 
+const usualShutdown = time.Minute
+
 // await returns once the instance has the state that the verb leads to, or the cloud has given up.
 func (m machine) await(ctx context.Context, v cloud.Verb, log func(string, ...any)) error {
 	goal := v.Goal()
@@ -119,6 +121,7 @@ func (m machine) await(ctx context.Context, v cloud.Verb, log func(string, ...an
 		goal = cloud.Running
 	}
 
+	began := time.Now()
 	for last, pause := "unknown", (retry.Backoff{Min: 200 * time.Millisecond, Max: pace}); ; {
 		in, err := m.cloud.Get(ctx, m.id)
 		now := in.Status()
@@ -137,6 +140,9 @@ func (m machine) await(ctx context.Context, v cloud.Verb, log func(string, ...an
 			now += "; cannot read its action log: " + fleet.Reason(unread)
 		}
 
+		if v == cloud.Stop && err == nil && time.Since(began) > usualShutdown {
+			now += "; a hung guest ignores a shutdown: cut its power with instances force"
+		}
 		if now != last && ctx.Err() == nil {
 			last = now
 			log("now: %s", now)

@@ -155,6 +155,16 @@ func cycleNext(verb, past string) func(actions.RunRecord) (actions.Next, bool) {
 		}
 
 		for _, s := range run.Steps {
+			if s.Status == actions.Failed && s.Notes[noteOwesPower] != nil && s.Saw == "" {
+				n.Targets = append(n.Targets, s.Target)
+			}
+		}
+		if len(n.Targets) > 0 {
+			n.Why = hosts(n) + " probably left off, but the power cannot be read: turn on?"
+			return n, true
+		}
+
+		for _, s := range run.Steps {
 			if s.Status == actions.Failed && s.Notes[noteOwesPower] != nil && s.Saw == string(words[bmc.On]) {
 				n.Targets = append(n.Targets, s.Target)
 			}

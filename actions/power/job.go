@@ -35,6 +35,8 @@ type job struct {
 	diagnosed *picture // set if the action has read the host itself
 	bootID    string   // just before the request; "" if unknown
 
+	triedLastLogin bool // see awaitLastLogin
+
 	cleared bool // the event log was cleared after the plan was made
 }
 

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/impact"
 	"ringside/actions/power"
 	"ringside/actions/runner"
 	"ringside/actions/runner/runnertest"
@@ -641,5 +642,40 @@ func TestALogThatEndsInAPanicIsSavedRaw(t *testing.T) {
 	rec, err := r.env.Ledger.Run(t.Context(), r.run(t, plan).ID)
 	if err != nil || r.sent("sw001") != "clear log" || !strings.Contains(fmt.Sprint(rec.Steps[0].Log), "Out of memory  raw: 72 79") {
 		t.Errorf("got %+v, %v after %q; want the entry saved and cleared", rec.Steps, err, r.sent("sw001"))
+	}
+}
+
+func TestRefusedLoginsAfterThePowerIsCut(t *testing.T) {
+	t.Parallel()
+	for _, recovers := range []bool{true, false} {
+		r := newRig(t, t.TempDir(), 1, bmc.On)
+		b := r.bmcs["sw001"]
+		b.ways = []bmc.Way{{bmc.ForceOff, bmc.TurnOn}}
+		p := r.build(t, "cycle", nil, r.hosts()...)
+
+		retries := 0
+		r.at = func(point, _ string) {
+			if point == "after" && retries == 0 {
+				b.silent = &fleet.Error{Trouble: bmc.WrongPassword, Why: "refused"}
+			}
+		}
+		b.onRetry = func() {
+			retries++
+			if recovers {
+				b.silent = nil
+			}
+		}
+
+		rec := r.run(t, p)
+		if retries != 1 || (rec.Status == actions.Succeeded) != recovers || rec.Steps[0].Saw != "" {
+			t.Errorf("recovers %t: got %+v after %d more logins, want one, and no old reading", recovers, rec.Steps[0], retries)
+		}
+
+		store := watch.NewStore()
+		store.Put(fleet.Reading{Source: "bmc/sw001", At: time.Now(), Err: silent("sw001")})
+		problems := impact.Power(&fleet.Fleet{Hosts: []fleet.Host{b.host}}, store.State(), power.Asks([]actions.RunRecord{rec}), nil, time.Now())
+		if isReported := problems[0].Text == "left off by a restart"; isReported == recovers {
+			t.Errorf("recovers %t: got the problem %q", recovers, problems[0].Text)
+		}
 	}
 }

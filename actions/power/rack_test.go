@@ -50,6 +50,8 @@ type board struct {
 	mute    bool  // does not report restarts
 	deaf    bool  // accepts every command but does nothing
 
+	onRetry func() // called when a refused login may be tried again
+
 	system *system // nil without SSH
 
 	ways []bmc.Way // restart methods; nil for the requested one

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/backends/base/human"
 	"ringside/backends/base/retry"
 	"ringside/backends/bmc"
 	"ringside/backends/fleet"
@@ -84,7 +85,12 @@ func (j *job) take(ctx context.Context, w bmc.Way) error {
 		return err
 	}
 	j.owesPower = true
-	j.pr.Note(actions.Notes{noteOwesPower: {j.seen.Name}})
+	cut := actions.Notes{noteOwesPower: {j.seen.Name}, notePowerCut: {j.seen.Name}}
+	if w[0] == bmc.ForceOff {
+		j.pr.Note(cut)
+	} else {
+		j.pr.Note(actions.Notes{noteOwesPower: {j.seen.Name}})
+	}
 
 	// From here on, a cancellation must not leave the host powered off.
 	end, _ := ctx.Deadline()
@@ -94,10 +100,17 @@ func (j *job) take(ctx context.Context, w bmc.Way) error {
 	pause := retry.Backoff{Min: pace / 10, Max: pace}
 	for {
 		p, err := j.power(waiting) // one failed check proves nothing; keep polling
+		if j.awaitLastLogin(ctx, err) {
+			p, err = j.power(ctx)
+		}
 		if p == bmc.Off {
 			break
 		}
-		if !pause.Wait(waiting) {
+
+		if isRefusedLogin(err) || !pause.Wait(waiting) {
+			if isRefusedLogin(err) && w[0] == bmc.ForceOff {
+				return fmt.Errorf("the host is left off: %w", err)
+			}
 			if err != nil {
 				return fmt.Errorf("power-off requested, but cannot read the result: %w; if the host is off, turn it on", err)
 			}
@@ -109,7 +122,8 @@ func (j *job) take(ctx context.Context, w bmc.Way) error {
 		return err
 	}
 	j.dark = true
-	last, stop := context.WithTimeout(ctx, time.Minute)
+	j.pr.Note(cut)
+	last, stop := context.WithTimeout(ctx, time.Minute+lastLoginAfter*pace)
 	defer stop()
 	if err := j.powerOn(last); err != nil {
 		return fmt.Errorf("the host is left off: %w", err)
@@ -123,6 +137,30 @@ func (j *job) take(ctx context.Context, w bmc.Way) error {
 // noteOwesPower marks a step that has sent only the first half of a restart.
 const noteOwesPower = "owes-power"
 
+// notePowerCut marks such a step once the host has lost its power.
+const notePowerCut = "power-cut"
+
+// lastLoginAfter counts in units of pace.
+const lastLoginAfter = 10
+
+func isRefusedLogin(err error) bool { return fleet.TroubleOf(err) == bmc.WrongPassword }
+
+// awaitLastLogin reports whether a step that owes the power may try again after err. The controller has
+// made two attempts by then, and a fourth could lock the account.
+func (j *job) awaitLastLogin(ctx context.Context, err error) bool {
+	if !isRefusedLogin(err) || j.triedLastLogin {
+		return false
+	}
+	j.triedLastLogin = true
+
+	j.pr.Log("the BMC refuses the login; trying once more in %s", human.Span(lastLoginAfter*pace))
+	if retry.Sleep(ctx, lastLoginAfter*pace) != nil {
+		return false
+	}
+	j.RetryLogin()
+	return true
+}
+
 // powerOn is the second half of a restart. Many BMCs refuse it just after the first, and repeating
 // it cannot harm a running host.
 func (j *job) powerOn(ctx context.Context) error {
@@ -130,6 +168,9 @@ func (j *job) powerOn(ctx context.Context) error {
 
 	for attempt := 1; ; attempt++ {
 		err := j.send(ctx, bmc.TurnOn)
+		if j.awaitLastLogin(ctx, err) {
+			err = j.send(ctx, bmc.TurnOn)
+		}
 		if err == nil || attempt == attempts || retry.Sleep(ctx, pace) != nil {
 			return err
 		}

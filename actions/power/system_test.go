@@ -170,9 +170,13 @@ func (b *board) SetImageBoot(ctx context.Context, to bmc.Boot) (bmc.Boot, error)
 
 // A board has no HTTPS port.
 func (b *board) Certificate(context.Context) (bmc.Certificate, error) { return bmc.Certificate{}, nil }
-func (b *board) RetryLogin()                                          {}
-func (b *board) Pinned() (string, error)                              { return "", nil }
-func (b *board) Pin(string) error                                     { return errors.ErrUnsupported }
+func (b *board) RetryLogin() {
+	if b.onRetry != nil {
+		b.onRetry()
+	}
+}
+func (b *board) Pinned() (string, error) { return "", nil }
+func (b *board) Pin(string) error        { return errors.ErrUnsupported }
 
 func TestACancelledRebootIsNoRefusal(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

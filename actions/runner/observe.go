@@ -80,6 +80,9 @@ func (x *run) settled(ctx, base context.Context, s actions.Step, p *progress, ac
 	defer cancel()
 	there, seen = look(last, s, back)
 	x.saw(p.index, seen)
+	if blind(seen) && base.Err() == nil { // an earlier reading would pass for the outcome
+		x.saw(p.index, nil)
+	}
 	if acted != nil && unconfirmed(seen) != nil { // only proof cancels an error
 		return cause(ctx, base, acted)
 	}

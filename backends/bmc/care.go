@@ -23,7 +23,10 @@ func (c *Controller) RestartBMC(ctx context.Context) error {
 	return c.call(ctx, "restart BMC", actLimit, func(ctx context.Context, d driver) error {
 		err := d.restartBMC(ctx)
 		if troubleOf(err) == Silent && ctx.Err() == nil {
-			return nil
+			err = nil
+		}
+		if err == nil {
+			c.noteRestart()
 		}
 		return err
 	})

@@ -1,7 +1,9 @@
 package bmc
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"net"
 	"strconv"
 
@@ -143,6 +145,9 @@ func neither(ipmiErr, redfishErr error) error {
 		Hint: "check the address, and that IPMI over LAN or Redfish is enabled"}
 	if t := troubleOf(redfishErr); t != Refused && t != Silent {
 		out.Trouble = t
+		if r, isExplained := errors.AsType[*reason](redfishErr); isExplained && t == BadTLS {
+			out.Hint = cmp.Or(r.Hint, out.Hint)
+		}
 	} else if out.Trouble == Silent && t == Refused {
 		out.Trouble = Refused // the host is reachable
 	}

@@ -34,6 +34,7 @@ type Condition struct {
 type Fault struct {
 	Label   string // "drive Bay 1", or all of a fault in the BMC's summary
 	Text    string
+	Key     string    `json:",omitempty"` // what acknowledgements and alerts go by, if not Label
 	Health  Health    `json:",omitempty"` // "" if only the host's is known
 	Kind    string    `json:",omitempty"`
 	Watches string    `json:",omitempty"` // the kind of part, if an IPMI sensor reports the fault
@@ -41,6 +42,11 @@ type Fault struct {
 	State   PartState `json:",omitempty"`
 	ReadAt  time.Time `json:",omitzero"`
 }
+
+const rebuilding = "rebuilding"
+
+// IsRebuilding reports whether the fault is only that of a new drive that is being filled.
+func (f Fault) IsRebuilding() bool { return f.Text == f.Label+": "+rebuilding }
 
 func (r *record) summarise() *Condition {
 	c := &Condition{At: r.At, Updated: r.At, Power: r.Power}
@@ -75,6 +81,9 @@ func (r *record) summarise() *Condition {
 		}
 		if isFaulty(p) || isCurrent && p.Health == OK {
 			judged = append(judged, p.Label())
+			if listed := p.listedLabel(); listed != "" {
+				judged = append(judged, listed)
+			}
 		}
 	}
 	c.judged = unique.Make(strings.Join(judged, "\n"))
@@ -90,6 +99,7 @@ func (r *record) summarise() *Condition {
 func (p Part) asFault() Fault {
 	return Fault{
 		Label:   p.Label(),
+		Key:     p.listedLabel(),
 		Text:    p.Label() + ": " + p.DescribeHealth(),
 		Health:  p.Health,
 		Kind:    p.Kind,
@@ -137,7 +147,7 @@ func (r *record) findGap() (_ Gap, why string) {
 		return "", ""
 	}
 	if !r.Settled {
-		return GapOff, why + ": the host is off or starting"
+		return GapOff, why + ": the host is off or starting, or its BMC has just restarted"
 	}
 	if gap == GapParts {
 		why += "; to accept that, run " + advice.Command("power forget", "HOST").With("part", "NAME").String()
@@ -179,7 +189,7 @@ func (c *Condition) sanitise() {
 	}
 	for i := range c.Failed {
 		f := &c.Failed[i]
-		texts = append(texts, &f.Label, &f.Text, &f.Serial, (*string)(&f.Health), (*string)(&f.State))
+		texts = append(texts, &f.Label, &f.Key, &f.Text, &f.Serial, (*string)(&f.Health), (*string)(&f.State))
 	}
 
 	for _, text := range texts {

@@ -65,6 +65,7 @@ type Controller struct {
 	recording sync.Mutex             // taken before mu
 	recalled  fileStamp              // of the record's file; guarded by recording
 	unsaved   atomic.Pointer[record] // set while the file lacks it
+	restarted atomic.Pointer[restartRecord]
 
 	listening sync.Mutex
 	report    func(fleet.Reading) // callback of the running Watch, or nil
@@ -138,6 +139,9 @@ func (c *Controller) Switch(ctx context.Context, v Verb) error {
 	err := c.call(ctx, "switch power: "+string(v), actLimit, func(ctx context.Context, d driver) error {
 		return d.power(ctx, v)
 	})
+	if err == nil && v != SoftOff && v != ForceOff {
+		c.noteRestart()
+	}
 	c.expectChange()
 	return err
 }

@@ -129,7 +129,7 @@ func (c *Controller) recordReading(ctx context.Context, f *Facts, n *reading, er
 	}
 
 	n.power = f.Power
-	n.starting = n.starting || f.isStarting()
+	n.starting = n.starting || f.isStarting() || c.wasJustRestarted(n.at)
 	n.excuseUnpowered()
 	n.maskSecrets()
 
@@ -160,7 +160,8 @@ func (c *Controller) isStillRunning(ctx context.Context) bool {
 	defer cancel()
 
 	f, err := c.Status(ctx)
-	return err == nil && f.Power == On && !f.isStarting()
+	isRunning := err == nil && f.Power == On && !f.isStarting()
+	return isRunning && !c.reportsRestart(ctx)
 }
 
 // excuseUnpowered clears the health of what cannot work without power.

@@ -102,7 +102,7 @@ func (d *ipmi) do(ctx context.Context, again bool, f func(context.Context, *clie
 	fresh := d.session == nil
 	for {
 		if d.session == nil {
-			if err := d.open(ctx); err != nil {
+			if err := d.logins.trySecondTime(ctx, func() error { return d.open(ctx) }); err != nil {
 				return err
 			}
 		}

@@ -2,6 +2,7 @@ package bmc
 
 import (
 	"cmp"
+	"context"
 	"crypto/sha256"
 	"errors"
 	"fmt"
@@ -9,23 +10,26 @@ import (
 	"time"
 
 	"ringside/backends/base/records"
+	"ringside/backends/base/retry"
 	masking "ringside/backends/base/secrets"
 	"ringside/backends/fleet/advice"
 )
 
 // BMCs lock an account after a few refused logins, and do not say how long to wait.
 const (
-	refusedRest  = 30 * time.Minute // doubles with each further refusal, up to maxDoublings times
-	maxDoublings = 3
-	fullRest     = 20 * time.Second // for a BMC with no free session
+	refusedRest    = 30 * time.Minute // doubles with each further refusal, up to maxDoublings times
+	maxDoublings   = 3
+	fullRest       = 20 * time.Second // for a BMC with no free session
+	secondTryAfter = 3 * time.Second  // some BMCs now and then refuse a correct password
 )
 
 // loginRecord is what all of an account's processes know about the logins over one protocol.
 type loginRecord struct {
 	Method string `json:"method,omitempty"` // the one that has worked over Redfish
+	Worked string `json:"worked,omitempty"` // see shortenMark
 
 	Refused string    `json:"refused,omitempty"` // see markLogin
-	Count   int       `json:"count,omitempty"`
+	Count   int       `json:"count,omitempty"`   // without the first refusal of a login that has worked
 	At      time.Time `json:"at,omitzero"`
 	Why     string    `json:"why,omitempty"`
 	Hint    string    `json:"hint,omitempty"`
@@ -45,6 +49,9 @@ func markLogin(account string, secrets ...string) string {
 	}
 	return account
 }
+
+// shortenMark keeps only 8 bits for a login that works. A mix-up costs one more attempt.
+func shortenMark(mark string) string { return fmt.Sprintf("%.1x", sha256.Sum256([]byte(mark))) }
 
 // loginGate keeps a driver from repeating a login that was refused. The driver's turn guards it.
 type loginGate struct {
@@ -78,6 +85,9 @@ func (g *loginGate) prepare() {
 func (g *loginGate) admit(mark string, now time.Time) error {
 	g.mark = mark
 	rest := refusedRest << min(max(g.known.Count-1, 0), maxDoublings)
+	if g.owesSecondTry() {
+		rest = secondTryAfter
+	}
 	const next = "; next attempt after "
 
 	switch {
@@ -96,10 +106,24 @@ func (g *loginGate) admit(mark string, now time.Time) error {
 	return nil
 }
 
+func (g *loginGate) owesSecondTry() bool { return g.known.Refused == g.mark && g.known.Count == 0 }
+
+// trySecondTime runs attempt, which logs in. It does so again if a login that has worked is refused for the first time.
+func (g *loginGate) trySecondTime(ctx context.Context, attempt func() error) error {
+	err := attempt()
+	if troubleOf(err) != WrongPassword || g.mark == "" || !g.owesSecondTry() {
+		return err
+	}
+	if retry.Sleep(ctx, secondTryAfter) != nil { // the next call makes it
+		return err
+	}
+	return attempt()
+}
+
 // noteSuccess records a login that has worked. method is "" if it says nothing new.
 func (g *loginGate) noteSuccess(method string) {
 	g.full = nil
-	g.save(loginRecord{Method: cmp.Or(method, g.known.Method)})
+	g.save(loginRecord{Method: cmp.Or(method, g.known.Method), Worked: shortenMark(g.mark)})
 }
 
 // noteFailure records a login that has failed, and returns err.
@@ -112,10 +136,15 @@ func (g *loginGate) noteFailure(err error, now time.Time) error {
 		g.full = r
 		g.fullUntil = now.Add(fullRest)
 	case r.Trouble == WrongPassword:
+		count := g.countRefusals() + 1
+		if mayBeStray := g.known.Worked == shortenMark(g.mark) && g.known.Refused != g.mark; mayBeStray {
+			count = 0
+		}
 		g.save(loginRecord{
+			Worked:  g.known.Worked,
 			Method:  g.known.Method,
 			Refused: g.mark,
-			Count:   g.countRefusals() + 1,
+			Count:   count,
 			At:      now,
 			Why:     masking.Mask(r.Why),
 			Hint:    r.Hint,

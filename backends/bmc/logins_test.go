@@ -1,10 +1,12 @@
 package bmc
 
 import (
+	"fmt"
 	"net/http"
 	"os"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -59,5 +61,37 @@ func TestRefusedLoginsRestEverLonger(t *testing.T) {
 	}
 	if want := []int{0, 30, 90, 210, 450, 690}; !slices.Equal(attempts, want) {
 		t.Errorf("tried in the minutes %v, want %v", attempts, want)
+	}
+}
+
+func TestAPasswordThatHasWorkedGetsOneMoreTry(t *testing.T) {
+	t.Parallel()
+	for _, refusals := range []int32{1, 99} {
+		t.Run(fmt.Sprint(refusals), func(t *testing.T) {
+			t.Parallel()
+			f, dir := newFake(t, true), t.TempDir()
+			status(t, f.command(t, dir))
+
+			var refused atomic.Int32
+			f.with(func() {
+				f.first = func(w http.ResponseWriter, r *http.Request) bool {
+					if r.Method != http.MethodPost || refused.Load() == refusals {
+						return false
+					}
+					refused.Add(1)
+					w.WriteHeader(http.StatusUnauthorized)
+					return true
+				}
+			})
+
+			for i := range 3 {
+				if _, err := f.command(t, dir).Status(soon(t)); (err == nil) != (refusals == 1) {
+					t.Errorf("command %d: got %v", i, err)
+				}
+			}
+			if got, want := refused.Load(), min(refusals, 2); got != want {
+				t.Errorf("got %d failed logins, want %d", got, want)
+			}
+		})
 	}
 }

@@ -46,6 +46,7 @@ type slot struct {
 	Branch   string `json:"branch,omitempty"`    // the properties that lead to it
 	Holder   string `json:"holder,omitempty"`    // the Place of the part that contains it
 	Alias    string `json:"alias,omitempty"`     // its name in another branch
+	Listed   string `json:"listed,omitempty"`    // its name by its place in a list, if Name is a better one
 	BySerial bool   `json:"by_serial,omitempty"` // another branch may have only its serial number in common
 	Watches  string `json:"watches,omitempty"`   // the kind of part that a sensor is for
 	Occupied bool   `json:"occupied,omitempty"`  // the sensor has reported its part as present
@@ -88,6 +89,17 @@ func (p Part) Label() string {
 	return p.Name
 }
 
+// listedName stays the same when a part is replaced, and is the name that releases up to 0.6 have stored.
+func (p Part) listedName() string { return cmp.Or(p.slot.Listed, p.Name) }
+
+// listedLabel returns "" if it is the same as Label.
+func (p Part) listedLabel() string {
+	if p.slot.Listed == "" {
+		return ""
+	}
+	return Part{Kind: p.Kind, Name: p.slot.Listed}.Label()
+}
+
 // DescribeHealth leaves out readings, so that the text stays the same while the fault does.
 func (p Part) DescribeHealth() string {
 	if p.State == Missing {
@@ -102,7 +114,7 @@ var numberInName = lazyregexp.New(`[0-9]+`)
 // most parts, and both protocols have sensors for them.
 func (p Part) repeats(earlier Part) bool {
 	sameSerial := p.Serial != "" && p.Serial == earlier.Serial
-	sameName := strings.EqualFold(earlier.Name, p.Name) || earlier.slot.Alias == p.Name || earlier.Name == p.slot.Alias
+	sameName := strings.EqualFold(earlier.listedName(), p.listedName()) || earlier.slot.Alias == p.Name || earlier.Name == p.slot.Alias
 
 	switch {
 	case p.Kind != earlier.Kind && p.Kind != kindSensor:
@@ -113,14 +125,16 @@ func (p Part) repeats(earlier Part) bool {
 		return p.Serial == "" || sameSerial
 	case p.slot.Watches == kindSupply && earlier.Kind == kindSupply:
 		number := numberInName.FindStringSubmatch(p.Name)
-		return number != nil && slices.Equal(number, numberInName.FindStringSubmatch(earlier.Name))
+		printed, _, _ := strings.Cut(earlier.Name, " (") // see nameByPlace
+		return number != nil && slices.Equal(number, numberInName.FindStringSubmatch(printed))
 	}
 	return sameSerial && (p.slot.BySerial || earlier.slot.BySerial)
 }
 
 // sumsUp reports whether p's fault may be no more than that of a part within it.
 func (p Part) sumsUp(inner Part) bool {
-	if p.Detail != "" || p.Source != inner.Source || !isFaulty(inner) {
+	hasOwnCause := p.Detail != "" && p.Kind != kindSubsystem
+	if hasOwnCause || p.Source != inner.Source || !isFaulty(inner) {
 		return false
 	}
 
@@ -149,4 +163,10 @@ func foldParts(parts []Part) (folded []Part) {
 
 	slices.SortStableFunc(folded, func(a, b Part) int { return max(0, b.Health.rank()) - max(0, a.Health.rank()) })
 	return folded
+}
+
+// isSerial rules out what BMCs report in place of a serial number.
+func isSerial(text string) bool {
+	fillers := []string{"", "n/a", "na", "none", "unknown", "not available", "not specified"}
+	return !slices.Contains(fillers, strings.ToLower(strings.Trim(text, "0 ")))
 }

@@ -81,6 +81,11 @@ func (r record) merge(n *reading) record {
 	var parts, repaired []Part
 	for i, was := range r.Parts {
 		now, stays := n.follow(was, successors[i], settled)
+		if successors[i] == nil && now.State != "" {
+			if twin := r.findTwin(was, n); twin != nil {
+				now, stays = was.yieldTo(*twin, now.State)
+			}
+		}
 		if stays {
 			parts = append(parts, now)
 		}
@@ -175,6 +180,39 @@ func (n *reading) follow(was Part, now *Part, settled bool) (_ Part, stays bool)
 	return was.lose(Unread, settled)
 }
 
+// findTwin returns the reading's part with p's serial number, which the BMC lists in another place, or nil.
+func (r record) findTwin(p Part, n *reading) *Part {
+	isNeighbour := func(other Part) bool {
+		inSameList := other.slot.Branch == p.slot.Branch && other.slot.Holder == p.slot.Holder
+		return inSameList && other.Serial == p.Serial && other != p
+	}
+	if !isSerial(p.Serial) || slices.ContainsFunc(r.Parts, isNeighbour) { // a shared number identifies nothing
+		return nil
+	}
+
+	for i, other := range n.parts {
+		if other.Serial == p.Serial && other.Kind == p.Kind {
+			return &n.parts[i]
+		}
+	}
+	return nil
+}
+
+// yieldTo drops a view of a part that the reading lacks, if another view can speak for it. A fault
+// needs its own view to be gone, and not just unread.
+func (p Part) yieldTo(twin Part, state PartState) (_ Part, stays bool) {
+	if p.Detail == string(Missing) {
+		p.Health, p.Detail = OK, ""
+	}
+
+	isJudged := twin.Health != "" && !twin.offline
+	if p.Health == "" || isJudged && (!isFaulty(p) || state == Missing) {
+		return twin, false
+	}
+	p.State = Unread
+	return p, true
+}
+
 // lose marks a part whose health the reading lacks. Only a settled host shows that a part has gone.
 func (p Part) lose(state PartState, settled bool) (_ Part, stays bool) {
 	switch {
@@ -207,6 +245,9 @@ func pairParts(recorded []Part, n *reading) (successors []*Part, added []Part) {
 			return was.Serial != "" && was.Serial == now.Serial && was.slot.Branch == now.slot.Branch && hasLeft(was)
 		},
 		func(was, now Part) bool { return was.slot.Place == now.slot.Place && was.Name == now.Name },
+		func(was, now Part) bool {
+			return was.slot.Place == now.slot.Place && was.listedName() == now.listedName()
+		},
 		func(was, now Part) bool { return was.Name == now.Name && hasLeft(was) },
 		func(was, now Part) bool {
 			return was.slot.Place == now.slot.Place && !strings.Contains(was.slot.Place, "#")

@@ -105,7 +105,7 @@ func (n *reading) maskSecrets() {
 	n.unread = masking.Mask(n.unread)
 	for i := range n.parts {
 		p := &n.parts[i]
-		for _, text := range []*string{&p.Name, &p.Model, &p.Serial, &p.Firmware, &p.Detail, &p.slot.Alias} {
+		for _, text := range []*string{&p.Name, &p.Model, &p.Serial, &p.Firmware, &p.Detail, &p.slot.Alias, &p.slot.Listed} {
 			*text = masking.Mask(*text)
 		}
 	}

@@ -1,6 +1,7 @@
 package bmc
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"strings"
@@ -142,6 +143,12 @@ func TestPartsAcrossCommands(t *testing.T) {
 	hpeBlames := func(name string) object {
 		return object{"Oem": object{"Hpe": object{"AggregateHealthStatus": object{name: partWith("", "", "Warning")}}}}
 	}
+	numbered := func(name, health string) object {
+		return object{"Name": name, "SerialNumber": "S3", "Status": object{"Health": health}}
+	}
+	restartedAt := func(clock string) object {
+		return object{"DateTime": "2020-01-01T12:00:00Z", "LastResetTime": "2020-01-01T" + clock + ":00Z"}
+	}
 	const dead = "critical [drive Bay 3: critical]"
 	healthy, fails := step{nil, "ok []"}, step{object{"drive": bay("Critical")}, dead}
 
@@ -156,6 +163,29 @@ func TestPartsAcrossCommands(t *testing.T) {
 		"a good drive is pulled":         {healthy, {object{"drive": partWith("Bay 3", "Absent", "")}, "warning [drive Bay 3: missing]"}, {object{"drive": bay("OK")}, "ok []"}},
 		"the host is off, and starts":    {healthy, {object{"PowerState": "Off", "storage": listing()}, "[] off"}, {object{"PowerState": "On"}, "[] off"}},
 		"the host tests itself":          {healthy, {object{"BootProgress": object{"LastState": "BusInitializationStarted"}, "storage": listing()}, "[] off"}},
+		"an iLO is discovering devices": {
+			healthy,
+			{object{"Oem": object{"Hpe": object{"DeviceDiscoveryComplete": object{"DeviceDiscovery": "Busy"}}}, "storage": listing()}, "[] off"},
+		},
+		"somebody has restarted the BMC": {
+			{object{"Links": object{"ManagedBy": []any{linkTo("/redfish/bmc")}}, "bmc": restartedAt("11:58")}, "ok []"},
+			{object{"storage": listing()}, "[] off"},
+			{object{"bmc": restartedAt("11:50")}, "warning [drive Bay 3: missing]"},
+		},
+		"one of two views of a drive ends": {
+			{object{"SimpleStorage": object{"Devices": []any{numbered("Disk 7", "OK")}}}, "ok []"},
+			{object{"SimpleStorage": object{}}, "ok []"},
+			{object{"storage": listing()}, "warning [drive Bay 3: missing]"},
+		},
+		"the other view has no health": {
+			{object{"SimpleStorage": object{"Devices": []any{numbered("Disk 7", "")}}, "drive": numbered("Bay 3", "Critical")}, dead},
+			{object{"storage": listing()}, dead},
+		},
+		"a port has no link": {
+			{object{"NetworkAdapters": linkTo("/redfish/nics"), "nics": object{"Members": []any{linkTo("/redfish/nic")}}}, "ok []"},
+			{hpeBlames("Network"), "warning [subsystem Network: warning]"},
+			{object{"nic": object{"Name": "331i", "PhysicalPorts": []any{object{"LinkStatus": "LinkUp"}, object{"LinkStatus": "LinkDown"}}}}, "warning [subsystem Network: 331i port 2 has no link]"},
+		},
 		"a healthy namesake ends nothing": {
 			{object{"storage": listing("drive", "twin"), "drive": bay("Critical"), "twin": bay("OK")}, dead},
 			{object{"storage": listing("twin")}, "critical [drive Bay 3: missing]"},
@@ -296,6 +326,43 @@ func TestDeadDriveOutOfServiceIsListedOnce(t *testing.T) {
 		}
 		if len(got) != 1 || got[0] != Critical {
 			t.Errorf("%v: got %v, want one critical drive", drive, got)
+		}
+	}
+}
+
+func TestNoPartIsMissingJustAfterAReset(t *testing.T) {
+	t.Parallel()
+	f, dir := newServer(t), t.TempDir()
+	c := f.command(t, dir)
+	c.AddParts(soon(t), status(t, c), Whole)
+	must(t, c.Switch(soon(t), Reset))
+	f.with(func() { f.tree["/redfish/drive"] = partWith("Bay 3", "Absent", "") })
+
+	c = f.command(t, dir)
+	if got := describeHealth(c.AddParts(soon(t), status(t, c), Whole)); got != "[] off" {
+		t.Errorf("got %q, want the drive to be unread", got)
+	}
+	if c.wasJustRestarted(time.Now().Add(startsFor)) {
+		t.Error("the reset excuses missing parts for good")
+	}
+}
+
+func TestASupplyIsNotNamedByItsIndex(t *testing.T) {
+	for fields, want := range map[string]string{
+		`"Oem": {"Hpe": {"BayNumber": 2}}`:       "Supply Bay 2",
+		`"SerialNumber": "X7"`:                   "Supply (serial X7)",
+		`"SerialNumber": "N/A"`:                  "Supply (list index 1)",
+		`"@odata.id": "/Power#/PowerSupplies/0"`: "Supply 1",
+	} {
+		var c component
+		must(t, decode([]byte(`{"Name": "Supply", "MemberId": "1", "Status": {"Health": "Critical"}, `+fields+`}`), &c))
+		p := c.part(kindSupply)
+		p.slot.Place = "/Power#PowerSupplies"
+
+		stored := record{Parts: []Part{{Kind: kindSupply, Name: "Supply 1", Health: Critical, slot: slot{Place: p.slot.Place}}}}
+		r := stored.merge(&reading{at: time.Now(), power: On, parts: []Part{p}})
+		if got := r.summarise().Failed; len(got) != 1 || got[0].Label != want || cmp.Or(got[0].Key, want) != "Supply 1" {
+			t.Errorf("%s: got %+v, want only %q, with its stored key", fields, got, want)
 		}
 	}
 }

@@ -113,8 +113,12 @@ type computerSystem struct {
 		HPE struct {
 			AutoOn    string `json:"PowerAutoOn"`
 			PostState string
+			Discovery discovery `json:"DeviceDiscoveryComplete"`
 		} `json:"Hpe"`
-		HP struct{ PostState string } `json:"Hp"`
+		HP struct {
+			PostState string
+			Discovery discovery `json:"DeviceDiscoveryComplete"`
+		} `json:"Hp"`
 	} `json:"Oem"`
 }
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"ringside/backends/base/sanitize"
@@ -23,6 +24,9 @@ type component struct {
 	Index                                                           int
 	DiskDriveStatusReasons                                          []string
 	Status                                                          statusOf
+	StatusIndicator                                                 string
+	Operations                                                      []struct{ Operation, OperationName string }
+	OEM                                                             struct{ HPE, HP struct{ BayNumber int } }
 	FailurePredicted                                                bool
 	Reading, ReadingCelsius, ReadingVolts                           *float64
 	ReadingType                                                     string
@@ -115,7 +119,9 @@ func (c component) part(kind string) Part {
 
 	// Many BMCs give all their supplies or drives one name, which then has no number.
 	p.Name = cmp.Or(tidy(cmp.Or(c.PhysicalLocation.PartLocation.ServiceLabel, c.DeviceLocator, c.Socket)), p.listedAs)
-	if kind != kindSensor && kind != "redundancy" && !strings.ContainsAny(p.Name, "0123456789") && p.Name != p.id {
+	plain := p.Name
+	lacksNumber := !strings.ContainsAny(p.Name, digits) && p.Name != p.id
+	if lacksNumber && kind != kindSensor && kind != "redundancy" {
 		p.Name = strings.TrimSpace(p.Name + " " + p.id)
 	}
 
@@ -135,6 +141,11 @@ func (c component) part(kind string) Part {
 		p.Name = place
 		p.slot.BySerial = true
 	}
+	isInList := kind == kindSupply || kind == "fan"
+	if place := c.nameByPlace(); place != "" && lacksNumber && isInList {
+		p.slot.Listed = p.Name
+		p.Name = strings.TrimSpace(plain + " " + place)
+	}
 	if kind == kindFirmware {
 		p.Firmware = tidy(c.Version)
 	}
@@ -145,6 +156,8 @@ func (c component) part(kind string) Part {
 	switch {
 	case c.FailurePredicted:
 		p.Health, p.Detail = worse(p.Health, Warning), "failure predicted"
+	case kind == kindDrive && p.Health == Warning && c.isRebuilding():
+		p.Detail = rebuilding
 	case c.PhysicalSecurity.IntrusionSensor == "HardwareIntrusion" && isFaulty(p):
 		p.Detail = "intrusion"
 	case isFaulty(p) && len(c.Status.Conditions) > 0:
@@ -153,6 +166,37 @@ func (c component) part(kind string) Part {
 		p.Detail = tidy(strings.Join(c.DiskDriveStatusReasons, ", "))
 	}
 	return p
+}
+
+const digits = "0123456789"
+
+// nameByPlace returns what tells a part from its namesakes on the machine, or "" if its ID may do that.
+// A list's index starts at 0, and the bays at 1, so it would get the wrong part pulled.
+func (c component) nameByPlace() string {
+	if bay := cmp.Or(c.OEM.HPE.BayNumber, c.OEM.HP.BayNumber); bay > 0 {
+		return fmt.Sprint("Bay ", bay)
+	}
+
+	_, notNumber := strconv.Atoi(c.MemberID)
+	isIndex := notNumber == nil && (c.Path == "" || strings.HasSuffix(c.Path, "/"+c.MemberID))
+	var location struct{ PartLocation struct{ ServiceLabel string } }
+	switch {
+	case c.hasOwnPath() || !isIndex:
+		return ""
+	case decode(c.Location, &location) == nil && strings.ContainsAny(location.PartLocation.ServiceLabel, digits):
+		return tidy(location.PartLocation.ServiceLabel)
+	case isSerial(tidy(c.SerialNumber)):
+		return "(serial " + tidy(c.SerialNumber) + ")"
+	}
+	return "(list index " + c.MemberID + ")"
+}
+
+func (c component) isRebuilding() bool {
+	signs := append([]string{c.StatusIndicator}, c.DiskDriveStatusReasons...)
+	for _, o := range c.Operations {
+		signs = append(signs, o.Operation, o.OperationName)
+	}
+	return slices.Contains(signs, "Rebuild") || slices.Contains(signs, "Rebuilding")
 }
 
 // describeLocation turns HPE's "1I:3:2" into "Port 1I Box 3 Bay 2". It returns "" for other vendors.

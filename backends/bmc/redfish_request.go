@@ -83,6 +83,16 @@ func (d *redfish) ask(ctx context.Context, r request, out any) (answer, error) {
 		d.last = nil
 		d.known.Unlock()
 	}
+
+	var a answer
+	err := d.logins.trySecondTime(ctx, func() (err error) {
+		a, err = d.sendLoggedIn(ctx, r, out)
+		return err
+	})
+	return a, err
+}
+
+func (d *redfish) sendLoggedIn(ctx context.Context, r request, out any) (answer, error) {
 	fresh := d.login.none()
 	for {
 		if d.login.none() {

@@ -55,7 +55,7 @@ func (d *redfish) walkParts(ctx context.Context, n *reading) *walk {
 	self = trimPath(self)
 	w.read[self] = text
 	w.expansion = root.expansion()
-	n.starting = system.isInSelfTest()
+	n.starting = system.isInSelfTest() || system.OEM.HPE.Discovery.isBusy() || system.OEM.HP.Discovery.isBusy()
 
 	listChassis := sync.OnceValues(func() ([]string, bool) { return w.listChassis(ctx, self, system.Links.Chassis, root.Chassis) })
 	for i := 0; i < len(n.pieces) && w.failed == nil; i++ {
@@ -106,6 +106,9 @@ func (w *walk) readSection(ctx context.Context, self string, listChassis func() 
 	if w.piece.section == sectionSupplies {
 		w.follow(ctx, system, inSystem, systemBatteries)
 		for _, p := range listSubsystems(system) {
+			if p.Name == "Network" && isFaulty(p) {
+				p.Detail = w.describeFaultyPorts(ctx, append([]string{self}, paths...))
+			}
 			w.add(p, slot{Place: self + "#Oem", Branch: kindSubsystem})
 		}
 	}
