@@ -100,7 +100,10 @@ func FindOverfilled(f swift.Forecast) []swift.Fill {
 
 // DescribeOverfilled needs at least one disk.
 func DescribeOverfilled(disks []swift.Fill) string {
-	text := fmt.Sprintf("%s would be about %.0f%% full (now %.0f%%)", disks[0].Disk.Label(), 100*disks[0].After, 100*disks[0].Before)
+	text := fmt.Sprintf("%s would be %s full (now %.0f%%)", disks[0].Disk.Label(), describeFill(disks[0]), 100*disks[0].Before)
+	if disks[0].AtMost {
+		text += ", depending on which policy holds the data"
+	}
 	if len(disks) > 1 {
 		text += fmt.Sprintf(", and %s over %.0f%%", human.Count(len(disks)-1, "more disk"), 100*FullLimit)
 	}
@@ -114,6 +117,13 @@ func DescribeForecast(f swift.Forecast) string {
 	}
 
 	now := slices.MaxFunc(f.Fills, func(a, b swift.Fill) int { return cmp.Compare(a.Before, b.Before) })
-	return fmt.Sprintf("moves about %s; the fullest disk afterwards is %s, at about %.0f%% (now %s, at %.0f%%)",
-		human.Size(int64(f.Moved)), f.Fills[0].Disk.Label(), 100*f.Fills[0].After, now.Disk.Label(), 100*now.Before)
+	return fmt.Sprintf("moves about %s; the fullest disk afterwards is %s, at %s (now %s, at %.0f%%)",
+		human.Size(int64(f.Moved)), f.Fills[0].Disk.Label(), describeFill(f.Fills[0]), now.Disk.Label(), 100*now.Before)
+}
+
+func describeFill(f swift.Fill) string {
+	if f.AtMost {
+		return fmt.Sprintf("up to %.0f%%", 100*f.After)
+	}
+	return fmt.Sprintf("about %.0f%%", 100*f.After)
 }

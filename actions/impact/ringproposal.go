@@ -27,7 +27,11 @@ func JudgeEffect(l *swift.Outlook, v *swift.PolicyView, effect swift.PushEffect,
 
 	sameEverywhere(o, &p)
 	if p.Safe == No {
-		p.say(No, "compare with the ring that the nodes have, or finish its push first")
+		remedy := "compare with the ring that the nodes have"
+		if delivery := AdviseDelivery(o, v.Ring.Name); delivery != nil {
+			remedy += ", or finish its push first: " + delivery.String()
+		}
+		p.say(No, "%s", remedy)
 		return p
 	}
 
@@ -49,6 +53,8 @@ func (p *Push) checkRemainingCopies(e swift.PushEffect) {
 	remedy := "move fewer replicas at once, and drain a disk before you remove it"
 	if p.Policy.Off.Len() > 0 {
 		remedy = "first bring back the dead disks, or push a ring that only removes them"
+	} else if obstacles := p.listObstacles(); obstacles != nil {
+		remedy = joinObstacles(obstacles)
 	} else if p.Waiting > 0 {
 		remedy = "wait until the last move has arrived"
 	} else if slices.ContainsFunc(p.Policy.At, func(d *swift.DeviceView) bool { return d != nil && d.Damage != nil }) {
@@ -115,7 +121,8 @@ func DescribeFailingReplication(o *swift.Overview, v *swift.PolicyView) string {
 		pass := n.Facts.Replication.Of(v.Ring.Kind).Value
 		failed := o.FailedTransfers(n, v.Ring, isObstructed) && !pass.RarelyFails()
 		stuck := usesRsync && pass.Stuck() && !anyObstacle
-		if (failed || stuck) && !slices.ContainsFunc(n.Devices, isDamaged) {
+		failsOnOwnDisk := slices.ContainsFunc(n.Devices, isDamaged) || slices.ContainsFunc(n.Devices, (*swift.DeviceView).RefusesWrites)
+		if (failed || stuck) && !failsOnOwnDisk {
 			failing = append(failing, n.Label())
 		}
 

@@ -124,6 +124,9 @@ func sameEverywhere(o *swift.Overview, p *Push) {
 			if x.State == swift.Up {
 				remedy = "; add recon to the proxy's pipeline, or give its host ssh: and this address as ip:"
 			}
+			if x.State == swift.Up && x.Facts != nil && x.Facts.SSHFailure != "" {
+				remedy = "; it has no recon, and reading it over SSH failed: " + x.Facts.SSHFailure
+			}
 		}
 	}
 	if len(silent) > 0 {

@@ -20,7 +20,7 @@ func ClusterTarget(c fleet.Cluster) fleet.Target {
 const (
 	PassLimit  = 3 * time.Hour      // age of the oldest completed replication pass
 	FullWithin = 3 * 24 * time.Hour // projected time until a disk is full
-	FullLimit  = 0.95               // fraction of a disk's size
+	FullLimit  = swift.FullLimit    // fraction of a disk's size
 	DriftLimit = 5 * time.Second    // clock drift on a node; Swift orders writes by timestamp
 	asyncLimit = 100                // threshold for async pendings that are not draining
 	asyncLeast = 10                 // likewise, on a node that had almost none
@@ -46,7 +46,7 @@ type cluster struct {
 
 // clusterLooks lists the checks, one for each kind of problem.
 var clusterLooks = []func(*cluster){
-	unreadRings, unmatchedNodes, lostPartitions, silentNodes, deadServers, badDisks, damagedDisks, emptyDisks, stuckRebalances, fullDisks, driftingConf, staleRings, oldPasses, wrongClocks,
+	unreadRings, unmatchedNodes, lostPartitions, silentNodes, deadServers, badDisks, damagedDisks, emptyDisks, stuckRebalances, fullDisks, driftingConf, staleRings, returnedNodes, oldPasses, wrongClocks,
 	waitingUpdates, absentCounts, staleCounts, failingDaemons, idleReplicators, skippingReplicators, unservedReplication, failingReplication, driveErrors, oddProxies, deafProxies, openLinks,
 }
 

@@ -1,7 +1,11 @@
 package impact
 
 import (
+	"cmp"
+	"maps"
 	"slices"
+	"strings"
+	"time"
 
 	"ringside/backends/fleet/advice"
 	"ringside/backends/swift"
@@ -48,4 +52,23 @@ func DepartedLoss(o *swift.Overview, names []string) []Loss {
 	}
 	disks = slices.Compact(slices.Sorted(slices.Values(disks)))
 	return []Loss{loss("partitions/undrained", level, o.Cluster.Name, text+some(disks)).affecting(disks).advise("; see ", advice.Command("swift settled", o.Cluster.Name))}
+}
+
+// returnedNodes reports the former nodes that run Swift with an older ring.
+func returnedNodes(l *cluster) {
+	if l.o.Placement == nil {
+		return
+	}
+
+	for _, node := range slices.Sorted(maps.Keys(l.o.Placement.Former)) {
+		older := l.o.Placement.Former[node].Older
+		if _, isMember := l.o.Node(node); older == nil || isMember {
+			continue
+		}
+
+		label := cmp.Or(l.o.HostOfMember(node), node)
+		l.add("returned/"+node, Warning, time.Time{}, "deleted objects may come back: the removed "+label+" runs with old rings",
+			"it serves an older version of "+strings.Join(older, ", "),
+			"stop Swift on "+label+"; wipe its disks, unless its removal gave up last copies")
+	}
 }

@@ -101,9 +101,11 @@ func fullDisks(l *cluster) {
 		const do = "add disks or move weight elsewhere: a full disk returns 507 and writes go to handoffs"
 		for _, d := range list {
 			l.on(d.Node, id+"/"+d.Name, s, time.Time{}, "disk "+d.Name+" is "+one(d), fmt.Sprintf("%.1f GB of %.1f GB left", float64(d.Usage.Avail)/(1<<30), float64(d.Usage.Size)/(1<<30)), do)
+			l.offer("add disks, or lower its weight", AdviseRelief(l.o, d))
 		}
 		if len(list) > 1 {
 			l.add(id, s, time.Time{}, fmt.Sprintf("%d disks are %s", len(list), many), some(diskNames(list))+"; the first is "+one(list[0]), do)
+			l.offer("add disks, or lower their weight", AdviseRelief(l.o, list...))
 			l.group(len(list))
 		}
 	}

@@ -53,6 +53,9 @@ func staleRings(l *cluster) {
 			if len(x.list) > 0 {
 				l.add(x.id+"/"+a.Name, Critical, time.Time{}, owners(l.names(x.list))+" "+x.what, some(l.names(x.list))+"; "+x.why, "copy the ring there")
 				l.affecting(l.names(x.list))
+				if x.id == "missing" {
+					l.offer("deliver it", AdviseDelivery(l.o, a.Name))
+				}
 			}
 		}
 		major := a.Majority()
@@ -70,6 +73,7 @@ func staleRings(l *cluster) {
 			}
 			l.add("stale/"+a.Name, Warning, time.Time{}, text, some(l.names(who))+most(major), "push the ring to all nodes and proxies, then compare again")
 			l.affecting(l.names(who))
+			l.offer("finish its push", AdviseDelivery(l.o, a.Name))
 		}
 		if a.OursDiffers() {
 			l.add("ours/"+a.Name, Warning, time.Time{}, "our "+a.Name+" ring file differs from the majority",

@@ -41,6 +41,22 @@ func (a Agreement) OursDiffers() bool {
 	return a.Ours != "" && len(a.Groups) > 0 && a.Groups[0].MD5 != a.Ours
 }
 
+// IsOursServed reports whether any member has our copy.
+func (a Agreement) IsOursServed() bool {
+	return slices.ContainsFunc(a.Groups, func(g Group) bool { return g.MD5 == a.Ours })
+}
+
+// ListWithoutOurs returns the members that report another copy than ours, or none.
+func (a Agreement) ListWithoutOurs() []string {
+	members := slices.Clone(a.Missing)
+	for _, g := range a.Groups {
+		if g.MD5 != a.Ours {
+			members = append(members, g.Members...)
+		}
+	}
+	return members
+}
+
 // agreements compares the rings and swift.conf across all nodes and proxies. A node needs
 // only the rings it has devices in; a proxy needs them all.
 func (o *Overview) agreements() {

@@ -316,6 +316,11 @@ func (c *Cluster) Recheck(ctx context.Context, report func(fleet.Reading)) {
 	}
 }
 
+// ReadRings reads the rings and builders, and asks no node.
+func (c *Cluster) ReadRings(ctx context.Context) (*Rings, error) {
+	return c.forOneReading().rings.read(ctx, func(fleet.Reading) {})
+}
+
 // remember saves the nodes' history.
 func (c *Cluster) remember() {
 	if r := c.rings.seen(); r != nil {

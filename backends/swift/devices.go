@@ -250,3 +250,8 @@ func (d *DeviceView) peers() (rings string, weight float64) {
 	}
 	return rings, weight
 }
+
+// HasSpareDisk reports whether a node has a mounted disk that is in no ring.
+func (o *Overview) HasSpareDisk(n *NodeView) bool {
+	return slices.ContainsFunc(o.Strays, func(s Stray) bool { return s.Node == n && s.Mounted })
+}

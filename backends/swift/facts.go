@@ -303,4 +303,6 @@ type Proxy struct {
 	RingMD5   Timed[map[string]string] // by ring name
 	SwiftConf Timed[string]
 	Insecure  string // why TLS is unverified; "" if verified or plain HTTP
+
+	SSHFailure string // why its rings could not be read over SSH, if its host has a login
 }

@@ -232,6 +232,10 @@ func (p *proxy) readRingsOverSSH(ctx context.Context) {
 	defer cancel()
 
 	found, err := p.cluster.readHoldings(ctx, p.cluster.findProxyHost(p.url), holdingsRequest{})
+	p.facts.SSHFailure = ""
+	if err != nil && !errors.Is(err, errNoSSH) {
+		p.facts.SSHFailure = why(err)
+	}
 	if err != nil || len(found.sums) == 0 {
 		return // the error of recon stands
 	}

@@ -32,6 +32,7 @@ type inspector struct {
 	report  func(fleet.Reading)
 	memo    Memo
 	last    *Placement
+	watches bool // it serves Watch, and not a single question
 
 	mu      sync.Mutex
 	entries map[string]Entry
@@ -65,6 +66,7 @@ func (in *inspector) join() *Overview {
 
 // watch logs in to the nodes only while there is a sign that data moves.
 func (in *inspector) watch(ctx context.Context) {
+	in.watches = true
 	for goOn := in.awaitNodes(ctx); goOn; goOn = retry.Rest(ctx, inspectEvery, nil) {
 		in.update(ctx, Question{Depth: remembering})
 		wasRefused := in.last != nil && in.last.Failed && in.last.Took < glanceLimit
@@ -124,6 +126,9 @@ func (in *inspector) update(ctx context.Context, q Question) {
 	saved := c.memory.loadPlacement(in.last)
 	next := c.carryOver(ctx, o, saved, q)
 	o.Placement = next
+	if in.watches || q.Depth == Glance {
+		c.askFormerNodes(ctx, o, next.Former)
+	}
 	if q.isDue(o, next) {
 		if next.Tried.IsZero() { // a new move must outlive a reading that is killed
 			c.memory.savePlacement(next)

@@ -47,6 +47,7 @@ func (c *Cluster) carryOver(ctx context.Context, o *Overview, saved *Placement, 
 		r.Bare = countBarePartitions(v)
 		next.Rings[v.Ring.Name] = r
 	}
+	next.trackFormerNodes(o)
 	return &next
 }
 

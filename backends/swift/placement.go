@@ -24,8 +24,9 @@ type Placement struct {
 	// Drained has the disks without partitions that were read, by ID, and the directories in which
 	// each still has something.
 	Drained    map[string][]string
-	Unwritable map[string]string // see DeviceView; by disk ID
-	Roots      map[string]string // where each node mounts its disks, for when it has left the rings
+	Unwritable map[string]string     // see DeviceView; by disk ID
+	Roots      map[string]string     // where each node mounts its disks, for when it has left the rings
+	Former     map[string]FormerNode `json:",omitempty"` // by address
 
 	Tried  time.Time // when the last reading of the disks ended
 	Took   time.Duration

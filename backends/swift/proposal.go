@@ -207,7 +207,7 @@ func (e *PushEffect) addMove(v *PolicyView, record *RingPlacement, part int, lea
 		e.Unreadable++
 	case whole > 1:
 		e.Several++
-	case whole > 0 && record.Late.Has(part):
+	case whole > 0 && record.Late.Has(part) && record.findRefusers(v, part) == nil:
 		e.Overtaken++
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"net"
 	"slices"
+	"strings"
 )
 
 // disksByPartition lists disk IDs for some partitions. The lists are sorted, and never modified.
@@ -54,8 +55,14 @@ func (m *disksByPartition) UnmarshalJSON(text []byte) error {
 // HostOfDisk returns the fleet's name for a disk's node, also after it has left the rings, or "".
 func (o *Overview) HostOfDisk(id string) string {
 	node, _, _ := cutLast(id, "/")
-	address, _, _ := net.SplitHostPort(node)
-	return cmp.Or(o.hosts[node], o.hosts[address])
+	return o.HostOfMember(node)
+}
+
+// HostOfMember returns the fleet's name for a member of an Agreement or a former node, or "".
+func (o *Overview) HostOfMember(member string) string {
+	member, _, _ = strings.Cut(strings.TrimPrefix(member, ProxyMember), "/")
+	address, _, _ := net.SplitHostPort(member)
+	return cmp.Or(o.hosts[member], o.hosts[address])
 }
 
 // LabelDisk is like DeviceView.Label, for a disk that may have left the rings.

@@ -53,6 +53,12 @@ func (all Systems) NextStep(f *fleet.Fleet, p impact.Problem) NextStep {
 		if a.Action == "" {
 			return NextStep{does, Command(a.Argv())}
 		}
+		switch a.Action {
+		case "rings.drain":
+			does = "lower its weight"
+		case "rings.add":
+			does = "deliver the rings"
+		}
 		return NextStep{does, ActOn(a)}
 	}
 

@@ -61,15 +61,16 @@ func (g goal) buildRound(ctx context.Context, tool builder, files swift.RingFile
 
 // buildRing returns nil if the ring needs no round, or would gain nothing by one.
 func (g goal) buildRing(ctx context.Context, tool builder, files swift.RingFiles, o *swift.Overview, v *swift.PolicyView) (swift.RingFiles, error) {
-	commands, name := g.listCommands(o, v), v.Ring.Name
+	commands := g.listCommands(o, v)
 	if commands == nil {
 		return nil, nil
 	}
-	built, err := tool.RunBuilder(ctx, name, files[name+builderSuffix], commands)
-	if err != nil {
-		return nil, err
+	built, next, err := runCommands(ctx, tool, files, v, commands)
+	if err == nil && g.burdensFullDisk(v.Ring, next.Ring) {
+		if sparing := g.listSparingCommands(o, v, next.Ring); sparing != nil {
+			built, next, err = runCommands(ctx, tool, files, v, sparing)
+		}
 	}
-	next, err := parsePolicy(v.Ring, built)
 	if err != nil {
 		return nil, err
 	}
@@ -79,10 +80,23 @@ func (g goal) buildRing(ctx context.Context, tool builder, files swift.RingFiles
 	if !keepsSettings || next.Builder.Hints(next.Ring.Ring, o.Now).Obsolete || !maps.Equal(weights, g.expectWeights(o, v)) {
 		return nil, errors.New("swift-ring-builder made another ring than it was asked for")
 	}
-	if onlyRebalanced := maps.Equal(weights, weighDisks(v.Ring)); onlyRebalanced && g.countOwed(next.Ring) >= g.countOwed(v.Ring) {
+
+	onlyRebalanced := maps.Equal(weights, weighDisks(v.Ring))
+	getsCloser := g.countOwed(next.Ring) < g.countOwed(v.Ring) || slices.Contains(g.crowded, v.Ring.Name)
+	if onlyRebalanced && !getsCloser && !g.spreadsReplicas(v.Ring, next.Ring) {
 		return nil, nil
 	}
 	return built, nil
+}
+
+// runCommands returns a ring's new files, and what they contain.
+func runCommands(ctx context.Context, tool builder, files swift.RingFiles, v *swift.PolicyView, commands [][]string) (swift.RingFiles, *swift.PolicyView, error) {
+	built, err := tool.RunBuilder(ctx, v.Ring.Name, files[v.Ring.Name+builderSuffix], commands)
+	if err != nil {
+		return nil, nil, err
+	}
+	next, err := parsePolicy(v.Ring, built)
+	return built, next, err
 }
 
 // parsePolicy returns another version of a ring, and its builder.
@@ -151,23 +165,43 @@ func formatDevice(d ring.Device) string {
 // frozenHours is more than a builder can count, so it moves only the replicas of removed disks.
 const frozenHours = "256"
 
-// listCommands returns all of the builder's commands for a ring's next round, or nil.
-func (g goal) listCommands(o *swift.Overview, v *swift.PolicyView) [][]string {
+// whileFrozen returns commands whose rebalances move no replica of a disk that stays.
+func whileFrozen(v *swift.PolicyView, commands ...[]string) [][]string {
+	return slices.Concat([][]string{{"set_min_part_hours", frozenHours}}, commands, [][]string{{"set_min_part_hours", strconv.Itoa(v.Builder.MinPartHours)}})
+}
+
+func spellRebalance(v *swift.PolicyView) []string {
 	// --force saves a small change too; min_part_hours still holds. With a seed, the run builds the rings that its plan has judged.
 	rebalance := []string{"rebalance", "--force", "--seed", "1"}
 	if format := v.Ring.File().Format; format > 1 {
 		rebalance = append(rebalance, "--format-version", strconv.Itoa(format))
 	}
+	return rebalance
+}
 
-	var settings, commands [][]string
-	if g.Overload/100 > v.Builder.Overload {
-		settings = [][]string{{"set_overload", formatWeight(g.Overload) + "%"}}
+// listCommands returns all of the builder's commands for a ring's next round, or nil.
+func (g goal) listCommands(o *swift.Overview, v *swift.PolicyView) [][]string {
+	changes := g.listChanges(o, v)
+	switch {
+	case g.removesNext(o) && changes != nil:
+		return slices.Concat(g.listSettings(v), changes, whileFrozen(v, spellRebalance(v)))
+	case !g.removesNext(o) && g.needsRebalance(v):
+		return append(slices.Concat(g.listSettings(v), changes), spellRebalance(v))
 	}
+	return nil
+}
+
+func (g goal) listSettings(v *swift.PolicyView) [][]string {
+	if g.Overload/100 > v.Builder.Overload {
+		return [][]string{{"set_overload", formatWeight(g.Overload) + "%"}}
+	}
+	return nil
+}
+
+// listChanges returns the commands that add, weigh and remove disks in a ring's next round.
+func (g goal) listChanges(o *swift.Overview, v *swift.PolicyView) (commands [][]string) {
 	if g.needsRebalance(v) {
 		commands = g.listEdits(v.Ring)
-		if !g.removesNext(o) {
-			return slices.Concat(settings, commands, [][]string{rebalance})
-		}
 	}
 
 	if leaving := g.leavingNext(o).findDevices(v.Ring); leaving != nil && g.removesNext(o) {
@@ -177,9 +211,5 @@ func (g goal) listCommands(o *swift.Overview, v *swift.PolicyView) [][]string {
 		}
 		commands = append(commands, remove)
 	}
-	if commands == nil {
-		return nil
-	}
-
-	return append(slices.Concat(settings, commands), []string{"set_min_part_hours", frozenHours}, rebalance, []string{"set_min_part_hours", strconv.Itoa(v.Builder.MinPartHours)})
+	return commands
 }

@@ -187,9 +187,7 @@ func (s *liveSite) checkOwnRings(o *swift.Overview, last *round) error {
 }
 
 func (s *liveSite) pushAgain(ctx context.Context, files swift.RingFiles) error {
-	limited, cancel := context.WithTimeout(ctx, surveyLimit)
-	defer cancel()
-	l, err := s.cluster.Survey(limited, nil)
+	l, err := s.survey(ctx)
 	if err != nil {
 		return err
 	}

@@ -62,7 +62,7 @@ func (p *params) describe(l *swift.Outlook) []actions.Finding {
 	if p.endsInRemoval() {
 		p.Rounds++
 		course = append(course, "removal")
-	} else if p.Action == Add && p.Replaced != nil {
+	} else if p.Action == Add && p.Replaced != nil && course != nil {
 		course[0] += " at once, in place of the dead disks"
 	}
 
@@ -86,6 +86,9 @@ func (g goal) describeDisks(o *swift.Overview) (findings []actions.Finding) {
 	rings := map[string][]string{}
 	for _, v := range g.listRings(o) {
 		disks := labelDisks(g.listDisks(&swift.Overview{Policies: []*swift.PolicyView{v}}))
+		if len(g.Disks[v.Ring.Name]) == 0 { // it only loses a replaced disk
+			continue
+		}
 		if rings[disks] == nil {
 			groups = append(groups, disks)
 		}

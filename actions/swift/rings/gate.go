@@ -31,6 +31,9 @@ func (s *liveSite) gate(ctx context.Context, r *round) error {
 	if err := cmp.Or(checkUnchanged(outlook.Now, r.Old), s.recheckPlan(outlook.Now, destinations)); err != nil {
 		return err
 	}
+	if err := s.findBlock(s.findHolds(ctx, s.listGivenUp(outlook.Now))); err != nil {
+		return lastingFault{err}
+	}
 	if err := s.checkLayout(ctx, r, outlook); err != nil {
 		return lastingFault{err} // another change needs the cluster's lock
 	}
@@ -50,7 +53,7 @@ func (s *liveSite) gate(ctx context.Context, r *round) error {
 // checkLayout first rehearses the rest of the change, if the plan had no time for that.
 func (s *liveSite) checkLayout(ctx context.Context, r *round, l *swift.Outlook) error {
 	if s.Unrehearsed && s.Bounds == nil {
-		course, err := stage{s.cluster, r.Old, l}.rehearse(ctx, s.goal, "checking")
+		course, err := s.newStage(ctx, r.Old, l).rehearse(ctx, s.goal, "checking")
 		if err != nil {
 			return err
 		}
@@ -121,7 +124,7 @@ func (p params) checkCopies(l *swift.Outlook, r *round) error {
 	for _, name := range r.Rings {
 		v, _ := l.Now.Policy(name)
 		effect := l.EffectOn(v)
-		effect.Gainers = nil // checkBounds judges their room
+		effect.Gainers = keepDisks(effect.Gainers, (*swift.DeviceView).RefusesWrites) // checkBounds judges the room on the others
 		if p.removesAtOnce(l.Now) {
 			if lost := p.countLost(l.Now, v, effect); lost > p.AcceptedLoss[name] {
 				return fmt.Errorf("%s: the dead disks may have the last copies of %s, which the plan did not show; bring them back, or plan it again on the command line", name, human.Count(lost, "partition"))

@@ -20,8 +20,12 @@ type goal struct {
 	Until    *float64 `json:"until,omitempty"`    // the weight at which a drain stops, and leaves its disks in the rings
 	Overload float64  `json:"overload,omitempty"` // in percent: the least that the builders get
 
-	// Replaced are the dead disks that an addition or a drain removes in its first round, by ring.
+	// Replaced are the dead disks that leave in the first round of a drain or a replacement, by ring.
 	Replaced map[string][]ring.Device `json:"replaced,omitempty"`
+
+	Full []string `json:"full,omitempty"` // the IDs of the disks that were full when it was planned
+
+	crowded []string // see withCrowded
 }
 
 // newGoal returns one without disks.
@@ -49,9 +53,24 @@ func (g *goal) chooseLeaving(o *swift.Overview, names []string) error {
 // withLeaving sets the disks of a drain or a removal. Beside working ones, a drain gives the dead ones up.
 func (g goal) withLeaving(o *swift.Overview, disks []*swift.DeviceView) goal {
 	g.Disks = collectDevices(o.Policies, disks)
+	g.Full = listFull(o)
 	g.Replaced = nil
 	if dead := keepDisks(disks, isDead); g.Action == Drain && len(dead) > 0 && len(dead) < len(disks) {
 		g.Replaced = collectDevices(o.Policies, dead)
+	}
+	return g
+}
+
+// inPlaceOf turns an addition into the replacement of a removal's disks.
+func (g goal) inPlaceOf(removal goal) goal {
+	g.Replaced = removal.Disks
+	g.Step = 100 // with less weight, the builder would crowd the dead disks' replicas onto the old ones
+
+	g.Disks = maps.Clone(g.Disks)
+	for name := range g.Replaced {
+		if g.Disks[name] == nil {
+			g.Disks[name] = []ring.Device{}
+		}
 	}
 	return g
 }
@@ -210,7 +229,10 @@ func (g goal) countOwed(r ring.Named) int {
 }
 
 func (g goal) needsRebalance(v *swift.PolicyView) bool {
-	return g.Action != Remove && (g.listEdits(v.Ring) != nil || g.countOwed(v.Ring) > 0)
+	if g.Action == Remove {
+		return false
+	}
+	return g.listEdits(v.Ring) != nil || g.countOwed(v.Ring) > 0 || slices.Contains(g.crowded, v.Ring.Name)
 }
 
 // removesNext reports whether the next round removes disks. That of a drain is its last.

@@ -240,6 +240,8 @@ func (j joiner) addDisk(disks map[string][]ring.Device, disk ring.Device, size i
 	return err
 }
 
+const zoneTier = 1 // in ring.Tiers
+
 const addByHand = "add it with swift-ring-builder at weight 0, push that ring, and run this again"
 
 func (j joiner) describeDevice(r ring.Named, address, name string) (ring.Device, error) {
@@ -263,9 +265,10 @@ func (j joiner) describeDevice(r ring.Named, address, name string) (ring.Device,
 	}
 	d.ReplicationIP = j.replicationIPs[address]
 	if i := slices.IndexFunc(peers, func(p *ring.Device) bool { return ring.Canonical(p.IP) == address }); i >= 0 {
-		zone = fmt.Sprintf("r%dz%d", peers[i].Region, peers[i].Zone)
-		if given := j.zones[address]; given != "" && given != zone {
-			return d, usagef("%s is in %s, not in %s", address, zone, given)
+		zone = cmp.Or(j.zones[address], peers[i].Domain(zoneTier))
+		isThere := func(p *ring.Device) bool { return ring.Canonical(p.IP) == address && p.Domain(zoneTier) == zone }
+		if !slices.ContainsFunc(peers, isThere) {
+			return d, usagef("%s is in %s, not in %s", address, peers[i].Domain(zoneTier), zone)
 		}
 		d.ReplicationIP = cmp.Or(d.ReplicationIP, peers[i].ReplicationIP)
 	}

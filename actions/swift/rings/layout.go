@@ -19,7 +19,11 @@ func (g goal) checkDiskCount(o *swift.Overview) error {
 		weights := g.finalWeights(v.Ring)
 		maps.DeleteFunc(weights, func(_ int, w float64) bool { return w == 0 })
 		if len(weights) < v.Ring.Rows() {
-			return fmt.Errorf("too few disks left: the %g replicas of %s would share %s; add others first", v.Ring.Replicas(), v.Ring.Name, human.Count(len(weights), "disk"))
+			remedy := "add others first"
+			if g.Action == Remove {
+				remedy = "name new ones with --replacement"
+			}
+			return fmt.Errorf("too few disks left: the %g replicas of %s would share %s; %s", v.Ring.Replicas(), v.Ring.Name, human.Count(len(weights), "disk"), remedy)
 		}
 	}
 	return nil
@@ -136,7 +140,11 @@ func (p params) checkBounds(l *swift.Outlook, rings []ring.Named) error {
 		}
 	}
 
-	full := impact.FindOverfilled(l.Forecast(rings))
+	// The upper bounds of single rounds can add up to more than the one that was accepted for the whole change.
+	isAccepted := func(f swift.Fill) bool {
+		return f.AtMost && shown.Fullness > 0 && f.Before <= shown.Fullness+fullnessLeeway
+	}
+	full := slices.DeleteFunc(impact.FindOverfilled(l.Forecast(rings)), isAccepted)
 	if findPeak(full) > shown.Fullness+fullnessLeeway && !wasOverridden(roomKey) {
 		return fmt.Errorf("%s, %s", impact.DescribeOverfilled(full), planAgain)
 	}

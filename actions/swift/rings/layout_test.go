@@ -103,6 +103,42 @@ func drawChange(t *testing.T, tool builder, seed uint64) (*layout, *advice.Advic
 	return l, order
 }
 
+// drawTrouble may add a second policy, a disk without any room, and a node that is away on hold.
+func (l *layout) drawTrouble(seed uint64, order *advice.Advice) *advice.Advice {
+	random := rand.New(rand.NewPCG(seed, 1))
+	drawDisk := func() *ring.Device { return l.named.Device(random.IntN(len(l.named.Devices()))) }
+
+	if random.IntN(3) == 0 {
+		l.addPolicy([]float64{0, 0.5, 0.9}[random.IntN(3)])
+	}
+	if l.second != nil && order.Action == Add && random.IntN(2) == 0 {
+		order = order.With("ring", "object")
+	}
+	if random.IntN(5) == 0 {
+		l.fillUp(drawDisk())
+	}
+	if random.IntN(6) == 0 {
+		l.held = drawDisk().IP
+		l.dead[l.held] = true
+	}
+	l.Logf("second policy %t with %g, small %v, held %q: %s", l.second != nil, l.secondShare, l.sizes, l.held, order)
+	return order
+}
+
+// expectOnlyNamedToLeave checks the disks that a run has taken out of the rings.
+func (l *layout) expectOnlyNamedToLeave(order *advice.Advice, findings []actions.Finding) {
+	before, after := l.view(l.files, nil), l.view(l.final, nil)
+	for _, d := range before.Devices {
+		switch {
+		case hasDisk(after, d):
+		case order.Action == Add || !before.NamesDisk(listNames(order.Targets), d.ID()):
+			l.Errorf("%s removes %s", order, d.ID())
+		case d.Node.Name == l.held && !actions.HasFinding(findings, "hold/held"):
+			l.Errorf("%s removes %s, and no hold blocks that", order, d.ID())
+		}
+	}
+}
+
 func isObjection(f actions.Finding) bool { return f.Level > actions.Note }
 
 func TestRealBuilderQuietPlansDoNoHarmAndAdviceIsOpen(t *testing.T) {
@@ -115,12 +151,14 @@ func TestRealBuilderQuietPlansDoNoHarmAndAdviceIsOpen(t *testing.T) {
 	for seed := range seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			l, order := drawChange(t, tool, seed)
+			order = l.drawTrouble(seed, order)
 			for followed := 0; order != nil; followed++ {
 				p, findings := l.plan(order)
 				if followed > 0 && hasRefusal(findings) || followed > 3 {
 					t.Fatalf("the advice %s leads nowhere: %v", order, findings)
 				}
 
+				given := order
 				order = nil
 				for _, f := range findings {
 					order = cmp.Or(order, f.Advice)
@@ -133,8 +171,9 @@ func TestRealBuilderQuietPlansDoNoHarmAndAdviceIsOpen(t *testing.T) {
 
 				rounds, err := l.carryOut(p)
 				if err != nil {
-					t.Errorf("the run of an accepted plan stops: %v", err)
+					t.Fatalf("the run of an accepted plan stops: %v", err)
 				}
+				l.expectOnlyNamedToLeave(given, findings)
 				if !slices.ContainsFunc(findings, isObjection) {
 					quiet++
 					l.expectNoHarm(rounds)
@@ -190,23 +229,93 @@ func TestRealBuilderCures(t *testing.T) {
 	l.joining = []ring.Device{newDevice(7, 7, 1)}
 	l.expectCure(newOrder(Add).With("weight", "400"), "rings/room", "--weight 100")
 
-	l = newLayout(t, tool, shape{zones: []int{1, 2, 3, 4, 5, 6}, disks: 2, replicas: 3, fill: 0.5})
-	l.dead["192.0.2.4/d1"] = true
-	l.shrinkUntilFull(l.named.Device(0))
-	l.expectCure(newOrder(Remove, "192.0.2.4/d1"), "rings/room", "drain 192.0.2.1/d1 192.0.2.4/d1 --weight")
+	l = newLayout(t, tool, shape{zones: []int{1, 2, 3, 4}, disks: 2, replicas: 3, fill: 0.5})
+	l.addPolicy(0)
+	l.joining = []ring.Device{newDevice(5, 5, 1)}
+	l.sizes["192.0.2.5/d1"] = 0.3
+	l.expectCure(newOrder(Add).With("ring", "object"), "rings/room", "would be up to")
 }
 
-func TestRealBuilderReplacesOnlyTheDeadDisksThatCannotGoFirst(t *testing.T) {
-	tool := startBuilder(t)
-	for zone, replaces := range map[int]bool{3: true, 4: false} {
-		l := newLayout(t, tool, shape{zones: []int{1, 2, 3, zone}, disks: 1, replicas: 3, fill: 0.1})
-		l.dead["192.0.2.1/d1"] = true
-		l.joining = []ring.Device{newDevice(1, 9, 1)}
+// apply carries out a plan without blocks, and keeps its rings.
+func (l *layout) apply(order *advice.Advice) []*swift.Overview {
+	l.Helper()
+	p, findings := l.plan(order)
+	if slices.ContainsFunc(findings, isBlock) {
+		l.Fatalf("%s: got %v, want no block", order, findings)
+	}
+	rounds := must(l.carryOut(p))
+	l.files = l.final
+	return rounds
+}
 
-		if p, findings := l.plan(newOrder(Add)); (p.Replaced != nil) != replaces || hasRefusal(findings) == replaces {
-			t.Errorf("with %d zones: replaces %v, and finds %v", zone, p.Replaced, findings)
+func TestRealBuilderGivesAFullDiskNoReplica(t *testing.T) {
+	tool := startBuilder(t)
+	const full, dead = "192.0.2.1/d1", "192.0.2.4/d1"
+	relieve := func(names ...string) *advice.Advice {
+		return newOrder(Drain, names...).With("weight", "70").With("step", "5")
+	}
+
+	for _, orders := range [][]*advice.Advice{{relieve(full, dead)}, {newOrder(Remove, dead), relieve(full)}} {
+		l := newLayout(t, tool, shape{zones: []int{1, 2, 3, 4}, disks: 2, replicas: 3, fill: 0.5})
+		l.dead[dead] = true
+		l.fillUp(l.named.Device(0))
+
+		counts := []int{l.named.Parts(0)}
+		for _, order := range orders {
+			for _, o := range l.apply(order) {
+				counts = append(counts, o.Devices[0].Parts)
+			}
+		}
+		if slices.Max(counts) > counts[0] || l.view(l.files, nil).Devices[0].IsFull() {
+			t.Errorf("%v: the full disk has %v replicas, want it relieved without a gain", orders, counts)
 		}
 	}
+}
+
+func TestRealBuilderAdviceGetsAnAdditionPastADeadNode(t *testing.T) {
+	tool := startBuilder(t)
+	for _, s := range []shape{
+		{zones: []int{1, 2, 3}, disks: 1, replicas: 3, fill: 0.5},
+		{zones: []int{1, 2, 3, 1, 2, 3}, disks: 1, replicas: 3, fill: 0.85},
+		{zones: []int{1, 2, 3, 1, 2, 3}, disks: 1, replicas: 6, fill: 0.3},
+		{zones: []int{1, 2, 3, 4}, disks: 1, replicas: 3, fill: 0.1},
+	} {
+		l := newLayout(t, tool, s)
+		before := countFewestLeft(l.view(l.files, nil))
+		l.dead["192.0.2.1"] = true
+		l.joining = []ring.Device{newDevice(1, 9, 1)}
+		order := newOrder(Add, "192.0.2.9").With("step", "10")
+
+		l.held = "192.0.2.1"
+		if _, findings := l.plan(order); !hasRefusal(findings) || findings[0].Advice != nil {
+			t.Errorf("%+v: got %v, want a refusal that advises no removal of the held node", s, findings)
+		}
+
+		l.held = ""
+		_, findings := l.plan(order)
+		if !hasRefusal(findings) {
+			t.Fatalf("%+v: got %v, want a refusal", s, findings)
+		}
+		l.apply(findings[0].Advice)
+		l.apply(order)
+		o := l.view(l.files, nil)
+		if n, added := o.Node("192.0.2.9"); !added || n.Devices[0].Weight != 100 || countFewestLeft(o) != before {
+			t.Errorf("%+v: got the weights %v and the tolerance %v, want the new node and %v", s, weighDisks(o.Policies[0].Ring), countFewestLeft(o), before)
+		}
+	}
+}
+
+func TestRealBuilderGoesOnUntilFragmentsAreApart(t *testing.T) {
+	l := newLayout(t, startBuilder(t), shape{zones: []int{1, 2, 3, 1, 2, 3}, disks: 2, replicas: 6, power: 9, fill: 0.3})
+	l.dead["192.0.2.2/d2"] = true
+	p, _ := l.plan(newOrder(Remove, "192.0.2.2/d2"))
+	must(l.carryOut(p))
+	l.files = l.final
+
+	clear(l.dead)
+	l.joining = []ring.Device{newDevice(2, 2, 2)}
+	l.apply(newOrder(Add))
+	expectText(t, countFewestLeft(l.view(l.files, nil)), "[5 4 0]")
 }
 
 // timedBuilder adds up the builder's own time.

@@ -6,12 +6,14 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -38,6 +40,7 @@ for line in sys.stdin:
 
 // warmBuilder is the real builder, for one ring at a time.
 type warmBuilder struct {
+	mu       sync.Mutex
 	dir      string
 	requests *json.Encoder
 	answers  *json.Decoder
@@ -57,11 +60,14 @@ func startBuilder(t testing.TB) *warmBuilder {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { in.Close(); _ = cmd.Wait() })
-	return &warmBuilder{t.TempDir(), json.NewEncoder(in), json.NewDecoder(out)}
+	return &warmBuilder{dir: t.TempDir(), requests: json.NewEncoder(in), answers: json.NewDecoder(out)}
 }
 
 // run returns the output of the last command.
 func (b *warmBuilder) run(name string, builder []byte, commands ...[]string) (string, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+
 	path := filepath.Join(b.dir, name+builderSuffix)
 	err := os.RemoveAll(path)
 	if builder != nil {
@@ -98,17 +104,22 @@ func (b *warmBuilder) AskOverload(_ context.Context, name string, builder []byte
 	return percent, cmp.Or(err, unreadable)
 }
 
-// layout is a cluster with one ring, whose disks hold just what that ring gives them.
+// layout is a cluster whose disks hold just what its rings give them.
 type layout struct {
 	testing.TB
 	tool  builder
 	files swift.RingFiles
+	final swift.RingFiles // of the last run that ended
 	named ring.Named
 
 	replicaFill float64            // the part of a disk that one replica takes
 	sizes       map[string]float64 // by disk ID, relative to the usual one
 	dead        map[string]bool
 	joining     []ring.Device
+	held        string // a node
+
+	second      *ring.Named // another policy on the same disks
+	secondShare float64     // its part of the data
 }
 
 func newDevice(zone, node, disk int) ring.Device {
@@ -150,42 +161,90 @@ func must[T any](value T, err error) T {
 	return value
 }
 
+// addPolicy puts a second ring of the same shape on the disks.
+func (l *layout) addPolicy(share float64) {
+	add := []string{"add"}
+	for _, d := range l.named.Devices() {
+		add = append(add, formatDevice(*d), "100")
+	}
+	create := []string{"create", fmt.Sprint(l.named.PartPower()), fmt.Sprint(l.named.Rows()), "1"}
+	maps.Copy(l.files, must(l.tool.RunBuilder(l.Context(), "object-1", nil, [][]string{create, add, {"rebalance", "--seed", "2"}})))
+
+	l.second = new(l.named)
+	l.second.Name = "object-1"
+	l.secondShare = share
+}
+
 // shrinkUntilFull makes a disk so small that it is 96% full.
 func (l *layout) shrinkUntilFull(d *ring.Device) {
 	l.sizes[diskID(*d)] = float64(l.named.Parts(d.ID)) * l.replicaFill / 0.96
 }
 
+// fillUp leaves no room on a disk.
+func (l *layout) fillUp(d *ring.Device) {
+	l.shrinkUntilFull(d)
+	l.sizes[diskID(*d)] *= 0.96
+}
+
 func (l *layout) view(files swift.RingFiles, joining []ring.Device) *swift.Overview {
-	const usualSize = 1e12
-	v := must(parsePolicy(l.named, files))
-	v.Ring.Ring = must(v.Ring.WithDevices(joining))
-	o := &swift.Overview{Policies: []*swift.PolicyView{v}}
-
-	nodes := map[string]*swift.NodeView{}
-	for _, device := range v.Ring.Devices() {
-		if nodes[device.IP] == nil {
-			nodes[device.IP] = &swift.NodeView{Name: device.IP, State: swift.Up, Facts: &swift.Node{}}
-			nodes[device.IP].Facts.SwiftConf.At = time.Unix(1, 0)
-		}
-
-		parts := v.Ring.Parts(device.ID)
-		d := &swift.DeviceView{Node: nodes[device.IP], Name: device.Name, State: swift.DeviceOK, Parts: parts, Weight: device.Weight, RemainsKnown: parts == 0,
-			In: []swift.Member{{Ring: "object", Kind: swift.Object, Parts: parts, Weight: device.Weight}}}
-		if l.dead[d.ID()] {
-			d.State = swift.Unmounted
-		} else {
-			d.Usage = &swift.Usage{Mounted: true, Size: int64(usualSize * cmp.Or(l.sizes[d.ID()], 1)), Used: int64(usualSize * l.replicaFill * float64(parts))}
-		}
-
-		v.At = append(append(v.At, make([]*swift.DeviceView, device.ID-len(v.At))...), d)
-		d.Node.Devices = append(d.Node.Devices, d)
-		o.Devices = append(o.Devices, d)
+	o := &swift.Overview{}
+	l.addToView(o, must(parsePolicy(l.named, files)), joining, 1-l.secondShare)
+	if l.second != nil {
+		l.addToView(o, must(parsePolicy(*l.second, files)), joining, l.secondShare)
 	}
 	return o
 }
 
+const usualSize = 1e12
+
+func (l *layout) addToView(o *swift.Overview, v *swift.PolicyView, joining []ring.Device, share float64) {
+	v.Ring.Ring = must(v.Ring.WithDevices(joining))
+	o.Policies = append(o.Policies, v)
+
+	for _, device := range v.Ring.Devices() {
+		d, parts := l.findOrAddDisk(o, *device), v.Ring.Parts(device.ID)
+		d.In = append(d.In, swift.Member{Ring: v.Ring.Name, Kind: swift.Object, Parts: parts, Weight: device.Weight})
+		d.Parts += parts
+		d.RemainsKnown = d.Parts == 0
+		if d.Usage != nil {
+			d.Usage.Used += int64(usualSize * share * l.replicaFill * float64(parts))
+		}
+		v.At = append(append(v.At, make([]*swift.DeviceView, device.ID-len(v.At))...), d)
+	}
+}
+
+func (l *layout) findOrAddDisk(o *swift.Overview, device ring.Device) *swift.DeviceView {
+	n, known := o.Node(device.IP)
+	if !known {
+		n = &swift.NodeView{Name: device.IP, State: swift.Up, Facts: &swift.Node{}}
+		n.Facts.SwiftConf.At = time.Unix(1, 0)
+		o.Nodes = append(o.Nodes, n)
+	}
+	for _, d := range n.Devices {
+		if d.Name == device.Name {
+			return d
+		}
+	}
+
+	d := &swift.DeviceView{Node: n, Name: device.Name, State: swift.Unmounted, Weight: device.Weight}
+	if !l.dead[d.ID()] && !l.dead[n.Name] {
+		d.State = swift.DeviceOK
+		d.Usage = &swift.Usage{Mounted: true, Size: int64(usualSize * cmp.Or(l.sizes[d.ID()], 1))}
+	}
+	n.Devices = append(n.Devices, d)
+	o.Devices = append(o.Devices, d)
+	return d
+}
+
+func (l *layout) findHolds(disks []*swift.DeviceView) []actions.Finding {
+	if slices.ContainsFunc(disks, func(d *swift.DeviceView) bool { return d.Node.Name == l.held }) {
+		return []actions.Finding{actions.NewFinding("hold/held", actions.Block, l.held, "on hold")}
+	}
+	return nil
+}
+
 func (l *layout) stageOn(files swift.RingFiles) stage {
-	return stage{l.tool, files, &swift.Outlook{Now: l.view(files, nil), After: l.view(files, l.joining)}}
+	return stage{l.tool, files, &swift.Outlook{Now: l.view(files, nil), After: l.view(files, l.joining)}, l.findHolds}
 }
 
 func newOrder(action string, names ...string) *advice.Advice {
@@ -202,42 +261,60 @@ func (l *layout) plan(order *advice.Advice) (p params, findings []actions.Findin
 	p.goal = newGoal(order.Action, order.Args)
 	p.Step = cmp.Or(p.Step, usualStep)
 
-	if p.Action == Add {
-		disks := slices.Clone(l.joining)
-		for i := range disks {
-			disks[i].Weight = must(strconv.ParseFloat(cmp.Or(order.Args["weight"], "100"), 64))
-		}
-		p.Disks = map[string][]ring.Device{"object": disks}
-		p.goal = on.replaceDead(l.Context(), p.goal)
-	} else {
-		on.outlook.After = on.outlook.Now
-		var names []string
-		for _, target := range order.Targets {
-			names = append(names, target.Name)
-		}
-		if err := p.chooseLeaving(on.outlook.Now, names); err != nil {
+	if p.Action != Add {
+		if err := p.chooseLeaving(on.outlook.Now, listNames(order.Targets)); err != nil {
 			l.Fatal(err)
 		}
 	}
-
-	if findings = p.checkDisks(on.outlook); !hasRefusal(findings) {
-		findings, _ = p.reviewLayout(l.Context(), on, order)
+	switch _, replaces := order.Args["replacement"]; {
+	case replaces:
+		p.goal = l.withJoining(p.goal, order, on.outlook.Now).inPlaceOf(p.goal)
+	case p.Action == Add:
+		p.goal = l.withJoining(p.goal, order, on.outlook.Now)
+	default:
+		on.outlook.After = on.outlook.Now
 	}
-	return p, findings
+
+	if findings = on.reviewDisks(l.Context(), p.goal, order); hasRefusal(findings) {
+		return p, findings
+	}
+	layout, _ := p.reviewLayout(l.Context(), on, order)
+	return p, append(findings, layout...)
+}
+
+func (l *layout) withJoining(g goal, order *advice.Advice, o *swift.Overview) goal {
+	disks := slices.Clone(l.joining)
+	for i := range disks {
+		disks[i].Weight = must(strconv.ParseFloat(cmp.Or(order.Args["weight"], "100"), 64))
+	}
+
+	g.Action = Add
+	g.Full = listFull(o)
+	g.Disks = map[string][]ring.Device{"object": disks}
+	if l.second != nil && order.Args["ring"] == "" {
+		g.Disks[l.second.Name] = disks
+	}
+	return g
 }
 
 // carryOut returns the cluster after each round, or the first objection of the gate.
 func (l *layout) carryOut(p params) (rounds []*swift.Overview, err error) {
 	for files := l.files; ; {
 		on := l.stageOn(files)
+		p.goal = must(p.withCrowded(l.Context(), l.tool, files, on.outlook.Now))
 		r, err := p.buildRound(l.Context(), withoutWaiting{l.tool}, files, on.outlook.Now)
 		if r == nil {
+			l.final = files
 			return rounds, err
 		}
 
 		files = r.New
 		next := l.view(files, nil)
-		if err := p.checkBounds(on.outlook, []ring.Named{next.Policies[0].Ring}); err != nil {
+		var rings []ring.Named
+		for _, v := range next.Policies {
+			rings = append(rings, v.Ring)
+		}
+		if err := p.checkBounds(on.outlook, rings); err != nil {
 			return rounds, err
 		}
 		rounds = append(rounds, next)

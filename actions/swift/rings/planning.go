@@ -1,6 +1,7 @@
 package rings
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -24,23 +25,33 @@ func (w World) build(ctx context.Context, env *actions.Env, a actions.Action, ta
 	case c.Spec().NodesBy == "port":
 		return nil, usagef("%s has nodes_by: port; change its rings with swift-ring-builder", c.Spec().Name)
 	}
-	var names []string
-	for _, t := range targets {
-		names = append(names, t.Name)
-	}
+	names := listNames(targets)
 
-	p := params{goal: newGoal(a.ID, args), ID: actions.NewID(env.Now()), Cluster: impact.ClusterTarget(c.Spec()),
+	p := params{goal: newGoal(a.ID, args), Kind: a.ID, ID: actions.NewID(env.Now()), Cluster: impact.ClusterTarget(c.Spec()),
 		Title: fmt.Sprintf("%s %s in the rings of %s", a.Verb, human.Few(names, 4), c.Spec().Name)}
 	p.Stall, _ = human.ParseSpan(args["stall"])
 
 	s := &liveSite{env: env, cluster: c, params: p}
 	earlier := readEarlierRuns(ctx, env, p.Cluster)
 
-	outlook, findings, err := s.chooseGoal(ctx, names, args, earlier)
+	surveying, cancel := context.WithTimeout(ctx, surveyLimit)
+	defer cancel()
+	outlook, err := c.Survey(surveying, nil)
 	if err != nil {
 		return nil, err
 	}
-	if s.isReached(outlook.Now) {
+	if a.ID == Add && asksForDelivery(outlook.Now, names, args) {
+		return w.planDelivery(ctx, s, outlook)
+	}
+
+	outlook, findings, err := s.chooseGoal(surveying, outlook, names, args, earlier)
+	if err != nil {
+		return nil, err
+	}
+	if s.hasNoRounds(ctx, outlook.Now) {
+		if a.ID == Add && listLacking(outlook.Now) != nil && earlier.describeUnfinished(Add) == nil {
+			return w.planDelivery(ctx, s, outlook)
+		}
 		return nil, s.explainReached(outlook.Now, earlier)
 	}
 
@@ -59,6 +70,23 @@ func (w World) build(ctx context.Context, env *actions.Env, a actions.Action, ta
 	return plan, err
 }
 
+func listNames(targets []fleet.Target) (names []string) {
+	for _, t := range targets {
+		names = append(names, t.Name)
+	}
+	return names
+}
+
+// hasNoRounds reports whether the goal is reached, and no rebalance is known to spread the replicas further.
+func (s *liveSite) hasNoRounds(ctx context.Context, o *swift.Overview) bool {
+	if !s.isReached(o) {
+		return false
+	}
+	files, err := s.readFiles(ctx)
+	canBuild := err == nil && s.checkBuilders(o) == nil
+	return !canBuild || s.updateCrowded(ctx, files, o) != nil || s.isReached(o)
+}
+
 // spellOrder returns the command that the user gave.
 func spellOrder(a actions.Action, targets []fleet.Target, args actions.Args) *advice.Advice {
 	order := advice.Action(a.ID, targets...)
@@ -73,23 +101,53 @@ func spellOrder(a actions.Action, targets []fleet.Target, args actions.Args) *ad
 const surveyLimit = 5 * time.Minute
 
 // chooseGoal sets the goal's disks, and returns a reading that includes them.
-func (s *liveSite) chooseGoal(ctx context.Context, names []string, args actions.Args, earlier earlierRuns) (*swift.Outlook, []actions.Finding, error) {
-	ctx, cancel := context.WithTimeout(ctx, surveyLimit)
-	defer cancel()
+func (s *liveSite) chooseGoal(ctx context.Context, l *swift.Outlook, names []string, args actions.Args, earlier earlierRuns) (*swift.Outlook, []actions.Finding, error) {
+	j := joiner{cluster: s.cluster, fleet: s.env.Fleet, now: l.Now, earlier: earlier, args: args}
+	switch {
+	case s.Action == Add:
+		return s.chooseJoining(ctx, j, names)
+	case args["replacement"] != "":
+		return s.chooseReplacement(ctx, j, names)
+	case s.Action == Remove && describesNewDisks(args):
+		return nil, nil, usagef("--zone, --weight, --ring and --replication-ip describe new disks: name those with %s", advice.Flag("replacement"))
+	}
+	return l, nil, s.chooseLeaving(l.Now, names)
+}
 
-	outlook, err := s.cluster.Survey(ctx, nil)
+func describesNewDisks(args actions.Args) bool {
+	return cmp.Or(args["zone"], args["weight"], args["ring"], args["replication-ip"]) != ""
+}
+
+func (s *liveSite) chooseJoining(ctx context.Context, j joiner, names []string) (l *swift.Outlook, _ []actions.Finding, err error) {
+	if s.Disks, l, err = j.chooseDisks(ctx, names); err != nil {
+		return nil, nil, err
+	}
+	s.Action = Add
+	s.Full = listFull(l.Now)
+	return l, j.warnOfStrangers(s.goal, l.After), nil
+}
+
+func (s *liveSite) chooseReplacement(ctx context.Context, j joiner, leaving []string) (*swift.Outlook, []actions.Finding, error) {
+	removal := s.goal
+	if err := removal.chooseLeaving(j.now, leaving); err != nil {
+		return nil, nil, err
+	}
+
+	var joining []string
+	for name := range strings.SplitSeq(j.args["replacement"], ",") {
+		joining = append(joining, strings.TrimPrefix(name, s.Cluster.Name+"/"))
+	}
+	l, findings, err := s.chooseJoining(ctx, j, joining)
 	if err != nil {
 		return nil, nil, err
 	}
-	if s.Action != Add {
-		return outlook, nil, s.chooseLeaving(outlook.Now, names)
+	if both := keepDisks(s.listDisks(l.After), func(d *swift.DeviceView) bool { return l.After.NamesDisk(leaving, d.ID()) && hasDisk(l.Now, d) }); both != nil {
+		return nil, nil, usagef("%s cannot take its own place: name only the new disks in --replacement", labelDisks(both))
 	}
 
-	j := joiner{cluster: s.cluster, fleet: s.env.Fleet, now: outlook.Now, earlier: earlier, args: args}
-	if s.Disks, outlook, err = j.chooseDisks(ctx, names); err != nil {
-		return nil, nil, err
-	}
-	return outlook, j.warnOfStrangers(s.goal, outlook.After), nil
+	s.goal = s.inPlaceOf(removal)
+	s.Title = fmt.Sprintf("replace %s with %s in the rings of %s", human.Few(leaving, 4), human.Few(joining, 4), s.Cluster.Name)
+	return l, findings, nil
 }
 
 // explainReached says "nothing to do" only if no earlier attempt has stopped halfway.

@@ -2,6 +2,7 @@ package rings
 
 import (
 	"crypto/md5"
+	"encoding/json"
 	"fmt"
 	"os"
 	"strings"
@@ -152,17 +153,32 @@ func TestRealDeadNodeOfASmallClusterIsReplaced(t *testing.T) {
 	x.killNode("n1")
 
 	x.refuses("swift rings remove n1", "too few disks")
-	x.succeeds("swift rings add n4 --zone r1z4")
+	x.succeeds("hold add n1")
+	x.refuses("swift rings add n4 --zone r1z4", "is on hold")
+	x.refuses("swift rings remove n1 --replacement n4 --zone r1z4", "put on hold")
+	x.succeeds("hold remove n1")
+	x.says(x.followAdvice("swift rings add n4 --zone r1z4"), "Removed n1/d1,d2: wipe")
 	x.readAll()
 	x.expectRings(map[string]float64{"4/d1": 100, "4/d2": 100, "1/d1": -1, "1/d2": -1})
+
+	x.rig("start", "n1", "object")
+	x.stops("swift check", "the removed n1 runs with old rings")
+	x.killNode("n1")
+
+	x.run("sh", "-ec", `cd "$0"/etc; cp n1/object.ring.gz proxy; rm n3/object-2.ring.gz`, x.dir)
+	x.says("swift rings add n3", "The present rings are on")
+	if !x.haveNewRings("n3", "proxy") {
+		t.Error("n3 or the proxy still lacks the present rings")
+	}
 
 	// Two more disks take both replicas of some partitions with them.
 	for _, node := range []string{"n2", "n3"} {
 		x.rig("unmount", node, "d1")
 		x.rig("plug", node, "d3")
 	}
-	x.refuses("swift rings add n2/d3 n3/d3", "data may be lost for good")
-	x.says("swift rings add n2/d3 n3/d3 --override gone", "Given up")
+	replace := x.followAdvice("swift rings add n2/d3 n3/d3")
+	x.refuses(replace, "data may be lost for good")
+	x.says(replace+" --override gone", "Removed n2/d1 and n3/d1: keep")
 	x.expectRings(map[string]float64{"2/d3": 100, "2/d1": -1})
 }
 
@@ -219,19 +235,83 @@ func TestRealAdditionKeepsToleranceAndOutlastsOldRings(t *testing.T) {
 	x.readAll()
 }
 
-func TestRealDeadDiskBesideAFullOne(t *testing.T) {
+// startWithFullDisk returns a Swift in which n3/d1 has refused writes, and a check of all objects.
+func startWithFullDisk(t *testing.T) (x *trial, readAll func()) {
 	if os.Getenv("RINGSIDE_TEST_ALL") == "" {
 		t.Skip("takes minutes: set RINGSIDE_TEST_ALL=1")
 	}
-	x := startTrial(t)
-	x.replicateOnce()
-	x.rig("unmount", "n2", "d1")
-	x.shell("n3", `fallocate -l $(df -B1 --output=size,used /srv/node/d1 | awk 'END { print int($1 * 0.96 - $2) }') /srv/node/d1/big`)
+	x = startTrial(t)
 
-	relief := x.followAdvice(x.followAdvice("swift rings drain n3/d1"))
-	finish := x.start(relief+" --step 100", "pushing")
+	var paths []string
+	content := func(path string) string { return strings.Repeat(path, 4096) }
+	write := func(count int) {
+		for i := range count {
+			path := objectPath(realPolicies[i%2], int64(1000+len(paths)))
+			x.request("PUT", path, content(path))
+			paths = append(paths, path)
+		}
+	}
+	write(200)
+	x.replicateOnce()
+
+	const countObjects = "find /srv/node/d1 -name '*.data' | wc -l"
+	x.shell("n3", `mount -o remount,size=$(df -k --output=used /srv/node/d1 | awk 'END { print int($1 * 1.01) }')k /srv/node/d1`)
+	before := x.shell("n3", countObjects)
+	write(16)
+	if after := x.shell("n3", countObjects); after != before {
+		t.Fatalf("the full disk went from %s to %s objects", before, after)
+	}
+	x.replicateOnce()
+
+	return x, func() {
+		x.readAll()
+		for _, path := range paths {
+			if _, got := x.request("GET", path, ""); got != content(path) {
+				t.Errorf("%s holds %d other bytes", path, len(got))
+			}
+		}
+	}
+}
+
+// findRelief returns the command that status advises for a full disk, or "".
+func (x *trial) findRelief() string {
+	var problems []struct {
+		ID     string
+		Advice []struct{ Argv []string }
+	}
+	out, _ := x.command("status -o json").Output()
+	if err := json.Unmarshal(out, &problems); err != nil {
+		x.Fatal(err)
+	}
+	for _, p := range problems {
+		if strings.Contains(p.ID, "/full/") {
+			return strings.Join(p.Advice[0].Argv, " ")
+		}
+	}
+	return ""
+}
+
+func (x *trial) relieveFullDisk() {
+	x.says(x.findRelief(), "Commit the builders")
+	if again := x.findRelief(); again != "" {
+		x.Errorf("the disk is still full: status advises %s", again)
+	}
+}
+
+func TestRealDiskThatRefusedWritesIsRelieved(t *testing.T) {
+	x, readAll := startWithFullDisk(t)
 	x.rig("replicate")
-	expectText(t, finish(), "Commit the builders")
-	x.readAll()
+	x.relieveFullDisk()
+	readAll()
+}
+
+func TestRealDeadDiskBesideAFullOne(t *testing.T) {
+	x, readAll := startWithFullDisk(t)
+	x.rig("unmount", "n2", "d1")
+	x.rig("replicate")
+
+	x.says(x.followAdvice(x.findRelief()), "Removed n2/d1: wipe")
+	x.relieveFullDisk()
+	readAll()
 	x.expectRings(map[string]float64{"2/d1": -1})
 }

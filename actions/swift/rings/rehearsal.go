@@ -17,6 +17,17 @@ type stage struct {
 	tool    builder
 	files   swift.RingFiles
 	outlook *swift.Outlook // its After has the new disks
+
+	findHolds func([]*swift.DeviceView) []actions.Finding // on their hosts
+}
+
+func (s *liveSite) newStage(ctx context.Context, files swift.RingFiles, l *swift.Outlook) stage {
+	return stage{
+		tool:      s.cluster,
+		files:     files,
+		outlook:   l,
+		findHolds: func(disks []*swift.DeviceView) []actions.Finding { return s.findHolds(ctx, disks) },
+	}
 }
 
 // rehearsal is the course of a change, built on copies.
@@ -66,7 +77,14 @@ func (s stage) rehearse(ctx context.Context, g goal, purpose string) (*rehearsal
 	}
 	r.forecastFills(s.outlook)
 
-	for g.removesAtOnce(o) || slices.ContainsFunc(o.Policies, g.needsRebalance) {
+	for {
+		var err error
+		if g, err = g.withCrowded(ctx, s.tool, r.files, o); err != nil {
+			return nil, err
+		}
+		if !g.removesAtOnce(o) && !slices.ContainsFunc(o.Policies, g.needsRebalance) {
+			return r, nil
+		}
 		if r.rounds == maxRehearsedRounds {
 			return nil, fmt.Errorf("swift-ring-builder does not reach the goal in %d rounds: check the weights and zones", r.rounds)
 		}
@@ -83,7 +101,6 @@ func (s stage) rehearse(ctx context.Context, g goal, purpose string) (*rehearsal
 		r.forecastFills(s.outlook)
 		g.Step = max(g.Step, leastRehearsedStep)
 	}
-	return r, nil
 }
 
 // addRound also puts the round's rings into o.

@@ -64,7 +64,7 @@ func isLasting(f actions.Finding) bool { return f.Key != passingKey }
 // adviseFirst adds to f the first remedy that no objection of its own rules out.
 func (s stage) adviseFirst(ctx context.Context, f *actions.Finding, remedies []remedy, rulesOut func(actions.Finding) bool) {
 	for _, x := range remedies {
-		if hasRefusal(x.goal.checkDisks(s.outlook)) {
+		if hasRefusal(s.reviewDisks(ctx, x.goal, x.command)) {
 			continue
 		}
 
@@ -106,7 +106,8 @@ func (s stage) proposeWeights(g goal, r *rehearsal, order *advice.Advice) (remed
 	if len(full) == 0 {
 		return nil
 	}
-	if g.Action == Add {
+	isOwn := slices.ContainsFunc(g.listDisks(s.outlook.After), func(d *swift.DeviceView) bool { return d.ID() == full[0].Disk.ID() })
+	if g.Action == Add && isOwn {
 		return s.proposeLighterAddition(g, full[0], order)
 	}
 
@@ -122,7 +123,7 @@ func (s stage) proposeWeights(g goal, r *rehearsal, order *advice.Advice) (remed
 	if g.Action == Drain && fits > 0 {
 		now := slices.MaxFunc(g.listDisks(o), func(a, b *swift.DeviceView) int { return cmp.Compare(a.Weight, b.Weight) }).Weight
 		partial := g
-		partial.Until = new(roundWeight(now - fits*(now-g.lowestWeight())))
+		partial.Until = new(impact.RoundWeight(now - fits*(now-g.lowestWeight())))
 		remedies = append(remedies, remedy{partial, order.With("weight", formatWeight(*partial.Until)), "; there is room for a part: "})
 	}
 
@@ -130,7 +131,7 @@ func (s stage) proposeWeights(g goal, r *rehearsal, order *advice.Advice) (remed
 		return slices.ContainsFunc(crowded, func(x *swift.DeviceView) bool { return x.ID() == d.ID() })
 	})
 	disks = addDeadInTheWay(o, disks)
-	relief := goal{Action: Drain, Step: usualStep, Until: new(roundWeight(max(0, relieved)))}.withLeaving(o, disks)
+	relief := goal{Action: Drain, Step: usualStep, Until: new(impact.RoundWeight(max(0, relieved)))}.withLeaving(o, disks)
 	return append(remedies, remedy{relief, adviseOn(Drain, o, disks).With("weight", formatWeight(*relief.Until)), "; lower its weight first: "})
 }
 
@@ -147,7 +148,7 @@ func (s stage) proposeLighterAddition(g goal, fullest swift.Fill, order *advice.
 		joining := g.Disks[v.Ring.Name]
 		for _, d := range joining {
 			if diskID(d) == fullest.Disk.ID() {
-				weight = min(weight, weighBySize(v, joining, d), roundWeight(d.Weight*roomyFill/fullest.After))
+				weight = min(weight, weighBySize(v, joining, d), impact.RoundWeight(d.Weight*roomyFill/fullest.After))
 			}
 		}
 	}
@@ -163,14 +164,6 @@ func (s stage) proposeLighterAddition(g goal, fullest swift.Fill, order *advice.
 		}
 	}
 	return []remedy{{g, order.With("weight", formatWeight(weight)), "; this weight fits: "}}
-}
-
-// roundWeight keeps decimals only where weights are small, such as terabytes.
-func roundWeight(w float64) float64 {
-	if w >= 20 {
-		return math.Round(w)
-	}
-	return math.Round(100*w) / 100
 }
 
 // explainWeights says how much weight is missing outside the crowded node, zone or region of the first of some rings.
@@ -195,5 +188,5 @@ func (r *rehearsal) explainWeights(names string) string {
 	if missing < leastWeight {
 		return ""
 	}
-	return fmt.Sprintf("; beside its weight of %s, other %ss need %s more in all", formatWeight(roundWeight(inside)), ring.Tiers[s.Tier], formatWeight(roundWeight(missing)))
+	return fmt.Sprintf("; beside its weight of %s, other %ss need %s more in all", formatWeight(impact.RoundWeight(inside)), ring.Tiers[s.Tier], formatWeight(impact.RoundWeight(missing)))
 }

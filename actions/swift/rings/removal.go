@@ -1,12 +1,15 @@
 package rings
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 	"strings"
 
 	"ringside/actions"
+	"ringside/actions/guards"
+	"ringside/actions/impact"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
@@ -33,11 +36,7 @@ func nameTargets(disks []*swift.DeviceView) (names []string) {
 }
 
 func adviseOn(action string, o *swift.Overview, disks []*swift.DeviceView) *advice.Advice {
-	var targets []fleet.Target
-	for _, name := range nameTargets(disks) {
-		targets = append(targets, fleet.Target{Kind: fleet.KindDevice, Scope: o.Cluster.Name, Name: name, Site: o.Cluster.Site, Environment: o.Cluster.Environment})
-	}
-	return advice.Action(action, targets...)
+	return impact.AdviseRingChange(action, o.Cluster, nameTargets(disks)...)
 }
 
 // listDead returns the dead disks that are in the goal's way, and that it does not remove at once.
@@ -66,11 +65,11 @@ func (g goal) checkDead(o *swift.Overview) error {
 	all := addDeadInTheWay(o, slices.Concat(keepDisks(g.givenUp().listDisks(o), isDead), dead))
 	switch removal := (goal{Action: Remove}).withLeaving(o, all); {
 	case removal.checkDiskCount(o) != nil:
-		return fmt.Errorf("%s, and too few disks would be left without it: replace it, or put others in its place with swift rings add", cause)
+		return fmt.Errorf("%s, and too few disks would be left without it: bring it back, or put others in its place with swift rings remove --replacement", cause)
 	case g.Action == Remove:
 		return advice.Errorf("data would move to the dead %s: bring it back, or remove it too: %s", labelDisks(dead), adviseOn(Remove, o, all))
 	}
-	return advice.Errorf("%s: replace it, or remove it first: %s", cause, adviseOn(Remove, o, all))
+	return advice.Errorf("%s: bring it back, or if it is gone for good, remove it first: %s", cause, adviseOn(Remove, o, all))
 }
 
 // addDeadInTheWay adds the dead disks that share a ring with these, or with each other.
@@ -84,26 +83,95 @@ func addDeadInTheWay(o *swift.Overview, disks []*swift.DeviceView) []*swift.Devi
 	}
 }
 
-// replaceDead makes an addition remove the dead disks, if removing them first would make something worse.
-func (s stage) replaceDead(ctx context.Context, g goal) goal {
+// explainDead is checkDead for a plan. It advises no removal that a hold forbids, and a replacement
+// where a removal before the addition would make something worse.
+func (s stage) explainDead(ctx context.Context, g goal, order *advice.Advice) error {
 	o := s.outlook.Now
-	own := g.listDisks(o)
-	dead := keepDisks(g.listDead(o), func(d *swift.DeviceView) bool { return !slices.Contains(own, d) })
+	dead := g.listDead(o)
 	if dead == nil {
-		return g
+		return nil
 	}
 
-	removal := goal{Action: Remove, Disks: collectDevices(g.listRings(o), dead)}
-	if first := removal.withLeaving(o, addDeadInTheWay(o, dead)); first.checkDiskCount(o) == nil {
-		r, err := s.rehearse(ctx, removal, "trying to remove the dead disks first")
-		if err != nil || r.listObjections(removal, o) == nil {
-			return g
+	all := addDeadInTheWay(o, slices.Concat(g.givenUp().listDisks(o), dead))
+	if holds := s.findHolds(keepDisks(all, isDead)); holds != nil {
+		return fmt.Errorf("data cannot move to or from %s, and %s is on hold: try again when it is back, or end the hold if it is gone for good",
+			labelDisks(dead), cmp.Or(holds[0].Subject, "perhaps its host"))
+	}
+	namesDead := slices.ContainsFunc(g.listDisks(o), isDead)
+	if g.Action != Add || namesDead {
+		return g.checkDead(o)
+	}
+
+	removal := goal{Action: Remove}.withLeaving(o, all)
+	if g.Replaced == nil && removal.checkDiskCount(o) == nil {
+		if r, err := s.rehearse(ctx, removal, "trying to remove the dead disks first"); err == nil && r.listObjections(removal, o) == nil {
+			return g.checkDead(o)
 		}
 	}
 
-	g.Replaced = removal.Disks
-	g.Step = 100 // with less weight, the builder would crowd the dead disks' replicas onto the old ones
-	return g
+	cause := "data cannot move to or from the dead " + labelDisks(dead)
+	if g.inPlaceOf(removal).checkDiskCount(s.outlook.After) != nil {
+		return fmt.Errorf("%s, and the new disks are too few to take its place: bring it back, or add more", cause)
+	}
+	return advice.Errorf("%s: bring it back, or if it is gone for good, let the new disks take its place at full weight: %s", cause, adviseReplacement(o, all, order))
+}
+
+// adviseReplacement returns the removal that also adds the disks of an order.
+func adviseReplacement(o *swift.Overview, dead []*swift.DeviceView, order *advice.Advice) *advice.Advice {
+	command := adviseOn(Remove, o, dead).With("replacement", strings.Join(listNames(order.Targets), ","))
+	for name, value := range order.Args {
+		if name != "step" {
+			command = command.With(name, value)
+		}
+	}
+	return command
+}
+
+// listGivenUp returns the disks whose copies the next round gives up.
+func (g goal) listGivenUp(o *swift.Overview) []*swift.DeviceView {
+	return keepDisks(g.givenUp().listDisks(o), isDead)
+}
+
+// findHolds returns a block for each hold on the disks' hosts: such a host is expected back.
+func (s *liveSite) findHolds(ctx context.Context, disks []*swift.DeviceView) []actions.Finding {
+	var hosts []fleet.Target
+	for _, d := range disks {
+		if h, known := s.env.Fleet.Host(d.Node.Host); known && !slices.Contains(hosts, impact.HostTarget(h)) {
+			hosts = append(hosts, impact.HostTarget(h))
+		}
+	}
+	if hosts == nil {
+		return nil
+	}
+	return guards.Held(ctx, s.env, hosts)
+}
+
+// nameDisks lists all of the goal's disks, also after they have left the rings: "sw1/d1,d2 and sw2/d1".
+func (g goal) nameDisks(o *swift.Overview) string {
+	byNode := map[string][]string{}
+	for _, disks := range g.Disks {
+		for _, d := range disks {
+			node, _, _ := strings.Cut(o.LabelDisk(diskID(d)), "/")
+			byNode[node] = append(byNode[node], d.Name)
+		}
+	}
+
+	var nodes []string
+	for node, names := range byNode {
+		slices.Sort(names)
+		nodes = append(nodes, node+"/"+strings.Join(slices.Compact(names), ","))
+	}
+	slices.Sort(nodes)
+	return strings.Join(nodes, " and ")
+}
+
+// describeGivenUp names the disks that leave undrained, and says what to do with them.
+func (p params) describeGivenUp(o *swift.Overview) string {
+	care := "wipe each disk before Swift runs on it again, or deleted objects may come back"
+	if len(p.AcceptedLoss) > 0 {
+		care = "keep each disk, with Swift stopped on it, since it may hold last copies"
+	}
+	return p.givenUp().nameDisks(o) + ": " + care
 }
 
 func (g goal) checkRemovable(o *swift.Overview) error {
@@ -146,7 +214,7 @@ func (s *liveSite) reviewRemoval(ctx context.Context, o *swift.Overview, first *
 
 // acceptLoss sets p.AcceptedLoss, and returns the finding that a person must accept for it.
 func (p *params) acceptLoss(l *swift.Outlook) []actions.Finding {
-	dead := slices.DeleteFunc(p.givenUp().listDisks(l.Now), func(d *swift.DeviceView) bool { return !isDead(d) })
+	dead := p.listGivenUp(l.Now)
 	if len(dead) == 0 {
 		return nil
 	}
@@ -170,7 +238,7 @@ func (p *params) acceptLoss(l *swift.Outlook) []actions.Finding {
 	if losses != nil {
 		return []actions.Finding{block("last-copies", "data may be lost for good: the last copies of %s may be on the dead %s; %s", strings.Join(losses, ", "), labelDisks(dead), remedy)}
 	}
-	return []actions.Finding{actions.NewFinding("rings/given-up", actions.Warn, "", "removes the dead "+labelDisks(dead)+" and gives up the copies there; Swift makes new ones from the others")}
+	return []actions.Finding{actions.NewFinding("rings/given-up", actions.Warn, "", "gives up the copies on the dead "+labelDisks(dead)+"; Swift makes new ones from the others")}
 }
 
 // countLost also looks at the partitions that were moving off the disks when they died.

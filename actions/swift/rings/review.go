@@ -55,12 +55,13 @@ func (s *liveSite) review(ctx context.Context, l *swift.Outlook, order *advice.A
 	defer cancel()
 
 	files, err := s.readFiles(ctx)
-	on := stage{tool: s.cluster, files: files, outlook: l}
-	if err = cmp.Or(s.checkBuilders(l.Now), err); err == nil && s.Action == Add {
-		s.goal = on.replaceDead(slow, s.goal)
+	on := s.newStage(ctx, files, l)
+	findings := slices.Concat(refuse("builders", cmp.Or(s.checkBuilders(l.Now), err)), s.reviewDeployed(ctx, l.Now))
+	if hasRefusal(findings) {
+		return findings
 	}
 
-	findings := slices.Concat(refuse("builders", err), s.reviewDeployed(ctx, l.Now), s.checkDisks(l))
+	findings = append(findings, on.reviewDisks(slow, s.goal, order)...)
 	if hasRefusal(findings) {
 		return findings
 	}
@@ -77,12 +78,15 @@ func (s *liveSite) review(ctx context.Context, l *swift.Outlook, order *advice.A
 		return findings
 	case s.removesAtOnce(l.Now):
 		findings = append(findings, s.reviewRemoval(slow, l.Now, first)...)
+		removed := note("removed", "removes %s", s.describeGivenUp(l.Now))
+		removed.Leads = true
+		findings = append(findings, removed)
 	default:
 		findings = append(findings, s.describeFirstWait(slow)...)
 	}
 
 	for i, f := range findings {
-		if f.Key == "given-up" && s.Action == Remove && slices.ContainsFunc(layout, isBlock) { // the override is consent to this very removal
+		if f.Key == "given-up" && s.Kind == Remove && slices.ContainsFunc(layout, isBlock) { // the override is consent to this very removal
 			findings[i].Level = actions.Note
 			findings[i].Leads = true
 		}
@@ -93,13 +97,15 @@ func (s *liveSite) review(ctx context.Context, l *swift.Outlook, order *advice.A
 	return findings
 }
 
-// checkDisks returns the blocks that follow from the state of the disks.
-func (g goal) checkDisks(l *swift.Outlook) []actions.Finding {
-	findings := slices.Concat(refuse("dead", g.checkDead(l.Now)), g.checkDestinations(l), refuse("disks", g.checkDiskCount(l.After)))
-	if g.Action == Remove {
-		findings = append(findings, refuse("in-use", g.checkRemovable(l.After))...)
-	}
-	return findings
+// reviewDisks returns the blocks that follow from the state of the disks.
+func (s stage) reviewDisks(ctx context.Context, g goal, order *advice.Advice) []actions.Finding {
+	l := s.outlook
+	return slices.Concat(
+		refuse("dead", s.explainDead(ctx, g, order)),
+		g.checkDestinations(l),
+		refuse("disks", g.checkDiskCount(l.After)),
+		refuse("in-use", g.givenUp().checkRemovable(l.After)),
+		s.findHolds(g.listGivenUp(l.Now)))
 }
 
 // limitSlowChecks leaves the guards some of the time that the console gives a plan.
@@ -197,10 +203,15 @@ func checkDeployed(o *swift.Overview) error {
 	for _, file := range o.Files {
 		_, isRing := o.Rings.Ring(file.Name)
 		for _, group := range file.Groups {
-			if isRing && group.MD5 != file.Ours {
-				return advice.Errorf("the ring %s on %s differs from that in %s: finish its push first; see %s",
-					file.Name, human.Few(group.Members, 3), o.Rings.From, advice.Command("swift md5", o.Cluster.Name))
+			if !isRing || group.MD5 == file.Ours {
+				continue
 			}
+
+			cause := fmt.Sprintf("the ring %s on %s differs from that in %s", file.Name, human.Few(group.Members, 3), o.Rings.From)
+			if delivery := impact.AdviseDelivery(o, file.Name); delivery != nil && file.OursDiffers() {
+				return advice.Errorf("%s: finish its push first: %s", cause, delivery)
+			}
+			return advice.Errorf("%s: find out which is right, and copy it over the other; see %s", cause, advice.Command("swift md5", o.Cluster.Name))
 		}
 	}
 	return nil

@@ -3,6 +3,7 @@
 package rings
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -55,6 +56,11 @@ type params struct {
 	Holders     []swift.Recipient `json:"holders,omitempty"`     // other hosts that have the rings
 	Absent      []string          `json:"absent,omitempty"`      // the hosts that were down, and may miss the pushes
 
+	Kind string `json:"kind,omitempty"` // the action that was asked for; a removal with a replacement has the goal of an addition
+
+	// Delivers has the checksums of the present rings, by name, if the run only takes those to Hosts.
+	Delivers map[string]string `json:"delivers,omitempty"`
+
 	// AcceptedLoss counts, by ring, the partitions whose last copies may be on the dead disks that leave.
 	AcceptedLoss map[string]int `json:"accepted_loss,omitempty"`
 }
@@ -79,20 +85,25 @@ func Actions(w World) []actions.Action {
 		return nil
 	}}
 
+	joining := []actions.Arg{
+		{Name: "zone", Help: "region and zone of a new node, such as r1z3, or NODE=r1z3 for each", Join: withCommas,
+			Check: checkPerNode(func(text string) error { _, _, err := parseZone(text); return err })},
+		{Name: "weight", Help: "final weight of each disk (default: by its size, like the others)", Check: checkNumber(leastWeight, 1e9)},
+		{Name: "ring", Help: "rings or policies to join, with commas (default: those of like disks)", Join: withCommas},
+		{Name: "replication-ip", Help: "address of a new node in the replication network, or NODE=ADDRESS for each", Join: withCommas,
+			Check: checkPerNode(func(text string) error { _, err := netip.ParseAddr(text); return err })},
+	}
+	replacement := actions.Arg{Name: "replacement", Help: "new nodes or disks that take their place at once, with commas", Join: withCommas}
+
 	all := []actions.Action{
-		{ID: Add, Verb: "add", Title: "Add to the rings", Help: "Add nodes or disks to the rings, and raise their weight round by round.", Args: []actions.Arg{
-			{Name: "zone", Help: "region and zone of a new node, such as r1z3, or NODE=r1z3 for each", Join: withCommas,
-				Check: checkPerNode(func(text string) error { _, _, err := parseZone(text); return err })},
-			{Name: "weight", Help: "final weight of each disk (default: by its size, like the others)", Check: checkNumber(leastWeight, 1e9)},
-			{Name: "ring", Help: "rings or policies to join, with commas (default: those of like disks)", Join: withCommas},
-			{Name: "replication-ip", Help: "address of a new node in the replication network, or NODE=ADDRESS for each", Join: withCommas,
-				Check: checkPerNode(func(text string) error { _, err := netip.ParseAddr(text); return err })},
-			step, overload, stall}},
+		{ID: Add, Verb: "add", Title: "Add to the rings", Help: "Add nodes or disks to the rings, and raise their weight round by round. A member that lacks the present rings gets them.",
+			Args: slices.Concat(joining, []actions.Arg{step, overload, stall})},
 		{ID: Drain, Verb: "drain", Title: "Drain and remove from the rings", Help: "Move all data off nodes or disks round by round, then remove them from the rings.", Args: []actions.Arg{
 			step,
 			{Name: "weight", Help: "stop at this weight, and keep the disks in the rings", Check: checkNumber(0, 1e9)},
 			overload, stall}},
-		{ID: Remove, Verb: "remove", Title: "Remove from the rings", Help: "Remove dead or empty nodes or disks from the rings, and wait for the new copies.", Args: []actions.Arg{overload, stall},
+		{ID: Remove, Verb: "remove", Title: "Remove from the rings", Help: "Remove dead or empty nodes or disks from the rings, and wait for the new copies.",
+			Args: slices.Concat([]actions.Arg{overload, stall, replacement}, joining),
 			Menu: actions.Menu{Group: actions.GroupRemove}},
 	}
 	for i := range all {
@@ -143,9 +154,14 @@ func (w World) plan(env *actions.Env, c *swift.Cluster, p params) (*actions.Plan
 		Do: func(ctx context.Context, progress actions.Progress) error {
 			return w.carryOut(ctx, &liveSite{env: env, cluster: c, params: p}, progress)
 		}}
+	if p.Delivers != nil {
+		step.Name = "deliver the present rings"
+		step.Effects = actions.Changes.On(p.Cluster)
+		step.Do = (&liveSite{env: env, cluster: c, params: p}).deliverPresentRings
+	}
 
 	raw, err := json.Marshal(p)
-	return &actions.Plan{Kind: p.Action, Title: p.Title, Params: raw, Targets: []fleet.Target{p.Cluster}, Steps: []actions.Step{step}}, err
+	return &actions.Plan{Kind: cmp.Or(p.Kind, p.Action), Title: p.Title, Params: raw, Targets: []fleet.Target{p.Cluster}, Steps: []actions.Step{step}}, err
 }
 
 func (w World) carryOut(ctx context.Context, s *liveSite, progress actions.Progress) error {
@@ -166,6 +182,9 @@ func (w World) carryOut(ctx context.Context, s *liveSite, progress actions.Progr
 	if len(slices.Concat(slices.Collect(maps.Values(s.Disks))...)) == 0 {
 		return fmt.Errorf("no disk was added: the rings no longer have %s; if something else delivers rings, stop it, and add them again", human.Few(s.dropped, 4))
 	}
+	if err := s.checkTaken(s.latest, l.last); err != nil {
+		return runner.Pause{Why: err}
+	}
 	if s.Holders != nil || s.Absent != nil { // recon does not show their rings
 		if err := s.pushAgain(ctx, l.files); err != nil {
 			return runner.Pause{Why: err}
@@ -177,6 +196,13 @@ func (w World) carryOut(ctx context.Context, s *liveSite, progress actions.Progr
 }
 
 func (s *liveSite) writeVerdict(l *loop) (verdict []string) {
+	if s.givenUp().Disks != nil {
+		verdict = append(verdict, "Removed "+s.describeGivenUp(s.latest))
+	}
+	if s.Action == Drain && s.endsInRemoval() {
+		verdict = append(verdict, "No longer in the rings: "+s.nameDisks(s.latest))
+	}
+	verdict = append(verdict, s.describeRefused(s.latest)...)
 	if s.dropped != nil {
 		verdict = append(verdict, "Not added, because removed from the rings meanwhile: "+human.Few(s.dropped, 4))
 	}

@@ -28,6 +28,8 @@ type liveSite struct {
 	missed  []string            // the hosts that the last push went without
 	damage  []string            // see impact.DescribeDamage
 	older   map[string][]string // by file name: the checksums of the earlier rings that hosts have
+	tried   swift.RingFiles     // see updateCrowded
+	latest  *swift.Overview     // of the last inspection
 }
 
 const (
@@ -42,15 +44,19 @@ func (s *liveSite) readFiles(ctx context.Context) (swift.RingFiles, error) {
 	return s.cluster.ReadRingFiles(ctx)
 }
 
+func (s *liveSite) survey(ctx context.Context) (*swift.Outlook, error) {
+	ctx, cancel := context.WithTimeout(ctx, surveyLimit)
+	defer cancel()
+	return s.cluster.Survey(ctx, nil)
+}
+
 func (s *liveSite) push(ctx context.Context, r *round) error {
 	err := s.cluster.Deliver(ctx, s.prepareShipment(r.Shipment))
 	if err == nil {
 		return nil
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, surveyLimit)
-	defer cancel()
-	if l, unread := s.cluster.Survey(ctx, nil); unread == nil && s.checkDead(l.Now) != nil { // no resume would reach a dead node
+	if l, unread := s.survey(ctx); unread == nil && s.checkDead(l.Now) != nil { // no resume would reach a dead node
 		return fmt.Errorf("%w; %w", err, s.checkDead(l.Now))
 	}
 	return err
@@ -125,6 +131,11 @@ func (s *liveSite) inspect(ctx context.Context, files swift.RingFiles, last *rou
 		}
 	}
 
+	if err := s.updateCrowded(ctx, files, o); err != nil {
+		return st, err
+	}
+
+	s.latest = o
 	st.overview = o
 	st.reached = s.isReached(o)
 	if s.removesAtOnce(o) {
@@ -150,27 +161,32 @@ func checkUnchanged(o *swift.Overview, files swift.RingFiles) error {
 // unreadRing outweighs any number of partitions, so a failed reading never passes for progress.
 const unreadRing = 1 << 24
 
-// judgeArrival accepts only the data as proof, never replication passes.
+// judgeArrival accepts only the data as proof, never replication passes. Like the gate, it does not
+// wait for a copy whose disk cannot take it.
 func (g goal) judgeArrival(st *status) {
 	o := st.overview
 	var awaited []string
 	var moving []impact.Push
-	sampled := 0
+	sampled, allRefused := 0, 0
 	for _, p := range impact.Pushes(o) {
 		name := p.Policy.Ring.Name
 		if g.Disks[name] == nil {
 			continue
 		}
 
+		refused, _ := o.CountRefused(p.Policy)
+		refused = min(refused, p.Waiting)
+		allRefused += refused
+
 		sampled += p.Sampled
-		st.moved += p.Moved
+		st.moved += p.Moved - refused
 		st.arrived += p.Moved - p.Waiting
 		st.outstanding += p.Waiting
 		switch {
 		case !p.Seen || p.Incomplete || p.Policy.Off.Len() > len(p.Dead):
 			st.outstanding += unreadRing
 			awaited = append(awaited, name+": "+describeUnread(p))
-		case p.Waiting+p.Stranded > 0:
+		case p.Waiting > refused || p.Stranded > 0:
 			moving = append(moving, p)
 			p.PerHour = 0 // one estimate for all rings comes first, where no screen cuts it off
 			awaited = append(awaited, name+": "+p.DescribeWait(o))
@@ -188,6 +204,9 @@ func (g goal) judgeArrival(st *status) {
 		st.awaited = describeTimeLeft(moving) + human.Few(awaited, 2)
 	}
 	st.proof = "the data has arrived, by samples of " + human.Count(sampled, "partition")
+	if allRefused > 0 {
+		st.proof += ", except in " + human.Count(allRefused, "partition") + " whose disks cannot take it"
+	}
 }
 
 func describeUnread(p impact.Push) string {

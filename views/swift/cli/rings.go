@@ -45,7 +45,15 @@ func swiftRings(a *cli.App) *cobra.Command {
 	c := &cobra.Command{Use: "rings [flags]", Short: "List rings; add, drain or remove nodes and disks", Args: cobra.NoArgs}
 	files := &ringFiles{}
 	files.flags(c)
-	c.RunE = a.Handle(func(context.Context, []string) error {
+	c.Flags().StringVar(&files.cluster, "cluster", "", "list the rings of this configured `CLUSTER`")
+	_ = c.RegisterFlagCompletionFunc("cluster", a.Completion(completeClusters))
+	c.MarkFlagsMutuallyExclusive("cluster", "rings")
+	c.MarkFlagsMutuallyExclusive("cluster", "conf")
+
+	c.RunE = a.Handle(func(ctx context.Context, _ []string) error {
+		if files.cluster != "" {
+			return listClusterRings(ctx, a, files.cluster)
+		}
 		files.orConfigured(a)
 		d, damaged, err := files.load(a)
 		if err != nil {
@@ -54,11 +62,11 @@ func swiftRings(a *cli.App) *cobra.Command {
 		var rows []RingRow
 		var broken error
 		for _, n := range d.Rings {
-			r, err := ringRow(a, n)
-			if err != nil {
+			b, err := ring.LoadBuilder(filepath.Join(filepath.Dir(n.File().Name), n.Name+".builder"))
+			if !errors.Is(err, fs.ErrNotExist) { // builder files exist on only one machine, unlike rings
 				broken = errors.Join(broken, err)
 			}
-			rows = append(rows, r)
+			rows = append(rows, ringRow(n, b))
 		}
 		if err := cli.Emit(a.Output, rows, ringRowColumns()); err != nil {
 			return err
@@ -71,7 +79,32 @@ func swiftRings(a *cli.App) *cobra.Command {
 	return c
 }
 
-func ringRow(a *cli.App, n ring.Named) (RingRow, error) {
+func listClusterRings(ctx context.Context, a *cli.App, name string) error {
+	clusters, err := pickClusters(a, name)
+	if err != nil {
+		return err
+	}
+	rings, err := clusters[0].ReadRings(ctx)
+	if err != nil {
+		return err
+	}
+
+	var rows []RingRow
+	for _, n := range rings.Rings {
+		rows = append(rows, ringRow(n, rings.Builders[n.Name]))
+	}
+	if err := cli.Emit(a.Output, rows, ringRowColumns()); err != nil || rings.Broken == nil {
+		return err
+	}
+
+	for _, b := range rings.Broken {
+		a.Complain("skipped: %s: %s", b.Name, b.Why)
+	}
+	return cli.ExitQuietly(cli.ExitFailed)
+}
+
+// ringRow takes a nil builder too.
+func ringRow(n ring.Named, b *ring.Builder) RingRow {
 	f := n.File()
 	r := RingRow{
 		ringName: nameOf(n), Partitions: n.Partitions(), Replicas: n.Replicas(), Hosts: len(n.Hosts()), Devices: len(n.Devices()),
@@ -85,18 +118,14 @@ func ringRow(a *cli.App, n ring.Named) (RingRow, error) {
 	if p := n.NextPartPower(); p > 0 {
 		r.NextPartPower = &p
 	}
-	b, err := ring.LoadBuilder(filepath.Join(filepath.Dir(f.Name), n.Name+".builder"))
-	if err != nil {
-		if errors.Is(err, fs.ErrNotExist) {
-			err = nil // builder files exist on only one machine, unlike rings
-		}
-		return r, err
+	if b == nil {
+		return r
 	}
 	h := b.Hints(n.Ring, time.Now())
 	pending := len(h.Pending)
 	r.BuilderVersion, r.Obsolete, r.Pending, r.Movable = &b.Version, &h.Obsolete, &pending, &h.Movable
 	r.Wait, r.Overload = new(int(h.Wait/time.Second)), new(h.Overload*100)
-	return r, nil
+	return r
 }
 
 func ringRowColumns() []cli.Column[RingRow] {

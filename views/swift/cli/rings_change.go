@@ -46,7 +46,7 @@ type memberChoice struct{ action string }
 var ringExamples = map[string]string{
 	rings.Add:    "  ringside swift rings add sw121 --zone r1z3 --dry-run\n  ringside swift rings add sw023/d7 --step 100\n  ringside swift rings add sw121 sw122 --zone sw121=r1z1,sw122=r1z2",
 	rings.Drain:  "  ringside swift rings drain sw023 --step 20\n  ringside swift rings drain sw023/d3 --weight 60",
-	rings.Remove: "  ringside swift rings remove sw023/d3",
+	rings.Remove: "  ringside swift rings remove sw023/d3\n  ringside swift rings remove sw023 --replacement sw121 --zone r1z3",
 }
 
 func (m memberChoice) Flags(_ *cli.App, cmd *cobra.Command) {

@@ -1,0 +1,59 @@
+package swift
+
+import "slices"
+
+const (
+	// FullLimit is the part of its size from which a disk counts as full.
+	FullLimit = 0.95
+	// refusingFill is where writes begin to fail: Swift keeps 1% free by default, and an object must fit too.
+	refusingFill = 0.98
+)
+
+// IsFull reports whether the disk should get no more data.
+func (d *DeviceView) IsFull() bool {
+	used, _ := d.Fullness()
+	return used >= FullLimit
+}
+
+// RefusesWrites reports whether a working disk can take no more data.
+func (d *DeviceView) RefusesWrites() bool {
+	used, _ := d.Fullness()
+	return used >= refusingFill || d.Unwritable != ""
+}
+
+// findRefusers returns the primaries that cannot take their copy of a late partition, if it waits for nothing else.
+func (r *RingPlacement) findRefusers(v *PolicyView, part int) (disks []*DeviceView) {
+	if r.Stranded[part] != nil {
+		return nil
+	}
+
+	for i, id := range v.Ring.Holders(part, nil) {
+		d := v.At[id]
+		hasLargerReserve := d.IsFull() && r.Backlogs[d.ID()].Stuck
+		switch {
+		case d.RefusesWrites(), hasLargerReserve:
+			disks = append(disks, d)
+		case r.Absent.Has(v.Ring.Slot(part, i)):
+			return nil
+		}
+	}
+	return disks
+}
+
+// CountRefused returns how many of a ring's late partitions no waiting completes, and the disks that
+// cannot take them. Swift keeps those copies on handoffs, as it does for a dead disk.
+func (o *Overview) CountRefused(v *PolicyView) (partitions int, disks []*DeviceView) {
+	r := o.Placement.of(v.Ring)
+	for part := range r.Late.All() {
+		refusers := r.findRefusers(v, part)
+		if refusers != nil {
+			partitions++
+		}
+		for _, d := range refusers {
+			if !slices.Contains(disks, d) {
+				disks = append(disks, d)
+			}
+		}
+	}
+	return partitions, disks
+}
