@@ -2,15 +2,12 @@ package build
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"sync"
 
 	"ringside/backends/base/evidence"
-	"ringside/backends/base/ownfile"
 	"ringside/backends/docker"
 	"ringside/backends/docker/dockerfile"
 )
@@ -153,32 +150,6 @@ func (b *Builder) useSiblings(ctx context.Context, what *docker.Build) error {
 }
 
 const imageContext = "=docker-image://"
-
-// writeDockerfile gives a build's own text a file, with the ignore file of the original beside it.
-func (w *workspace) writeDockerfile(what *docker.Build, original string) error {
-	if what.Dockerfile == "" {
-		return nil
-	}
-
-	file := w.scratch.path(inputFile)
-	if what.IsFromURL() { // a path would mean a file at that URL
-		what.Flags = append(what.Flags, "--file=-")
-	} else {
-		what.Flags = append(what.Flags, "--file="+file)
-	}
-
-	out, err := ownfile.Append(file)
-	if err != nil {
-		return err
-	}
-	_, err = out.WriteString(what.Dockerfile)
-	err = errors.Join(err, out.Close())
-
-	if info, absent := os.Stat(original + ignoreSuffix); absent == nil {
-		err = errors.Join(err, copyFile(original+ignoreSuffix, file+ignoreSuffix, info))
-	}
-	return err
-}
 
 // earlierLines limits what a step's log keeps of the builds before its last.
 const earlierLines = 4000

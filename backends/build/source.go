@@ -195,3 +195,29 @@ func copyFile(from, to string, info fs.FileInfo) error {
 	}
 	return errors.Join(out.Close(), os.Chmod(to, info.Mode().Perm()), os.Chtimes(to, time.Time{}, info.ModTime()))
 }
+
+// writeDockerfile gives a build's own text a file, with the ignore file of the original beside it.
+func (w *workspace) writeDockerfile(what *docker.Build, original string) error {
+	if what.Dockerfile == "" {
+		return nil
+	}
+
+	file := w.scratch.path(inputFile)
+	if what.IsFromURL() { // a path would mean a file at that URL
+		what.Flags = append(what.Flags, "--file=-")
+	} else {
+		what.Flags = append(what.Flags, "--file="+file)
+	}
+
+	out, err := ownfile.Append(file)
+	if err != nil {
+		return err
+	}
+	_, err = out.WriteString(what.Dockerfile)
+	err = errors.Join(err, out.Close())
+
+	if info, absent := os.Stat(original + ignoreSuffix); absent == nil {
+		err = errors.Join(err, copyFile(original+ignoreSuffix, file+ignoreSuffix, info))
+	}
+	return err
+}
