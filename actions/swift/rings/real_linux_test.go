@@ -253,6 +253,7 @@ func startWithFullDisk(t *testing.T) (x *trial, readAll func()) {
 	}
 	write(200)
 	x.replicateOnce()
+	x.rig("once", "all", "object-reconstructor") // or handoffs would leave later, and make room
 
 	const countObjects = "find /srv/node/d1 -name '*.data' | wc -l"
 	x.shell("n3", `mount -o remount,size=$(df -k --output=used /srv/node/d1 | awk 'END { print int($1 * 1.01) }')k /srv/node/d1`)
