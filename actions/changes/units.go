@@ -96,7 +96,7 @@ func (v unitVerb) action(set func() *Set) actions.Action {
 		}}
 }
 
-// planWaves begins a restart where its daemon is down, so that this host can stand in for the next.
+// planWaves begins a restart where its daemon or a site is down, so that this host can stand in for the next.
 func (v unitVerb) planWaves(ctx context.Context, env *actions.Env, hosts []fleet.Host, units map[string][]string, args actions.Args) [][]string {
 	goesDown := func(host string) bool { return slices.ContainsFunc(units[host], peers.MayServe) }
 	if v != restart || len(hosts) < 2 || !slices.ContainsFunc(namesOf(hosts), goesDown) {
@@ -107,7 +107,10 @@ func (v unitVerb) planWaves(ctx context.Context, env *actions.Env, hosts []fleet
 	var down, others []fleet.Host
 	for _, h := range hosts {
 		isRestarted := func(daemon string) bool { return slices.Contains(units[h.Name], daemon) }
-		if slices.ContainsFunc(groups, func(g peers.Group) bool { return slices.ContainsFunc(g.Out[h.Name].Daemons, isRestarted) }) {
+		mayBeMended := func(g peers.Group) bool {
+			return g.Out[h.Name].BySite || slices.ContainsFunc(g.Out[h.Name].Daemons, isRestarted)
+		}
+		if slices.ContainsFunc(groups, mayBeMended) {
 			down = append(down, h)
 		} else {
 			others = append(others, h)

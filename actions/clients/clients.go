@@ -143,7 +143,12 @@ func (s *Set) ProvideReadings(env *actions.Env, machines Machines) {
 
 	hosts := s.Survey
 	if hosts != nil {
-		env.ReadPeers = (&present.PeerReader{Fleet: f, Survey: hosts, ReadsFronts: machines == Real}).Read
+		reader := &present.PeerReader{Fleet: f, Survey: hosts, ReadsFronts: machines == Real}
+		if machines == Real && !f.NoProbes {
+			reader.AskSites = comparer.AskSites
+		}
+		env.ReadPeers = reader.Read
+
 		for _, h := range hosts.Watched() {
 			comparer.Monitored[h.Spec().Name] = true
 		}

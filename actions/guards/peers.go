@@ -48,7 +48,7 @@ func checkPeers(ctx context.Context, env *actions.Env, p *actions.Plan) actions.
 			found = append(found, f)
 		}
 	}
-	return actions.FoundIfAny(found)
+	return actions.FoundIfAny(append(found, groups.NoteUnreadFronts()...))
 }
 
 // listWavesToCheck returns all waves of a new plan, and the next one of a run.

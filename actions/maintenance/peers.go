@@ -55,6 +55,7 @@ func (b *builder) findPeers(ctx context.Context) {
 			b.say("last-of-role", level, own[0], "it may be the last of %s that works; %s", g.Name, cmp.Or(g.DescribeOut(), "no answer from "+fleet.Fold(others)))
 		}
 	}
+	b.findings = append(b.findings, peers.Groups(b.Peers).NoteUnreadFronts()...)
 }
 
 // isSpare takes a reading: of the host itself, or of its front.

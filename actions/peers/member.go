@@ -17,7 +17,8 @@ import (
 type member struct {
 	fleet.Host
 	facts  *survey.Facts // nil if it was never read
-	absent string        // why it does nothing at all
+	sites  Sites
+	absent string // why it does nothing at all
 
 	offers  map[string]offer // by Group.Service
 	running map[string]bool  // see Group.daemons
@@ -47,6 +48,9 @@ func newMember(h fleet.Host, state *watch.State) *member {
 	m := &member{Host: h}
 	entry, _ := state.Entry(survey.Name + "/" + h.Name)
 	m.facts, _ = entry.Facts.(*survey.Facts)
+	asked, _ := state.Entry(SitesSource(h.Name))
+	m.sites, _ = asked.Facts.(Sites)
+
 	controller, _ := state.Entry("bmc/" + h.Name)
 	power, _ := controller.Facts.(*bmc.Facts)
 	onlyRefusesLogin := slices.Contains([]fleet.Trouble{ssh.Denied, ssh.UnknownKey, ssh.ChangedKey}, fleet.TroubleOf(entry.Err))

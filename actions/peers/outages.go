@@ -58,6 +58,9 @@ func (groups Groups) ExcuseStops(behind []actions.Effect) {
 	for _, g := range groups {
 		maps.DeleteFunc(g.Out, func(host string, a Absence) bool {
 			isUnexplained := func(daemon string) bool { return !slices.Contains(stopped[host], daemon) }
+			if a.BySite {
+				return stopped[host] != nil
+			}
 			return a.Daemons != nil && !slices.ContainsFunc(a.Daemons, isUnexplained)
 		})
 	}
@@ -98,7 +101,7 @@ func (g Group) follow(waves [][]actions.Effect) (_ actions.Finding, isEmptied bo
 			case !g.IsOut(host), absence.Drained:
 			case slices.Equal(absence.Daemons, []string{unitOf(e)}): // the step fails unless it stays up
 				mended = append(mended, host)
-			case e.Target.Kind == fleet.KindHost:
+			case e.Target.Kind == fleet.KindHost, absence.BySite:
 				tried = append(tried, host)
 			}
 		}

@@ -28,6 +28,8 @@ type Group struct {
 
 	// daemons has those that run on its members. It is true for one that is seen to take requests.
 	daemons map[string]bool
+
+	unreadFronts []string
 }
 
 // Absence is why a host is no spare.
@@ -35,6 +37,7 @@ type Absence struct {
 	Why     string   // "does not answer"
 	Daemons []string // those that are down, if that is the reason
 	Drained bool     // no restart ends that
+	BySite  bool     // only a page shows it, so the restart of any daemon may mend it
 }
 
 // IsRole reports whether the configuration names the group.
@@ -65,6 +68,11 @@ func (g Group) DescribeOut() string {
 
 // Groups is the groups of a fleet. A host may be in several.
 type Groups []Group
+
+// Around returns the groups that have one of the hosts.
+func (groups Groups) Around(hosts ...string) Groups {
+	return slices.DeleteFunc(slices.Clone(groups), func(g Group) bool { return !slices.ContainsFunc(hosts, g.Has) })
+}
 
 // IsOut reports whether a host is no spare in one of its groups.
 func (groups Groups) IsOut(host string) bool {
@@ -134,6 +142,7 @@ func (v *View) Groups() (groups Groups) {
 		key := fmt.Sprint(g.Service, g.Front, g.Pool, g.Hosts)
 		if len(g.Hosts) > 1 && !seen[key] {
 			seen[key] = true
+			g.unreadFronts = v.listUnreadFronts(g, pooled)
 			groups = append(groups, v.Assess(g))
 		}
 	}

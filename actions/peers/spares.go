@@ -31,6 +31,7 @@ func (v *View) Assess(g Group) Group {
 		inPool, isVouchedFor := v.lookInPool(g, m, members)
 		lacksService := g.Service != "" && !m.isOffering(g.Service)
 		standsIdle := g.IsRole() && 2*offering >= len(members) && len(m.running) == 0
+		failingSite := g.findFailingSite(m, members)
 
 		switch down := g.findDownDaemons(m); {
 		case m.absent == silent && isVouchedFor:
@@ -43,10 +44,12 @@ func (v *View) Assess(g Group) Group {
 			g.Out[m.Name] = down
 		case down.Why != "":
 			impaired[m.Name] = down
+		case failingSite != "":
+			impaired[m.Name] = Absence{Why: failingSite, BySite: true}
 		}
 	}
 
-	// If each of the others lacks some daemon, they are all that users have.
+	// If each of the others lacks some daemon or site, they are all that users have.
 	if len(g.Out)+len(impaired) < len(members) {
 		maps.Copy(g.Out, impaired)
 	}

@@ -38,8 +38,7 @@ func Peers(ctx context.Context, env *actions.Env, hosts []string, known *watch.S
 		}
 	}
 
-	groups := peers.NewView(env.Fleet, state).Groups()
-	return slices.DeleteFunc(groups, func(g peers.Group) bool { return !slices.ContainsFunc(hosts, g.Has) })
+	return peers.NewView(env.Fleet, state).Groups().Around(hosts...)
 }
 
 // PeerReader implements Env.ReadPeers.
@@ -47,6 +46,9 @@ type PeerReader struct {
 	Fleet       *fleet.Fleet
 	Survey      *survey.Source
 	ReadsFronts bool
+
+	// AskSites, if set, gets a host's front pages, and those at the ports to which a front sends its users.
+	AskSites func(ctx context.Context, host string, facts *survey.Facts, proxied []int) peers.Sites
 
 	fronts sync.Map // by host: a datedFront
 }
@@ -65,6 +67,14 @@ func (r *PeerReader) Read(ctx context.Context, hosts []string, known *watch.Stat
 		return store.State()
 	}
 
+	r.readHosts(ctx, chosen, known, store)
+	if r.AskSites != nil {
+		r.askPeers(ctx, hosts, chosen, known, store)
+	}
+	return store.State()
+}
+
+func (r *PeerReader) readHosts(ctx context.Context, chosen []*survey.Host, known *watch.State, store *watch.Store) {
 	ctx, cancel := context.WithTimeout(ctx, peersLimit+time.Duration(len(chosen))*100*time.Millisecond)
 	defer cancel()
 	safe.Each("read a peer", chosen, safe.AllAtOnce, func(_ int, h *survey.Host) {
@@ -81,7 +91,27 @@ func (r *PeerReader) Read(ctx context.Context, hosts []string, known *watch.Stat
 			store.Put(fleet.Reading{Source: peers.FrontSource(h.Spec().Name), At: time.Now(), Facts: r.readFront(ctx, h)})
 		}
 	})
-	return store.State()
+}
+
+// askPeers adds the sites of those chosen hosts that share a group with one of hosts.
+func (r *PeerReader) askPeers(ctx context.Context, hosts []string, chosen []*survey.Host, known *watch.State, store *watch.Store) {
+	state := store.State()
+	if known != nil {
+		state = known.With(state)
+	}
+	view := peers.NewView(r.Fleet, state)
+	groups := view.Groups().Around(hosts...)
+
+	safe.Each("ask a peer's sites", chosen, safe.AllAtOnce, func(_ int, h *survey.Host) {
+		name := h.Spec().Name
+		reading, own := Host(r.Fleet, state, name), groups.Around(name)
+		if reading.Status != Read || len(own) == 0 {
+			return
+		}
+
+		sites := r.AskSites(ctx, name, reading.Facts, view.ListProxiedPorts(name, own))
+		store.Put(fleet.Reading{Source: peers.SitesSource(name), At: time.Now(), Facts: sites})
+	})
 }
 
 func mayBeFront(f *survey.Facts) bool {

@@ -80,7 +80,7 @@ func (f *caddyfile) notePoolsAndLogs(words []string) {
 		}
 		for _, address := range words[1:] {
 			if m, ok := parseMember(address); ok {
-				m.plainHTTP = m.plainHTTP || (words[0] == "reverse_proxy" && !strings.Contains(address, "://"))
+				m.PlainHTTP = m.PlainHTTP || (words[0] == "reverse_proxy" && !strings.Contains(address, "://"))
 				f.addMember(f.pool, m)
 			}
 		}

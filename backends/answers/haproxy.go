@@ -104,7 +104,7 @@ func (s *haproxySection) addServersTo(c *config) {
 	for _, words := range s.servers {
 		if m, ok := parseMember(words[1]); ok {
 			m.Name = sanitize.Line(s.backend + "/" + words[0])
-			m.plainHTTP = s.mode == "http"
+			m.PlainHTTP = s.mode == "http"
 			m.applyHAProxyOptions(words[2:])
 			c.addMember(s.backend, m)
 		}
@@ -131,7 +131,7 @@ func (m *Member) applyHAProxyOptions(options []string) {
 			bare, _ := time.ParseDuration(value + "ms")
 			interval = cmp.Or(withUnit, bare, interval)
 		case option == "ssl", option == "proto", strings.HasPrefix(option, "send-proxy"):
-			m.plainHTTP = false
+			m.PlainHTTP = false
 		}
 	}
 

@@ -137,9 +137,9 @@ func (n *nginx) resolvePasses() {
 			continue
 		}
 
-		if m.plainHTTP {
+		if m.PlainHTTP {
 			for i := range n.pools[at].Members {
-				n.pools[at].Members[i].plainHTTP = true
+				n.pools[at].Members[i].PlainHTTP = true
 			}
 		}
 	}

@@ -28,7 +28,7 @@ type Member struct {
 	Interval time.Duration
 	Fall     int
 
-	plainHTTP bool
+	PlainHTTP bool
 }
 
 var memberAddress = lazyregexp.New(`^(?:\w+://|ipv[46]@)?(?:\[([0-9a-f:]+)\]|([\w.-]*))(?::(\d+))?(?:[/$]|$)`)
@@ -42,7 +42,7 @@ func parseMember(address string) (m Member, ok bool) {
 
 	m.Host = cmp.Or(match[1], match[2], "localhost")
 	m.Port, _ = strconv.Atoi(match[3])
-	m.plainHTTP = strings.HasPrefix(address, "http://")
+	m.PlainHTTP = strings.HasPrefix(address, "http://")
 	return m, true
 }
 
@@ -72,7 +72,7 @@ func (c *config) listLocalPorts() (localPorts []int) {
 	for _, p := range c.pools {
 		for _, m := range p.Members {
 			isLocal := slices.Contains([]string{"127.0.0.1", "0.0.0.0", "localhost", "::1"}, m.Host)
-			if isLocal && m.plainHTTP && m.Port != 0 {
+			if isLocal && m.PlainHTTP && m.Port != 0 {
 				localPorts = append(localPorts, m.Port)
 			}
 		}

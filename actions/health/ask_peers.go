@@ -1,0 +1,67 @@
+package health
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"ringside/actions/peers"
+	"ringside/backends/answers"
+	"ringside/backends/base/retry"
+	"ringside/backends/fleet"
+	"ringside/backends/ssh/survey"
+)
+
+// Limits on asking a host whether it can stand in for another.
+const (
+	mostPeerSites  = 8
+	peerSitesLimit = 20 * time.Second
+)
+
+// AskSites implements present.PeerReader.AskSites. It leaves out a site that it cannot reach.
+func (c Comparer) AskSites(ctx context.Context, host string, facts *survey.Facts, proxied []int) peers.Sites {
+	ctx, cancel := context.WithTimeout(ctx, peerSitesLimit)
+	defer cancel()
+
+	s := newSnapshot()
+	s.facts = facts
+	m := c.findMachine(ctx, fleet.Target{Kind: fleet.KindHost, Name: host}, &s)
+	if m == nil {
+		return nil
+	}
+	for _, port := range proxied {
+		if !slices.ContainsFunc(m.sites, func(site answers.Site) bool { return site.Port == port }) {
+			m.sites = append(m.sites, answers.Site{Port: port})
+		}
+	}
+
+	v := firstVisit{machine: m, visits: &visits{memory: c.Memory, place: host}, routes: map[answers.Site]bool{}}
+	for _, site := range m.sites {
+		v.routes[site] = !m.isOwnAddress(ctx, site.Bind)
+	}
+
+	found := peers.Sites{}
+	for _, site := range m.sites[:min(len(m.sites), mostPeerSites)] {
+		if answer, isKnown := v.askAsPeer(ctx, site); isKnown {
+			found[site.String()] = answer
+		}
+	}
+	return found
+}
+
+// askAsPeer believes a failure only if it is repeated. It leaves most denials to the comparison.
+func (v firstVisit) askAsPeer(ctx context.Context, site answers.Site) (_ answers.Answer, isKnown bool) {
+	const gap = 300 * time.Millisecond
+
+	denialsLeft, latest := v.visits.recall(site)
+	if latest.Status == 0 && denialsLeft < mostDenials {
+		return latest, false
+	}
+
+	answer, unasked := v.askOnce(ctx, site)
+	if answer.IsBroken() && answer.DialErr == nil && retry.Sleep(ctx, gap) == nil {
+		answer, unasked = v.askOnce(ctx, site)
+	}
+	wasReached := unasked == "" && answer.DialErr == nil && ctx.Err() == nil
+	return answer, wasReached && !answer.IsFromCatchAll(site, v.sites)
+}
