@@ -106,6 +106,8 @@ func (b *recreateBuilder) readCandidates(ctx context.Context, targets []fleet.Ta
 		case !updates.Concerns(r.c), isSpare(r.c), r.c.IsOneOff():
 		case r.c.Labels[fleet.LabelService] != "": // one text for all, so that they fold
 			b.tellerFor(t)("state/managed", actions.Note, "belongs to a service: deploy that instead; skipped")
+		case r.c.Fleeting && b.missesUpdate(ctx, r.c):
+			b.leaveOut(ctx, t, leadingNote("state/managed", t.String(), managed(r.c)))
 		case managed(r.c) != "":
 			b.tellerFor(t)("state/managed", actions.Note, managed(r.c)+"; skipped")
 		default:

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"time"
 
 	"ringside/actions"
 	"ringside/actions/containers/updates"
@@ -76,6 +77,16 @@ func (b *recreateBuilder) leaveOut(ctx context.Context, t fleet.Target, f action
 	f = actions.UnattendedIn(ctx).Skip(t, f)
 	f.Text += "; skipped"
 	b.findings = append(b.findings, f)
+}
+
+// missesUpdate reports whether a container that cannot be replaced is a server with a newer image, and no passing job.
+func (b *recreateBuilder) missesUpdate(ctx context.Context, c *docker.Container) bool {
+	const longestJob = 24 * time.Hour
+	isServer := len(c.Ports) > 0 || b.env.Now().Sub(c.Started) > longestJob
+	if !isServer || optOutOf(c) != "" {
+		return false
+	}
+	return slices.ContainsFunc(b.checker.Check(ctx, []*docker.Container{c}), updates.Result.Outdated)
 }
 
 // skipFor leaves out a container, those that must be of its release, and those that it could not stand.

@@ -139,7 +139,10 @@ func CheckLeftFiles(ctx context.Context, e *docker.Engine, old, successor string
 	if err != nil {
 		return err
 	}
-	return checkBothHave(ctx, e, old, successor, selectNamed(unwritten))
+	if err := checkBothHave(ctx, e, old, successor, selectNamed(unwritten)); err != nil {
+		return err
+	}
+	return checkNoValueReplaced(ctx, e, old, successor, start.Unproven)
 }
 
 func checkBothHave(ctx context.Context, e *docker.Engine, old, successor string, files selection) error {

@@ -82,16 +82,18 @@ func statFiles(ctx context.Context, e *docker.Engine, id string, names []string)
 	return readEach(names, func(name string) (docker.FileInfo, error) { return e.StatFile(ctx, id, name) })
 }
 
-func readHead(ctx context.Context, e *docker.Engine, id, name string) (head []byte, _ error) {
+func readHead(ctx context.Context, e *docker.Engine, id, name string, size int64) (head []byte, _ error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 
-	err := e.Download(ctx, id, name, func(_ *tar.Header, content io.Reader) error {
-		head = bound.Start(content, headSize)
+	isEmpty := false
+	err := e.Download(ctx, id, name, func(file *tar.Header, content io.Reader) error {
+		isEmpty = file.Size == 0
+		head = bound.Start(content, size)
 		cancel()
 		return errors.New("the rest is not needed")
 	})
-	if len(head) > 0 {
+	if len(head) > 0 || isEmpty {
 		return head, nil
 	}
 	return nil, err
@@ -124,7 +126,7 @@ func surveyFiles(ctx context.Context, e *docker.Engine, c *docker.Container, fil
 		}
 	}
 	if hasStartFiles {
-		s.heads, err = readEach(withContent, func(name string) ([]byte, error) { return readHead(ctx, e, c.ID, name) })
+		s.heads, err = readEach(withContent, func(name string) ([]byte, error) { return readHead(ctx, e, c.ID, name, headSize) })
 	}
 
 	s.sortFiles(c)
