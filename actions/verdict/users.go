@@ -89,9 +89,8 @@ func traceJourneys(r *actions.RunRecord) map[string]journey {
 
 // traceClosing reports whether a deploy in place has stopped the old release, and whether it has left it so.
 func traceClosing(r *actions.RunRecord) (wasClosed, isClosed bool) {
-	closes := func(e actions.Effect) bool { return e.Verb == actions.TakesDown && e.Manner == actions.WithService }
 	for _, s := range r.Steps {
-		if slices.ContainsFunc(s.Effects, closes) {
+		if slices.ContainsFunc(s.Effects, closesSite) {
 			wasClosed = wasClosed || s.Acted || s.Notes[actions.NoteReturned] != nil
 			isClosed = isClosed || s.Ran() || s.Status == actions.Skipped
 		}
@@ -103,4 +102,8 @@ func traceClosing(r *actions.RunRecord) (wasClosed, isClosed bool) {
 func hasFailedBeforeMoving(r *actions.RunRecord) bool {
 	mayHaveMoved := func(j journey) bool { return j.mayHaveMoved }
 	return r.Status == actions.Failed && r.Consent.Moves != nil && !slices.ContainsFunc(slices.Collect(maps.Values(traceJourneys(r))), mayHaveMoved)
+}
+
+func closesSite(e actions.Effect) bool {
+	return e.Verb == actions.TakesDown && e.Manner == actions.WithService
 }

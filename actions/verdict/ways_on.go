@@ -62,6 +62,14 @@ func hasMovedForGood(r *actions.RunRecord) bool {
 	return len(r.Consent.Moves) == 1 && r.Consent.Moves[0].OneWay && slices.ContainsFunc(r.Steps, hasSent)
 }
 
+// HasGoneAllBack reports whether a run has closed a site, and has given users the release before by itself.
+func HasGoneAllBack(r *actions.RunRecord) bool {
+	hasReopened := func(s actions.StepRecord) bool {
+		return s.Status == actions.RolledBack && slices.ContainsFunc(s.Effects, closesSite)
+	}
+	return !r.Back && slices.ContainsFunc(r.Steps, hasReopened)
+}
+
 // hasReturned reports whether the run has rolled its failure back by itself.
 func hasReturned(r *actions.RunRecord) bool {
 	return !r.Back && slices.ContainsFunc(r.Steps, func(s actions.StepRecord) bool { return s.Notes[actions.NoteReturned] != nil })

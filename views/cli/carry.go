@@ -188,6 +188,10 @@ func RunVerdict(rec actions.RunRecord) error {
 		return pausedAtHostError(rec)
 	case rec.Paused() != nil:
 		return pausedError(rec)
+	case rec.Status == actions.Cancelled && verdict.HasGoneAllBack(&rec):
+		return Exitf(ExitCancelled, "run %s was cancelled. %s", rec.ID, rec.Error)
+	case rec.Status == actions.Interrupted && verdict.HasGoneAllBack(&rec):
+		return Exitf(ExitCancelled, "run %s was interrupted. %s", rec.ID, rec.Error)
 	case rec.Status == actions.Interrupted && rec.IsIrreversible():
 		return Exitf(ExitCancelled, "run %s was interrupted and cannot be undone; to continue: %s", rec.ID, advice.Command("runs resume", rec.ID))
 	case rec.Status == actions.Interrupted:

@@ -92,6 +92,9 @@ func (r *run) goBack(ctx context.Context, pr actions.Progress) error {
 	}
 
 	r.restored = r.describeReturn(change, hasStarted, restores)
+	if _, running, _ := now.listJobs(); running != nil && saved == "" {
+		r.restored = "Ringside stopped " + human.Few(running, 3) + " before its end, so the data may be half changed. " + r.restored
+	}
 	pr.Detail("%s", r.restored)
 	return r.conclude(ctx, pr, r.Was.Run, record.Returned)
 }
@@ -111,10 +114,11 @@ func (r *run) requireOldImages(ctx context.Context, now state) error {
 func (r *run) withdraw(ctx context.Context, pr actions.Progress, now state, saved string) error {
 	kept := cmp.Or(now.layoutOf(r.Was.Run), now.layoutOf(r.Will.Run)) // its databases keep running
 
-	jobs, _, _ := now.listJobs()
+	jobs, running, _ := now.listJobs()
 	err := r.amend(ctx, func(c *record.Change) {
 		if jobs != nil && saved == "" {
 			c.Migrated = jobs
+			c.Halted = running
 			c.WasCut = !r.hasFailed
 		}
 		c.Phase = record.Returning

@@ -164,7 +164,7 @@ func (r *run) beginChange(now state) record.Change {
 		c.Since = before.Since
 	}
 	if keepsNewData := r.Ends && r.Restore == "" && !c.MayRestore(); keepsNewData {
-		c.Migrated, _, _ = now.listJobs()
+		c.Migrated, c.Halted, _ = now.listJobs()
 	}
 	return c
 }
@@ -279,7 +279,11 @@ func (r *run) shipNew(ctx context.Context, pr actions.Progress) error {
 		if err := r.restore(ctx, pr, saved); err != nil {
 			return err
 		}
-		pr.Note(actions.Notes{actions.NoteVerdict: {"The data is as " + r.newName() + " left it."}})
+		text := "The data is as " + r.newName() + " left it."
+		if r.KeepsJob {
+			text = "The data is back, but still has the changes of an earlier run's job."
+		}
+		pr.Note(actions.Notes{actions.NoteVerdict: {text}})
 	}
 
 	if err := r.placeFiles(ctx, pr, now, to); err != nil {

@@ -158,9 +158,10 @@ type params struct {
 	Adopts    bool           `json:"adopts,omitempty"` // Was is what "docker compose up" has started
 
 	// Of a rollback.
-	Rival   string `json:"rival,omitempty"`
-	Ends    bool   `json:"ends,omitempty"`    // it undoes an unfinished change
-	Restore string `json:"restore,omitempty"` // the saved data that the user wants back
+	Rival    string `json:"rival,omitempty"`
+	Ends     bool   `json:"ends,omitempty"`      // it undoes an unfinished change
+	Restore  string `json:"restore,omitempty"`   // the saved data that the user wants back
+	KeepsJob bool   `json:"keeps_job,omitempty"` // that copy was made after a job whose release went back
 }
 
 func (p params) isRollback() bool { return p.Kind == rollbackID }

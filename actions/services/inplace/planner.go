@@ -179,6 +179,7 @@ func (l *planner) planRollback(ctx context.Context) error {
 		l.p.Restore = saved
 		l.Add("data/restored", actions.Warn, l.s.Name, "users lose what they have written since %s; it is set aside on the server. Of a mount above 1 GiB, only SQLite files go back", l.describeCopy())
 		if change.Saved == saved && change.Unmigrated != "" {
+			l.p.KeepsJob = true
 			l.Add("data/migrated", actions.Warn, l.s.Name, "this does not undo the job of an earlier run; the data from before that is in %s", change.Unmigrated)
 		}
 	case l.p.Ends && change.MayRestore():

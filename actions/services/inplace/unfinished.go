@@ -105,7 +105,7 @@ func (now state) findCopyToRestore(s fleet.Service) string {
 func (now state) checkJobsMayRun(s fleet.Service) error {
 	c := now.Change
 	jobs, _, _ := now.listJobs()
-	if c.WasCut && jobs == nil {
+	if wasStopped := c.WasCut || c.Halted != nil; wasStopped && jobs == nil {
 		jobs = c.Migrated
 	}
 	hadData := c.Saved != "" || c.Unsaved != nil
@@ -118,15 +118,24 @@ func (now state) checkJobsMayRun(s fleet.Service) error {
 		why = "its copy lacks " + human.Few(c.Unsaved, 3)
 	}
 	skip := advice.Command("deploy", s.Name).WithFlag("swap").WithFlag("skip-jobs")
-	if c.Saved == "" || c.From == "" {
+	back := advice.Action(rollbackID, s.Target()).WithFlag(withDataArg.Name)
+	hasNoCopy := c.Saved == "" || c.From == ""
+
+	switch {
+	case c.Halted != nil && (hasNoCopy || c.Back):
+		return advice.Errorf("run %s stopped %s before its end, so the data may be half changed. If that job may run twice, override this; once you have finished its work by hand, run: %s", c.Run, human.Few(c.Halted, 3), skip)
+	case c.Halted != nil:
+		return advice.Errorf("run %s stopped %s before its end, so the data may be half changed, and cannot go back unasked: %s. To go back, run: %s; or, once you have finished its work by hand: %s", c.Run, human.Few(c.Halted, 3), why, back, skip)
+	case hasNoCopy:
 		return advice.Errorf("run %s has started %s, on data that has no copy. If that job may run twice, override this; if you have checked that it was not cut short, run: %s", c.Run, human.Few(jobs, 3), skip)
 	}
-	back := advice.Action(rollbackID, s.Target()).WithFlag(withDataArg.Name)
 	return advice.Errorf("run %s has started %s, and the data cannot go back unasked: %s. To go back, run: %s; or, if you have checked that the job was not cut short: %s", c.Run, human.Few(jobs, 3), why, back, skip)
 }
 
 func (l *planner) judgeJobsOf(now state) {
 	switch err, last := now.checkJobsMayRun(l.s), now.Change; {
+	case l.p.SkipJobs && last.Halted != nil:
+		l.Add("job/halted", actions.Warn, l.s.Name, "may run on half-changed data: run %s stopped %s before its end", last.Run, human.Few(last.Halted, 3))
 	case l.p.SkipJobs:
 	case err != nil:
 		l.Add("job/unfinished", actions.Block, l.s.Name, "%v", err)

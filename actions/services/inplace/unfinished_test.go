@@ -91,3 +91,21 @@ func TestOnlyTheJobOfAStoppedRunBlocksAfterItsReturn(t *testing.T) {
 		}
 	}
 }
+
+func TestAHaltedJobIsNeverSkippedInSilence(t *testing.T) {
+	t.Parallel()
+	now := killedIn(record.Returned, docker.Exited)
+	now.Change.Private = false
+	now.Change.Migrated = []string{"migrate"}
+	now.Change.Halted = now.Change.Migrated
+
+	for skips, want := range map[bool]string{false: "job/unfinished", true: "job/halted"} {
+		var l planner
+		l.s = shop
+		l.p.SkipJobs = skips
+		l.judgeJobsOf(now)
+		if !actions.HasFinding(l.Findings, want) || !strings.Contains(l.Findings[0].Text, "stopped migrate before its end") {
+			t.Errorf("got %v, want %s with the job's fate", l.Findings, want)
+		}
+	}
+}

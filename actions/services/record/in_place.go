@@ -85,6 +85,7 @@ type Change struct {
 	Restoring string   `json:"restoring,omitempty"` // a copy that is partly put back
 
 	Migrated   []string `json:"migrated,omitempty"`   // the jobs whose work has stayed in the data, although the release went back
+	Halted     []string `json:"halted,omitempty"`     // those of them that were still running then
 	WasCut     bool     `json:"was_cut,omitempty"`    // it went back because its run was stopped, and not for a failure
 	Unmigrated string   `json:"unmigrated,omitempty"` // where the data is from before such jobs of the change before
 }
