@@ -24,6 +24,7 @@ type Sample struct {
 	At          time.Time
 	Over        time.Duration // time since the previous poll
 	Blue, Green Rate
+	Idle        fleet.Colour // one that got only test requests, if any
 }
 
 // Rate returns the rate of one colour.
@@ -133,6 +134,8 @@ type rates struct {
 	at   time.Time
 	last map[fleet.Colour]Side
 	past []Sample
+
+	hadUsers map[fleet.Colour]time.Time // when the proxy last sent any to each
 }
 
 // rateGap is the minimum time between two polls that are used to compute a rate.
@@ -141,16 +144,32 @@ const rateGap = 200 * time.Millisecond
 func (r *rates) next(at time.Time, v *View) (blue, green Rate, past []Sample) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	idle := r.findIdle(at, v)
 	gap := at.Sub(r.at)
 	if r.last != nil && gap >= rateGap && gap < time.Minute && !v.Sampled {
 		blue, green = rate(r.last[fleet.Blue], v.Blue, gap), rate(r.last[fleet.Green], v.Green, gap)
 		keep := r.past[max(0, len(r.past)-pastLen+1):]
-		r.past = append(keep[:len(keep):len(keep)], Sample{at, gap, blue, green}) // shared with Facts, so always copy
+		r.past = append(keep[:len(keep):len(keep)], Sample{At: at, Over: gap, Blue: blue, Green: green, Idle: idle}) // shared with Facts, so always copy
 	}
 	if r.last == nil || gap >= rateGap {
 		r.at, r.last = at, map[fleet.Colour]Side{fleet.Blue: v.Blue, fleet.Green: v.Green}
 	}
 	return blue, green, r.past
+}
+
+// findIdle returns a colour that has no users, and has had the time to answer its last ones.
+func (r *rates) findIdle(at time.Time, v *View) (idle fleet.Colour) {
+	if r.hadUsers == nil {
+		r.hadUsers = map[fleet.Colour]time.Time{}
+	}
+	for _, c := range fleet.Colours {
+		if !v.Only(c.Other()) {
+			r.hadUsers[c] = at
+		} else if at.Sub(r.hadUsers[c]) > time.Minute {
+			idle = c
+		}
+	}
+	return idle
 }
 
 // rate returns the change per second. If a counter decreased, it is assumed to have been

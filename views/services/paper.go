@@ -55,6 +55,9 @@ func (p *paper) take(proxies []impact.ProxyState) {
 		s := second{known: true}
 		for _, x := range proxies {
 			for i, c := range fleet.Colours {
+				if wasIdle(x.Rates.Samples, c, p.end) {
+					continue
+				}
 				s.by[i] += rateAt(x.Rates.Samples, c, p.end, func(r traffic.Rate) float64 { return r.Requests })
 				s.failed += rateAt(x.Rates.Samples, c, p.end, func(r traffic.Rate) float64 { return r.Errors })
 			}
@@ -68,6 +71,12 @@ func (p *paper) take(proxies []impact.ProxyState) {
 	if !slices.ContainsFunc(p.seconds, func(s second) bool { return s.requests()+s.failed > 0 }) {
 		p.seconds = p.seconds[max(0, len(p.seconds)-1):] // with no traffic, the graph does not advance
 	}
+}
+
+// wasIdle reports whether a colour got only test requests, such as a plan's, which an empty colour fails.
+func wasIdle(samples []traffic.Sample, c fleet.Colour, at time.Time) bool {
+	i := slices.IndexFunc(samples, func(s traffic.Sample) bool { return !s.At.Before(at) })
+	return i >= 0 && samples[i].Idle == c
 }
 
 // at returns the time of the ith entry.
