@@ -55,6 +55,7 @@ type Plan struct {
 	// Waiting means that the steps mostly wait and pace themselves, so the runner's limit on
 	// lanes does not apply. Each calls Admit when its turn has come.
 	Waiting bool
+	Pace    string // how they do, in a few words that take the place of Parallel
 
 	// Harmless means that the plan affects nothing in use and cleans up after itself. Unless
 	// a guard warns, a single key confirms it, even in production.

@@ -22,6 +22,7 @@ func (s *Set) newInstalls(f *fleet.Fleet, o Options) *plans.Set {
 	if book.Learnt.Given = o.UUIDs; o.Shared != "" {
 		book.Notes = accounts.NewNotes(o.Shared)
 	}
+	s.SSH.AwaitsNewKey = book.AwaitsNewKey
 	source := s.Survey
 	source.Learn = book.Learnt.Learn
 	reread := func(ctx context.Context, host string) {

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"ringside/actions"
@@ -15,21 +14,22 @@ import (
 	"ringside/actions/impact"
 	"ringside/backends/base/human"
 	"ringside/backends/base/retry"
-	"ringside/backends/base/safe"
 	"ringside/backends/bmc"
 	"ringside/backends/fleet"
 	"ringside/backends/install"
-	"ringside/backends/ssh"
 )
 
 // boot takes the host from power-on to a login that returns the expected marker.
 func (j *job) boot(ctx context.Context) error {
 	r := &j.record
-	logs, err := j.logs()
+	logs, err := j.openLogs(ctx)
 	if err != nil {
 		return err
 	}
 	if r.Began.IsZero() {
+		if err := j.awaitRound(ctx); err != nil {
+			return err
+		}
 		select {
 		case j.turns <- struct{}{}:
 			j.endTurn = sync.OnceFunc(func() { <-j.turns })
@@ -73,14 +73,14 @@ func (j *job) stillAllowed(ctx context.Context, logs *install.Evidence, on bool)
 		return nil
 	}
 	events, _ := logs.Of(j.Name, j.Tried) // unreadable logs are reported by follow
-	server := absent
+	server := install.SSHRefuses
 	if on {
 		server = knock(ctx, j.shell, callLimit)
 	}
-	switch finished := server == listening || j.profile.Reported(install.Record{}, events) != nil; {
+	switch finished := server == install.SSHAnswers || j.profile.Reported(install.Record{}, events) != nil; {
 	case ctx.Err() != nil:
 		return ctx.Err()
-	case !finished && server == unknown:
+	case !finished && server == install.SSHSilent && !logs.ShowsNothingFetched(j.record.Earlier):
 		return stuck{"not erased again", "it is on and SSH does not reach it, so its last install may have finished"}
 	case !finished:
 		return nil
@@ -134,6 +134,7 @@ func (j *job) powerOn(ctx context.Context, logs *install.Evidence) error {
 			return failed(err)
 		}
 	}
+	j.console.ofOldSystem = j.console.Lines()
 	r.Stale = logs.Forget(j.Name)
 	r.Began, r.Since, r.Armed, r.Earlier = j.env.Now(), j.env.Now(), true, nil
 	r.Machine, r.Unlit = logs.Machine(j.Name), true
@@ -203,8 +204,8 @@ func (j *job) follow(ctx context.Context, logs *install.Evidence) error {
 	judged := r.Judged
 	watching := j.env.Now() // after a resume, the evidence may be older than any timeout
 	for pause := (retry.Backoff{Min: 20 * time.Millisecond, Max: time.Second}); ; {
-		now := j.env.Now() // taken before reading the logs, so that no event before the deadline is missed
-		events, unread := logs.During(r)
+		now := j.env.Now()          // taken before reading the logs, so that no event before the deadline is missed
+		events, _ := logs.During(r) // unreadable logs are reported by explain
 		j.console.note(r)
 		if j.profile.Advance(r, events); r.Since.Sub(now) > time.Minute { // the log's clock is ahead, which must not extend the time limit
 			r.Since = now
@@ -228,16 +229,22 @@ func (j *job) follow(ctx context.Context, logs *install.Evidence) error {
 		if r.Stage > install.Kernel {
 			early()
 		}
+		if cause := cmp.Or(j.console.findFatalLine(r.Stage), j.profile.FindFailure(events, r.Judged)); cause != "" {
+			return stuck{install.Missing[r.Stage], cause}
+		}
 		if r.Stage == install.SSH || r.Stage == install.Installed && j.profile.Report == "" {
 			if marker := login.marker(ctx); marker != "" {
 				return j.accept(ctx, marker)
+			}
+			if err := j.checkKey(ctx, login); err != nil {
+				return err
 			}
 		}
 		if err := j.update(); err != nil {
 			return err
 		}
 		if limit := j.profile.Limits[r.Stage]; now.Sub(r.Since) > limit && now.Sub(watching) > limit {
-			s := j.explain(ctx, events, unread, logs.Blind(r), login)
+			s := j.explain(ctx, logs, login)
 			s.cause = cmp.Or(j.outsider(logs), s.cause)
 			s.missing += " within " + human.Span(limit)
 			return s
@@ -270,7 +277,7 @@ func (j *job) outsider(logs *install.Evidence) string {
 // booting checks the present before the logs may cut a host's power: the BMC must control this
 // very machine, and no system may answer on it.
 func (j *job) booting(ctx context.Context) bool {
-	return knock(ctx, j.shell, 3*time.Second) != listening && !errors.As(j.sameMachine(ctx), new(stuck)) && ctx.Err() == nil
+	return knock(ctx, j.shell, 3*time.Second) != install.SSHAnswers && !errors.As(j.sameMachine(ctx), new(stuck)) && ctx.Err() == nil
 }
 
 // stopLoop cuts the power before the installer can erase the disks again.
@@ -300,95 +307,13 @@ func (j *job) accept(ctx context.Context, marker fleet.Marker) error {
 	if err != nil {
 		return stuck{"it might reinstall itself", fleet.Short(err)}
 	}
+
 	r.Reach(install.Change, j.env.Now())
-	return nil
-}
-
-func (j *job) explain(ctx context.Context, events []install.Event, unread, blind error, login *login) (s stuck) {
-	r := &j.record
-	if r.Stage < install.SSH {
-		s.missing, s.cause = j.profile.Explain(r, events, j.peers(), blind)
-		r.Used = r.Used || s.cause == install.OldSystem
+	if err := j.save(); err != nil { // from now on, SSH records the host's key
+		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, 2*time.Second) // an unresponsive BMC must not delay the verdict
+	ctx, cancel := context.WithTimeout(ctx, callLimit)
 	defer cancel()
-	switch f, err := j.bmc.Status(ctx); {
-	case r.Stage == install.SSH:
-		s = stuck{"no login or marker", login.trouble()}
-		if cause := install.Panicked(r.Console); cause != "" {
-			s.cause = cause
-		}
-	case err == nil && f.Power == bmc.Off:
-		s.cause = "it is powered off"
-	case r.Stage == install.Installed && j.profile.Report == "":
-		s.cause += "; " + login.trouble()
-	case unread != nil:
-		s.cause = "unknown: cannot read the boot logs: " + fleet.Reason(unread)
-	}
-	return s
-}
-
-// peers returns the addresses of the hosts in the same rack that have fetched their answer
-// file.
-func (j *job) peers() (out []string) {
-	for _, h := range j.env.Fleet.Hosts {
-		if h.Site != j.host.Site || h.Rack != j.host.Rack {
-			continue
-		}
-		if r, _ := j.set.Store.Record(h.Name); r.Profile == j.Profile && r.Stage > install.Answers && r.Address != "" { // a host with an unreadable record is not a peer
-			out = append(out, r.Address)
-		}
-	}
-	return out
-}
-
-// login reads the marker in the background, since connecting to a booting host may block
-// for longer than the stage's timeout.
-type login struct {
-	shell Shell
-	busy  atomic.Bool
-	next  time.Time
-	pause retry.Backoff
-	last  atomic.Pointer[attempt]
-}
-
-type attempt struct {
-	marker fleet.Marker
-	err    error
-}
-
-// marker returns the marker if it has been read. Otherwise it starts another attempt if one
-// is due.
-func (l *login) marker(ctx context.Context) fleet.Marker {
-	if a := l.last.Load(); a != nil && a.err == nil && a.marker != "" {
-		return a.marker
-	}
-	if time.Now().Before(l.next) || !l.busy.CompareAndSwap(false, true) {
-		return ""
-	}
-	l.pause.Max = 5 * time.Second
-	l.next = time.Now().Add(l.pause.Next())
-	safe.Go("read a marker", func() {
-		defer l.busy.Store(false)
-		ctx, cancel := context.WithTimeout(ctx, callLimit)
-		defer cancel()
-		marker, err := l.shell.Marker(ctx)
-		l.last.Store(&attempt{marker, err})
-	})
-	return ""
-}
-
-// trouble explains why there is no marker, using the same text for all hosts with the same
-// problem.
-func (l *login) trouble() string {
-	switch a := l.last.Load(); {
-	case a == nil:
-		return "SSH does not answer"
-	case a.err == nil:
-		return "it has no marker: the answer file must write " + fleet.MarkerFile
-	case fleet.TroubleOf(a.err) == ssh.ChangedKey:
-		return "SSH fails: changed key; remove the old one with ssh-keygen -R, then retry"
-	default:
-		return "SSH fails: " + string(fleet.TroubleOf(a.err))
-	}
+	_ = j.shell.RecordKey(ctx) // otherwise the next login does
+	return nil
 }

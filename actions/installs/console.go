@@ -2,6 +2,7 @@ package installs
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -17,10 +18,11 @@ import (
 // hung host prints nothing more, so connecting afterwards would be too late.
 type console struct {
 	bmc.Transcript
-	trouble atomic.Value // holds a string: why the console is not being recorded
-	before  []string     // what an earlier run recorded
-	stop    func()
-	ended   chan struct{} // closed once the BMC frees the console, which may take seconds
+	trouble     atomic.Value // holds a string: why the console is not being recorded
+	before      []string     // what an earlier run recorded
+	ofOldSystem []string     // what this one recorded before the power-on
+	stop        func()
+	ended       chan struct{} // closed once the BMC frees the console, which may take seconds
 }
 
 // listen returns once the console is open or has failed to open. It never takes the console
@@ -54,4 +56,13 @@ func (c *console) note(r *install.Record) {
 	lines := append(c.before[:len(c.before):len(c.before)], c.Lines()...)
 	r.Console = lines[max(0, len(lines)-kept):]
 	r.Deaf, _ = c.trouble.Load().(string)
+}
+
+// findFatalLine looks only at what this run has seen of this boot.
+func (c *console) findFatalLine(stage install.Stage) string {
+	if stage < install.Kernel { // it may have booted from its disk
+		return ""
+	}
+	lines := slices.DeleteFunc(c.Lines(), func(line string) bool { return slices.Contains(c.ofOldSystem, line) })
+	return install.FindFatalLine(lines, stage)
 }

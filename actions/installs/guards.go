@@ -169,26 +169,17 @@ func inUse(env *actions.Env, hosts []string) (out []actions.Finding) {
 	return out
 }
 
-// sshd is what is known about a host's SSH server.
-type sshd int
-
-const (
-	unknown   sshd = iota // no answer came from the host itself
-	absent                // the host refused the connection
-	listening             // the login need not succeed, since a new system has a new key
-)
-
-func knock(ctx context.Context, shell Shell, limit time.Duration) sshd {
+func knock(ctx context.Context, shell Shell, limit time.Duration) install.SSHServer {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	switch _, err := shell.Marker(ctx); {
 	case ssh.WayOf(err).Broken:
 	case err == nil, slices.Contains([]fleet.Trouble{ssh.UnknownKey, ssh.ChangedKey, ssh.Denied, ssh.Mute, ssh.Slow}, fleet.TroubleOf(err)):
-		return listening
+		return install.SSHAnswers
 	case fleet.TroubleOf(err) == ssh.Refused:
-		return absent
+		return install.SSHRefuses
 	}
-	return unknown
+	return install.SSHSilent
 }
 
 // inspect rejects hosts whose install could not be tracked, and reads the state of the hosts
@@ -206,6 +197,7 @@ func (s *Set) inspect(ctx context.Context, env *actions.Env, p *params) ([]actio
 	}
 	findings := make([]actions.Finding, len(p.Hosts))
 	lists := map[string]install.Machines{}
+	logs := map[string]*install.Evidence{}
 	for name, hosts := range byProfile {
 		profile, _ := s.Store.Profile(name) // already looked up by the plan
 		if err := Check(env.Fleet, profile, hosts); err != nil {
@@ -215,6 +207,7 @@ func (s *Set) inspect(ctx context.Context, env *actions.Env, p *params) ([]actio
 		if lists[name], err = profile.ReadMachines(); err != nil {
 			return nil, err
 		}
+		logs[name] = s.Store.OpenEvidence(profile, lists[name])
 		if profile.Change == "" {
 			continue
 		}
@@ -236,6 +229,7 @@ func (s *Set) inspect(ctx context.Context, env *actions.Env, p *params) ([]actio
 					e.Identity, err = s.identify(ctx, h, lists[e.Profile], learnt)
 				}
 				if err != nil {
+					e.Unread = true
 					findings[i] = actions.Finding{Guard: "power", Key: "unread", Level: actions.Warn, Subject: e.Name, Text: "its BMC cannot be read; it will be installed only if it turns out to be off, and to be the listed machine"}
 				}
 				r, _ := s.Store.Record(e.Name) // the guard reports an unreadable record
@@ -245,7 +239,8 @@ func (s *Set) inspect(ctx context.Context, env *actions.Env, p *params) ([]actio
 				e.Visited = learnt.HasLoggedIn(e.Name) && !justErased
 				if e.On && !e.Released && !e.Tried.IsZero() {
 					server := knock(ctx, shell, 5*time.Second) // asked again, with more patience, at its turn
-					e.Up, e.Mute = server == listening, server == unknown
+					e.Up = server == install.SSHAnswers
+					e.Mute = server == install.SSHSilent && !logs[e.Profile].ShowsNothingFetched(last)
 				}
 			})
 		}
@@ -262,6 +257,10 @@ func Check(f *fleet.Fleet, p *install.Profile, hosts []string) error {
 	if err != nil {
 		return err
 	}
+	if len(machines) == 0 {
+		return fmt.Errorf("%s lists no machine: give each host a line with its name and its MAC address", p.Machines)
+	}
+
 	lacking := func(has func(string) bool) string { return fleet.Fold(slices.DeleteFunc(slices.Clone(hosts), has)) }
 	macs := machines.MACs()
 	if names := lacking(func(host string) bool { return macs[host] != nil }); names != "" {

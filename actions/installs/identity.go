@@ -106,7 +106,7 @@ func identityGuard(set func() *Set) actions.Guard {
 			case e.Identity.Unlike != "":
 				out = append(out, unlike(e.Name, e.Identity))
 			case e.Identity.Unproven && e.Identity.UUID != "":
-				out = append(out, actions.NotChecked("identity/unlisted", e.Name, "its BMC may control another machine: add its UUID to the list of machines"))
+				out = append(out, actions.NotChecked("identity/unlisted", e.Name, "its BMC may control another machine: it reports the UUID "+e.Identity.UUID+"; if that is this host's, add its UUID to the list of machines"))
 			case e.Identity.Unproven:
 				out = append(out, actions.NotChecked("identity/unreported", e.Name, "its BMC may control another machine: it reports no UUID, and no listed MAC address"))
 			case e.Identity.Proven:

@@ -10,10 +10,12 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"sync"
 	"time"
 
 	"ringside/actions"
 	"ringside/actions/impact"
+	"ringside/actions/peers"
 	"ringside/actions/store/ledger"
 	"ringside/backends/base/human"
 	"ringside/backends/bmc"
@@ -45,6 +47,8 @@ type BMC interface {
 // Shell is the part of an ssh.Host that an install needs.
 type Shell interface {
 	Marker(context.Context) (fleet.Marker, error)
+	LookUpAddresses(context.Context) []string
+	RecordKey(context.Context) error
 	ForgetKeyCommand(context.Context) string
 	Run(context.Context, ssh.Script) (ssh.Result, error)
 }
@@ -79,6 +83,8 @@ type params struct {
 	Wave   int       `json:"wave"`
 	StopAt int       `json:"stop_at"`
 	Made   time.Time `json:"made,omitzero"` // a later hold withdraws a host that is still waiting
+
+	Peers peers.Groups `json:"peers,omitempty"` // of the hosts with a round, without the outsiders that do not work
 }
 
 // entry describes what a plan does with one host.
@@ -92,6 +98,10 @@ type entry struct {
 	Skips    string `json:"skips,omitempty"`    // the stage to skip
 	Lent     bool   `json:"lent,omitempty"`     // the host is still locked by the run that left it unfinished
 	Visited  bool   `json:"visited,omitempty"`  // Ringside has logged in to it, and no recent installer has erased that system
+
+	Round  int  `json:"round,omitempty"`   // from 1; 0 for a host that waits for no other
+	WasOut bool `json:"was_out,omitempty"` // it was no spare for its peers
+	Unread bool `json:"-"`                 // its BMC did not answer
 
 	Identity machineIdentity `json:"identity,omitzero"`
 
@@ -117,7 +127,7 @@ func positive(text string) error {
 
 var erasing = []actions.Arg{
 	{Name: "release", Join: actions.JoinWithCommas, Label: "erase", Help: "hosts that may be erased even though they are not new, by name or range", Check: func(text string) error { _, err := fleet.Expand(text); return err }},
-	{Name: "wave", Default: "20", Help: "maximum number of hosts that are powered on but have not fetched their answer file yet", Check: positive},
+	{Name: "wave", Default: "20", Help: "maximum number of hosts at a time; a new one counts until it has its answer file, a running one until it is done", Check: positive},
 	{Name: "max-failures", Default: "10", Help: "stop powering on hosts once this many are stuck", Check: positive},
 }
 
@@ -227,6 +237,9 @@ func (s *Set) build(ctx context.Context, env *actions.Env, kind string, targets 
 			return alive[run.ID] && slices.ContainsFunc(run.Targets, func(t fleet.Target) bool { return t.Kind == fleet.KindHost && t.Name == e.Name })
 		})
 		p.Hosts = append(p.Hosts, e)
+		if e.Boot {
+			s.Store.ExpectInstall(e.Name)
+		}
 	}
 	if _, err := s.plan(env, p); err != nil { // before querying any BMC
 		return nil, err
@@ -235,6 +248,8 @@ func (s *Set) build(ctx context.Context, env *actions.Env, kind string, targets 
 	if err != nil {
 		return nil, err
 	}
+	findings = append(findings, s.planRounds(ctx, env, p)...)
+
 	plan, err := s.plan(env, p)
 	if err == nil {
 		plan.Findings = append(plan.Findings, findings...)
@@ -270,7 +285,8 @@ func (s *Set) plan(env *actions.Env, p *params) (plan *actions.Plan, err error) 
 		if err != nil {
 			return nil, err
 		}
-		step := actions.Step{Target: impact.HostTarget(j.host), Name: "install " + e.Name, Timeout: stepLimit, Detached: true, Done: j.done, Undone: j.untouched, Do: j.do, Release: func() { j.endTurn() }, Final: "a stage that has run is not reversed"}
+		shared.jobs = append(shared.jobs, j)
+		step := actions.Step{Target: impact.HostTarget(j.host), Name: "install " + e.Name, Timeout: stepLimit, Detached: true, Done: j.done, Undone: j.untouched, Do: j.do, Release: sync.OnceFunc(j.release), Final: "a stage that has run is not reversed"}
 		if e.Lent || p.Kind == AsideID {
 			step.Target = Target(j.host)
 		}
@@ -317,6 +333,7 @@ func (s *Set) plan(env *actions.Env, p *params) (plan *actions.Plan, err error) 
 		where = human.Count(len(names), "host")
 	}
 	plan.Title = map[string]string{RunID: "install " + p.Hosts[0].Profile + " on ", RetryID: "retry the install of ", SkipID: "skip a stage of the install of ", AsideID: "set aside the install of "}[p.Kind] + where
+	plan.Pace, plan.Outcome = p.describePace(erased)
 	plan.Findings = actions.Fold(plan.Findings)
 	for _, f := range []actions.Finding{
 		{Guard: "erase", Key: "erased", Level: actions.Warn, Subject: fleet.Fold(erased), Text: "everything on the disks will be erased"},

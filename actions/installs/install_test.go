@@ -25,12 +25,16 @@ func TestEachBrokenLinkIsNamed(t *testing.T) {
 	cases := [][2]string{
 		{"", "done: "}, {"colleague", "done: "}, {"lost", "done: "},
 		{"legacy", "power: its BMC keeps another boot mode"}, {"silent", "power: its BMC does not answer"}, {"bmc", "power: its BMC received the command, but"},
-		{"cable", "DHCP: no DHCP request arrived"}, {"dhcp", "DHCP: the DHCP server received its request, but offered no address: ignored"}, {"disk", "DHCP: it booted from its disk"},
-		{"bootfile", "kernel: it has an address, but loaded no boot file"}, {"kernel", "kernel: the server returned 404 for the kernel"},
-		{"vlan", "answer file: its address is in 10.9.0.0/24, but its rack is in 10.0.0.0/24"}, {"initrd", "answer file: its kernel panicked without a root"}, {"answer", "answer file: the server returned 404"},
-		{"frozen", "answer file: nothing arrived after its kernel"}, {"route", "answer file: no request for its answer file was logged: HTTP may be blocked"},
-		{"hang", "install: the installer is hung"}, {"loop", "install: it started to reinstall itself"},
+		{"cable", "DHCP: the logs have no DHCP request"}, {"dhcp", "DHCP: the DHCP server received its request, but offered no address: ignored"}, {"disk", "DHCP: an operating system has asked"},
+		{"bootfile", "kernel: it has an address, but the logs have no request"}, {"kernel", "kernel: the server returned 404 for the kernel"},
+		{"vlan", "answer file: the cause is unknown"}, {"initrd", "answer file: its kernel panicked without a root"}, {"answer", "answer file: the server returned 404"},
+		{"frozen", "answer file: the cause is unknown: its last request in the logs was for vmlinuz"}, {"route", "answer file: the cause is unknown"},
+		{"hang", "install: the cause is unknown: it has its answer file"}, {"loop", "install: it started to reinstall itself"},
 		{"ssh", "SSH: SSH fails: connection refused"}, {"unmarked", "SSH: it has no marker"}, {"environment", "SSH: marker says production, should be verification"}, {"sticky", "SSH: its BMC is still set to boot from the network"},
+		{"ignored", "DHCP: a system answers SSH"}, {"localboot", "kernel: a system answers SSH"}, {"bios", "kernel: it was sent pxelinux.0, a loader for BIOS"},
+		{"grub", "kernel: the server returned 404 for grubx64.efi"}, {"unmatched", "answer file: its installer has reported, but no request matched answers: /ks/"},
+		{"moved", "SSH: it has leased 10.7.0.1 since its report, but SSH goes to 10.1.0."}, {"poweroff", "SSH: it is powered off"},
+		{"static", "done: "},
 		{"tests", "tests: 2 planned, 1 passed, 1 not run"},
 	}
 	bubble(t, func(t *testing.T) {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
 	"ringside/backends/install"
 )
@@ -21,6 +22,7 @@ type run struct {
 	set     *Set
 	env     *actions.Env
 	params  *params
+	jobs    []*job
 	turns   chan struct{} // held from power-on until the answer file is fetched
 	failed  atomic.Int64
 	strayed atomic.Bool // a host outside the run has booted from the network
@@ -28,6 +30,7 @@ type run struct {
 
 	mu       sync.Mutex
 	evidence map[string]*install.Evidence // by profile
+	resolved map[string][]string          // by host: where SSH leads
 }
 
 // job takes one host through its stages. The host's record stores the current stage, so a
@@ -44,11 +47,12 @@ type job struct {
 	savedAt       time.Time
 	progress      actions.Progress
 	endTurn       func()
-	console       *console // nil until the host has its turn
+	ended         chan struct{} // closed with its lane
+	console       *console      // nil until the host has its turn
 }
 
 func (x *run) job(e entry) (j *job, err error) {
-	j = &job{run: x, entry: e, endTurn: func() {}}
+	j = &job{run: x, entry: e, endTurn: func() {}, ended: make(chan struct{})}
 	var ok bool
 	switch j.host, ok = x.env.Fleet.Host(e.Name); {
 	case !ok:
@@ -67,17 +71,57 @@ func (x *run) job(e entry) (j *job, err error) {
 	return j, nil
 }
 
-func (j *job) logs() (*install.Evidence, error) {
+func (j *job) release() {
+	j.endTurn()
+	close(j.ended)
+}
+
+// openLogs returns the evidence that the hosts of a profile share.
+func (j *job) openLogs(ctx context.Context) (*install.Evidence, error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
+	if j.resolved == nil {
+		j.resolved = j.set.resolve(ctx, j.params.Hosts)
+	}
+	if found := j.resolved[j.Name]; found != nil {
+		j.record.Resolved = found
+	}
+
 	if j.evidence[j.Profile] == nil {
 		machines, err := j.profile.ReadMachines()
 		if err != nil {
 			return nil, err
 		}
 		j.evidence[j.Profile] = install.NewEvidence(j.profile, machines, j.env.Fleet.Hosts)
+		for _, h := range j.env.Fleet.Hosts {
+			addresses := j.resolved[h.Name]
+			if addresses == nil {
+				r, _ := j.set.Store.Record(h.Name) // without a record, only its configuration counts
+				addresses = r.Resolved
+			}
+			j.evidence[j.Profile].Recognise(h.Name, addresses)
+		}
 	}
 	return j.evidence[j.Profile], nil
+}
+
+// resolve returns the addresses to which SSH leads, by host. An installer often takes one of those.
+func (s *Set) resolve(ctx context.Context, hosts []entry) map[string][]string {
+	const atOnce = 32
+	ctx, cancel := context.WithTimeout(ctx, callLimit/2)
+	defer cancel()
+
+	found := make([][]string, len(hosts))
+	safe.Each("resolve a host's name", hosts, atOnce, func(i int, e entry) {
+		_, shell := s.Reach(e.Name)
+		found[i] = shell.LookUpAddresses(ctx)
+	})
+
+	byHost := map[string][]string{}
+	for i, e := range hosts {
+		byHost[e.Name] = found[i]
+	}
+	return byHost
 }
 
 // takeTurn claims a slot in the wave, if one is free, for a host that is already booting.
@@ -145,8 +189,11 @@ func (j *job) do(ctx context.Context, progress actions.Progress) error {
 	errors.As(err, &s)
 	j.failed.Add(1)
 	r.Missing, r.Cause = s.missing, s.cause
-	if r.Stage == install.Installed && !r.Used { // its report may be missing from the logs only
-		r.Used = knock(ctx, j.shell, 3*time.Second) == listening
+	if r.Check.At.IsZero() && r.Stage > install.Power && r.Stage <= install.SSH {
+		j.checkMachine(ctx)
+	}
+	if r.Stage == install.Installed && r.Check.SSH == install.SSHAnswers { // its report may be missing from the logs only
+		r.Used = true
 	}
 	err = errors.Join(fmt.Errorf("stuck at %s: %w", r.Stage, s), j.save())
 	for _, line := range r.Console[max(0, len(r.Console)-5):] {
@@ -186,6 +233,7 @@ func (j *job) adopt(ctx context.Context) (err error) {
 		r.Skipped = append(slices.Clone(r.Skipped), r.Stage)
 		r.Reach(r.Stage+1, j.env.Now())
 	}
+	r.Check = install.Check{}
 	r.Run, r.Missing, r.Cause, r.Aside, r.Since = j.params.ID, "", "", false, j.env.Now()
 	return j.save()
 }

@@ -42,7 +42,8 @@ type rig struct {
 
 // machine boots in 40 s, unless its fault prevents that.
 type machine struct {
-	forgetKey string // set if its key is on record
+	forgetKey   string // set if its key is on record
+	isUnplugged bool
 
 	*rig
 	name, fault string
@@ -68,7 +69,7 @@ func newRig(t *testing.T, faults ...string) *rig {
 		f.Hosts = append(f.Hosts, fleet.Host{Name: m.name, Environment: "verification", Tags: []string{NewTag}, BMC: &fleet.BMC{}, SSH: &fleet.SSH{Address: m.name}})
 	}
 	fleet.Changes.Set(f, fleet.Change{Name: "base", Hosts: []string{"tag:new"}})
-	fleet.Profiles.Set(f, fleet.Profile{Name: "p", Machines: "machines", Logs: []string{"log"}, Report: "/report", Change: "base", Tests: "check",
+	fleet.Profiles.Set(f, fleet.Profile{Name: "p", Machines: "machines", Logs: []string{"log"}, Report: "/report", Failed: "/failed", Change: "base", Tests: "check",
 		DHCPWithin: time.Minute, KernelWithin: time.Minute, AnswersWithin: time.Minute, InstallWithin: time.Minute, SSHWithin: time.Minute})
 	l, err := ledger.Open(t.Context(), filepath.Join(dir, "ledger.db"))
 	r.must(errors.Join(err, os.WriteFile(r.log, nil, 0o600), os.WriteFile(filepath.Join(dir, "machines"), []byte(list), 0o600)))
@@ -204,6 +205,9 @@ func (m *machine) boot(ctx context.Context, fault string) {
 	}
 	ack := dhcp("DHCPACK(br0) " + ip + " " + m.mac())
 	lease, kernel, answers, report := dhcp("vendor class: PXEClient\n")+ack, get("/vmlinuz", 200), get("/ks/a", 200), get("/report", 200)
+	tftp := func(format string) string { return "@S boot in.tftpd[7]: " + fmt.Sprintf(format, "::ffff:"+ip) }
+	packages := strings.TrimSpace(strings.Repeat(get("/Packages/bash.rpm", 200)+"\n", 400))
+	dhcpd := "@S boot dhcpd[1]: DHCPACK on " + ip + " to " + m.mac() + " via eth0"
 	script, broken := map[string][]string{
 		"cable": {}, "dhcp": {dhcp("DHCPDISCOVER(br0) " + m.mac() + " ignored")}, "disk": {dhcp("vendor class: udhcp\n") + ack},
 		"bootfile": {lease}, "kernel": {lease, get("/vmlinuz", 404)}, "vlan": {lease, kernel}, "initrd": {lease, kernel, "Kernel panic: Unable to mount root fs"},
@@ -212,6 +216,22 @@ func (m *machine) boot(ctx context.Context, fault string) {
 		"late": {lease, kernel, answers, "1", "2", "3", "4", "5", "6", "7", "8", "9", report, "login:"},
 		"lost": {lease, kernel, answers, get("/report", 404), "login:"},
 		"loop": {lease, kernel, answers, report, lease, kernel},
+
+		"ignored":   {"login:"},
+		"localboot": {lease, tftp("Client %s finished grub.cfg"), "login:"},
+		"bios":      {lease, tftp("Client %s finished pxelinux.0")},
+		"grub":      {lease, tftp("RRQ from %s filename shimx64.efi\n") + tftp("RRQ from %s filename grubx64.efi\n") + tftp("Client %s File not found grubx64.efi")},
+		"unmatched": {lease, kernel, get("/autoinstall/a", 200), packages, report},
+		"moved":     {lease, kernel, answers, report, dhcp("DHCPACK(br0) 10.7.0.1 " + m.mac())},
+		"poweroff":  {lease, kernel, answers, report, "Power down"},
+		"static":    {lease, kernel, answers, strings.Replace(report, "10.0.", "10.1.", 1), "login:"},
+		"anaconda":  {lease, kernel, answers, "The installer will now terminate.", "1", "2", report, "login:"},
+		"dracut":    {lease, kernel, "Entering emergency mode. Exit the shell to continue."},
+		"failed":    {lease, kernel, answers, get("/failed", 404) + "\n" + packages},
+		"Cobbler": {dhcpd, tftp("Client %s finished /images/el9/vmlinuz"), get("/cblr/svc/op/autoinstall/system/"+m.name, 200),
+			get("/cblr/svc/op/trig/mode/pre/system/"+m.name, 200), packages, get("/cblr/svc/op/trig/mode/post/system/"+m.name, 200), dhcpd, "login:"},
+		"Foreman": {dhcpd, tftp("Client %s finished boot/el9-Xq3-vmlinuz"), get("/unattended/provision?token=1", 200),
+			packages, strings.Replace(get("/unattended/built?token=1", 201), "GET", "POST", 1), dhcpd, "login:"},
 	}[fault]
 	if !broken {
 		script = []string{lease, kernel, answers, report, "login:"}
@@ -229,6 +249,9 @@ func (m *machine) boot(ctx context.Context, fault string) {
 			strings.NewReplacer("@S", now.Format(time.Stamp), "@H", now.Format("02/Jan/2006:15:04:05 -0700")).WriteString(f, line+"\n")
 			if m.up = line == "login:"; m.console != nil {
 				io.WriteString(m.console, line+"\n")
+			}
+			if line == "Power down" {
+				m.on = false
 			}
 			if line == answers {
 				m.booting--
@@ -257,7 +280,7 @@ func (m *machine) Marker(context.Context) (fleet.Marker, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	switch {
-	case m.fault == "jump":
+	case m.fault == "jump", m.isUnplugged:
 		return "", &fleet.Error{Trouble: ssh.Unreachable}
 	case !m.up, m.fault == "firewall":
 		return "", &fleet.Error{Trouble: ssh.Refused}
@@ -265,6 +288,8 @@ func (m *machine) Marker(context.Context) (fleet.Marker, error) {
 		return "", &fleet.Error{Trouble: ssh.Mute}
 	case m.fault == "key":
 		return "", &fleet.Error{Trouble: ssh.UnknownKey}
+	case m.fault == "changed key":
+		return "", &fleet.Error{Trouble: ssh.ChangedKey}
 	case m.fault == "unmarked":
 		return "", nil
 	case m.fault == "environment":
@@ -286,3 +311,9 @@ func (m *machine) Run(ctx context.Context, s ssh.Script) (ssh.Result, error) {
 }
 
 func (m *machine) ForgetKeyCommand(context.Context) string { return m.forgetKey }
+
+func (m *machine) RecordKey(context.Context) error { return nil }
+
+func (m *machine) LookUpAddresses(context.Context) []string {
+	return []string{fmt.Sprint("10.1.0.", m.n)}
+}

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
+	"time"
 
 	"ringside/actions"
 	"ringside/actions/impact"
@@ -117,4 +119,47 @@ func Problems(all *fleet.Fleet, state *watch.State, runs []actions.RunRecord, qu
 		out = append(out, group)
 	}
 	return out
+}
+
+// Fact is a line or a list of a host's evidence.
+type Fact struct {
+	Name  string
+	Lines []string
+}
+
+// ListFacts returns a host's evidence, the answer first, with its latest events. age words a past time.
+func (h Host) ListFacts(mostEvents int, age func(time.Time) string) (facts []Fact) {
+	add := func(name string, lines ...string) {
+		if cmp.Or(lines...) != "" {
+			facts = append(facts, Fact{name, lines})
+		}
+	}
+	addDated := func(name, text string, at time.Time) {
+		if text != "" {
+			add(name, text+", "+age(at)+" ago")
+		}
+	}
+
+	add("cause", h.Cause)
+	add("missing", h.Missing)
+	addDated("machine", h.DescribeMachine(), h.Check.At)
+	add("lease", h.DescribeLease())
+
+	var events, skipped []string
+	isLastSeenListed := false
+	for _, e := range h.Events[max(0, len(h.Events)-mostEvents):] {
+		events = append(events, e.String())
+		isLastSeenListed = e.At.Equal(h.SeenAt)
+	}
+	for _, stage := range h.Skipped {
+		skipped = append(skipped, stage.String())
+	}
+
+	if !isLastSeenListed {
+		addDated("last seen", h.Seen, h.SeenAt)
+	}
+	add("skipped", strings.Join(skipped, ", "))
+	add("tests", h.Tests...)
+	add("events", events...)
+	return facts
 }

@@ -212,7 +212,7 @@ func countTogether(objects []*object) int {
 
 func describePace(p *actions.Plan, group []*object) string {
 	switch together := countTogether(group); {
-	case len(group) == 1:
+	case len(group) == 1, p.Pace != "":
 		return ""
 	case together == 1:
 		return ", one at a time"

@@ -21,6 +21,7 @@ type Profile struct {
 	Kernel   string   `key:"kernel" doc:"End of the kernel's path in those logs. Default: vmlinuz or /linux."`
 	Answers  string   `key:"answers" doc:"End of the answer file's path or, with a trailing slash, its directory. Default: /ks/."`
 	Report   string   `key:"report" doc:"Path, if any, that the installer requests when it is done."`
+	Failed   string   `key:"failed" doc:"Path, if any, that the installer requests when it has failed."`
 	Legacy   bool     `key:"legacy" doc:"Boot in legacy BIOS mode, not EFI."`
 
 	Change     string `key:"change" doc:"The change to apply once the marker is correct."`
@@ -75,8 +76,8 @@ const (
 	DefaultAnswers = "/ks/"
 )
 
-// PathMatches reports whether a path in a boot log matches a profile's kernel, answers or
-// report.
+// PathMatches reports whether a path in a boot log matches a profile's kernel, answers,
+// report or failed.
 func PathMatches(pattern, path string) bool {
 	return pattern != "" && (strings.HasSuffix(path, pattern) || strings.HasSuffix(pattern, "/") && strings.Contains(path, pattern))
 }
@@ -84,7 +85,7 @@ func PathMatches(pattern, path string) bool {
 // checkPaths rejects a path that would hide the requests of another stage. A request counts
 // for the latest stage that it matches.
 func (p Profile) checkPaths(d *decoder, v *value) {
-	paths := [][2]string{{"report", p.Report}, {"answers", cmp.Or(p.Answers, DefaultAnswers)}, {"kernel", cmp.Or(p.Kernel, DefaultKernel)}}
+	paths := [][2]string{{"failed", p.Failed}, {"report", p.Report}, {"answers", cmp.Or(p.Answers, DefaultAnswers)}, {"kernel", cmp.Or(p.Kernel, DefaultKernel)}}
 	for i, x := range paths {
 		at := cmp.Or(v.get(x[0]), v).at
 		if x[1] == "/" {

@@ -16,6 +16,11 @@ type Route struct {
 	Via  string // stands for the jump hosts or the ProxyCommand; "" for a direct connection
 }
 
+// QuoteSSHPath returns a path as the value of an ssh option.
+func QuoteSSHPath(path string) string {
+	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`, "%", "%%").Replace(path) + `"`
+}
+
 // Options returns all ssh flags except the address.
 func (s SSH) Options() (args []string) {
 	if s.Config != "" {
@@ -31,7 +36,7 @@ func (s SSH) Options() (args []string) {
 		args = append(args, "-i", s.Identity, "-o", "IdentitiesOnly=yes")
 	}
 	if s.KnownHosts != "" {
-		args = append(args, "-o", `UserKnownHostsFile="`+strings.NewReplacer(`\`, `\\`, `"`, `\"`, "%", "%%").Replace(s.KnownHosts)+`"`)
+		args = append(args, "-o", "UserKnownHostsFile="+QuoteSSHPath(s.KnownHosts))
 	}
 	for option := range strings.Lines(s.Extra) {
 		args = append(args, "-o", strings.TrimSpace(option))

@@ -32,6 +32,8 @@ type Evidence struct {
 	events map[string][]Event
 	strays []Event // requests from addresses whose DHCP lease may not be logged yet
 
+	unowned time.Time // of the latest request of an installer that belongs to no known host
+
 	watched map[string]bool // the hosts that have been followed since their power-on
 }
 
@@ -56,6 +58,17 @@ func Addresses(h fleet.Host) []string {
 		return h.IPs
 	}
 	return append([]string{h.SSH.Address}, h.IPs...)
+}
+
+// Recognise adds addresses of a host, unless a lease has given them to another.
+func (e *Evidence) Recognise(host string, addresses []string) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for _, ip := range addresses {
+		if _, isTaken := e.at[ip]; !isTaken {
+			e.at[ip] = host
+		}
+	}
 }
 
 // Machine returns the MAC addresses and UUID by which a host is recognised.
@@ -176,18 +189,31 @@ func (e *Evidence) read(now time.Time) (err error) {
 			e.add(host, v)
 		} else if v.Kind == Fetched && now.Sub(v.At) < 10*time.Second && len(e.strays) < maxStrays {
 			e.strays = append(e.strays, v)
+		} else if e.profile.asks(v) >= Answers && v.At.After(e.unowned) {
+			e.unowned = v.At
 		}
 	}
 	return err
 }
 
-// add stores an event. An installer fetches thousands of packages, so the oldest events
-// that do not indicate a stage are evicted first.
+// add stores an event.
 func (e *Evidence) add(host string, v Event) {
 	list := e.events[host]
 	if len(list) == maxEvents {
-		i := max(0, slices.IndexFunc(list, func(v Event) bool { s := e.profile.asks(v); return s <= DHCP || v.Status >= 400 && s != Installed }))
+		i := e.profile.chooseEviction(list)
 		list = slices.Delete(list, i, i+1)
 	}
 	e.events[host] = append(list, v)
+}
+
+// chooseEviction spares the boot and what proves a stage, since an installer fetches thousands of packages.
+func (p *Profile) chooseEviction(list []Event) int {
+	const boot = maxEvents / 2
+	isOtherFile := func(v Event) bool { return v.Kind == Fetched && p.asks(v) == Power && !p.isFailure(v) }
+	if i := slices.IndexFunc(list[boot:], isOtherFile); i >= 0 {
+		return boot + i
+	}
+
+	provesNothing := func(v Event) bool { return p.asks(v) <= DHCP || (v.Status >= 400 && !p.isReport(v)) }
+	return max(0, slices.IndexFunc(list, provesNothing))
 }

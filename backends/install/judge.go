@@ -3,10 +3,8 @@ package install
 import (
 	"cmp"
 	"fmt"
-	"net/netip"
-	"path"
 	"slices"
-	"strings"
+	"time"
 
 	"ringside/backends/fleet"
 )
@@ -17,6 +15,7 @@ func (p *Profile) asks(e Event) Stage {
 	case e.Kind != Fetched && e.System:
 	case e.Kind != Fetched:
 		return DHCP
+	case p.isFailure(e):
 	case fleet.PathMatches(p.Report, e.Path):
 		return Installed
 	case fleet.PathMatches(p.Answers, e.Path):
@@ -59,6 +58,8 @@ func (e Event) failure(file string) string {
 
 // Advance moves a record to the latest stage that the events confirm.
 func (p *Profile) Advance(r *Record, events []Event) {
+	r.noteEvents(events)
+
 	answered := false
 	for _, e := range events {
 		stage := p.asks(e)
@@ -82,106 +83,23 @@ func (p *Profile) Advance(r *Record, events []Event) {
 	}
 }
 
-// missing describes, for each stage, the expected event that did not happen.
-var missing = [Done]string{DHCP: "its firmware got no address", Kernel: "no kernel was sent", Answers: "no answer file was sent", Installed: "the installer did not finish"}
+func (p *Profile) isFailure(e Event) bool { return fleet.PathMatches(p.Failed, e.Path) }
 
-// OldSystem is the cause reported for a host that booted from its disk. Such a host has
-// data that could be lost.
-const OldSystem = "it booted from its disk, not from the network: check its boot order and boot mode"
-
-// signs maps known console messages to their causes.
-var signs = []struct{ line, cause string }{
-	{"Unable to mount root fs", "its kernel panicked without a root file system: the initrd may be missing or truncated"},
-	{"Kernel panic", "its kernel panicked"},
-}
-
-// Panicked returns the cause if the console output shows a kernel panic, or "" otherwise.
-func Panicked(console []string) string {
-	for _, s := range signs {
-		if slices.ContainsFunc(console, func(line string) bool { return strings.Contains(line, s.line) }) {
-			return s.cause
-		}
-	}
-	return ""
-}
-
-// findQuestion returns the title of the dialog with which Debian's installer ends the console output, or "".
-func findQuestion(console []string) string {
-	if len(console) == 0 || !strings.HasPrefix(console[len(console)-1], "<Tab> moves") {
+// FindFailure returns a cause if the installer has requested the path for failures since a time, and
+// has not reported afterwards.
+func (p *Profile) FindFailure(events []Event, since time.Time) string {
+	e, _ := findLast(events, func(e Event) bool { return p.isFailure(e) || p.asks(e) == Installed })
+	if !p.isFailure(e) || e.At.Before(since) {
 		return ""
 	}
-	for _, line := range slices.Backward(console) {
-		if priority, title, _ := strings.Cut(line, " "); priority == "[!!]" || priority == "[!]" {
-			return title
-		}
-	}
-	return ""
+	return "its installer has reported a failure, by a request for " + p.Failed
 }
 
-// Explain describes what is missing at the record's stage, and the likely cause. peers are
-// the addresses of hosts in the same rack that reached a later stage. If blind is set, no cause
-// is derived from the absence of an event.
-func (p *Profile) Explain(r *Record, events []Event, peers []string, blind error) (what, cause string) {
-	what = missing[r.Stage]
-	last := func(is func(Event) bool) (Event, bool) {
-		for _, e := range slices.Backward(events) {
-			if is(e) {
-				return e, true
-			}
+func findLast(events []Event, matches func(Event) bool) (Event, bool) {
+	for _, e := range slices.Backward(events) {
+		if matches(e) {
+			return e, true
 		}
-		return Event{}, false
 	}
-	if cause := Panicked(r.Console); cause != "" {
-		return what, cause
-	}
-	if e, ok := last(func(e Event) bool { return e.Kind == Fetched && p.asks(e) == r.Stage }); ok && r.Stage < Installed {
-		return what, e.failure("the " + r.Stage.String())
-	}
-	if title := findQuestion(r.Console); title != "" {
-		return what, "its installer is waiting for an answer on the console: " + title
-	}
-	_, system := last(func(e Event) bool { return e.System })
-	ask, asked := last(func(e Event) bool { return e.Kind == Asked && !e.System })
-	file, loaded := last(func(e Event) bool { return e.Kind == Fetched })
-	latest, _ := last(func(e Event) bool { return e.Kind != Fetched || p.asks(e) == Kernel })
-	switch own, theirs := networks(r.Address, peers); {
-	case blind != nil && !(r.Stage == DHCP && ask.Refusal != "") && !(r.Stage <= Kernel && system):
-		return what, "the cause is unknown: " + blind.Error()
-	case r.Stage == DHCP && asked:
-		return what, "the DHCP server received its request, but offered no address" + strings.TrimSuffix(": "+ask.Refusal, ": ")
-	case r.Stage <= Kernel && system:
-		return what, OldSystem
-	case r.Stage == DHCP, r.Address == "" && len(events) == 0:
-		return what, "no DHCP request arrived: check its cable and the VLAN of its switch port"
-	case r.Stage == Installed:
-		return what, "the installer is hung or waiting for input: check its console"
-	case own != theirs:
-		return what, fmt.Sprintf("its address is in %s, but its rack is in %s: check the VLAN of its switch port", own, theirs)
-	case loaded && !file.worked():
-		return what, file.failure("a file the host needs to boot")
-	case r.Stage == Kernel && !loaded:
-		return what, "it has an address, but loaded no boot file: check that DHCP specifies one for it"
-	case r.Stage == Kernel && strings.Contains(path.Base(file.Path), "initr"): // initrd or initramfs, which follows the kernel
-		return what, "it loaded an initrd, but no file whose name ends in " + p.Kernel + ": set kernel: in the profile; its installer may be running"
-	case r.Stage == Answers && latest.Kind == Fetched:
-		return what, "nothing arrived after its kernel and boot files, not even a DHCP request: it may be hung or have no network"
-	}
-	// A web server logs a request only after the request has finished.
-	return what, "no request for its " + r.Stage.String() + " was logged: HTTP may be blocked on its network, or a download may be very slow"
-}
-
-// networks returns the /24 networks of an address and of its peers, if there are at least
-// two peers and all are in one network. Otherwise, both results are the address's own
-// network.
-func networks(address string, peers []string) (own, theirs netip.Prefix) {
-	network := func(text string) netip.Prefix {
-		a, _ := netip.ParseAddr(text) // an invalid address gives the zero prefix
-		p, _ := a.Prefix(24)
-		return p
-	}
-	own = network(address)
-	if len(peers) < 2 || !own.IsValid() || !network(peers[0]).IsValid() || slices.ContainsFunc(peers, func(p string) bool { return network(p) != network(peers[0]) }) {
-		return own, own
-	}
-	return own, network(peers[0])
+	return Event{}, false
 }

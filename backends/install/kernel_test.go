@@ -41,7 +41,7 @@ func TestNamesOfKernels(t *testing.T) {
 	}
 
 	p := newProfile(&fleet.Fleet{}, fleet.Profile{}, "")
-	if _, cause := p.Explain(&Record{Stage: Kernel}, bootWith("dhcp /bzImage /initramfs.img"), nil, nil); !strings.Contains(cause, "set kernel:") {
+	if cause := p.Explain(&Record{Stage: Kernel}, bootWith("dhcp /bzImage /initramfs.img"), nil); !strings.Contains(cause, "set kernel:") {
 		t.Errorf("got %q, want the advice to name the kernel", cause)
 	}
 }
@@ -51,10 +51,10 @@ func TestAnInstallersQuestionIsTheCause(t *testing.T) {
 	p := newProfile(&fleet.Fleet{}, fleet.Profile{}, "")
 	for console, want := range map[string]string{
 		dialog:              "on the console: Configure the network",
-		dialog + "|Loading": "no request for its answer file",
+		dialog + "|Loading": "the cause is unknown",
 	} {
 		r := &Record{Stage: Answers, Console: strings.Split(console, "|")}
-		if _, cause := p.Explain(r, bootWith("dhcp /linux dhcp"), nil, nil); !strings.Contains(cause, want) {
+		if cause := p.Explain(r, bootWith("dhcp /linux dhcp"), nil); !strings.Contains(cause, want) {
 			t.Errorf("%s: got %q, want %q", console, cause, want)
 		}
 	}

@@ -51,12 +51,33 @@ func (b *Store) logged(r Record) *Record {
 		if err != nil { // reported by any plan that needs the list
 			return nil
 		}
-		l = &lateLogs{Evidence: NewEvidence(p, machines, b.hosts)}
+		l = &lateLogs{Evidence: b.openEvidence(p, machines)}
 		b.logs[p.Name] = l
 	}
+	l.Recognise(r.Host, r.Resolved)
 	l.read = time.Now()
 	events, _ := l.During(&r) // likewise
 	return p.Reported(r, events)
+}
+
+// OpenEvidence is like NewEvidence, and also knows the addresses that the hosts' last installs have resolved.
+func (b *Store) OpenEvidence(p *Profile, machines Machines) *Evidence {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.openEvidence(p, machines)
+}
+
+func (b *Store) openEvidence(p *Profile, machines Machines) *Evidence {
+	e, listed := NewEvidence(p, machines, b.hosts), machines.MACs()
+	for _, h := range b.hosts {
+		if listed[h.Name] == nil {
+			continue
+		}
+		if _, r, _ := b.find(h.Name); r != nil { // without a record, only its configuration counts
+			e.Recognise(h.Name, r.Resolved)
+		}
+	}
+	return e
 }
 
 // Reported returns the record of a host whose events show a finished install, or nil.
@@ -65,6 +86,7 @@ func (p *Profile) Reported(r Record, events []Event) *Record {
 	if p.Advance(&r, events); loops && !e.At.Before(r.Judged) || r.Stage != SSH {
 		return nil
 	}
-	r.Missing, r.Cause = "its marker has not been checked", "it reported after the time limit: retry continues without erasing it"
+	r.Check = Check{}
+	r.Missing, r.Cause = "its marker has not been checked", "it reported after it was found stuck: retry continues without erasing it"
 	return &r
 }

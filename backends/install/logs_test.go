@@ -33,7 +33,7 @@ func TestRealLogs(t *testing.T) {
 			}
 		}
 		events, _ = evidence.Of("h2", time.Time{})
-		if _, cause := p.Explain(&Record{Stage: DHCP}, events, nil, nil); cause != "the DHCP server received its request, but offered no address: no address available" {
+		if cause := p.Explain(&Record{Stage: DHCP}, events, nil); cause != "the DHCP server received its request, but offered no address: no address available" {
 			t.Errorf("%s: %s", logs, cause)
 		}
 	}
@@ -164,9 +164,9 @@ func TestUnrecognisedLogYieldsNoCause(t *testing.T) {
 		{known, "otherd: TFTP read by ::ffff:10.0.0.7\n", "in a form that is not recognised", "1 of 2 lines recognised"},
 		{known, "dnsmasq-tftp[1]: /srv/vmlinuz an 10.0.0.7 verschickt\n", "in a form that is not recognised", "1 of 2 lines recognised"},
 		{known, "dnsmasq-dhcp[1]: no address range available for DHCP request via br1\n", "no address range", "2 of 2 lines recognised"},
-		{known, "otherd: TFTP read by 10.0.0.70\n", "check its cable", "1 of 2 lines recognised"},
+		{known, "otherd: TFTP read by 10.0.0.70\n", "no DHCP request", "1 of 2 lines recognised"},
 		{"dnsmasq-dhcp: DHCPACK(br0) 10.0.0.7 " + mac + "\n", "", "no timestamps", "without timestamps"},
-		{known, "cron[3]: nothing\n", "check its cable", "1 of 2 lines recognised"},
+		{known, "cron[3]: nothing\n", "no DHCP request", "1 of 2 lines recognised"},
 	} {
 		p, log := logFile(t)
 		log("%s", c.before)
@@ -174,7 +174,7 @@ func TestUnrecognisedLogYieldsNoCause(t *testing.T) {
 		logs.Of("h1", r.Began) // as after a resume
 		log("%s", c.during)
 		events, _ := logs.Of("h1", r.Began)
-		if _, cause := p.Explain(r, events, nil, logs.Blind(r)); !strings.Contains(cause, c.cause) {
+		if cause := p.Explain(r, events, logs.Blind(r)); !strings.Contains(cause, c.cause) {
 			t.Errorf("%.200q: the cause is %q", c.before+c.during, cause)
 		}
 		if said := fmt.Sprint(p.DescribeLogs()); !strings.Contains(said, c.check) {
@@ -209,7 +209,7 @@ func TestLongLogIsPartial(t *testing.T) {
 func TestBootFileThatDoesNotArrive(t *testing.T) {
 	t.Parallel()
 	for lines, want := range map[string]string{
-		"DHCPACK(br0) 10.0.0.7 " + mac + "\ndnsmasq-tftp[1]: failed sending /srv/ipxe.efi to 10.0.0.7": "the transfer of a file the host needs to boot failed",
+		"DHCPACK(br0) 10.0.0.7 " + mac + "\ndnsmasq-tftp[1]: failed sending /srv/ipxe.efi to 10.0.0.7": "the transfer of ipxe.efi failed",
 		"PXE(br0) " + mac + " proxy\ndnsmasq-tftp[1]: /srv/ipxe.efi an 10.0.0.7 verschickt":            "the cause is unknown",
 	} {
 		p, log := logFile(t)
@@ -219,7 +219,7 @@ func TestBootFileThatDoesNotArrive(t *testing.T) {
 		log("dnsmasq-dhcp[1]: %s\n", lines)
 		events, _ := logs.Of("h1", r.Began)
 		p.Advance(r, events)
-		if _, cause := p.Explain(r, events, nil, logs.Blind(r)); !strings.HasPrefix(cause, want) {
+		if cause := p.Explain(r, events, logs.Blind(r)); !strings.HasPrefix(cause, want) {
 			t.Errorf("%q: the cause is %q", lines, cause)
 		}
 	}

@@ -51,8 +51,9 @@ const unfinished = 599
 
 // parser recognises the lines of all supported servers, so one file may hold several logs.
 type parser struct {
-	now         time.Time // syslog timestamps have no year
-	xid, vendor string    // dnsmasq logs these just before the request
+	now         time.Time         // syslog timestamps have no year
+	xid, vendor string            // dnsmasq logs these just before the request
+	requested   map[string]string // by address: the file of tftpd's latest request
 }
 
 // parse returns a line's event, if any. known says that the line is from a supported server.
@@ -71,7 +72,7 @@ func (p *parser) parse(line string) (e Event, known bool) {
 	case in.program == "dhcpd", len(words) > 2 && dhcpdForms[words[0]+" "+words[1]]:
 		e, known = dhcpd(words), true
 	case strings.HasSuffix(in.program, "tftpd") && in.program != "atftpd", words[0] == "RRQ":
-		e, known = tftpd(words), true
+		e, known = p.tftpd(words), true
 		e.transfer = in.pid
 	case in.text[0] == '{':
 		e, known = p.request(object(in.text))
@@ -103,18 +104,44 @@ func dhcpd(words []string) (e Event) {
 	return e
 }
 
-// tftpd parses the log of tftpd-hpa, which reports requests and failures, but no success.
-func tftpd(words []string) (e Event) {
+// tftpd parses the log of tftpd-hpa, which reports requests and failures if it is verbose. Only Red Hat's
+// build reports how each transfer has ended.
+func (p *parser) tftpd(words []string) (e Event) {
 	switch text := strings.Join(words, " "); {
 	case len(words) >= 5 && words[0] == "RRQ":
-		e = fetched(words[2], "/"+strings.TrimPrefix(strings.ReplaceAll(words[4], `\`, "/"), "/"), 200)
+		e = fetched(words[2], tftpPath(words[4]), 200)
 		e.unsettled = true
+		if p.requested == nil || len(p.requested) == maxMentions {
+			p.requested = map[string]string{}
+		}
+		p.requested[e.IP] = e.Path
+	case len(words) == 4 && words[0] == "Client" && words[2] == "finished":
+		return p.endTransfer(fetched(words[1], tftpPath(words[3]), 200))
+	case len(words) == 6 && words[0] == "Client" && strings.Contains(text, " File not found "):
+		return p.endTransfer(fetched(words[1], tftpPath(words[5]), 404))
 	case strings.HasPrefix(text, "sending NAK (1,"):
 		e.refuses, e.IP = 404, address(words[len(words)-1])
 	case strings.HasPrefix(text, "sending NAK ("):
 		e.refuses, e.IP = 403, address(words[len(words)-1])
 	}
 	return e
+}
+
+func tftpPath(file string) string {
+	return "/" + strings.TrimPrefix(strings.ReplaceAll(file, `\`, "/"), "/")
+}
+
+// endTransfer makes no second event of a transfer whose request was logged too.
+func (p *parser) endTransfer(e Event) Event {
+	if p.requested[e.IP] != e.Path {
+		return e
+	}
+
+	delete(p.requested, e.IP)
+	if e.worked() {
+		return Event{}
+	}
+	return Event{IP: e.IP, refuses: e.Status}
 }
 
 func address(text string) string {

@@ -27,6 +27,7 @@ type Profile struct {
 const (
 	ServedAnswers = fleet.DefaultAnswers
 	ServedReport  = "/report"
+	ServedFailed  = "/failed"
 )
 
 func newProfile(f *fleet.Fleet, spec fleet.Profile, dir string) *Profile {
@@ -49,6 +50,7 @@ func newProfile(f *fleet.Fleet, spec fleet.Profile, dir string) *Profile {
 	}
 	if p.Serve != "" {
 		p.Served, p.Answers = filepath.Join(dir, "served", p.Name), ServedAnswers
+		p.Failed = cmp.Or(p.Failed, ServedFailed)
 		p.Logs = append(p.Logs, p.ServedLog())
 	}
 	return p

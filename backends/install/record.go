@@ -66,7 +66,30 @@ type Record struct {
 	Unlit   bool        `json:"not_powered_on,omitempty"` // Ringside prepared to power it on at Began, but did not
 	Stale   []time.Time `json:"stale_lines,omitempty"`    // the timestamps of lines that were logged before Began, but claim to be later
 	Proof   string      `json:"-"`                        // the evidence that ended the previous stage
+
+	Resolved   []string   `json:"ssh_addresses,omitempty"` // where SSH leads
+	Lease      Sighting   `json:"lease,omitzero"`          // the latest
+	Events     []Sighting `json:"events,omitempty"`        // oldest first
+	Check      Check      `json:"check,omitzero"`
+	QuietUntil time.Time  `json:"fetched_nothing_until,omitzero"` // a run has watched the logs from Began to this time
 }
+
+// Check is what the machine itself showed when it was found stuck.
+type Check struct {
+	At    time.Time `json:"at"`
+	Power string    `json:"power"` // on, off or unknown
+	SSH   SSHServer `json:"ssh"`
+}
+
+// SSHServer is what is known about a host's SSH server.
+type SSHServer string
+
+// A login need not succeed for SSHAnswers, since a new system has a new key.
+const (
+	SSHSilent  SSHServer = "does not answer"
+	SSHRefuses SSHServer = "refuses connections"
+	SSHAnswers SSHServer = "answers"
+)
 
 // Stuck reports whether the install is stuck at its current stage.
 func (r *Record) Stuck() bool { return r.Missing != "" }

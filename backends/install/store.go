@@ -37,6 +37,7 @@ type Store struct {
 	hosts   []fleet.Host
 	once    *poll.Source
 	changed chan struct{}
+	planned sync.Map // by host: the time of a plan that no record shows yet
 
 	mu     sync.Mutex
 	cache  records.Cache[Record]
@@ -167,6 +168,7 @@ func (b *Store) Put(r Record) error {
 	b.cache.Forget(path)
 	b.share(&r)
 	b.mu.Unlock()
+	b.planned.Delete(r.Host)
 	select {
 	case b.changed <- struct{}{}:
 	default:

@@ -23,6 +23,7 @@ type tail struct {
 	file   os.FileInfo // nil before the first read
 	offset int64
 	parser parser
+	begins time.Time // what was logged before may have been rotated away
 
 	seen      map[uint64]bool // the lines of the events so far
 	replaying bool            // the file was replaced, and has had no new event yet
@@ -56,12 +57,20 @@ func (t *tail) release(now time.Time, each func(Event)) {
 	})
 }
 
-// refuse gives its status to the latest request that a refusal can answer.
+// refuse gives its status to the latest request that a refusal can answer. The client's earlier requests are
+// settled too, which keeps them in order.
 func (t *tail) refuse(v Event) {
+	isFound := false
 	for i, h := range slices.Backward(t.held) {
-		if h.transfer == v.transfer && h.IP == v.IP {
-			t.held[i].Status, t.held[i].until = v.refuses, time.Time{}
-			return
+		if h.IP != v.IP {
+			continue
+		}
+		if !isFound && h.transfer == v.transfer {
+			isFound = true
+			t.held[i].Status = v.refuses
+		}
+		if isFound {
+			t.held[i].until = time.Time{}
 		}
 	}
 }
@@ -73,6 +82,7 @@ func (t *tail) count(line string, at time.Time, known bool) {
 	} else {
 		t.strange.scan(line, at)
 	}
+	t.noteBegin(at)
 	if t.resumed.IsZero() {
 		t.resumed = at
 	}
@@ -118,6 +128,9 @@ func (t *tail) read(now time.Time, each func(Event)) error {
 	case !info.Mode().IsRegular():
 		return fmt.Errorf("%s is not a regular file", t.path)
 	}
+	t.noteBegin(now)
+	t.noteBegin(info.ModTime())
+
 	live := t.file != nil
 	if live && (!os.SameFile(t.file, info) || info.Size() < t.offset) {
 		t.offset, t.replaying = 0, true

@@ -20,6 +20,12 @@ func (h *Host) Endpoint(ctx context.Context) string {
 	return net.JoinHostPort(s.Host, s.Port)
 }
 
+// LookUpAddresses returns the IP addresses that ssh_config and this machine's resolver make of the host's address.
+func (h *Host) LookUpAddresses(ctx context.Context) []string {
+	addresses, _ := net.DefaultResolver.LookupHost(ctx, h.Resolved(ctx)) // only its jump host may know the name
+	return addresses
+}
+
 // Route returns where a login leads, or the zero value if ssh_config cannot be read. It does not connect.
 func (p *Pool) Route(ctx context.Context, to fleet.SSH) fleet.Route {
 	s, err := p.config.settings(ctx, to)

@@ -50,7 +50,7 @@ func (w *loginWatcher) Write(p []byte) (int, error) {
 
 // command returns ssh for the link's login, with options that overrule the usual ones and perhaps a remote command.
 func (l *link) command(ctx context.Context, options []string, remote ...string) *exec.Cmd {
-	cmd := proc.Command(ctx, program(), slices.Concat(options, batch, l.to.Options(), []string{"--", l.to.Address}, remote)...)
+	cmd := proc.Command(ctx, program(), slices.Concat(options, l.withholdKey(), batch, l.to.Options(), []string{"--", l.to.Address}, remote)...)
 	proc.OwnSession(cmd) // the ssh that ProxyJump starts ignores BatchMode, and would prompt on the terminal
 	cmd.Cancel = func() error { return proc.SignalGroup(cmd.Process.Pid, syscall.SIGKILL) }
 	return cmd

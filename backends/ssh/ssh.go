@@ -35,6 +35,10 @@ const (
 // Pool holds the hosts of a fleet that have an SSH address. Its methods, and those of its
 // hosts, may be called from any goroutine.
 type Pool struct {
+	// AwaitsNewKey, if set before the first login, names the hosts that are about to get another system.
+	// Their present keys are not recorded.
+	AwaitsNewKey func(host string) bool
+
 	all    []*Host
 	byName map[string]*Host
 

@@ -96,6 +96,9 @@ func describePace(p *actions.Plan) string {
 	if p.Parallel > 1 && slices.ContainsFunc(p.Steps, func(s actions.Step) bool { return s.Target != p.Steps[0].Target }) {
 		pace = fmt.Sprintf("up to %d at a time", p.Parallel)
 	}
+	if p.Pace != "" {
+		pace = p.Pace
+	}
 	if p.Waves && p.Pause > 0 && p.Steps[len(p.Steps)-1].Stage > 0 {
 		pace += ", " + human.Span(p.Pause) + " between waves"
 	}

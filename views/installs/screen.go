@@ -100,7 +100,7 @@ func (s *Screen) Do(id keymap.ID) tea.Cmd {
 	case id == keymap.SerialConsole && len(g.Hosts) == 1:
 		return s.serial.Open(g.Spec.Name)
 	case id == keymap.Copy:
-		return screen.Send(screen.Copy{What: "the evidence", Text: ansi.Strip(strings.Join(slices.Concat([]string{g.Names + ": " + g.Says()}, s.evidence(g, 100), g.Console), "\n"))})
+		return screen.Send(screen.Copy{What: "the evidence", Text: ansi.Strip(strings.Join(slices.Concat([]string{g.Names + ": " + g.Says()}, s.evidence(g, 100, len(g.Events)), g.Console), "\n"))})
 	case id == keymap.Open || id == keymap.SerialConsole: // a serial console needs a single host
 		if len(g.Hosts) > 1 {
 			s.open(g)

@@ -19,7 +19,7 @@ import (
 
 type robot struct{ screentest.Robot[*robot] }
 
-var now = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
+var now = time.Date(2026, 3, 1, 12, 0, 0, 0, time.Local)
 
 // world returns n hosts in racks of 20. In each rack, the 7th and 8th are stuck for one
 // reason and the 9th for another, and the next three are installing.
@@ -33,7 +33,11 @@ func world(n int) (*install.Store, screen.Snapshot) {
 			Console: []string{"vmlinuz... ok", "[    2.13] 24 disks found", "wget: can't connect to remote host (10.30.0.5): No route to host"}}
 		switch i%20 + 1 {
 		case 7, 8:
-			r.Stage, r.Missing, r.Cause = install.Answers, "no answer file was sent within 2 min", "its address is in 10.31.9.0/24, but its rack is in 10.30.9.0/24: check the VLAN of its switch port"
+			r.Stage, r.Missing, r.Cause = install.Answers, "no answer file was sent within 2 min", "the cause is unknown: its last request in the logs was for initrd.img"
+			r.Check = install.Check{At: r.SeenAt, Power: "on", SSH: install.SSHSilent}
+			r.Resolved = []string{"10.30.9.7"}
+			r.Lease = install.Sighting{At: r.SeenAt, Text: "10.31.9.7"}
+			r.Events = []install.Sighting{{At: r.SeenAt, Text: "got 10.31.9.7 by DHCP"}, {At: r.SeenAt, Text: "/initrd.img sent to 10.31.9.7"}}
 		case 9:
 			r.Stage, r.Missing, r.Cause, r.Tests = install.Tests, "the tests failed", "2 planned, 1 passed, 1 not run", []string{"2 planned, 1 passed, 1 not run (exit code 0)", "not run: 2"}
 		case 10, 11, 12:

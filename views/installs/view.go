@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	plans "ringside/actions/installs"
 	"ringside/backends/base/human"
@@ -114,7 +115,15 @@ func (s *Screen) detail(g *plans.Group, w, h int) []string {
 		who = human.Count(len(g.Hosts), "host")
 		list.Hang(s.label("hosts"), g.Names, s.theme.Text)
 	}
-	lines := slices.Concat([]string{lists.Rule(s.theme, who+": "+g.Says(), where, w)}, s.evidence(g, w), list.Lines)
+	forEvents := h - len(s.evidence(g, w, 0)) - len(list.Lines) - 3 // two rules, and a line of the console
+	if len(g.Console) > 1 {
+		forEvents /= 2
+	}
+	if g.Stage > install.SSH {
+		forEvents = 0
+	}
+
+	lines := slices.Concat([]string{lists.Rule(s.theme, who+": "+g.Says(), where, w)}, s.evidence(g, w, max(0, forEvents)), list.Lines)
 	room := h - len(lines) - 1
 	if g.Began.IsZero() || room < 1 {
 		return lines
@@ -143,13 +152,13 @@ func (s *Screen) detail(g *plans.Group, w, h int) []string {
 
 var advice = map[install.State]string{
 	install.New:     "Not installed yet. Installing erases the disks, and asks first.",
-	install.Waiting: "Waiting for a slot in the wave.",
+	install.Waiting: "Waiting for its turn.",
 	install.Paused:  "Its run has stopped, so it is not being tracked. Resume the run, or retry.",
 }
 
 func (s *Screen) label(name string) string { return s.theme.Dim.Paint(fmt.Sprintf(" %-11s", name)) }
 
-func (s *Screen) evidence(g *plans.Group, w int) []string {
+func (s *Screen) evidence(g *plans.Group, w, mostEvents int) []string {
 	t := s.theme
 	p := lists.Page{Theme: t, Width: w}
 	say := func(name, text string, style kit.Style) {
@@ -160,22 +169,27 @@ func (s *Screen) evidence(g *plans.Group, w int) []string {
 	if text := advice[g.State]; text != "" {
 		p.Hang(" ", text, t.Text)
 	}
-	if g.Seen != "" {
-		who := ""
-		if len(g.Hosts) > 1 {
-			who = g.Spec.Name + ": "
-		}
-		say("last seen", who+g.Seen+", "+screen.Minutes(g.SeenAt, s.snap.Now)+" ago", t.Text)
-	}
 	if profile, err := s.store.Profile(g.Profile); err == nil && g.State == install.Running && profile.Limits[g.Stage] > 0 {
 		say("limit", human.Span(profile.Limits[g.Stage])+" for this stage", t.Text)
 	}
-	say("missing", g.Missing, t.Text)
-	say("cause", g.Cause, t.Bad)
-	name := "tests"
-	for _, line := range g.Tests {
-		say(name, line, t.Text)
-		name = ""
+
+	who := ""
+	if len(g.Hosts) > 1 {
+		who = g.Spec.Name + ": "
+	}
+	for _, fact := range g.ListFacts(mostEvents, func(at time.Time) string { return screen.Minutes(at, s.snap.Now) }) {
+		switch fact.Name {
+		case "cause":
+			say(fact.Name, fact.Lines[0], t.Bad)
+		case "missing", "skipped":
+			say(fact.Name, fact.Lines[0], t.Text)
+		default: // from here on, the first host stands for the others
+			say(fact.Name, who+fact.Lines[0], t.Text)
+			who = ""
+		}
+		for _, line := range fact.Lines[1:] {
+			say("", line, t.Text)
+		}
 	}
 	return p.Lines
 }

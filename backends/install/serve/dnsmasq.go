@@ -26,7 +26,7 @@ type dnsmasq struct {
 	log     io.Writer
 
 	leash io.Closer     // closing it stops dnsmasq
-	ended chan struct{} // nil until it is started
+	ended chan struct{} // nil unless it is started
 	said  *bound.Output
 }
 
@@ -98,6 +98,7 @@ func (d *dnsmasq) stop() {
 	if d.ended != nil {
 		d.leash.Close()
 		<-d.ended
+		d.ended = nil
 	}
 }
 

@@ -38,14 +38,18 @@ type request struct {
 // served. A host that has already fetched its answer file gets no boot script, so it cannot
 // be installed twice.
 var routes = map[string]struct {
-	until  install.Stage
-	answer func(*Server, context.Context, request) (io.ReadCloser, error)
+	until       install.Stage
+	outlivesRun bool
+	answer      func(*Server, context.Context, request) (io.ReadCloser, error)
 }{
-	"boot":   {install.Answers, (*Server).bootScript},
-	"files":  {install.Installed, (*Server).file},
-	"ks":     {install.Installed, (*Server).answerFile},
-	"report": {install.SSH, func(*Server, context.Context, request) (io.ReadCloser, error) { return text("ok\n"), nil }},
+	"boot":   {until: install.Answers, answer: (*Server).bootScript},
+	"ks":     {until: install.Installed, answer: (*Server).answerFile},
+	"files":  {until: install.Installed, outlivesRun: true, answer: (*Server).file},
+	"report": {until: install.SSH, outlivesRun: true, answer: (*Server).acknowledge},
+	"failed": {until: install.SSH, outlivesRun: true, answer: (*Server).acknowledge},
 }
+
+func (*Server) acknowledge(context.Context, request) (io.ReadCloser, error) { return text("ok\n"), nil }
 
 func text(s string) io.ReadCloser { return io.NopCloser(strings.NewReader(s)) }
 
@@ -64,7 +68,9 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	q := request{id: install.ID(cmp.Or(parts[1], r.URL.Query().Get("id"))), rest: parts[2]}
 	q.ip, _, _ = net.SplitHostPort(r.RemoteAddr)
 	route, known := routes[parts[0]]
-	if !s.identify(&q) || !known {
+	isFollowed := s.identify(&q)
+	isServed := isFollowed || (route.outlivesRun && s.isFromInstaller(q))
+	if !known || !isServed {
 		http.NotFound(w, r)
 		return
 	}
@@ -79,6 +85,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case err == nil:
 		defer body.Close()
+		s.noteServed(parts[0], q)
 		if f, ok := body.(*os.File); ok {
 			if info, err := f.Stat(); err == nil {
 				w.Header().Set("Content-Length", fmt.Sprint(info.Size()))
@@ -104,7 +111,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // identify fills in the host, and reports whether a running install has powered it on.
 func (s *Server) identify(q *request) bool {
 	i := slices.IndexFunc(s.Fleet.Hosts, func(h fleet.Host) bool {
-		return h.Name == s.machines[q.id] || q.id == "" && slices.Contains(install.Addresses(h), q.ip)
+		return h.Name == s.machines[q.id] || (q.id == "" && s.hasAddress(h, q.ip))
 	})
 	if i < 0 {
 		return false
@@ -173,7 +180,12 @@ func (s *Server) isMachine(q request) bool {
 			return true
 		}
 	}
-	return slices.Contains(install.Addresses(q.host), q.ip)
+	return s.hasAddress(q.host, q.ip)
+}
+
+func (s *Server) hasAddress(h fleet.Host, ip string) bool {
+	r, _ := s.Store.Record(h.Name) // then only the configuration counts
+	return slices.Contains(install.Addresses(h), ip) || slices.Contains(r.Resolved, ip)
 }
 
 // once records that the secrets have been served for this boot. The record is stored on

@@ -1,6 +1,6 @@
 // Package serve is a boot service for sites that have none. It provides proxy DHCP and TFTP
 // through dnsmasq, as well as HTTP. It answers only machines that are part of a running
-// install.
+// install, and the installers that it has started.
 package serve
 
 import (
@@ -34,8 +34,9 @@ type Server struct {
 	machines install.Machines
 	log      io.Writer // the log that Evidence reads
 
-	mu    sync.Mutex
-	alive map[string]bool
+	mu         sync.Mutex
+	alive      map[string]bool
+	installers map[string]installer // by host
 }
 
 // Image is a machine image for the installer to write to the disk.
@@ -46,7 +47,7 @@ const imagePath = "built/image"
 
 const maxLog = 32 << 20
 
-// Run waits for an install, serves it, and returns when no more installs are running.
+// Run waits for an install, serves it, and returns when no run and no installer needs it.
 func (s *Server) Run(ctx context.Context) (err error) {
 	p := s.Profile
 	if s.machines, err = p.ReadMachines(); err != nil {
@@ -81,21 +82,31 @@ func (s *Server) Run(ctx context.Context) (err error) {
 	safe.Go("boot service", func() { _ = web.Serve(listener) }) // returns after Close
 	defer d.stop()
 	s.Say("listening on %s; waiting for ringside install run %s", p.Serve, p.Name)
-	return s.follow(ctx, d)
+	err = s.follow(ctx, d)
+
+	ending, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	_ = web.Shutdown(ending) // it lets the last report have its answer; Close ends the rest
+	return err
 }
 
 // follow keeps dnsmasq configured for the machines in the running installs.
 func (s *Server) follow(ctx context.Context, d *dnsmasq) error {
 	macs := s.machines.MACs()
 	var served []string
+	hasServed := false
 	for {
-		hosts, err := s.planned(ctx)
+		hosts, installing, err := s.listHosts(ctx)
 		switch {
 		case err != nil:
 			return err
-		case hosts == nil && served != nil:
+		case hosts == nil && installing == nil && hasServed:
 			s.Say("the install has ended")
 			return nil
+		case hosts == nil && served != nil:
+			d.stop()
+			served = nil
+			s.Say("the run has ended; still serving files to the installer on %s, until it reports or is set aside", fleet.Fold(installing))
 		case !slices.Equal(hosts, served):
 			var all []string
 			for _, host := range hosts {
@@ -105,6 +116,7 @@ func (s *Server) follow(ctx context.Context, d *dnsmasq) error {
 				return err
 			}
 			served = hosts
+			hasServed = true
 			s.Say("serving %s", fleet.Fold(hosts))
 		}
 		if !retry.Rest(ctx, 500*time.Millisecond, d.ended) {
@@ -118,18 +130,18 @@ func (s *Server) follow(ctx context.Context, d *dnsmasq) error {
 	}
 }
 
-// planned returns the profile's hosts whose install is running.
-func (s *Server) planned(ctx context.Context) (hosts []string, err error) {
+// listHosts returns the profile's hosts that a run follows, and the others whose installer may be at work.
+func (s *Server) listHosts(ctx context.Context) (hosts, installing []string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	// A retry moves a host to a new run, so the runs are read after the records.
 	facts, err := s.Store.Facts()
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	alive, err := s.Alive(ctx)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	s.mu.Lock()
 	s.alive = alive
@@ -137,8 +149,10 @@ func (s *Server) planned(ctx context.Context) (hosts []string, err error) {
 	for host, r := range facts.Records {
 		if r.Profile == s.Profile.Name && alive[r.Run] {
 			hosts = append(hosts, host)
+		} else if s.mayBeInstalling(r) {
+			installing = append(installing, host)
 		}
 	}
 	slices.Sort(hosts)
-	return hosts, nil
+	return hosts, installing, nil
 }

@@ -34,7 +34,7 @@ func newServer(t *testing.T, script string) (*Server, *strings.Builder) {
 		machines: install.Machines{mac: "h1", uuid: "h1", "52:54:00:00:00:02": "h2"}}, log
 }
 
-// Promise (secrets): The boot service answers only the machines of a running install, and gives the secrets in an answer file once, to that machine.
+// Promise (secrets): The boot service answers only the machines of a running install and the installers that it has started, and gives the secrets in an answer file once, to that machine.
 func TestAnswers(t *testing.T) {
 	t.Parallel()
 	s, log := newServer(t, "kernel {{files}}/vmlinuz ks={{answers}} ${mac}")
@@ -114,5 +114,37 @@ func TestOtherTemplateLanguages(t *testing.T) {
 	}
 	if got, err := s.render(s.Profile.BootScript, request{host: s.Fleet.Hosts[0]}, nil); err != nil || got != "{{json .}} {{ marker }} {{ jinja }} h1" {
 		t.Errorf("%q, %v", got, err)
+	}
+}
+
+func TestAnInstallerOutlivesItsRun(t *testing.T) {
+	t.Parallel()
+	const file = "/files/" + mac + "/vmlinuz"
+	s, _ := newServer(t, "boot")
+	for _, c := range []struct {
+		age        time.Duration
+		isAside    bool
+		from, path string
+		want       int
+	}{
+		{from: "1", path: file, want: 200},
+		{from: "9", path: file, want: 404},
+		{from: "1", path: "/boot/" + mac, want: 404},
+		{from: "1", path: "/ks/" + mac, want: 404},
+		{from: "1", path: file, isAside: true, want: 404},
+		{from: "1", path: file, age: 2 * time.Hour, want: 404},
+		{from: "1", path: "/report?id=" + mac, age: time.Hour, want: 200},
+		{from: "1", path: file, want: 404},
+	} {
+		record := install.Record{Host: "h1", Profile: "p", Run: "killed", Began: time.Unix(1e9, 0), Stage: install.Installed, Since: time.Now().Add(-c.age), Aside: c.isAside}
+		if err := s.Store.Put(record); err != nil {
+			t.Fatal(err)
+		}
+
+		r, w := httptest.NewRequest("GET", c.path, nil), httptest.NewRecorder()
+		r.RemoteAddr = "198.51.100." + c.from + ":1"
+		if s.ServeHTTP(w, r); w.Code != c.want {
+			t.Errorf("%+v: got %d", c, w.Code)
+		}
 	}
 }

@@ -26,7 +26,8 @@ func (s *Server) render(path string, q request, secret func(fleet.Credential) (s
 	h, server := q.host, "http://"+s.Profile.Serve
 	values := map[string]string{"host": h.Name, "id": q.id, "site": h.Site, "rack": h.Rack, "role": h.Role, "environment": h.Environment,
 		"address": "", "marker": string(fleet.Marker("").For(h)), "server": s.Profile.Serve,
-		"files": server + "/files/" + q.id, "answers": server + install.ServedAnswers + q.id, "report": server + install.ServedReport + "?id=" + q.id}
+		"files": server + "/files/" + q.id, "answers": server + install.ServedAnswers + q.id, "report": server + install.ServedReport + "?id=" + q.id,
+		"failed": server + install.ServedFailed + "?id=" + q.id}
 	if h.SSH != nil {
 		values["address"] = h.SSH.Address
 	}
@@ -80,5 +81,5 @@ func (s *Server) check() error {
 
 // spaced matches Ringside's placeholders, also with spaces inside the braces.
 var spaced = sync.OnceValue(func() *regexp.Regexp {
-	return regexp.MustCompile(`\{\{ *(host|id|site|rack|role|environment|address|marker|server|files|answers|report|image|checksum|secret +[^{} ]+) *\}\}`)
+	return regexp.MustCompile(`\{\{ *(host|id|site|rack|role|environment|address|marker|server|files|answers|report|failed|image|checksum|secret +[^{} ]+) *\}\}`)
 })

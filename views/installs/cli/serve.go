@@ -16,7 +16,7 @@ func installServe(a *cli.App) *cobra.Command {
 	return &cobra.Command{Use: "serve PROFILE", Short: "Boot the hosts of a running install: proxy DHCP, TFTP and HTTP", Args: cobra.ExactArgs(1), GroupID: "act",
 		Long: `Run the boot service for a profile with "serve" set, alongside any DHCP server. It waits
 for "ringside install run", answers only the machines in that run, and stops when the run
-ends. It starts dnsmasq, which needs root.`,
+and its installers have ended. It starts dnsmasq, which needs root.`,
 		ValidArgsFunction: a.Completion(completeProfiles),
 		RunE: a.Handle(func(ctx context.Context, args []string) error {
 			f, err := a.Load()

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions"
+	"ringside/actions/impact"
 	plans "ringside/actions/installs"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
@@ -95,7 +96,18 @@ func completeProfiles(a *cli.App, _ *cobra.Command, _ []string, _ string) (out [
 type installChoice struct{ cli.HostChoice }
 
 func (c *installChoice) Targets(ctx context.Context, a *cli.App, args []string) ([]fleet.Target, *watch.State, error) {
-	targets, state, err := c.HostChoice.Targets(ctx, a, args)
+	picked, err := c.Pick(a, args)
+	if err != nil {
+		return nil, nil, err
+	}
+
+	var targets []fleet.Target
+	for _, h := range picked {
+		a.Installs.Store.ExpectInstall(h.Name) // the reading logs in to it
+		targets = append(targets, impact.HostTarget(h))
+	}
+	state, err := a.ReadAround(ctx, targets)
+
 	for i := range targets {
 		targets[i].Kind = fleet.KindInstall
 	}
@@ -180,18 +192,11 @@ func installShow(a *cli.App) *cobra.Command {
 			}
 			for _, h := range hosts {
 				a.Printf("%s: %s\n", h.Spec.Name, (&plans.Group{Host: h}).Says())
-				seen := h.Seen
-				if seen != "" {
-					seen += ", " + human.Span(time.Since(h.SeenAt).Round(time.Second)) + " ago"
-				}
-				var skipped []string
-				for _, s := range h.Skipped {
-					skipped = append(skipped, s.String())
-				}
-				const next = "\n             "
-				for _, fact := range [][2]string{{"last seen", seen}, {"missing", h.Missing}, {"cause", h.Cause}, {"skipped", strings.Join(skipped, ", ")}, {"tests", strings.Join(h.Tests, next)}, {"console", strings.Join(h.Console, next)}, {"no console", h.Deaf}} {
-					if fact[1] != "" {
-						a.Printf("  %-10s %s\n", fact[0], fact[1])
+				facts := h.ListFacts(len(h.Events), func(at time.Time) string { return human.Span(time.Since(at).Round(time.Second)) })
+				facts = append(facts, plans.Fact{Name: "console", Lines: h.Console}, plans.Fact{Name: "no console", Lines: []string{h.Deaf}})
+				for _, fact := range facts {
+					if text := strings.Join(fact.Lines, "\n             "); text != "" {
+						a.Printf("  %-10s %s\n", fact.Name, text)
 					}
 				}
 			}
