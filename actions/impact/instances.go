@@ -196,6 +196,11 @@ func CloudProblems(f *fleet.Fleet, s *watch.State, now time.Time) (out []Problem
 		if p := PlacementOf(s, c.Name); p.Unread != "" && !p.Denied && list.Missing == "" {
 			add("guests", "cannot list the guests of its compute nodes", p.Unread, time.Time{}).Advise("try again: %s", advice.Command("instances list").WithFlag("all-projects"))
 		}
+		if facts, _ := e.Facts.(*cloud.Facts); facts != nil && facts.ChecksUnread != "" {
+			add("checks", "cannot read its status checks", facts.ChecksUnread, time.Time{}).Advise("run: %s", advice.Command("check"))
+		}
+		out = append(out, findEC2Trouble(c, list.Items, e.Source)...)
+
 		for _, kind := range []struct {
 			id, one, several, do string
 			wanted               func(cloud.Instance) bool

@@ -9,7 +9,6 @@ import (
 	"ringside/actions"
 	"ringside/backends/cloud"
 	"ringside/backends/fleet"
-	"ringside/backends/fleet/advice"
 )
 
 // build reads the targets, and plans the verb for those that it would change.
@@ -40,31 +39,18 @@ func (r planner) build(ctx context.Context, v cloud.Verb, p params) (*actions.Pl
 			note("delayed", actions.Note, delay)
 		}
 
-		switch v.Graceful() {
-		case cloud.Start:
-			if in.Native != "" && in.Native != "SHUTOFF" && (in.State == cloud.Stopped || in.State == cloud.Paused) {
-				note("woken", actions.Note, "it is "+in.Native+"; a rollback stops it, and does not restore that state")
-			}
-		case cloud.Delete:
-			if in.Parts, err = c.Deleting(ctx, in); err != nil {
-				return nil, err
-			}
-			p.Shown[t.Key()] = shownOf(in, c.Kind)
-			note("delete", actions.Warn, deleting(in, c.Kind))
-		case cloud.Stop:
-			for _, address := range in.ReleasedByStop() {
-				note("address", actions.Note, "loses its public address "+address+", which is not elastic")
-			}
-			loss, err := c.Stopping(ctx, in)
-			if err != nil {
-				findings = append(findings, actions.NotChecked("instances/stop-unread", p.label(t), "a stop may delete it or its local disks: "+fleet.Reason(err)))
-				break
-			}
-			if p.Shown[t.Key()] = (shown{Name: in.Name, Owner: in.Owner}); loss.Why != "" {
-				p.Loses[t.Key()] = loss
-				note("stop-destroys", actions.Warn, "loses data: "+loss.Why)
-			}
+		review, found, err := Examine(ctx, c, v, in, p.label(t))
+		if err != nil {
+			return nil, err
 		}
+		findings = append(findings, found...)
+		if review.Shown != nil {
+			p.Shown[t.Key()] = *review.Shown
+		}
+		if review.Loses.Why != "" {
+			p.Loses[t.Key()] = review.Loses
+		}
+
 		if v != cloud.Delete && v != cloud.Start && in.Owner != "" {
 			note("owner", actions.Note, "belongs to "+in.Owner)
 		}
@@ -121,26 +107,13 @@ func Located(name string, w cloud.Where, p *actions.Plan) actions.Finding {
 
 // refusals returns what a cloud would refuse, as far as it says so in advance.
 func refusals(ctx context.Context, c *cloud.Client, v cloud.Verb, list []cloud.Instance) (out []actions.Finding, err error) {
-	obstacles, err := c.Obstacles(ctx, v, list...)
-	if err != nil {
+	if out, err = FindObstacles(ctx, c, v, list...); err != nil {
 		return nil, err
 	}
+
 	var ids []string
-	for i, o := range obstacles {
-		subject := c.Target(list[i]).String()
-		switch ids = append(ids, list[i].ID); {
-		case o.Unread != nil:
-			out = append(out, actions.NotChecked("instances/protection-unread", subject, "it may be protected: "+fleet.Reason(o.Unread)))
-		case o.Protected:
-			f := actions.NewFinding("instances/protected", actions.Block, subject, o.Why)
-			f.Firm = v == cloud.Delete
-			out = append(out, f)
-		case o.ResetWorks:
-			f := actions.NewFinding("instances/state", actions.Block, subject, o.Why)
-			out = append(out, f.Advise("; a reset works: ", advice.Action(prefix+string(cloud.HardReboot), c.Target(list[i]))))
-		case o.Why != "":
-			out = append(out, actions.NewFinding("instances/state", actions.Block, subject, o.Why))
-		}
+	for _, in := range list {
+		ids = append(ids, in.ID)
 	}
 	if err := c.Allowed(ctx, v, ids...); fleet.TroubleOf(err) == cloud.Denied {
 		out = append(out, actions.Finding{Guard: "permission", Level: actions.Block, Subject: c.Spec.Name, Text: "the cloud would refuse: " + fleet.Reason(err)})
@@ -157,7 +130,11 @@ func deleting(in cloud.Instance, kind string) string {
 		parts[false] = []string{"any local disk"}
 	}
 	for _, p := range in.Parts {
-		parts[p.Kept] = append(parts[p.Kept], p.Kind+" "+p.Name)
+		name := p.Kind + " " + p.Name
+		if p.MayBeKept {
+			name = "perhaps " + name
+		}
+		parts[p.Kept] = append(parts[p.Kept], name)
 	}
 	text := "owner: " + cmp.Or(in.Owner, "none") + "; deleted with it: " + cmp.Or(strings.Join(parts[false], ", "), "nothing")
 	if kind == cloud.KVM {

@@ -159,7 +159,7 @@ func (r planner) plan(verb string, p params) (*actions.Plan, error) {
 	if len(p.Targets) == 1 {
 		plan.Title = verb + " " + p.label(p.Targets[0])
 	}
-	if plan.Kind == StartID { // one failure must not prevent the others from starting
+	if plan.Kind == StartID || cloud.Verb(verb).Graceful() == cloud.Stop { // one that fails holds up no other
 		plan.StopAt = len(p.Targets)
 	}
 	for i, t := range p.Targets {
@@ -182,7 +182,7 @@ func (r planner) plan(verb string, p params) (*actions.Plan, error) {
 		default:
 			s = m.stateStep(cloud.Verb(verb))
 		}
-		s.Target, s.Name, s.Timeout, s.Pace = t, verb+" "+p.label(t)+s.Name, p.Timeout, pace
+		s.Target, s.Name, s.Timeout, s.Pace = t, verb+" "+p.label(t)+s.Name, p.Timeout, cloud.Pace
 		s.Effects, s.UndoEffects = effectsOf(cloud.Verb(verb).Graceful(), t, p.Loses[t.Key()])
 		plan.Steps = append(plan.Steps, s)
 	}

@@ -3,19 +3,14 @@ package instances
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"sync/atomic"
 	"time"
 
 	"ringside/actions"
-	"ringside/backends/base/retry"
 	"ringside/backends/cloud"
 	"ringside/backends/fleet"
 )
-
-// pace is the maximum interval between two checks of an instance.
-const pace = 3 * time.Second
 
 // machine is one instance and its cloud.
 type machine struct {
@@ -32,16 +27,23 @@ func (m machine) is(ctx context.Context, want cloud.State) (bool, error) {
 	if err == nil && in.State == cloud.Deleted { // an instance of another account looks deleted
 		err = m.samePlace(ctx)
 	}
-	if err != nil || settled(in, want) {
+	if err != nil || in.IsSettled(want) {
 		return err == nil, err
 	}
 	return false, actions.Observed(in.Status())
 }
 
-func settled(in cloud.Instance, want cloud.State) bool { return in.State == want && in.Requested == "" }
-
 func (m machine) ask(ctx context.Context, v cloud.Verb) error {
-	err := m.cloud.Do(ctx, v, m.id)
+	return markRefusal(m.cloud.Do(ctx, v, m.id))
+}
+
+func (m machine) change(v cloud.Verb) func(context.Context, actions.Progress) error {
+	return func(ctx context.Context, p actions.Progress) error {
+		return markRefusal(m.cloud.Change(ctx, v, m.id, p.Detail))
+	}
+}
+
+func markRefusal(err error) error {
 	if cloud.Refused(err) {
 		return actions.NothingDone(err)
 	}
@@ -55,18 +57,8 @@ var opposite = map[cloud.Verb]cloud.Verb{cloud.Start: cloud.Stop, cloud.Stop: cl
 func (m machine) stateStep(v cloud.Verb) actions.Step {
 	s := actions.Step{Detached: true, Final: "a deleted instance cannot be restored",
 		Done: func(ctx context.Context) (bool, error) { return m.is(ctx, v.Goal()) },
-		Do: func(ctx context.Context, p actions.Progress) error {
-			err := m.ask(ctx, v)
-			if err != nil && !cloud.Refused(err) { // the request may have succeeded even if the response was lost
-				if in, e := m.cloud.Get(ctx, m.id); e == nil && (in.State == v.Goal() || in.Requested == v.Goal()) {
-					err = nil
-				}
-			}
-			if err != nil {
-				return err
-			}
-			return m.await(ctx, v, p.Detail)
-		}}
+		Do:   m.change(v),
+	}
 	if v == cloud.Delete {
 		s.Requires = m.deletable()
 	} else if v.Graceful() == cloud.Stop && m.shown != nil {
@@ -74,12 +66,7 @@ func (m machine) stateStep(v cloud.Verb) actions.Step {
 	}
 	if back, ok := opposite[v.Graceful()]; ok {
 		s.Final = ""
-		s.Undo = func(ctx context.Context, p actions.Progress) error {
-			if err := m.ask(ctx, back); err != nil {
-				return err
-			}
-			return m.await(ctx, back, p.Detail)
-		}
+		s.Undo = m.change(back)
 		s.Undone = func(ctx context.Context) (bool, error) { return m.is(ctx, back.Goal()) }
 	}
 	return s
@@ -100,7 +87,7 @@ func (m machine) destructiveStop(v cloud.Verb, loss cloud.StopLoss) actions.Step
 		if in.State == cloud.Deleted {
 			err = m.samePlace(ctx)
 		}
-		return err == nil && (settled(in, cloud.Stopped) || in.State == cloud.Deleted), err
+		return err == nil && (in.IsSettled(cloud.Stopped) || in.State == cloud.Deleted), err
 	}
 	s.Do = func(ctx context.Context, p actions.Progress) error {
 		err := stop(ctx, p)
@@ -110,47 +97,6 @@ func (m machine) destructiveStop(v cloud.Verb, loss cloud.StopLoss) actions.Step
 		return err
 	}
 	return s
-}
-
-const usualShutdown = time.Minute
-
-// await returns once the instance has the state that the verb leads to, or the cloud has given up.
-func (m machine) await(ctx context.Context, v cloud.Verb, log func(string, ...any)) error {
-	goal := v.Goal()
-	if goal == cloud.Rebooted {
-		goal = cloud.Running
-	}
-
-	began := time.Now()
-	for last, pause := "unknown", (retry.Backoff{Min: 200 * time.Millisecond, Max: pace}); ; {
-		in, err := m.cloud.Get(ctx, m.id)
-		now := in.Status()
-		switch {
-		case err != nil:
-			now = "unknown: " + fleet.Reason(err)
-		case settled(in, goal):
-			return nil
-		case in.Requested == "" && (in.State == cloud.Failed || in.State == cloud.Deleted || in.Fault != ""):
-			return errors.New("accepted, but the instance is now " + now)
-		}
-
-		if failure, unread := m.cloud.Failure(ctx, v, m.id); failure != "" {
-			return errors.New(failure)
-		} else if unread != nil && err == nil {
-			now += "; cannot read its action log: " + fleet.Reason(unread)
-		}
-
-		if v == cloud.Stop && err == nil && time.Since(began) > usualShutdown {
-			now += "; a hung guest ignores a shutdown: cut its power with instances force"
-		}
-		if now != last && ctx.Err() == nil {
-			last = now
-			log("now: %s", now)
-		}
-		if !pause.Wait(ctx) {
-			return fmt.Errorf("accepted, but not finished; last seen: %s: %w", last, context.Cause(ctx))
-		}
-	}
 }
 
 // rebootStep reboots an instance. Only OpenStack reports a reboot, so on other clouds the
@@ -192,7 +138,7 @@ func (m machine) rebootStep(v cloud.Verb, asked time.Time) actions.Step {
 
 // awaitReboot asks the action log in the end, since a server whose reboot nova gave up runs too.
 func (m machine) awaitReboot(ctx context.Context, v cloud.Verb, log func(string, ...any)) error {
-	if err := m.await(ctx, v, log); err != nil {
+	if err := m.cloud.Await(ctx, v, m.id, log); err != nil {
 		return err
 	}
 

@@ -43,19 +43,27 @@ func (o order) assemble(set *sandbox.Set) (*actions.Plan, error) {
 		return nil, err
 	}
 	t := o.Items[0].Target
+	c.IsNew = o.recipe != nil && !o.Exists
 	reserve, reserved := once(c.reserve)
+	isBuilt := holds(c.Handle, false, func(s *sandbox.Sandbox) bool { return s.Built })
+	isReserved := func(ctx context.Context) (bool, error) {
+		if reserved() { // if it is gone again, the next step says why
+			return true, nil
+		}
+		return isBuilt(ctx)
+	}
 	start, startedOnce := once(c.start)
 	await, ready := once(c.await)
 	steps := []actions.Step{
-		{Key: "reserve", Name: "reserve " + t.String() + " for " + c.lease.Owner, Do: reserve, Done: holds(c.Handle, false, func(s *sandbox.Sandbox) bool { return reserved() || s.Built })},
-		{Key: "create", Name: "create " + o.Makes, Do: c.build, Done: holds(c.Handle, false, func(s *sandbox.Sandbox) bool { return s.Built })},
+		{Key: "reserve", Name: "reserve " + t.String() + " for " + c.lease.Owner, Do: reserve, Done: isReserved},
+		{Key: "create", Name: "create " + o.Makes, Do: c.build, Done: isBuilt},
 		{Key: "start", Name: "start " + t.String(), Do: start, Done: started(c.Handle, startedOnce), Effects: c.startEffects()},
 	}
 	for i := range steps {
 		if steps[i].Final = "the sandbox already existed"; !o.Exists {
 			steps[i].Undo = func(ctx context.Context, p actions.Progress) error { return c.withdraw(ctx, p.Log) }
 			steps[i].UndoEffects = actions.Destroys.On(t)
-			steps[i].UndoRequires = []actions.Precondition{{Text: "nobody wants to keep the sandbox", Holds: c.unwanted}}
+			steps[i].UndoRequires = []actions.Precondition{{Text: "nobody wants to keep the sandbox", Holds: c.unwanted}, requireDeletable(c.Handle)}
 			steps[i].Undone = holds(c.Handle, true, deleted)
 		}
 	}
@@ -128,9 +136,7 @@ func (c creation) reserve(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	limited, cancel := context.WithTimeout(ctx, sandbox.ReadLimit)
-	defer cancel()
-	all := c.Set.Survey(limited, slices.DeleteFunc(c.Set.Used(), func(p sandbox.Provider) bool { return slices.Contains(c.Silent, p.Target().Name) })).Sandboxes
+	all := c.Set.Survey(ctx, slices.DeleteFunc(c.Set.Used(), func(p sandbox.Provider) bool { return slices.Contains(c.Silent, p.Target().Name) })).Sandboxes
 	why := ""
 	if twin := namesake(all, &sandbox.Sandbox{Lease: c.lease}); twin != nil && !twin.Deleting {
 		why = fmt.Sprintf("someone else is creating %s at the same time", twin.Target())
@@ -188,6 +194,9 @@ func (c creation) build(ctx context.Context, p actions.Progress) error {
 		}
 		return nil
 	})
+	if errors.Is(err, sandbox.ErrAborted) {
+		return err
+	}
 	if dropped { // the process that deleted it missed the parts created since
 		err = errors.Join(err, c.withdraw(ctx, p.Log))
 	}

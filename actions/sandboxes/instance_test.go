@@ -32,6 +32,7 @@ func (w *world) inCloud(o labcloud.Options) func(*fleet.Fleet) {
 	c, err := labcloud.Start(o)
 	w.must(err)
 	w.t.Cleanup(c.Close)
+	w.cloud = c
 	t := instances[o.Kind]
 	t.Name, t.Cloud, t.Keep, t.Price, t.Memory, t.UserData = "eval", "c", "3d", 2, "4GB", filepath.Join(dir, "user-data")
 	w.must(os.WriteFile(t.UserData, []byte("#cloud-config\nhostname: v${VERSION}\n"), 0o600))

@@ -22,9 +22,7 @@ func Jobs(set *sandbox.Set) (out []schedule.Job) {
 	for i, place := range set.Providers {
 		out = append(out, schedule.Job{Name: "reap/" + place.Target().Name, Reason: "required by their leases", Duty: schedule.Every(2 * time.Minute),
 			Plan: func(ctx context.Context, env *actions.Env, reg *actions.Registry, _ []impact.Service) (*actions.Plan, error) {
-				limited, cancel := context.WithTimeout(ctx, sandbox.ReadLimit)
-				defer cancel()
-				survey := set.Survey(limited, set.Providers[i:i+1])
+				survey := set.Survey(ctx, set.Providers[i:i+1])
 				if survey.Silent != nil {
 					return nil, errors.Join(survey.Silent...)
 				}

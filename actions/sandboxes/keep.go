@@ -64,6 +64,9 @@ var extend = verb{
 		if s.Deleting {
 			return b.say("deleting", actions.Warn, s, "it is being deleted, so it cannot be extended")
 		}
+		if hasFrozenLease(s) {
+			return b.say("protected", actions.Warn, s, "%s", describeFrozenLease(s))
+		}
 		by, _ := fleet.ParseLifetime(b.args["by"])
 		if it.To = s.Ends.Add(by); s.Ends.Before(b.set.Now()) {
 			it.To = b.set.Now().Add(by).Truncate(time.Second)
@@ -116,6 +119,8 @@ var done = verb{
 			return b.say("no-lease", actions.Warn, s, "it has no lease; drop it instead")
 		case s.Done || s.Deleting:
 			return b.say("already-done", actions.Note, s, "it is already marked as done")
+		case hasFrozenLease(s):
+			return b.say("protected", actions.Warn, s, "%s", describeFrozenLease(s))
 		}
 		b.others(s)
 		b.say("done", actions.Note, s, "the next reap deletes it with all its data; to keep it, extend it before then")
@@ -149,9 +154,12 @@ var sleep = verb{
 	outcome: "The sandbox stops, and answers nobody until it is woken. Its data stays.",
 	Action: actions.Action{ID: SleepID, Verb: "sleep", Title: "Put sandboxes to sleep", Help: "Stop sandboxes and keep their data; they cost nothing while asleep.",
 		Menu: actions.Menu{Group: actions.GroupRun}},
-	plan: func(b *planner, s *sandbox.Sandbox, _ *item) bool {
-		if asleep(s) {
+	plan: func(b *planner, s *sandbox.Sandbox, it *item) bool {
+		if asleep(s) || (hasFrozenLease(s) && !s.Running()) {
 			return b.say("already-stopped", actions.Note, s, "it is already stopped")
+		}
+		if s.Running() {
+			b.examineInstance(s, it, cloud.Stop)
 		}
 		b.others(s)
 		for _, text := range s.InUse() {
@@ -174,6 +182,12 @@ var wake = verb{
 	plan: func(b *planner, s *sandbox.Sandbox, _ *item) bool {
 		if err := s.Usable(b.set.Now()); err != nil {
 			return b.say("cannot-wake", actions.Warn, s, "%v", err)
+		}
+		if s.Awake.IsZero() && hasFrozenLease(s) {
+			return b.say("protected", actions.Warn, s, "%s", describeFrozenLease(s))
+		}
+		if !s.Running() {
+			b.findings = append(b.findings, b.findObstacles(s, cloud.Start)...)
 		}
 		if s.Awake.IsZero() {
 			b.crowded(s)

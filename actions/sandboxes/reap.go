@@ -11,6 +11,7 @@ import (
 	"ringside/actions/guards"
 	"ringside/actions/identity"
 	"ringside/backends/base/human"
+	"ringside/backends/cloud"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
@@ -20,7 +21,7 @@ import (
 var drop = verb{
 	Action: actions.Action{ID: DropID, Verb: "drop", Title: "Delete sandboxes", Help: "Delete sandboxes now, with all their data.",
 		Menu: actions.Menu{Group: actions.GroupRemove}},
-	plan: func(b *planner, s *sandbox.Sandbox, _ *item) bool {
+	plan: func(b *planner, s *sandbox.Sandbox, it *item) bool {
 		if s.Shared && deleted(s) {
 			return b.say("in-use", actions.Warn, s, "the remaining parts are in use by others: %s", strings.Join(s.InUse(), "; "))
 		}
@@ -28,6 +29,7 @@ var drop = verb{
 			b.say("no-lease", actions.Warn, s, "%s may still need it: %s", s.Owner, s.Lost)
 		}
 		b.others(s)
+		b.examineInstance(s, it, cloud.Delete)
 		b.doomed = append(b.doomed, s)
 		return true
 	},
@@ -108,6 +110,9 @@ var reap = verb{
 		}
 		if holder := Busy(b.ctx, b.env, it.Target); holder != "" {
 			return b.say("locked", actions.Note, s, "left alone: locked by %s", holder)
+		}
+		if s.Instance != nil && !b.mayReapInstance(s, it) {
+			return false
 		}
 		if it.Chore == sandbox.Delete {
 			b.doomed = append(b.doomed, s)
@@ -195,7 +200,7 @@ func (c chore) sharing(shared bool, howLong string) actions.Step {
 func (c chore) warn(ctx context.Context, _ actions.Progress) error {
 	s, err := c.read(ctx)
 	if err == nil {
-		err = c.notify(ctx, s, "ending", "ends in %s, at %s", left(s.Ends, c.Set.Now()), stamp(s.Ends))
+		err = c.notify(ctx, s, "ending", "ends in %s, at %s%s", left(s.Ends, c.Set.Now()), stamp(s.Ends), c.describeStop(ctx, s))
 	}
 	if err == nil {
 		_, err = c.Update(ctx, func(s *sandbox.Sandbox, f *sandbox.Facts) error {
@@ -227,7 +232,7 @@ func (c chore) stop(ctx context.Context, _ actions.Progress) error {
 			return nil
 		}
 		told = true
-		return c.notify(ctx, s, "stopped", "has ended and was stopped. It will be deleted with all its data at %s", stamp(s.Deletion(now)))
+		return c.notify(ctx, s, "stopped", "has ended and was stopped%s. It will be deleted with all its data at %s", c.describeStop(ctx, was), stamp(s.Deletion(now)))
 	})
 	if !errors.Is(err, errNotDue) {
 		return err

@@ -26,6 +26,7 @@ import (
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/lab"
+	labcloud "ringside/backends/lab/cloud"
 	"ringside/backends/lab/labtest"
 	"ringside/backends/sandbox"
 )
@@ -65,6 +66,8 @@ func (c *clock) add(d time.Duration) { c.ahead.Add(int64(d)) }
 
 // world has two engines, a and b. Engine a has more memory.
 type world struct {
+	cloud *labcloud.Cloud // see inCloud
+
 	*lab.Lab
 	clock
 	t     *testing.T

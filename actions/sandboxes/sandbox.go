@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/instances"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
 	"ringside/backends/sandbox"
@@ -78,6 +79,8 @@ type item struct {
 	Ends    time.Time      `json:"ends"`              // at planning time
 	To      time.Time      `json:"to,omitzero"`       // for extend: the new end time
 	Chore   sandbox.Chore  `json:"chore,omitempty"`   // reap
+
+	Instance *instances.Review `json:"instance,omitempty"`
 }
 
 // planner holds a plan's inputs and findings.
@@ -93,9 +96,7 @@ type planner struct {
 }
 
 func (b *planner) survey(places []sandbox.Provider) {
-	ctx, cancel := context.WithTimeout(b.ctx, sandbox.ReadLimit)
-	defer cancel()
-	b.Survey = b.set.Survey(ctx, places)
+	b.Survey = b.set.Survey(b.ctx, places)
 }
 
 // say adds a finding. It returns false, for callers that skip the sandbox.
@@ -208,12 +209,17 @@ func (v verb) assemble(set *sandbox.Set, p params) (*actions.Plan, error) {
 		if err != nil {
 			return nil, err
 		}
-		step := v.step(sandbox.Handle{Set: set, Provider: place, ID: it.ID}, it)
+		h := sandbox.Handle{Set: set, Provider: place, ID: it.ID}
+		step := v.step(h, it)
+		guardInstance(&step, h, it)
 		step.Target, step.Timeout = it.Target, stepLimit
 		if v.ID != ExtendID { // a hold on an engine or a container also covers its sandbox
 			step.AddEffectsBothWays(actions.Changes.On(it.Touches...)...)
 		}
 		plan.Targets, plan.Steps = append(plan.Targets, it.Target), append(plan.Steps, refreshing(set, step))
+	}
+	if v.ID == SleepID && slices.ContainsFunc(p.Items, item.mayLoseByStop) {
+		plan.Outcome = "The sandbox stops, and answers nobody until it is woken. What it has on local disks is lost."
 	}
 	plan.Title = v.Verb + " " + human.Count(len(p.Items), "sandbox")
 	if len(p.Items) == 1 {
@@ -239,7 +245,7 @@ func refreshing(set *sandbox.Set, step actions.Step) actions.Step {
 // sandbox no longer exists, the check returns the value of gone.
 func holds(h sandbox.Handle, gone bool, condition func(*sandbox.Sandbox) bool) func(context.Context) (bool, error) {
 	return func(ctx context.Context) (bool, error) {
-		ctx, cancel := context.WithTimeout(ctx, sandbox.ReadLimit)
+		ctx, cancel := context.WithTimeout(ctx, sandbox.ReadLimitOf(h.Provider))
 		defer cancel()
 		s, _, err := h.Read(ctx)
 		if errors.Is(err, sandbox.ErrGone) {

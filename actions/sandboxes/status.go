@@ -46,11 +46,17 @@ const late = time.Hour
 func (r *Row) trouble() (text, do string, command *advice.Advice) {
 	reap := advice.Command("sandbox reap").WithFlag("yes")
 	runReap := "run " + reap.String() + ", and schedule it with cron or a timer"
+	isOver := r.Done || !r.Now.Before(r.Ends)
+
 	switch state := r.State(r.Now); {
 	case state == sandbox.NoLease:
 		return "has no lease, so it is never reaped", "ask " + r.Owner + ", then extend it or drop it", nil
 	case r.Shared && r.InUse() != nil:
 		return "deleted, except for parts in use", "a reap deletes the rest once it is no longer in use", nil
+	case isOver && r.Instance != nil && r.Instance.Locked:
+		return "has ended, but is locked", "ask " + r.Owner + ", then run: openstack server unlock " + r.Instance.ID, nil
+	case isOver && hasFrozenLease(r.Sandbox):
+		return "has ended, and is " + r.Instance.Native, describeFrozenLease(r.Sandbox), advice.Action(DropID, r.Target())
 	case state == sandbox.Deleting:
 		return "is only partly deleted", "drop it, or wait for the next reap", nil
 	case r.Created.After(r.Now.Add(sandbox.MaxSkew)):

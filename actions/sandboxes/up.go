@@ -135,6 +135,7 @@ func (b *planner) up(template string) (*actions.Plan, error) {
 		}
 		b.tooLong(s, s.Ends)
 		o.Over = b.crowded(s)
+		b.noteLaunch(s, recipe)
 		b.say("terms", actions.Note, s, "%s", terms(&s.Lease))
 		o.Shared = b.shares(s, s.Sharing(recipe.Outlets(), b.Sandboxes))
 		for _, n := range recipe.Notes {

@@ -1,21 +1,17 @@
 package sandboxes
 
 import (
-	"context"
 	"slices"
 
 	"ringside/actions"
 	plans "ringside/actions/instances"
-	"ringside/backends/cloud"
 )
 
 // locate adds the account and region of each cloud in which a plan acts.
 func (b *planner) locate(plan *actions.Plan, items []item) error {
 	for _, p := range b.set.Providers {
 		name := p.Target().Name
-		c, ok := p.(interface {
-			Where(context.Context) (cloud.Where, error)
-		})
+		c, ok := b.set.Cloud(name)
 		if !ok || !slices.ContainsFunc(items, func(it item) bool { return it.Target.Scope == name }) {
 			continue
 		}

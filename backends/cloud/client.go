@@ -20,8 +20,10 @@ import (
 	"ringside/backends/fleet"
 )
 
+// CallLimit is how long one call may take, such as a list with all its pages.
+const CallLimit = 45 * time.Second
+
 const (
-	callLimit     = 45 * time.Second
 	mostInstances = 50_000
 	mostLog       = 64 << 10
 	// requestedFor is how long an instance is shown as transitioning to a state that this
@@ -42,6 +44,8 @@ type Client struct {
 	book    *usageLog
 	refresh func() // tells the source to fetch a new list
 
+	launched sync.Map // by instance ID: when this process created it
+
 	mu        sync.Mutex
 	requested map[string]request // by instance ID
 }
@@ -54,7 +58,7 @@ type request struct {
 
 // call runs f with a deadline and adds an explanation to any error.
 func (c *Client) call(ctx context.Context, op string, f func(context.Context) error) error {
-	ctx, cancel := context.WithTimeout(ctx, callLimit)
+	ctx, cancel := context.WithTimeout(ctx, CallLimit)
 	defer cancel()
 	return c.fail(op, f(ctx))
 }
@@ -71,8 +75,7 @@ func (c *Client) fail(op string, err error) error {
 var ErrRequest = errors.New("a request to a cloud failed")
 
 // Create creates and starts an instance, unless an earlier call with the same name and
-// token already did so, and returns its ID. It fails if another instance has that name. EC2
-// may take a few seconds to show a new instance, so Get can report it as Deleted at first.
+// token already did so, and returns its ID. It fails if another instance has that name.
 func (c *Client) Create(ctx context.Context, r Request) (id string, err error) {
 	defer c.refresh()
 	r.Tags = maps.Collect(maps.All(r.Tags))
@@ -98,6 +101,7 @@ func (c *Client) Create(ctx context.Context, r Request) (id string, err error) {
 			return bound.PartialError(list.Missing)
 		default:
 			id, err = c.driver.create(ctx, r)
+			c.launched.Store(id, time.Now())
 		}
 		return err
 	})
@@ -107,7 +111,9 @@ func (c *Client) Create(ctx context.Context, r Request) (id string, err error) {
 // Tag sets the given tags and leaves the others unchanged. An empty value removes the tag.
 func (c *Client) Tag(ctx context.Context, id string, tags map[string]string) error {
 	defer c.refresh()
-	return c.call(ctx, "set tags", func(ctx context.Context) error { return c.driver.tag(ctx, id, tags) })
+	return c.call(ctx, "set tags", func(ctx context.Context) error {
+		return c.despiteLag(ctx, id, func() error { return c.driver.tag(ctx, id, tags) })
+	})
 }
 
 // Do requests that an instance be started, stopped, rebooted or deleted. It succeeds if the
@@ -242,16 +248,16 @@ func clean(s string) string { return sanitize.Line(s[:min(len(s), 1024)]) }
 func newHTTP(t *tls.Config) *http.Client {
 	return &http.Client{
 		Transport: bound.NewTransport(&http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: t, TLSHandshakeTimeout: 10 * time.Second,
-			DialContext: new(network.Dialer).DialContext, ForceAttemptHTTP2: t == nil, MaxIdleConnsPerHost: atOnce, IdleConnTimeout: 90 * time.Second}, bound.Rule{Most: 32 << 20, Within: callLimit}.Always),
+			DialContext: new(network.Dialer).DialContext, ForceAttemptHTTP2: t == nil, MaxIdleConnsPerHost: atOnce, IdleConnTimeout: 90 * time.Second}, bound.Rule{Most: 32 << 20, Within: CallLimit}.Always),
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
 }
 
-// patiently retries a request with backoff while the cloud throttles it.
+// patiently retries a request with backoff while the cloud throttles it, until the deadline.
 func patiently(ctx context.Context, send func() error) error {
 	back := retry.Backoff{Min: 100 * time.Millisecond, Max: 5 * time.Second}
-	for tries := 1; ; tries++ {
-		if err := send(); !is(err, Throttled) || tries == 8 || !back.Wait(ctx) {
+	for {
+		if err := send(); !is(err, Throttled) || !back.Wait(ctx) {
 			return err
 		}
 	}

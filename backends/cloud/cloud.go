@@ -80,10 +80,16 @@ type Instance struct {
 
 	Host string `json:"host,omitempty"` // its compute node, if OpenStack shows that to the login
 
+	// EC2 only.
+	Spot     bool   `json:"spot,omitempty"`
+	Impaired string `json:"impaired,omitempty"` // "fails its system status check"
+	Retires  string `json:"retires,omitempty"`  // "Amazon retires it from 2026-12-31"
+
 	StaysOff bool `json:"-"` // libvirt does not start it when its host boots
 
 	task     string   // what nova is doing with it
 	borrowed []string // EC2's public addresses that are not elastic
+	isSparse bool     // nova has left out its lock, or what becomes of a volume
 	stub     bool     // the cloud knows only that it exists
 	ran      Span     // its latest running period, if the cloud lists it; To is zero while it runs
 	boot     string   // changes on every start, if the cloud provides such a value
@@ -95,8 +101,8 @@ func (in Instance) Status() string {
 	if in.Requested != "" {
 		text += ", requested: " + string(in.Requested)
 	}
-	if in.Fault != "" {
-		text += " (" + in.Fault + ")"
+	if trouble := cmp.Or(in.Impaired, in.Fault, in.Retires); trouble != "" {
+		text += " (" + trouble + ")"
 	}
 	return text
 }
@@ -106,6 +112,8 @@ type Part struct {
 	Kind string `json:"kind"` // "volume" or "address"
 	Name string `json:"name"`
 	Kept bool   `json:"kept"` // it outlives the instance
+
+	MayBeKept bool `json:"kept_unknown,omitempty"` // the cloud does not say
 }
 
 // Request describes a new instance.
@@ -116,6 +124,11 @@ type Request struct {
 	Network  string // OpenStack: a name, an ID or "none". EC2: a subnet ID. KVM: a network. "" is the default
 	UserData string // for cloud-init
 	Tags     map[string]string
+
+	// Not on KVM.
+	SecurityGroups []string // names or IDs
+	KeyPair        string
+	DiskGB         int // 0 for the size of the image or flavor
 
 	// Token identifies the request; a run ID is a typical value. An existing instance with
 	// the same name and token counts as the result, so Create is safe to repeat.

@@ -212,7 +212,7 @@ func (n *nova) usage(ctx context.Context, c *Client, period Span, pages []page, 
 
 // turnsOn records which of nova's actions turn an instance on, and which turn it off.
 var turnsOn = map[string]bool{"start": true, "unshelve": true, "resume": true, "unpause": true, "restore": true, "reboot": true,
-	"stop": false, "shelve": false, "suspend": false, "pause": false}
+	"stop": false, "shelve": false, "suspend": false, "pause": false, "delete": false}
 
 // whileOn returns the parts of a lifetime during which the instance was on. events are
 // sorted newest first.

@@ -17,14 +17,15 @@ import (
 
 // ec2Instance is an instance as EC2 describes it.
 type ec2Instance struct {
-	ID       string    `xml:"instanceId"`
-	State    string    `xml:"instanceState>name"`
-	Type     string    `xml:"instanceType"`
-	Zone     string    `xml:"placement>availabilityZone"`
-	Launched time.Time `xml:"launchTime"` // time of its latest start
-	Reason   string    `xml:"reason"`     // "User initiated (2026-11-03 10:00:00 GMT)"
-	Cause    string    `xml:"stateReason>message"`
-	Tags     []struct {
+	ID        string    `xml:"instanceId"`
+	State     string    `xml:"instanceState>name"`
+	Type      string    `xml:"instanceType"`
+	Zone      string    `xml:"placement>availabilityZone"`
+	Launched  time.Time `xml:"launchTime"` // time of its latest start
+	Reason    string    `xml:"reason"`     // "User initiated (2026-11-03 10:00:00 GMT)"
+	Cause     string    `xml:"stateReason>message"`
+	Lifecycle string    `xml:"instanceLifecycle"`
+	Tags      []struct {
 		Key   string `xml:"key"`
 		Value string `xml:"value"`
 	} `xml:"tagSet>item"`
@@ -55,7 +56,7 @@ var onPurpose = lazyregexp.New(`^Client\.(User|Instance)Initiated`)
 func (x ec2Instance) instance(project string) Instance {
 	states := ec2States[x.State]
 	in := Instance{ID: x.ID, State: cmp.Or(states[0], Unknown), Requested: states[1], Size: x.Type, Zone: x.Zone, Project: project,
-		Created: x.Launched, Tags: map[string]string{}, ran: Span{From: x.Launched}}
+		Spot: x.Lifecycle == "spot", Created: x.Launched, Tags: map[string]string{}, ran: Span{From: x.Launched}}
 	if m := reasonTime.FindStringSubmatch(x.Reason); m != nil {
 		in.ran.To, _ = time.Parse(time.DateTime, m[1])
 	}
@@ -67,7 +68,7 @@ func (x ec2Instance) instance(project string) Instance {
 	}
 	in.Name = in.Tags["Name"]
 	for _, v := range x.Volumes {
-		in.Parts = append(in.Parts, Part{"volume", v.ID, !v.Deleted})
+		in.Parts = append(in.Parts, Part{Kind: "volume", Name: v.ID, Kept: !v.Deleted})
 	}
 	for _, n := range x.Interfaces {
 		if !n.Attached.IsZero() && n.Attached.Before(in.Created) { // the first interface was created with the instance
@@ -75,11 +76,11 @@ func (x ec2Instance) instance(project string) Instance {
 		}
 		for _, a := range append([]string{n.Private}, n.IPv6...) {
 			if a != "" {
-				in.Parts = append(in.Parts, Part{"address", a, !n.Deleted})
+				in.Parts = append(in.Parts, Part{Kind: "address", Name: a, Kept: !n.Deleted})
 			}
 		}
 		if n.Public != "" {
-			in.Parts = append(in.Parts, Part{"address", n.Public, n.Owner != "amazon"})
+			in.Parts = append(in.Parts, Part{Kind: "address", Name: n.Public, Kept: n.Owner != "amazon"})
 			if n.Owner == "amazon" {
 				in.borrowed = append(in.borrowed, clean(n.Public))
 			}
@@ -199,6 +200,10 @@ func (e *ec2) create(ctx context.Context, r Request) (string, error) {
 	if r.UserData != "" {
 		form.Set("UserData", base64.StdEncoding.EncodeToString([]byte(r.UserData)))
 	}
+	if err := e.addOptions(ctx, form, r); err != nil {
+		return "", err
+	}
+
 	r.Tags["Name"] = r.Name
 	addTags(form, "TagSpecification.1.", r.Tags, true)
 	var answer struct {
@@ -212,7 +217,12 @@ func (e *ec2) consoleLog(ctx context.Context, id string) (string, error) {
 	var answer struct {
 		Output string `xml:"output"`
 	}
-	if err := e.send(ctx, "GetConsoleOutput", url.Values{"InstanceId": {id}}, &answer); err != nil {
+	err := e.send(ctx, "GetConsoleOutput", url.Values{"InstanceId": {id}, "Latest": {"true"}}, &answer)
+	hasNoLatest := is(err, Rejected) || is(err, Conflict) || (err == nil && answer.Output == "") // it takes a running Nitro instance
+	if hasNoLatest {
+		err = e.send(ctx, "GetConsoleOutput", url.Values{"InstanceId": {id}}, &answer)
+	}
+	if err != nil {
 		return "", err
 	}
 	text, err := base64.StdEncoding.DecodeString(strings.TrimSpace(answer.Output))

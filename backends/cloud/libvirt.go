@@ -246,7 +246,7 @@ func (l *libvirt) read(ctx context.Context, c *rpc, d domain, fresh bool) (Insta
 	}
 	for _, disk := range about.Disks {
 		name := cmp.Or(disk.File, disk.Device, disk.Volume, disk.Name)
-		in.Parts = append(in.Parts, Part{"volume", name, !slices.ContainsFunc(own.Volumes, func(v volume) bool { return v.Path == name })})
+		in.Parts = append(in.Parts, Part{Kind: "volume", Name: name, Kept: !slices.ContainsFunc(own.Volumes, func(v volume) bool { return v.Path == name })})
 	}
 	for _, a := range about.addresses {
 		in.Parts = append(in.Parts, Part{Kind: "address", Name: a})

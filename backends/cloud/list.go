@@ -83,10 +83,21 @@ func (c *Client) Get(ctx context.Context, id string) (in Instance, err error) {
 // exists, so if it was in the last list, NotFound counts only once a new list agrees.
 func (c *Client) despiteLag(ctx context.Context, id string, send func() error) error {
 	err := send()
-	if c.Kind != EC2 || !is(err, NotFound) || !c.book.has(id) {
+	if c.Kind != EC2 || !is(err, NotFound) {
 		return err
 	}
+
 	back := retry.Backoff{Min: 200 * time.Millisecond, Max: time.Second}
+	for is(err, NotFound) && c.isJustLaunched(id) {
+		if !back.Wait(ctx) {
+			return &reason{Trouble: Broken, Why: "EC2 has launched " + id + ", but does not show it yet", Hint: "try again in a minute"}
+		}
+		err = send()
+	}
+	if !is(err, NotFound) || !c.book.has(id) {
+		return err
+	}
+
 	for tries := 0; tries < 3 && back.Wait(ctx); tries++ {
 		if err = send(); !is(err, NotFound) {
 			return err
@@ -100,6 +111,12 @@ func (c *Client) despiteLag(ctx context.Context, id string, send func() error) e
 		return &reason{Trouble: Broken, Why: "EC2 lists the instance, but does not find it by its ID", Hint: "try again in a minute"}
 	}
 	return err
+}
+
+// isJustLaunched reports whether an instance cannot be gone yet: EC2 shows a terminated one for about an hour.
+func (c *Client) isJustLaunched(id string) bool {
+	at, isOurs := c.launched.Load(id)
+	return isOurs && time.Since(at.(time.Time)) < 5*time.Minute
 }
 
 // GetAll is like Get, but for several instances. For more than a few, it starts from a list,

@@ -25,7 +25,7 @@ type server struct {
 	HostStatus       string `json:"host_status"`
 	ProjectID        string `json:"tenant_id"`
 	Created          time.Time
-	Locked           bool
+	Locked           *bool
 	Metadata         map[string]string
 	Fault            struct{ Message string }
 	Flavor           struct {
@@ -37,7 +37,7 @@ type server struct {
 	}
 	Volumes []struct {
 		ID      string
-		Deleted bool `json:"delete_on_termination"`
+		Deleted *bool `json:"delete_on_termination"`
 	} `json:"os-extended-volumes:volumes_attached"`
 }
 
@@ -57,7 +57,7 @@ var novaStarts = map[string]string{"SHUTOFF": "os-start", "SHELVED": "unshelve",
 func (s server) instance(project string) Instance {
 	in := Instance{ID: s.ID, Name: s.Name, State: cmp.Or(novaStates[s.Status], Unknown), Requested: novaTasks[s.Task],
 		Size: s.Flavor.Name, Zone: s.Zone, Project: project, Tags: s.Metadata, Created: s.Created,
-		Native: s.Status, Locked: s.Locked, stub: s.Status == "UNKNOWN" && s.Name == ""}
+		Native: s.Status, Locked: s.Locked != nil && *s.Locked, isSparse: s.Locked == nil, stub: s.Status == "UNKNOWN" && s.Name == ""}
 	switch {
 	case in.State == Failed:
 		in.Fault = s.Fault.Message
@@ -75,11 +75,12 @@ func (s server) instance(project string) Instance {
 	}
 
 	for _, v := range s.Volumes {
-		in.Parts = append(in.Parts, Part{"volume", v.ID, !v.Deleted})
+		in.Parts = append(in.Parts, Part{Kind: "volume", Name: v.ID, Kept: v.Deleted != nil && !*v.Deleted, MayBeKept: v.Deleted == nil})
+		in.isSparse = in.isSparse || v.Deleted == nil
 	}
 	for _, network := range slices.Sorted(maps.Keys(s.Addresses)) {
 		for _, a := range s.Addresses[network] {
-			in.Parts = append(in.Parts, Part{"address", a.Addr, a.Type == "floating"})
+			in.Parts = append(in.Parts, Part{Kind: "address", Name: a.Addr, Kept: a.Type == "floating"})
 		}
 	}
 	return in
@@ -251,6 +252,8 @@ func (n *nova) create(ctx context.Context, r Request) (id string, err error) {
 	if r.UserData != "" {
 		s["user_data"] = base64.StdEncoding.EncodeToString([]byte(r.UserData))
 	}
+	addNovaOptions(s, r)
+
 	var answer struct{ Server struct{ ID string } }
 	_, err = n.send(ctx, compute, "POST", "servers", object{"server": s}, &answer)
 	return answer.Server.ID, err

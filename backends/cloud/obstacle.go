@@ -24,6 +24,9 @@ func (c *Client) Obstacles(ctx context.Context, v Verb, list ...Instance) ([]Obs
 		switch d := c.driver.(type) {
 		case *nova:
 			out[i] = novaObstacle(v, list[i])
+			if v == Delete && list[i].isSparse && !list[i].Locked {
+				out[i].Unread = c.fail("read the lock", errSparse)
+			}
 		case *ec2:
 			err := c.call(ctx, "read the protection", func(ctx context.Context) (err error) {
 				out[i], err = d.obstacle(ctx, v.Graceful(), list[i].ID)
@@ -33,6 +36,14 @@ func (c *Client) Obstacles(ctx context.Context, v Verb, list ...Instance) ([]Obs
 		}
 		return nil
 	})
+}
+
+// errSparse is usually from nova's legacy endpoint /v2, which ignores microversions.
+var errSparse = &reason{Trouble: Unsupported, Why: "nova does not say which servers are locked, or which volumes go with them; set compute_endpoint_override in clouds.yaml to its /v2.1 address"}
+
+// RefusesTags reports whether nova takes no metadata for the server until somebody changes its state.
+func (in Instance) RefusesTags() bool {
+	return slices.Contains([]string{"SHELVED", "SHELVED_OFFLOADED", "ERROR", "RESCUE", "VERIFY_RESIZE"}, in.Native)
 }
 
 // tasksBeforeReset are those that a hard reboot may interrupt: ALLOW_REBOOT in nova's task_states.py.
@@ -70,7 +81,18 @@ func (e *ec2) obstacle(ctx context.Context, v Verb, id string) (Obstacle, error)
 		return Obstacle{}, nil
 	case answer.Stop && v == Stop, answer.Delete && v == Delete:
 		kind := strings.ToLower(strings.TrimPrefix(attribute, "disableApi"))
-		return Obstacle{Why: "it has " + kind + " protection; turn that off in EC2 first", Protected: true}, nil
+		return Obstacle{Why: "it has " + kind + " protection; to turn that off, run: " + e.adviseUnprotecting(id, kind), Protected: true}, nil
 	}
 	return Obstacle{}, err
+}
+
+func (e *ec2) adviseUnprotecting(id, kind string) string {
+	command := "aws ec2 modify-instance-attribute --instance-id " + id + " --no-disable-api-" + kind
+	if k := e.current.Load(); k != nil {
+		command += " --region " + k.region
+	}
+	if e.spec.AWS != "default" {
+		command += " --profile " + e.spec.AWS
+	}
+	return command
 }

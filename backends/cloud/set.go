@@ -50,12 +50,13 @@ func NewSet(f *fleet.Fleet, o Options) *Set {
 			c.Kind, c.driver = KVM, &libvirt{spec: spec, dial: o.Dial, tail: o.Tail, getenv: o.Getenv, gate: make(gate, 1)}
 		}
 		source := &Source{client: c, latest: new(atomic.Pointer[fleet.Reading])}
-		source.Source = poll.New(c.Source(), c.Every(), callLimit, func(ctx context.Context) (any, error) {
-			list, err := c.List(ctx)
+		source.Source = poll.New(c.Source(), c.Every(), CallLimit, func(ctx context.Context) (any, error) {
+			f, err := c.readFacts(ctx)
 			if err != nil {
 				return nil, err
 			}
-			return &Facts{Instances: list, Placement: c.readPlacement(ctx, list)}, nil
+			f.Placement = c.readPlacement(ctx, f.Instances)
+			return f, nil
 		})
 		c.refresh = source.Refresh
 		s.clients, s.sources = append(s.clients, c), append(s.sources, source)
@@ -98,6 +99,8 @@ type Facts struct {
 	Instances  List
 	Placement  Placement
 	Remembered bool // saved by an earlier session; the cloud has not responded yet
+
+	ChecksUnread string // why EC2's status checks are missing
 }
 
 // Source is the watch.Source of a cloud. It first reports the list that an earlier session
@@ -117,7 +120,7 @@ type placedReading struct {
 
 // OwnProject returns a source that leaves out the placement, which takes long in a large cloud.
 func (s *Source) OwnProject() *Source {
-	return &Source{client: s.client, latest: s.latest, Source: poll.New(s.Name(), s.client.Every(), callLimit, func(ctx context.Context) (any, error) {
+	return &Source{client: s.client, latest: s.latest, Source: poll.New(s.Name(), s.client.Every(), CallLimit, func(ctx context.Context) (any, error) {
 		list, err := s.client.List(ctx)
 		return &Facts{Instances: list}, err
 	})}
@@ -125,12 +128,13 @@ func (s *Source) OwnProject() *Source {
 
 // WithDeadNodes is like OwnProject, but has the placement while a compute node is down.
 func (s *Source) WithDeadNodes() *Source {
-	return &Source{client: s.client, latest: s.latest, Source: poll.New(s.Name(), s.client.Every(), callLimit, func(ctx context.Context) (any, error) {
-		list, err := s.client.List(ctx)
+	return &Source{client: s.client, latest: s.latest, Source: poll.New(s.Name(), s.client.Every(), CallLimit, func(ctx context.Context) (any, error) {
+		f, err := s.client.readFacts(ctx)
 		if err != nil {
 			return nil, err
 		}
-		return &Facts{Instances: list, Placement: s.client.readPlacementIfNodeDown(ctx, list)}, nil
+		f.Placement = s.client.readPlacementIfNodeDown(ctx, f.Instances)
+		return f, nil
 	})}
 }
 

@@ -41,7 +41,7 @@ func (e *ec2) hasLocalDisks(ctx context.Context, size string) (bool, error) {
 func (c *Client) Stopping(ctx context.Context, in Instance) (loss StopLoss, err error) {
 	switch d := c.driver.(type) {
 	case *ec2:
-		if group := in.Tags["aws:autoscaling:groupName"]; group != "" {
+		if group := in.ScalingGroup(); group != "" {
 			return StopLoss{"its Auto Scaling group " + group + " terminates a member that is stopped", true}, nil
 		}
 		err = c.call(ctx, "read the instance type", func(ctx context.Context) error {
@@ -70,3 +70,6 @@ func (c *Client) Stopping(ctx context.Context, in Instance) (loss StopLoss, err 
 
 // ReleasedByStop returns the public addresses that an instance does not get back after a stop.
 func (in Instance) ReleasedByStop() []string { return in.borrowed }
+
+// ScalingGroup returns the name of the instance's Auto Scaling group, or "".
+func (in Instance) ScalingGroup() string { return in.Tags["aws:autoscaling:groupName"] }

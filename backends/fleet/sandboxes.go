@@ -26,10 +26,19 @@ type Template struct {
 	UserData string `key:"user_data" doc:"For \"cloud\": file with its user data."`
 	Memory   string `key:"memory" doc:"For \"cloud\": the memory that counts towards the owner's limit, such as 4GB."`
 
+	SecurityGroups []string `key:"security_groups" doc:"For OpenStack and EC2: its security groups, by name or ID. Default: the cloud's default group."`
+	KeyPair        string   `key:"key_pair" doc:"For OpenStack and EC2: the key pair that may log in."`
+	DiskGB         int      `key:"disk_gb" doc:"For OpenStack and EC2: the size of its root volume in GiB, which is deleted with it."`
+
 	Keep  string `key:"keep" use:"duration" doc:"How long a sandbox is kept if --keep is not given, such as 8h or 3d. Default: 1d."`
 	Warn  string `key:"warn" use:"duration" doc:"How far in advance to warn the owner that a sandbox will end. Default: 1d."`
 	Grace string `key:"grace" use:"duration" doc:"How long it stays stopped before it is deleted. Default: 1d."`
 	Price int    `key:"price" doc:"Cost per hour while it is awake."`
+}
+
+// HasLaunchOptions reports whether the template sets what only OpenStack and EC2 know.
+func (t Template) HasLaunchOptions() bool {
+	return t.SecurityGroups != nil || t.KeyPair != "" || t.DiskGB != 0
 }
 
 // Owner holds a sandbox owner's limits and contact details.
@@ -67,6 +76,8 @@ func (t Template) check(d *decoder, v *value) {
 		d.add(v.at, "", `"cloud" needs "image" and "size", and cannot be used with "engines"`)
 	case t.Compose != "" && t.Image+t.Size+t.Network+t.UserData+t.Memory != "":
 		d.add(v.at, "set them in the Compose file", `"image", "size", "network", "user_data" and "memory" are only for "cloud"`)
+	case t.Compose != "" && t.HasLaunchOptions():
+		d.add(v.at, "", `"security_groups", "key_pair" and "disk_gb" are only for "cloud"`)
 	}
 	for _, name := range t.Engines {
 		if _, ok := d.fleet.Engine(name); !ok && !d.gaps {

@@ -16,10 +16,22 @@ type Handle struct {
 	Set      *Set
 	Provider Provider
 	ID       string
+	IsNew    bool // this process has made the ID up, so only its own Reserve can create the sandbox
 }
 
 // Read returns the sandbox and the facts about its place, or ErrGone.
 func (h Handle) Read(ctx context.Context) (*Sandbox, *Facts, error) {
+	if c, isCloud := h.Provider.(inCloud); isCloud {
+		f := &Facts{Provider: c.Target()}
+		if id, isKnown := c.instances.Load(h.ID); isKnown {
+			s, err := c.readOne(ctx, h.ID, id.(string))
+			return s, f, err
+		}
+		if h.IsNew {
+			return nil, f, ErrGone
+		}
+	}
+
 	f, err := h.Set.Read(ctx, h.Provider)
 	if err != nil {
 		return nil, nil, err

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"strings"
+	"sync"
 	"time"
 
 	"ringside/backends/cloud"
@@ -14,7 +15,10 @@ import (
 
 // inCloud implements Provider for a cloud. Each sandbox is one instance, whose tags hold the
 // lease.
-type inCloud struct{ *cloud.Client }
+type inCloud struct {
+	*cloud.Client
+	instances *sync.Map // the instance's ID, by the lease's
+}
 
 // labelDoomed holds the end time that a deletion decision was based on. Clouds have no
 // conditional writes, so an extension invalidates the decision instead.
@@ -41,9 +45,29 @@ func (c inCloud) Read(ctx context.Context) (out []*Sandbox, _ time.Time, err err
 		}
 		if s := c.sandbox(in); s != nil {
 			out = append(out, s)
+			c.instances.Store(s.ID, in.ID)
 		}
 	}
 	return out, time.Time{}, err
+}
+
+// readOne returns a sandbox by the ID of its instance, or ErrGone.
+func (c inCloud) readOne(ctx context.Context, lease, instance string) (*Sandbox, error) {
+	in, err := c.Get(ctx, instance)
+	if err != nil {
+		return nil, err
+	}
+
+	s := c.sandbox(in)
+	isGoing := in.State == cloud.Deleted || in.Requested == cloud.Deleted
+	wasLaunching := s != nil && !s.Built && in.Tags[labelDoomed] == ""
+	switch {
+	case isGoing && (wasLaunching || (s == nil && in.Fault != "")):
+		return nil, fmt.Errorf("%w: %w: %s", ErrGone, ErrAborted, cmp.Or(in.Fault, "it gives no cause"))
+	case s == nil, s.ID != lease, in.State == cloud.Deleted:
+		return nil, ErrGone
+	}
+	return s, nil
 }
 
 func (c inCloud) sandbox(in cloud.Instance) *Sandbox {
@@ -61,17 +85,21 @@ func OfInstance(in cloud.Instance) *Sandbox {
 	if belongs(in.ID, in.Tags) == "" && belongs(in.Name, in.Tags) == "" {
 		return nil
 	}
-	p := Part{Kind: Instance, ID: in.ID, Name: in.Name, Running: in.State != cloud.Stopped && in.State != cloud.Failed}
+	isSuspended := in.State == cloud.Paused && in.Native != "" // nova cannot stop it
+	isOff := in.State == cloud.Stopped || in.State == cloud.Failed || isSuspended
+	p := Part{Kind: Instance, ID: in.ID, Name: in.Name, Running: !isOff}
 	for _, address := range in.Addresses {
 		p.Addresses = append(p.Addresses, Address{Host: address})
 	}
-	s := &Sandbox{Parts: []Part{p}, tags: in.Tags}
+	s := &Sandbox{Parts: []Part{p}, Instance: &in}
 	var err error
 	if s.Lease, err = ParseLease(in.Tags); err != nil {
 		s.Lease, s.Lost = Lease{ID: in.Tags[labelID], Name: in.Tags[Label], Owner: in.Owner}, "its lease cannot be read: "+err.Error()
 		return s
 	}
-	s.Ends = later(s.Ends, in.Until) // someone may have extended the instance directly
+	if in.Until.After(s.Ends) { // someone has extended the instance directly
+		s.Extend(in.Until)
+	}
 	s.Deleting = s.Deleting && in.Tags[labelDoomed] == format(&s.Ends) || in.Requested == cloud.Deleted
 	if !s.Built && in.State == cloud.Failed {
 		s.Grace = 0 // it never ran, and might not accept more tags
@@ -90,13 +118,27 @@ func tagsOf(l Lease, part string) map[string]string {
 }
 
 func (c inCloud) Reserve(ctx context.Context, r Recipe, l Lease) error {
-	_, err := c.Create(ctx, cloud.Request{Name: l.Name, Image: r.Image, Size: r.Size, Network: r.Network, UserData: r.userData, Tags: tagsOf(l, l.Name), Token: l.ID})
+	id, err := c.Create(ctx, cloud.Request{
+		Name:           l.Name,
+		Image:          r.Image,
+		Size:           r.Size,
+		Network:        r.Network,
+		UserData:       r.userData,
+		SecurityGroups: r.SecurityGroups,
+		KeyPair:        r.KeyPair,
+		DiskGB:         r.DiskGB,
+		Tags:           tagsOf(l, l.Name),
+		Token:          l.ID,
+	})
+	if err == nil {
+		c.instances.Store(l.ID, id)
+	}
 	return err
 }
 
 // Build waits for the instance that Reserve requested.
 func (c inCloud) Build(ctx context.Context, _ Recipe, s *Sandbox, _ Log) error {
-	return c.bring(ctx, s, cloud.Start)
+	return c.Start(ctx, s)
 }
 
 // Write sets the tags that differ, and then reads them back. If an extension and a deletion
@@ -104,12 +146,12 @@ func (c inCloud) Build(ctx context.Context, _ Recipe, s *Sandbox, _ Log) error {
 func (c inCloud) Write(ctx context.Context, was *Sandbox, l Lease) error {
 	id := was.Parts[0].ID
 	changed := tagsOf(l, id)
-	for key := range was.tags {
+	for key := range was.Instance.Tags {
 		if _, kept := changed[key]; !kept && strings.HasPrefix(key, Label) {
 			changed[key] = ""
 		}
 	}
-	maps.DeleteFunc(changed, func(key, value string) bool { return was.tags[key] == value })
+	maps.DeleteFunc(changed, func(key, value string) bool { return was.Instance.Tags[key] == value })
 	refused := c.Tag(ctx, id, changed)
 	in, err := c.Get(ctx, id)
 	if err != nil {
@@ -121,7 +163,7 @@ func (c inCloud) Write(ctx context.Context, was *Sandbox, l Lease) error {
 		return ErrChanged
 	case l.Deleting && now.Ends.After(l.Ends):
 		return ErrChanged
-	case l.Deleting && fleet.TroubleOf(refused) == cloud.Conflict && (in.State == cloud.Failed || in.State == cloud.Pending):
+	case l.Deleting && fleet.TroubleOf(refused) == cloud.Conflict && (in.RefusesTags() || in.State == cloud.Pending):
 		return nil // OpenStack rejects tags in these states, so nobody can extend it either
 	case !l.Deleting && refused == nil && in.Tags[labelDoomed] == format(&was.Ends):
 		// The delete request may already have been sent, so the extension must not appear to
@@ -131,44 +173,39 @@ func (c inCloud) Write(ctx context.Context, was *Sandbox, l Lease) error {
 	return refused
 }
 
-func (c inCloud) Start(ctx context.Context, s *Sandbox) error { return c.bring(ctx, s, cloud.Start) }
+func (c inCloud) Start(ctx context.Context, s *Sandbox) error {
+	switch in := s.Instance; in.State {
+	case cloud.Pending, cloud.Failed:
+		return c.Await(ctx, cloud.Start, in.ID, logNothing)
+	case cloud.Running:
+		if in.Requested != cloud.Stopped {
+			return nil
+		}
+	}
+	return c.Change(ctx, cloud.Start, s.Instance.ID, logNothing)
+}
 
 func (c inCloud) Stop(ctx context.Context, s *Sandbox) error {
 	if !s.Running() {
 		return nil
 	}
-	return c.bring(ctx, s, cloud.Stop)
-}
-
-// bring starts or stops the instance, and waits until it reports the new state.
-func (c inCloud) bring(ctx context.Context, s *Sandbox, v cloud.Verb) error {
-	for pause, asked := patience(), false; ; {
-		in, err := c.Get(ctx, s.Parts[0].ID)
-		switch {
-		case err != nil || in.State == v.Goal():
-			return err
-		case in.State == cloud.Failed, in.State == cloud.Deleted, asked && in.Fault != "" && in.Requested == "":
-			return fmt.Errorf("instance %s is in state %s", s.Name, strings.TrimSpace(string(in.State)+" "+in.Fault))
-		case !asked && in.State != cloud.Pending:
-			asked, err = true, c.Do(ctx, v, in.ID)
-		case !pause.Wait(ctx):
-			err = fmt.Errorf("instance %s is still %s: %w", s.Name, in.State, ctx.Err())
-		case asked:
-			if failure, _ := c.Failure(ctx, v, in.ID); failure != "" { // without the log, the state decides
-				err = fmt.Errorf("instance %s: %s", s.Name, failure)
-			}
-		}
-		if err != nil {
+	if s.Instance.State == cloud.Pending { // no cloud stops it before it runs
+		if err := c.Start(ctx, s); err != nil {
 			return err
 		}
 	}
+	return c.Change(ctx, cloud.Stop, s.Instance.ID, logNothing)
 }
+
+func logNothing(string, ...any) {}
 
 // Awaited has nothing to report: Start has already waited, and a cloud cannot see inside an
 // instance.
 func (inCloud) Awaited(context.Context, *Sandbox) (string, error) { return "", nil }
 
-func (c inCloud) Remove(ctx context.Context, p Part) error { return c.Do(ctx, cloud.Delete, p.ID) }
+func (c inCloud) Remove(ctx context.Context, p Part) error {
+	return c.Change(ctx, cloud.Delete, p.ID, logNothing)
+}
 
 // Forget has nothing to do: the lease is deleted with the instance.
 func (inCloud) Forget(context.Context, *Sandbox) error { return nil }

@@ -19,6 +19,7 @@ import (
 	"ringside/backends/base/sanitize"
 	"ringside/backends/base/secrets"
 	"ringside/backends/build"
+	"ringside/backends/cloud"
 	"ringside/backends/docker/compose"
 	"ringside/backends/fleet"
 )
@@ -109,6 +110,10 @@ var notInVariable = lazyregexp.New(`\W+`)
 // instance completes an instance's recipe. Only the lease's variables are substituted, so a
 // script in the user data keeps its own variables.
 func (s *Set) instance(r Recipe, l *Lease) (Recipe, error) {
+	if c, known := s.Cloud(r.Cloud); known && c.Kind == cloud.KVM && r.HasLaunchOptions() {
+		return r, fmt.Errorf("template %s: KVM has no security_groups, key_pair or disk_gb; put a key into user_data", r.Name)
+	}
+
 	var pairs []string
 	for name, value := range l.Vars() {
 		pairs = append(pairs, "${"+name+"}", value)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"ringside/backends/base/human"
+	"ringside/backends/cloud"
 	"ringside/backends/docker"
 	"ringside/backends/docker/compose"
 	"ringside/backends/fleet"
@@ -25,9 +26,10 @@ type Sandbox struct {
 	// that case only the name, ID, owner and job are known, and the sandbox is never reaped.
 	Lost string
 
-	outlets []docker.Outlet   // what Shares is made from
-	markers []marker          // on an engine: the containers that hold its lease, oldest first
-	tags    map[string]string // in a cloud: the tags of its instance
+	Instance *cloud.Instance // nil on an engine
+
+	outlets []docker.Outlet // what Shares is made from
+	markers []marker        // on an engine: the containers that hold its lease, oldest first
 }
 
 // Kinds of parts, in removal order.

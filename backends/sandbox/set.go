@@ -56,6 +56,7 @@ var (
 	ErrChanged  = errors.New("someone else changed its lease at the same time")
 	ErrGone     = errors.New("the sandbox no longer exists")
 	ErrDeleting = errors.New("the sandbox is being deleted")
+	ErrAborted  = errors.New("the cloud ended its launch") // it comes with ErrGone
 )
 
 // Set holds the places of a fleet.
@@ -78,7 +79,7 @@ func NewSet(f *fleet.Fleet, engines *docker.Set, clouds *cloud.Set, dir string) 
 		s.Providers = append(s.Providers, engine{e})
 	}
 	for _, c := range clouds.All() {
-		if p := (inCloud{c}); slices.ContainsFunc(fleet.Templates.Of(f), p.Takes) { // listing a cloud is slow
+		if p := (inCloud{c, new(sync.Map)}); slices.ContainsFunc(fleet.Templates.Of(f), p.Takes) { // listing a cloud is slow
 			s.Providers = append(s.Providers, p)
 		}
 	}
@@ -101,6 +102,13 @@ func (s *Set) Engine(name string) (*docker.Engine, bool) {
 	p, _ := s.Provider(name)
 	e, ok := p.(engine)
 	return e.Engine, ok
+}
+
+// Cloud returns the place with the given name, if that is a cloud.
+func (s *Set) Cloud(name string) (*cloud.Client, bool) {
+	p, _ := s.Provider(name)
+	c, ok := p.(inCloud)
+	return c.Client, ok
 }
 
 // Used returns the places that at least one template can use.
@@ -131,8 +139,16 @@ func (f *Facts) Skewed() string {
 	return fmt.Sprintf("the clocks of %s and this machine differ by %s", f.Provider.Name, human.Span(f.Skew.Abs()))
 }
 
-// ReadLimit is the timeout for reading a place. Tests increase it.
+// ReadLimit is the timeout for reading an engine. Tests increase it.
 var ReadLimit = 15 * time.Second
+
+// ReadLimitOf returns the timeout for reading a place.
+func ReadLimitOf(p Provider) time.Duration {
+	if p.Target().Kind == fleet.KindCloud {
+		return cloud.CallLimit
+	}
+	return ReadLimit
+}
 
 // Read reads one place.
 func (s *Set) Read(ctx context.Context, p Provider) (*Facts, error) {
@@ -156,10 +172,20 @@ type Survey struct {
 	Silent    []error           // errors from the other places
 }
 
-// Survey reads places concurrently.
+// Survey reads places concurrently, each within its own timeout.
 func (s *Set) Survey(ctx context.Context, places []Provider) Survey {
+	return s.SurveyWithin(ctx, places, context.WithTimeout)
+}
+
+// SurveyWithin is like Survey, for a caller that has its own way to apply a timeout.
+func (s *Set) SurveyWithin(ctx context.Context, places []Provider, limit func(context.Context, time.Duration) (context.Context, context.CancelFunc)) Survey {
 	facts, errs := make([]*Facts, len(places)), make([]error, len(places))
-	safe.Each("read sandboxes", places, safe.AllAtOnce, func(i int, p Provider) { facts[i], errs[i] = s.Read(ctx, p) })
+	safe.Each("read sandboxes", places, safe.AllAtOnce, func(i int, p Provider) {
+		ctx, cancel := limit(ctx, ReadLimitOf(p))
+		defer cancel()
+		facts[i], errs[i] = s.Read(ctx, p)
+	})
+
 	out := Survey{Facts: map[string]*Facts{}}
 	for i, f := range facts {
 		if f == nil {

@@ -31,7 +31,7 @@ func (s *Set) watch() {
 		name := p.Target().Name
 		read := func(ctx context.Context) (any, error) { return s.Read(ctx, p) }
 		if c, ok := p.(inCloud); ok {
-			s.sources = append(s.sources, poll.New(Source+name, c.Every(), ReadLimit, read))
+			s.sources = append(s.sources, poll.New(Source+name, c.Every(), ReadLimitOf(p), read))
 			continue
 		}
 		s.sources = append(s.sources, poll.New(Source+name, readEvery, ReadLimit, read),

@@ -50,7 +50,14 @@ func System(clouds *cloud.Set) screen.System {
 	for _, c := range clouds.All() {
 		y.Checks = append(y.Checks, screen.Check{Kind: fleet.KindCloud, Name: c.Spec.Name, Do: func(ctx context.Context) (string, error) {
 			list, err := c.Whole(ctx)
-			return c.Kind + ", " + human.Count(len(list), "instance"), err
+			text := c.Kind + ", " + human.Count(len(list), "instance")
+			if err != nil {
+				return text, err
+			}
+			if unseen := c.DescribeUnseen(ctx, list); unseen != "" {
+				return text + "; " + unseen, screen.ErrCaveat
+			}
+			return text, nil
 		}})
 	}
 	return y
@@ -251,7 +258,7 @@ func Total(machines []*Machine) string {
 }
 
 func homeLine(clouds *cloud.Set, s *screen.Snapshot) (r summary.Row, c summary.Census, ok bool) {
-	var all, on, unowned, silent, partial int
+	var all, on, unowned, silent, partial, impaired, interrupted int
 	c = summary.Census{Source: "cloud", All: len(clouds.All())}
 	for _, client := range clouds.All() {
 		list, e := impact.Instances(s.State, client.Spec.Name)
@@ -267,6 +274,12 @@ func homeLine(clouds *cloud.Set, s *screen.Snapshot) (r summary.Row, c summary.C
 			if impact.Unowned(in) {
 				unowned++
 			}
+			if in.Impaired != "" {
+				impaired++
+			}
+			if in.IsInterrupted() {
+				interrupted++
+			}
 		}
 	}
 	c.Counted = human.Count(all, "instance")
@@ -278,8 +291,14 @@ func homeLine(clouds *cloud.Set, s *screen.Snapshot) (r summary.Row, c summary.C
 		r.Sign, r.Line = summary.Unknown, "instances  "+human.Count(partial, "cloud")+" partly listed"
 	case c.Unread > 0:
 		r.Sign, r.Line = summary.Off, "instances  not read yet"
+	case impaired > 0:
+		r.Sign = summary.Warn
+		r.Line += fmt.Sprintf(", %d impaired", impaired)
 	case unowned > 0:
 		r.Sign, r.Line = summary.Warn, fmt.Sprintf("instances  %d, %d without an owner", all, unowned)
+	}
+	if interrupted > 0 {
+		r.Line += fmt.Sprintf(", %d Spot interrupted", interrupted)
 	}
 	return r, c, c.All > 0
 }

@@ -61,6 +61,8 @@ type Machine struct {
 	Volumes    []string      // more volumes that are deleted with it; not on KVM
 	Node       string        // OpenStack only: its compute node; default compute1
 	Project    string        // OpenStack only: the ID of its project, if that is not the login's
+	Impaired   bool          // EC2 only: it fails its system status check
+	Retiring   string        // EC2 only: the description of its scheduled retirement
 	Log        string        // KVM only: the file that its console is logged to
 }
 
@@ -80,6 +82,9 @@ type Faults struct {
 	Purged    bool          // OpenStack only: deleted machines have left no records
 	Lag       int           // EC2 only: number of upcoming requests that do not find their instance
 	Account   string        // EC2 only: another account ID than the usual one
+	NoLaunch  string        // EC2 only: launches are accepted, and then terminated for this reason
+	Legacy    bool          // OpenStack only: microversions are ignored
+	Denied    string        // EC2 only: an action that the login may not use
 	NoStart   string        // EC2 only: starts are accepted, and then fail for this reason
 }
 
@@ -309,6 +314,9 @@ func (c *Cloud) enter(op string) (throttled bool) {
 		if m.cause = ""; m.task == "start" && c.faults.NoStart != "" {
 			m.task, m.cause = "", c.faults.NoStart
 			continue
+		}
+		if m.task == "create" && c.faults.NoLaunch != "" {
+			m.task, m.cause = "delete", c.faults.NoLaunch
 		}
 		if to := tasks[m.task].to; to == running && m.state != running {
 			c.boots++

@@ -37,7 +37,7 @@ func (c *Cloud) serveEC2(w http.ResponseWriter, r *http.Request) {
 	case fault != nil:
 	case throttled:
 		fault = &ec2Fault{503, "RequestLimitExceeded", "Request limit exceeded."}
-	case c.faults.ReadOnly && !strings.HasPrefix(action, "Describe") && action != "GetConsoleOutput":
+	case c.faults.ReadOnly && !strings.HasPrefix(action, "Describe") && action != "GetConsoleOutput", action == c.faults.Denied:
 		fault = &ec2Fault{403, "UnauthorizedOperation", "You are not authorized to perform this operation. Encoded authorization failure message: 4GIOHlTkIaWHQD0Q"}
 	case form.Get("DryRun") == "true":
 		fault = &ec2Fault{412, "DryRunOperation", "Request would have succeeded, but DryRun flag is set."}
@@ -100,9 +100,13 @@ func (c *Cloud) ec2(action string, form url.Values) (string, *ec2Fault) {
 	}
 	switch {
 	case action == "DescribeSecurityGroups":
-		return "<securityGroupInfo><item>" + c.owner() + "<groupName>default</groupName></item></securityGroupInfo>", nil
+		return "<securityGroupInfo><item>" + c.owner() + "<groupId>sg-1</groupId><groupName>default</groupName></item></securityGroupInfo>", nil
 	case action == "DescribeInstanceTypes":
 		return describeType(form.Get("InstanceType.1"))
+	case action == "DescribeInstanceStatus":
+		return c.describeStatuses(), nil
+	case action == "DescribeImages":
+		return "<imagesSet><item><rootDeviceName>/dev/xvda</rootDeviceName></item></imagesSet>", nil
 	case action == "RunInstances":
 		return c.runInstances(form)
 	case m == nil && (id != "" || action != "DescribeInstances"):
@@ -170,6 +174,23 @@ func (c *Cloud) describeInstances(form url.Values, only *machine) string {
 		b.WriteString("<nextToken>" + page[len(page)-1].id + "</nextToken>")
 	}
 	return b.String()
+}
+
+func (c *Cloud) describeStatuses() string {
+	var items strings.Builder
+	for _, m := range c.machines {
+		status, events := "ok", ""
+		if m.Impaired {
+			status = "impaired"
+		}
+		if m.Retiring != "" {
+			events = "<item><code>instance-retirement</code><description>" + html.EscapeString(m.Retiring) + "</description><notBefore>2030-01-15T00:00:00.000Z</notBefore></item>"
+		}
+		if m.state == running {
+			fmt.Fprintf(&items, "<item><instanceId>%s</instanceId><systemStatus><status>%s</status></systemStatus><eventsSet>%s</eventsSet></item>", m.id, status, events)
+		}
+	}
+	return "<instanceStatusSet>" + items.String() + "</instanceStatusSet>"
 }
 
 func (m *machine) ec2() string {

@@ -111,6 +111,9 @@ func (c *Cloud) openStack() http.Handler {
 	route("GET /v2.1/servers/{id}", func(_ *http.Request, _ novaRequest, m *machine) any { return object{"server": c.describeServer(m)} })
 	route("DELETE /v2.1/servers/{id}", func(_ *http.Request, _ novaRequest, m *machine) any { return c.begin(m, "delete") })
 	route("POST /v2.1/servers/{id}/metadata", func(_ *http.Request, body novaRequest, m *machine) any {
+		if m.Parked == "SHELVED_OFFLOADED" {
+			return novaFault{409, "Cannot 'update metadata' instance " + m.id + " while it is shelved"}
+		}
 		maps.Copy(m.Tags, body.Metadata)
 		return object{"metadata": m.Tags}
 	})
@@ -139,6 +142,10 @@ func (m *machine) node() string { return cmp.Or(m.Node, "compute1") }
 func (c *Cloud) describeServer(m *machine) object {
 	server := m.server()
 	server["tenant_id"] = cmp.Or(m.Project, "p1")
+	if c.faults.Legacy {
+		delete(server, "locked")
+		server["os-extended-volumes:volumes_attached"] = []object{{"id": "7" + m.id[1:]}}
+	}
 	if c.opts.Operator {
 		server["OS-EXT-SRV-ATTR:host"], server["host_status"] = m.node(), strings.ToUpper(c.stateOfNode(m.node()))
 	}

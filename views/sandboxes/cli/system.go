@@ -118,9 +118,7 @@ func surveySandboxes(ctx context.Context, a *cli.App) (survey sandbox.Survey, pa
 	if _, err := a.Load(); err != nil {
 		return survey, nil, err
 	}
-	limited, cancel := a.Flags.WithReadLimit(ctx, sandbox.ReadLimit)
-	defer cancel()
-	survey = a.Sandboxes.Survey(limited, a.Sandboxes.Providers)
+	survey = a.Sandboxes.SurveyWithin(ctx, a.Sandboxes.Providers, a.Flags.WithReadLimit)
 	for _, err := range survey.Silent {
 		a.Complain("%v", err)
 		partial = cli.ExitQuietly(cli.ExitFailed)
@@ -386,7 +384,8 @@ func tellNotes(a *cli.App, p *actions.Plan) {
 		return
 	}
 	for _, f := range p.Findings {
-		if isHidden := f.Level == actions.Note && !f.Leads; isHidden && f.Guard == "sandbox" {
+		isOfSandbox := f.Guard == "sandbox" || (f.Guard == "instances" && f.Key != "where")
+		if isHidden := f.Level == actions.Note && !f.Leads; isHidden && isOfSandbox {
 			a.Complain("%s: %s", f.Subject, f.Text)
 		}
 	}

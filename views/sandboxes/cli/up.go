@@ -116,6 +116,10 @@ func upSandbox(ctx context.Context, a *cli.App, template string, args actions.Ar
 		failed := cli.WithCode(a.CarryOut(ctx, env, cli.Job{Plan: plan}))
 		a.Out = out
 		s, err := ordered(ctx, a, plan)
+		if errors.Is(err, sandbox.ErrAborted) { // the next launch would end in the same way
+			return cmp.Or(failed, err)
+		}
+
 		// A run that backed out, or found the sandbox locked, left nothing behind.
 		gaveWay := cli.CodeOf(failed) == cli.ExitFailed && (errors.Is(err, sandbox.ErrGone) || err == nil && s.Deleting) || cli.CodeOf(failed) == cli.ExitBlocked && !plan.Blocked()
 		if try++; failed != nil && gaveWay && !refused.Load() && try <= upTries && !keepsLock(ctx, a, env) {
@@ -157,7 +161,7 @@ func ordered(ctx context.Context, a *cli.App, plan *actions.Plan) (*sandbox.Sand
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := a.Flags.WithReadLimit(ctx, sandbox.ReadLimit)
+	ctx, cancel := a.Flags.WithReadLimit(ctx, sandbox.ReadLimitOf(h.Provider))
 	defer cancel()
 	s, _, err := h.Read(ctx)
 	return s, err
