@@ -287,7 +287,10 @@ func TestPackerQemu(t *testing.T) {
 	const hang = "\xfa\xf4\xeb\xfc"
 	t.Run("built", func(t *testing.T) {
 		w := packerWorkshop(t)
-		qemu(w, "\xba\x04\x06\xb8\x00\x20\xef"+hang)
+
+		// Packer can miss the end of a machine that stops within two seconds, and then waits out its timeout.
+		const waitFiveSeconds, powerOff = "\xb4\x86\xb9\x4c\x00\x31\xd2\xcd\x15", "\xba\x04\x06\xb8\x00\x20\xef"
+		qemu(w, waitFiveSeconds+powerOff+hang)
 		w.want(0, "build x -y", "node.qcow2 has sha256")
 		m := w.ended("built")["machines"].([]any)[0].(map[string]any)
 		w.sh(`echo "$1  $2" | sha256sum -c; qemu-img check -f qcow2 $2`, m["sha256"].(string), m["file"].(string))
