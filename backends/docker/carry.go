@@ -16,6 +16,7 @@ import (
 	"github.com/moby/moby/api/types/mount"
 	"github.com/moby/moby/client"
 
+	"ringside/backends/base/databases"
 	"ringside/backends/base/sanitize"
 )
 
@@ -205,7 +206,7 @@ func DatabaseOfFile(file string, head []byte) string {
 	switch name := path.Base(file); {
 	case serverFiles[name] != "":
 		return serverFiles[name]
-	case bytes.HasPrefix(head, []byte("SQLite format 3\x00")):
+	case databases.IsSQLite(head):
 		return "SQLite"
 	case len(head) >= 20 && string(head[16:20]) == "\xed\xda\x0c\xed":
 		return "Bolt"

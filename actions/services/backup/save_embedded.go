@@ -16,6 +16,7 @@ import (
 	"ringside/actions/services"
 	"ringside/actions/services/data"
 	"ringside/actions/services/record"
+	"ringside/backends/base/databases"
 	"ringside/backends/base/human"
 	"ringside/backends/base/retry"
 	"ringside/backends/docker"
@@ -32,9 +33,8 @@ const (
 var errLongPause = limitError{"its writers would have to be paused for more than a moment", byPause}
 
 // findScript prints the SQLite databases that have usual names. The others are found while the files are read.
-const findScript = `find /volume -type f \( -name '*.db' -o -name '*.sqlite' -o -name '*.sqlite3' -o -name '*-wal' \) 2>/dev/null | while IFS= read -r file; do
-	file=${file%-wal}
-	[ "$(head -c 15 "$file" 2>/dev/null)" != 'SQLite format 3' ] || printf '%s\n' "${file#/}"
+const findScript = databases.FindSQLite + `find_sqlite /volume 2>/dev/null | while IFS= read -r file; do
+	[ "$(head -c 15 "$file" 2>/dev/null)" != '` + databases.SQLiteHeader + `' ] || printf '%s\n' "${file#/}"
 done`
 
 // copyTools copy a database, which is a file or a directory, with its logs.

@@ -13,6 +13,7 @@ import (
 
 	"ringside/actions/services"
 	"ringside/actions/services/data"
+	"ringside/backends/base/databases"
 	"ringside/backends/docker"
 )
 
@@ -96,7 +97,7 @@ func findImageWithShell(ctx context.Context, on services.EngineEstate, tools ...
 }
 
 // companions end the names of the files that belong to an SQLite database.
-var companions = []string{"", "-wal", "-shm", "-journal"}
+var companions = append([]string{""}, databases.SQLiteLogs...)
 
 func withCompanions(files []string) (names []string) {
 	for _, file := range files {

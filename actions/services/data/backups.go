@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"ringside/actions/services/record"
+	"ringside/backends/base/databases"
 	"ringside/backends/base/human"
 	"ringside/backends/docker"
 	"ringside/backends/docker/dump"
@@ -56,7 +57,7 @@ func (s Source) ExceptsDatabase() bool {
 	case s.Database != "":
 		return s.Excepted && s.Database != dump.Redis
 	}
-	return s.Excepted && databaseName.MatchString(s.Path) || slices.ContainsFunc(s.Inner, databaseName.MatchString)
+	return s.Excepted && databases.HasSQLiteName(s.Path) || slices.ContainsFunc(s.Inner, databases.HasSQLiteName)
 }
 
 // LacksDatabaseOf reports whether a database of the source is excepted, or was at the last backup.

@@ -9,14 +9,12 @@ import (
 	"strings"
 
 	"ringside/actions/services"
+	"ringside/backends/base/databases"
 	"ringside/backends/base/lazyregexp"
 	"ringside/backends/docker"
 )
 
-var (
-	databaseName = lazyregexp.New(`\.(db|sqlite3?)$`)
-	ofATool      = lazyregexp.New(`/(\.?cache|tmp|\.pki|\.mozilla|\.config|rpm|dnf)/`)
-)
+var ofATool = lazyregexp.New(`/(\.?cache|tmp|\.pki|\.mozilla|\.config|rpm|dnf)/`)
 
 // FindUnmounted returns the databases that running containers have written outside their mounts, each as
 // PART:PATH. The engines walk the containers' files for it.
@@ -38,7 +36,7 @@ func (l *List) FindUnmounted(ctx context.Context) (names []string, _ error) {
 			for _, change := range left.Changes {
 				file := strings.TrimSuffix(change.Path, "-wal")
 				name := l.PartOf(c) + ":" + file
-				mayBeData := databaseName.MatchString(file) && !IsScratch(file) && !ofATool.MatchString(file)
+				mayBeData := databases.HasSQLiteName(file) && !IsScratch(file) && !ofATool.MatchString(file)
 				isKnown := slices.Contains(left.Mounts, file) || slices.Contains(names, name) || slices.Contains(l.Backups.Except, name)
 				if mayBeData && !isKnown && isDatabase(ctx, on.Engine, c, file) {
 					names = append(names, name)

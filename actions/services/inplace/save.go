@@ -16,6 +16,7 @@ import (
 	"ringside/actions/services"
 	"ringside/actions/services/data"
 	"ringside/actions/services/record"
+	"ringside/backends/base/databases"
 	"ringside/backends/base/human"
 	"ringside/backends/docker"
 	"ringside/backends/docker/dump"
@@ -217,7 +218,7 @@ func describeItems(items []item) (args []string) {
 	return args
 }
 
-const sqliteFunctions = `each_sqlite() { (cd "$1"; find . -maxdepth 4 -type f \( -name '*.db' -o -name '*.sqlite' -o -name '*.sqlite3' \)); }
+const sqliteFunctions = databases.FindSQLite + `each_sqlite() { (cd "$1"; find_sqlite . -maxdepth 4); }
 copy_sqlite() {
 	each_sqlite "$1" | while IFS= read -r f; do
 		mkdir -p "$2/${f%/*}"

@@ -8,18 +8,16 @@ import (
 	"slices"
 	"strings"
 
+	"ringside/backends/base/databases"
 	"ringside/backends/base/human"
 )
 
 // serverMarks are the files by which the directory of a database server is known.
 var serverMarks = []string{"PG_VERSION", "ibdata1", "aria_log_control", "WiredTiger"}
 
-// sqliteLogs end the names of the files that SQLite keeps beside a database.
-var sqliteLogs = []string{"-wal", "-shm", "-journal"}
-
 // IsOfDatabase reports whether a path belongs to a database, going by its name and by which other paths exist.
 func IsOfDatabase(name string, exists func(string) bool) bool {
-	for _, log := range sqliteLogs {
+	for _, log := range databases.SQLiteLogs {
 		if database, isLog := strings.CutSuffix(name, log); (isLog && exists(database)) || exists(name+log) {
 			return true
 		}
@@ -37,7 +35,6 @@ func IsOfDatabase(name string, exists func(string) bool) bool {
 }
 
 func isSQLite(file string) bool {
-	const header = "SQLite format 3\x00"
 	if info, err := os.Lstat(file); err != nil || !info.Mode().IsRegular() {
 		return false
 	}
@@ -47,9 +44,9 @@ func isSQLite(file string) bool {
 	}
 	defer f.Close()
 
-	start := make([]byte, len(header))
+	start := make([]byte, len(databases.SQLiteHeader)+1)
 	_, err = io.ReadFull(f, start)
-	return err == nil && string(start) == header
+	return err == nil && databases.IsSQLite(start)
 }
 
 // withholdDatabases takes those in a writable directory out of the shipment. The server's are newer, and an old
