@@ -285,7 +285,7 @@ func (s *saver) whilePaused(ctx context.Context, it *Item, do func(context.Conte
 
 	for _, id := range ids {
 		if err := e.Pause(paused, id); err != nil {
-			return err
+			return fmt.Errorf("the copy is discarded: %s", fleet.Reason(err)) // a slow answer is no lasting limit
 		}
 	}
 	if err = do(paused); err != nil {
