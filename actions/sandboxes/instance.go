@@ -165,7 +165,7 @@ func guardInstance(step *actions.Step, h sandbox.Handle, it item) {
 	}
 }
 
-// mayLoseByStop reports whether the item stops an instance that is not known to keep all its data.
+// mayLoseByStop reports whether the item stops an instance that may lose data by that.
 func (it item) mayLoseByStop() bool {
 	return it.Instance != nil && (it.Instance.Shown == nil || it.Instance.Loses.Why != "")
 }
