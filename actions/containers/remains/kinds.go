@@ -24,6 +24,9 @@ var (
 	systemFile  = lazyregexp.New(`^/etc/(timezone|localtime|mailname|machine-id|environment|\.pwd\.lock|(passwd|group|g?shadow|sub[ug]id)-?)$`)
 	programFile = lazyregexp.New(`\.(jar|war|class|so|dll|py|[cm]?js|css|map)$|/(node_modules|site-packages|vendor|webapps|s?bin)/`)
 
+	settingsProgram = lazyregexp.New(`(?i)(settings|conf(ig)?|secrets?|keys?)[^/]*(/[^/]*)?\.(py|[cm]?js)$`)
+	libraryFile     = lazyregexp.New(`/(node_modules|(site|dist)-packages|vendor|webapps|static|assets)/`)
+
 	document  = lazyregexp.New(`(?i)\.(jpe?g|heic|pdf|docx?|xlsx?|od[ts]|csv|eml|mp[34])$`)
 	dataPlace = lazyregexp.New(`(?i)/(uploads?|attachments|media|data|\.?storage|state)/|/(state|data|db|store|users)\.\w+$`)
 )
@@ -56,6 +59,11 @@ func (s *survey) isShortNote(name string) bool {
 	isAmongData := dataPlace.MatchString(name) && !strings.HasPrefix(path.Base(name), ".")
 	isNamedAsMarker := markerName.MatchString(path.Base(name)) && !isAmongData
 	return s.mayBeMarker(name) && s.info[name].Size > 0 && !isNamedAsMarker && !disposable.MatchString(name)
+}
+
+// isSettingsProgram reports whether a program is a configuration, and so may have a generated key.
+func (s *survey) isSettingsProgram(name string) bool {
+	return s.info[name].Mode.IsRegular() && settingsProgram.MatchString(name) && !libraryFile.MatchString(name) && !disposable.MatchString(name)
 }
 
 // isData reports whether a file is carried although it has the time of a start. What a restart wrote is

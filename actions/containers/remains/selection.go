@@ -24,11 +24,14 @@ var (
 	ofOneStart = lazyregexp.New(`^/(run|dev|proc|sys|var/(run|lock))(/|$)|\.(pid|sock)$|^/tmp/(\.X\d+-lock|[^/]*\.lock)$`)
 	cacheFile  = lazyregexp.New(`/(\.?cache|__pycache__|_cacache|hsperfdata_[^/]*|(node|v8)-compile-cache[^/]*|storage/framework/views)(/|$)|^/var/lib/(apt/lists|nginx)(/|$)|\.(pyc|cache)$`)
 	logFile    = lazyregexp.New(`^/var/log(/|$)|/logs?/[a-zA-Z][^/]*\.log[^/]*$|/\.\w+_history$`)
+
+	usersFolder = lazyregexp.New(`(?i)/(data/pages|documents|notes|notebooks|home/[^/]+/work)/([^./][^/]*/)*cache(/|$)`) // a person chose that name
 )
 
 // isWorthKeeping reports whether a rollback needs a file.
 func isWorthKeeping(name string) bool {
-	return strings.HasPrefix(name, "/run/secrets/") || (!ofOneStart.MatchString(name) && !cacheFile.MatchString(name))
+	isCache := cacheFile.MatchString(name) && !usersFolder.MatchString(name)
+	return strings.HasPrefix(name, "/run/secrets/") || (!ofOneStart.MatchString(name) && !isCache)
 }
 
 // isWorthHandingOver reports whether a successor needs a file.

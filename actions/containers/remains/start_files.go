@@ -195,7 +195,7 @@ func (s *survey) noteData() {
 		switch {
 		case !s.start.has(name) && s.mayBeData(name):
 			s.start.Carried = append(s.start.Carried, name)
-		case s.start.has(name) && (s.mayBeData(name) || s.isShortNote(name)):
+		case s.start.has(name) && (s.mayBeData(name) || s.isShortNote(name) || s.isSettingsProgram(name)):
 			s.start.Unproven = append(s.start.Unproven, name)
 		}
 	}

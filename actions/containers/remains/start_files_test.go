@@ -72,6 +72,7 @@ func TestTheKindOfAFileCounts(t *testing.T) {
 		{first, "/inherited.json /note /tmp/x.bin", "/note /tmp/x.bin", "/note"},
 		{soon, "/config.php /setup.done /plugin.jar", "/plugin.jar /setup.done", ""},
 		{restart, "/list.json /FIRST_START_DONE", "/FIRST_START_DONE", ""},
+		{first, "/local_settings.py /main.py /vendor/config.js", "/local_settings.py /main.py /vendor/config.js", "/local_settings.py"},
 		{first, "/tls.key /tls.crt", "", ""},
 		{first, "/.config.runtime.json", "", ""},
 		{soon, "/home/a/train.py /data/setup.txt", "/data/setup.txt", "/data/setup.txt"},
@@ -97,6 +98,20 @@ func TestABadLabelIsNamed(t *testing.T) {
 	for _, text := range []string{"tmp", "/a /b", "/a["} {
 		if got := labelsOf(&docker.Container{Labels: map[string]string{labelLeave: text}}); got.invalid == nil || got.leave != nil {
 			t.Errorf("%q: got %v, want it invalid", text, got)
+		}
+	}
+}
+
+func TestAUsersFolderMayBeNamedCache(t *testing.T) {
+	for name, want := range map[string]bool{
+		"/wiki/data/pages/cache":           true,
+		"/wiki/data/pages/cache/redis.txt": true,
+		"/home/a/work/shop/cache/lru.py":   true,
+		"/home/a/work/.yarn/cache/a.zip":   false,
+		"/wiki/data/cache/a.xhtml":         false,
+	} {
+		if got := isWorthHandingOver(name); got != want {
+			t.Errorf("%s: got %t, want %t", name, got, want)
 		}
 	}
 }
