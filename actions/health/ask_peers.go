@@ -2,11 +2,13 @@ package health
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
 	"ringside/actions/peers"
 	"ringside/backends/answers"
+	"ringside/backends/base/human"
 	"ringside/backends/base/retry"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh/survey"
@@ -62,6 +64,10 @@ func (v firstVisit) askAsPeer(ctx context.Context, site answers.Site) (_ answers
 	if answer.IsBroken() && answer.DialErr == nil && retry.Sleep(ctx, gap) == nil {
 		answer, unasked = v.askOnce(ctx, site)
 	}
+	if isRemembered := latest.IsDenial() && denialsLeft < mostDenials; isRemembered {
+		answer.Why = fmt.Sprintf("last answered %d, and is not asked for up to %s to avoid a ban", answer.Status, human.Span(denialWindow))
+	}
+
 	wasReached := unasked == "" && answer.DialErr == nil && ctx.Err() == nil
 	return answer, wasReached && !answer.IsFromCatchAll(site, v.sites)
 }

@@ -14,22 +14,59 @@ import (
 // Sites is what a host's front pages have answered, by the site's name.
 type Sites map[string]answers.Answer
 
+// findPage returns any answer that is a site's own page, or a zero one.
+func (s Sites) findPage() answers.Answer {
+	for _, answer := range s {
+		if answer.IsPage() && !answer.Stock {
+			return answer
+		}
+	}
+	return answers.Answer{}
+}
+
 // SitesSource names the reading of a host whose facts are Sites.
 func SitesSource(host string) string { return "sites/" + host }
 
 // findFailingSite says which page fails on a host although a peer serves it, or returns "". A health check
-// often passes meanwhile.
-func (g Group) findFailingSite(host *member, members []*member) string {
+// often passes meanwhile. A busy peer, which could not be asked, may serve any page.
+func (g Group) findFailingSite(host *member, members []*member, hasBusyPeer bool) string {
 	for _, site := range slices.Sorted(maps.Keys(host.sites)) {
 		answer := host.sites[site]
-		isRefused := answer.Status == http.StatusForbidden || answer.Status == http.StatusNotFound
-		mayHaveOtherPages := g.Service != "" // the hosts only run the same daemon
-		fails := answer.IsBroken() || (isRefused && !mayHaveOtherPages)
-
-		servesIt := func(peer *member) bool { return peer.sites[site].IsPage() && !peer.sites[site].Stock }
-		if fails && slices.ContainsFunc(members, servesIt) {
+		if hasBusyPeer && answer.IsBroken() {
 			return "its site " + site + " " + answer.String()
 		}
+
+		for _, peer := range members {
+			ofPeer, wasAsked := peer.sites[site]
+			failsAltogether := answer.IsBroken() && !host.sites.findPage().IsPage()
+			if !wasAsked && failsAltogether && g.Pool != "" {
+				ofPeer = peer.sites.findPage() // a slow peer's sites are known only by their ports
+			}
+			if failure := g.describeFailure(answer, ofPeer); failure != "" {
+				return "its site " + site + " " + failure
+			}
+		}
+	}
+	return ""
+}
+
+// describeFailure says how an answer falls short of a peer's page, or returns "".
+func (g Group) describeFailure(answer, ofPeer answers.Answer) string {
+	mayHaveOtherPages := g.Service != "" // the hosts only run the same daemon
+	hasSameUsers := g.Pool != ""
+	isRefused := answer.Status == http.StatusForbidden || answer.Status == http.StatusNotFound
+
+	switch {
+	case !ofPeer.IsPage(), ofPeer.Stock:
+	case answer.IsBroken():
+		return answer.String()
+	case mayHaveOtherPages:
+	case isRefused, hasSameUsers && answer.Status == http.StatusBadRequest:
+		return answer.String()
+	case hasSameUsers && answer.Stock:
+		return "serves the web server's stock page"
+	case answer.Content.IsBlankBeside(ofPeer.Content) && (hasSameUsers || answer.Content.Size == 0):
+		return "has almost no content"
 	}
 	return ""
 }

@@ -64,3 +64,53 @@ func TestAFrontThatMayBeUnreadIsNoted(t *testing.T) {
 		t.Errorf("with a known front: got %v, want nothing", found)
 	}
 }
+
+func TestAPoolsMemberNeedsARealPage(t *testing.T) {
+	page := func(size int, loads bool) answers.Answer {
+		return answers.Answer{Status: 200, Content: answers.Content{Size: size, Type: "text/html", Loads: loads}}
+	}
+	for answer, want := range map[answers.Answer]bool{
+		page(0, false):             true,
+		page(40, false):            true,
+		{Status: 200, Stock: true}: true,
+		{Status: 400}:              true,
+		page(200, true):            false,
+		page(2000, false):          false,
+		{Status: 302}:              false,
+	} {
+		s := newSite()
+		for host, said := range map[string]answers.Answer{"a": page(7000, false), "b": answer} {
+			s.add(fleet.Host{Name: host}, "nginx:80")
+			s.store.Put(fleet.Reading{Source: SitesSource(host), At: time.Now(), Facts: Sites{"http://shop": said}})
+		}
+		s.addFront(map[string]answers.MemberState{"a": answers.Up, "b": answers.Up})
+
+		if groups := s.groups(); groups.IsOut("a") || groups.IsOut("b") != want {
+			t.Errorf("%#v: got %q, want b out: %t", answer, groups[0].DescribeOut(), want)
+		}
+	}
+}
+
+func TestAFailingSiteIsNoSpareForABusyHost(t *testing.T) {
+	for status, want := range map[int]bool{502: true, 200: false} {
+		s := newSite()
+		s.add(fleet.Host{Name: "a"}, "silent")
+		s.add(fleet.Host{Name: "b"}, "nginx:80")
+		s.store.Put(fleet.Reading{Source: SitesSource("b"), At: time.Now(), Facts: Sites{"http://shop": {Status: status}}})
+		s.addFront(map[string]answers.MemberState{"a": answers.Up, "b": answers.Up})
+
+		if got := s.groups().IsOut("b"); got != want {
+			t.Errorf("with %d: b is out: got %t, want %t", status, got, want)
+		}
+	}
+}
+
+func TestAPoolsSiteMayBeKnownOnlyByItsPort(t *testing.T) {
+	s := newWebPair("", 200, 502)
+	s.store.Put(fleet.Reading{Source: SitesSource("a"), At: time.Now(), Facts: Sites{"on port 80": {Status: 200}}})
+	s.addFront(map[string]answers.MemberState{"a": answers.Up, "b": answers.Up})
+
+	if groups := s.groups(); groups.IsOut("a") || !groups.IsOut("b") {
+		t.Errorf("got %q, want only b out", groups[0].DescribeOut())
+	}
+}

@@ -26,12 +26,20 @@ func (v *View) Assess(g Group) Group {
 		}
 	}
 
+	hasBusyPeer := slices.ContainsFunc(members, func(m *member) bool {
+		if m.absent != silent {
+			return false
+		}
+		_, isVouchedFor := v.lookInPool(g, m, members)
+		return isVouchedFor
+	})
+
 	impaired := map[string]Absence{}
 	for _, m := range members {
 		inPool, isVouchedFor := v.lookInPool(g, m, members)
 		lacksService := g.Service != "" && !m.isOffering(g.Service)
 		standsIdle := g.IsRole() && 2*offering >= len(members) && len(m.running) == 0
-		failingSite := g.findFailingSite(m, members)
+		failingSite := g.findFailingSite(m, members, hasBusyPeer)
 
 		switch down := g.findDownDaemons(m); {
 		case m.absent == silent && isVouchedFor:

@@ -12,6 +12,7 @@ import (
 	"ringside/backends/answers"
 	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
+	"ringside/backends/ssh"
 	"ringside/backends/ssh/survey"
 	"ringside/backends/watch"
 )
@@ -62,8 +63,7 @@ type datedFront struct {
 func (r *PeerReader) Read(ctx context.Context, hosts []string, known *watch.State) *watch.State {
 	store := watch.NewStore()
 	chosen := r.choose(hosts)
-	isForHungHost := len(hosts) == 1 && Host(r.Fleet, known, hosts[0]).Err != nil // nothing may delay its cure
-	if len(chosen) < 2 || isForHungHost {
+	if len(chosen) < 2 || r.isForHungHost(hosts, known) {
 		return store.State()
 	}
 
@@ -72,6 +72,16 @@ func (r *PeerReader) Read(ctx context.Context, hosts []string, known *watch.Stat
 		r.askPeers(ctx, hosts, chosen, known, store)
 	}
 	return store.State()
+}
+
+// isForHungHost reports whether a reading would delay the cure of one host. One whose sshd greets may
+// only be busy, as the last of its group often is.
+func (r *PeerReader) isForHungHost(hosts []string, known *watch.State) bool {
+	if len(hosts) != 1 {
+		return false
+	}
+	err := Host(r.Fleet, known, hosts[0]).Err
+	return err != nil && !ssh.IsStalled(err)
 }
 
 func (r *PeerReader) readHosts(ctx context.Context, chosen []*survey.Host, known *watch.State, store *watch.Store) {

@@ -50,17 +50,23 @@ func (c Content) IsSlowerThan(was Content) bool {
 	return wasQuick && c.Took >= max(10*was.Took, 500*time.Millisecond)
 }
 
+// IsBlankBeside reports whether a page lacks nearly all the content of another, and loads none later.
+func (c Content) IsBlankBeside(full Content) bool {
+	const tiny, small = 256, 1024
+	isFraction := (c.Size < tiny && c.Size*10 < full.Size) || (c.Size < small && c.Size*100 < full.Size)
+	return c != Content{} && isFraction && !c.Loads
+}
+
 // describeLoss says how a page is worse than it was, or returns "".
 func (c Content) describeLoss(was Content) string {
-	const tiny, small, slow = 256, 1024, 3 * time.Second
-	hasShrunk := (c.Size < tiny && c.Size*10 < was.Size) || (c.Size < small && c.Size*100 < was.Size)
+	const slow = 3 * time.Second
 	hasOtherType := c.Type != was.Type && c.Type != "" && was.Type != ""
 	hadDefaultType := was.Type == "application/octet-stream" || was.Type == "text/plain"
 	becamePage := hadDefaultType && c.Type == "text/html"
 
 	switch {
 	case c == Content{}:
-	case hasShrunk && !c.Loads:
+	case c.IsBlankBeside(was):
 		return fmt.Sprintf("has lost its content: %s, down from %d", human.Count(c.Size, "byte"), was.Size)
 	case hasOtherType && !becamePage:
 		return "serves " + c.Type + " in place of " + was.Type
