@@ -123,6 +123,7 @@ func (x recreating) fileChecks() (before, after actions.Step) {
 	})
 
 	after = checkStep(keyRegenerated, "check that the new container lacks none of its files", func(ctx context.Context, pr actions.Progress) error {
+		x.reportLeftFiles(ctx, pr)
 		if !hasCompared {
 			regenerated = actions.ByTarget(x.p.Recorded, key)[x.Old.Name].Notes[note]
 		}
@@ -139,6 +140,17 @@ func (x recreating) fileChecks() (before, after actions.Step) {
 		return x.refuseConflicts(pr, unwritten)
 	})
 	return before, after
+}
+
+// reportLeftFiles says in the verdict what only the old container has. No plan can know what the new start writes.
+func (x recreating) reportLeftFiles(ctx context.Context, pr actions.Progress) {
+	if x.StartFiles.Unproven == nil || !x.Running {
+		return
+	}
+	if err := remains.CheckLeftFiles(ctx, x.e, x.Old.ID, x.Old.Name, x.StartFiles); err != nil {
+		line := "Check " + x.Old.String() + ": the old container does not expire, since " + err.Error() + "."
+		pr.Note(actions.Notes{actions.NoteVerdict: {line}})
+	}
 }
 
 // handingOverFirst copies the files once the old container has stopped, since it may write some as it exits.
