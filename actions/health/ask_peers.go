@@ -21,15 +21,16 @@ const (
 )
 
 // AskSites implements present.PeerReader.AskSites. It leaves out a site that it cannot reach.
-func (c Comparer) AskSites(ctx context.Context, host string, facts *survey.Facts, proxied []int) peers.Sites {
+func (c Comparer) AskSites(ctx context.Context, host string, facts *survey.Facts, proxied []int) (_ peers.Sites, latest answers.LatestRequests) {
 	ctx, cancel := context.WithTimeout(ctx, peerSitesLimit)
 	defer cancel()
 
 	s := newSnapshot()
 	s.facts = facts
-	m := c.findMachine(ctx, fleet.Target{Kind: fleet.KindHost, Name: host}, &s)
+	place := fleet.Target{Kind: fleet.KindHost, Name: host}
+	m := c.findMachine(ctx, place, &s)
 	if m == nil {
-		return nil
+		return nil, latest
 	}
 	for _, port := range proxied {
 		if !slices.ContainsFunc(m.sites, func(site answers.Site) bool { return site.Port == port }) {
@@ -48,7 +49,10 @@ func (c Comparer) AskSites(ctx context.Context, host string, facts *survey.Facts
 			found[site.String()] = answer
 		}
 	}
-	return found
+	if len(found) > 0 && m.logs != nil {
+		latest = answers.ReadLatestRequests(ctx, c.shellOf(place), m.logs[:min(len(m.logs), mostLogs)])
+	}
+	return found, latest
 }
 
 // askAsPeer believes a failure only if it is repeated. It leaves most denials to the comparison.

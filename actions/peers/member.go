@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"ringside/backends/answers"
 	"ringside/backends/base/lazyregexp"
 	"ringside/backends/bmc"
 	"ringside/backends/fleet"
@@ -18,6 +19,7 @@ type member struct {
 	fleet.Host
 	facts  *survey.Facts // nil if it was never read
 	sites  Sites
+	latest answers.LatestRequests
 	absent string // why it does nothing at all
 
 	offers  map[string]offer // by Group.Service
@@ -50,6 +52,8 @@ func newMember(h fleet.Host, state *watch.State) *member {
 	m.facts, _ = entry.Facts.(*survey.Facts)
 	asked, _ := state.Entry(SitesSource(h.Name))
 	m.sites, _ = asked.Facts.(Sites)
+	logged, _ := state.Entry(RequestsSource(h.Name))
+	m.latest, _ = logged.Facts.(answers.LatestRequests)
 
 	controller, _ := state.Entry("bmc/" + h.Name)
 	power, _ := controller.Facts.(*bmc.Facts)

@@ -27,6 +27,18 @@ func (s Sites) findPage() answers.Answer {
 // SitesSource names the reading of a host whose facts are Sites.
 func SitesSource(host string) string { return "sites/" + host }
 
+// RequestsSource names the reading of a host whose facts are answers.LatestRequests.
+func RequestsSource(host string) string { return "requests/" + host }
+
+// findFailingRequests is like findFailingSite, for the pages behind a front page that works.
+func (g Group) findFailingRequests(host *member, members []*member) string {
+	hasSoundPeer := slices.ContainsFunc(members, func(peer *member) bool { return peer.latest.AreSound() })
+	if g.Service != "" || !host.latest.AreFailing() || !hasSoundPeer {
+		return ""
+	}
+	return "a third or more of its visitors get server errors"
+}
+
 // findFailingSite says which page fails on a host although a peer serves it, or returns "". A health check
 // often passes meanwhile. A busy peer, which could not be asked, may serve any page.
 func (g Group) findFailingSite(host *member, members []*member, hasBusyPeer bool) string {

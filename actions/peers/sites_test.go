@@ -114,3 +114,15 @@ func TestAPoolsSiteMayBeKnownOnlyByItsPort(t *testing.T) {
 		t.Errorf("got %q, want only b out", groups[0].DescribeOut())
 	}
 }
+
+func TestAPeerWhoseVisitorsFailIsNoSpare(t *testing.T) {
+	for errors, want := range map[[2]int]bool{{0, 20}: true, {1, 5}: false, {8, 12}: false} {
+		s := newWebPair("web", 200, 200)
+		for i, host := range []string{"a", "b"} {
+			s.store.Put(fleet.Reading{Source: RequestsSource(host), At: time.Now(), Facts: answers.LatestRequests{Total: 30, Errors: errors[i]}})
+		}
+		if got := s.groups().IsOut("b"); got != want {
+			t.Errorf("with %v errors of 30: got %t, want %t", errors, got, want)
+		}
+	}
+}

@@ -39,7 +39,7 @@ func (v *View) Assess(g Group) Group {
 		inPool, isVouchedFor := v.lookInPool(g, m, members)
 		lacksService := g.Service != "" && !m.isOffering(g.Service)
 		standsIdle := g.IsRole() && 2*offering >= len(members) && len(m.running) == 0
-		failingSite := g.findFailingSite(m, members, hasBusyPeer)
+		failingSite := cmp.Or(g.findFailingSite(m, members, hasBusyPeer), g.findFailingRequests(m, members))
 
 		switch down := g.findDownDaemons(m); {
 		case m.absent == silent && isVouchedFor:

@@ -49,7 +49,7 @@ type PeerReader struct {
 	ReadsFronts bool
 
 	// AskSites, if set, gets a host's front pages, and those at the ports to which a front sends its users.
-	AskSites func(ctx context.Context, host string, facts *survey.Facts, proxied []int) peers.Sites
+	AskSites func(ctx context.Context, host string, facts *survey.Facts, proxied []int) (peers.Sites, answers.LatestRequests)
 
 	fronts sync.Map // by host: a datedFront
 }
@@ -119,8 +119,9 @@ func (r *PeerReader) askPeers(ctx context.Context, hosts []string, chosen []*sur
 			return
 		}
 
-		sites := r.AskSites(ctx, name, reading.Facts, view.ListProxiedPorts(name, own))
+		sites, latest := r.AskSites(ctx, name, reading.Facts, view.ListProxiedPorts(name, own))
 		store.Put(fleet.Reading{Source: peers.SitesSource(name), At: time.Now(), Facts: sites})
+		store.Put(fleet.Reading{Source: peers.RequestsSource(name), At: time.Now(), Facts: latest})
 	})
 }
 

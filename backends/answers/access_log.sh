@@ -1,5 +1,6 @@
 # Counts the requests in access logs. It only reads, and prints no path and no address.
 # Arguments, for each log: its file, then the inode and size before the run, then those from which to count.
+# With "latest" for the first inode, it reads the end of the log.
 # For each, it prints its inode, its size and the fields of Requests; or "missing", or "denied".
 export LC_ALL=C
 most=1000000
@@ -30,8 +31,12 @@ count() {
 		hit = substr($0, RSTART, RLENGTH)
 		return 1
 	}
+	function secondOfDay() {
+		if (found("\"ts\":[0-9]+")) return substr(hit, 6) % 86400
+		if (found("[:T ][0-9][0-9]:[0-9][0-9]:[0-9][0-9]")) return substr(hit, 2, 2) * 3600 + substr(hit, 5, 2) * 60 + substr(hit, 8, 2)
+	}
 	$0 == "after" { after = 1; next }
-	/["{|]ringside["}|]/ { next }
+	/["{|]ringside["}|]/ { asked = secondOfDay(); next }
 	{
 		json = "\"(status|status_code|response_status)\": *\"?"
 		common = "HTTP/[0-9.]+\" (status=)?"
@@ -52,8 +57,7 @@ count() {
 	!after {
 		n++; served[page]++; pages[n] = page; failures[n] = failed
 		if (++goodInRow[page] >= 12) { refusals[page] = 0; served[page] = 12 } # those refusals have ended
-		if (found("\"ts\":[0-9]+")) seconds[n] = substr(hit, 6) % 86400
-		else if (found("[:T ][0-9][0-9]:[0-9][0-9]:[0-9][0-9]")) seconds[n] = substr(hit, 2, 2) * 3600 + substr(hit, 5, 2) * 60 + substr(hit, 8, 2)
+		seconds[n] = secondOfDay()
 		if (!failed) credit[page] = credit[page] > 0 ? 3 : 1
 		else credit[page]--
 		next
@@ -74,14 +78,19 @@ count() {
 		# An outage that had ended is no baseline: it was severe, or ten more errors were due since.
 		wasSevere = earlierErrors * 4 > earlier && clean >= 12
 		if (wasSevere || clean * earlierErrors > 10 * earlier) { earlier = clean; earlierErrors = 0 }
-		print earlier + 0, earlierErrors + 0, total + 0, errors + 0, since + 0, refused + 0, sinceRefusal + 0, dead + 0
+		# Our own request tells the time. Errors count only while they last.
+		for (i = n; i > 0 && asked && latest < 30 && (asked - seconds[i] + 86410) % 86400 <= 70; i--)
+			if (++latest <= 8 || latestErrors) latestErrors += failures[i]
+		print earlier + 0, earlierErrors + 0, total + 0, errors + 0, since + 0, refused + 0, sinceRefusal + 0, dead + 0, latest + 0, latestErrors + 0
 	}'
 }
 
 while [ $# -ge 5 ]; do
 	if [ -f "$1" ] && [ -r "$1" ] && end=$(stat -Lc '%i %s' "$1"); then
 		printf '%s ' "$end"
-		if [ "$2" != 0 ]; then
+		if [ "$2" = latest ]; then
+			tail -n 200 "$1"
+		elif [ "$2" != 0 ]; then
 			! marked "$1" "$2" "$3" || between "$old" 0 "$3"
 			printf '\nafter\n'
 			if marked "$1" "$4" "$5"; then between "$old" "$5" "$(stat -Lc %s "$old")"; fi
