@@ -206,10 +206,10 @@ func TestRealSiteInPlaceWithoutRoom(t *testing.T) {
 	const starts = "docker ps -q | xargs docker inspect -f '{{.Name}} {{.State.StartedAt}}'"
 	before := b.onServer(leaveFree("/srv/ops", 20) + "; " + starts)
 	b.setVersion(1)
-	b.expect("! "+deployInPlace, "add --without-saving")
+	b.expect("! ringside deploy shop --swap --yes --accept compose/older", "add --without-saving")
 	b.expect("! ringside rollback shop --with-data --yes --reason test", "leave out --with-data")
 	b.expectOnServer(starts, before)
 
-	b.expect("ringside deploy shop --swap --yes --without-saving --accept in-place/unsaved", "Not saved before the release")
+	b.expect("ringside deploy shop --swap --yes --without-saving --accept compose/older,in-place/unsaved", "Not saved before the release")
 	b.expectPage(1, 1)
 }
