@@ -42,7 +42,7 @@ func DescribeGap(gap bmc.Gap) GapWords {
 	case bmc.GapOld:
 		return advise("there is no recent reading", "make one with %s", details)
 	case bmc.GapOff:
-		return GapWords{Why: "the host is off or starting", Do: "look again once it runs"}
+		return GapWords{Why: "the host is off, or it or its BMC is starting", Do: "look again once both run"}
 	case bmc.GapDrives:
 		return GapWords{Why: "the BMC reports no health for any drive", Do: "watch the drives from the operating system"}
 	case bmc.GapFirmware:

@@ -153,6 +153,7 @@ func (j *job) awaitLastLogin(ctx context.Context, err error) bool {
 	}
 	j.triedLastLogin = true
 
+	actions.ReportWait(ctx, "") // the last reading is from before the request
 	j.pr.Log("the BMC refuses the login; trying once more in %s", human.Span(lastLoginAfter*pace))
 	if retry.Sleep(ctx, lastLoginAfter*pace) != nil {
 		return false

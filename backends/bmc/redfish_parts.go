@@ -144,7 +144,7 @@ func (c component) part(kind string) Part {
 	isInList := kind == kindSupply || kind == "fan"
 	if place := c.nameByPlace(); place != "" && lacksNumber && isInList {
 		p.slot.Listed = p.Name
-		p.Name = strings.TrimSpace(plain + " " + place)
+		p.Name = strings.TrimSpace(plain + " " + strings.TrimPrefix(place, plain+" "))
 	}
 	if kind == kindFirmware {
 		p.Firmware = tidy(c.Version)
