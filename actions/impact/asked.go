@@ -21,7 +21,8 @@ type Asked struct {
 	Deadline time.Time // until when the run waits for the host; zero if it does not
 	Back     time.Time // when the run's own check saw the host answer again; zero if it has not
 
-	LeftOff bool // a restart has cut the power, and has not restored it
+	LeftOff  bool // a restart has cut the power, and has not restored it
+	Installs bool // the step goes on long after the power is on, and reports its own trouble
 }
 
 func (a Asked) restarts() bool {

@@ -246,7 +246,7 @@ func leftOffUnseen(l *host) bool {
 // overdue reports whether the last request timed out or has been pending too long.
 func overdue(l *host) bool {
 	a := l.last()
-	if !l.fresh() || a.Host == "" || l.facts.Power == a.Want || l.facts.Power == bmc.Unknown || l.now.Sub(a.At) > askedWindow {
+	if !l.fresh() || a.Host == "" || a.Installs || l.facts.Power == a.Want || l.facts.Power == bmc.Unknown || l.now.Sub(a.At) > askedWindow {
 		return false
 	}
 	return a.Until.IsZero() && l.now.Sub(a.At) > overdueAfter || a.Failed && l.entry.At.After(a.Until)

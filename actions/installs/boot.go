@@ -229,7 +229,7 @@ func (j *job) follow(ctx context.Context, logs *install.Evidence) error {
 		if r.Stage > install.Kernel {
 			early()
 		}
-		if cause := cmp.Or(j.console.findFatalLine(r.Stage), j.profile.FindFailure(events, r.Judged)); cause != "" {
+		if cause := cmp.Or(j.console.findFatalLine(r.Stage), j.profile.FindFailure(r, events)); cause != "" {
 			return stuck{install.Missing[r.Stage], cause}
 		}
 		if r.Stage == install.SSH || r.Stage == install.Installed && j.profile.Report == "" {

@@ -63,7 +63,7 @@ func asksOf(r *actions.RunRecord) []impact.Asked {
 		}
 
 		a := impact.Asked{Host: s.Target.Name, Want: w.want, Verb: w.verb, By: r.Actor.User, Run: r.ID, At: s.Started, Until: s.Ended,
-			Failed: s.Status == actions.Failed, LeftOff: s.Notes[notePowerCut] != nil}
+			Failed: s.Status == actions.Failed, LeftOff: s.Notes[notePowerCut] != nil, Installs: strings.HasPrefix(r.Kind, "install.")}
 		if s.Undoing {
 			a.Verb = w.back
 			a.Want = map[bmc.Power]bmc.Power{bmc.On: bmc.Off, bmc.Off: bmc.On}[w.want]

@@ -5,7 +5,6 @@ import (
 	"path"
 	"slices"
 	"strings"
-	"time"
 
 	"ringside/backends/base/lazyregexp"
 )
@@ -32,7 +31,7 @@ func (p *Profile) Explain(r *Record, events []Event, blind error) string {
 }
 
 func (p *Profile) explainByEvent(r *Record, events []Event) string {
-	if cause := cmp.Or(FindFatalLine(r.Console, r.Stage), p.FindFailure(events, time.Time{})); cause != "" {
+	if cause := cmp.Or(FindFatalLine(r.Console, r.Stage), p.FindFailure(r, events)); cause != "" {
 		return cause
 	}
 
@@ -65,17 +64,23 @@ func (p *Profile) explainByAbsence(r *Record, events []Event) string {
 	last, hasFetched := findLast(events, func(e Event) bool { return e.Kind == Fetched })
 	file := last.nameFile()
 
+	// Loaders also ask for optional files, so a refusal does not prove why a host has booted from its disk.
+	refusal := ""
+	if hasFetched && !last.worked() {
+		refusal = "; before that, " + last.failure(file)
+	}
+
 	switch {
 	case r.Stage == DHCP && slices.ContainsFunc(events, isFirmwareRequest):
 		return noOffer
 	case r.Stage == Kernel && last.worked() && !p.Legacy && biosLoader.MatchString(file):
 		return "it was sent " + file + ", a loader for BIOS, but the profile boots in UEFI mode"
-	case r.Stage < Installed && hasFetched && !last.worked():
-		return last.failure(file) + ", its last request"
 	case r.Stage <= Kernel && r.Check.SSH == SSHAnswers:
-		return "a system answers SSH, although it fetched no kernel from the network"
+		return "a system answers SSH, although it fetched no kernel from the network" + refusal
 	case r.Stage <= Kernel && slices.ContainsFunc(events, isOfSystem):
-		return "an operating system has asked for an address, although it fetched no kernel from the network"
+		return "an operating system has asked for an address, although it fetched no kernel from the network" + refusal
+	case r.Stage < Installed && refusal != "":
+		return last.failure(file) + ", its last request"
 	case r.Stage == DHCP:
 		return "the logs have no DHCP request from it"
 	case r.Stage == Kernel && !hasFetched:

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"time"
 
 	"ringside/backends/fleet"
 )
@@ -85,14 +84,20 @@ func (p *Profile) Advance(r *Record, events []Event) {
 
 func (p *Profile) isFailure(e Event) bool { return fleet.PathMatches(p.Failed, e.Path) }
 
-// FindFailure returns a cause if the installer has requested the path for failures since a time, and
-// has not reported afterwards.
-func (p *Profile) FindFailure(events []Event, since time.Time) string {
-	e, _ := findLast(events, func(e Event) bool { return p.isFailure(e) || p.asks(e) == Installed })
-	if !p.isFailure(e) || e.At.Before(since) {
+// FindFailure returns a cause if the installer has requested the path for failures, and has not reported
+// afterwards. That outlasts a resume, unless somebody has skipped a stage or started the installer again.
+func (p *Profile) FindFailure(r *Record, events []Event) string {
+	e, _ := findLast(events, func(e Event) bool { return p.isFailure(e) || p.isReport(e) })
+	if !p.isFailure(e) {
 		return ""
 	}
-	return "its installer has reported a failure, by a request for " + p.Failed
+
+	latest, _ := findLast(events, func(e Event) bool { return p.isFailure(e) || p.asks(e) >= Kernel })
+	isDealtWith := len(r.Skipped) > 0 || r.Stage > Installed || !p.isFailure(latest)
+	if e.At.Before(r.Judged) && isDealtWith {
+		return ""
+	}
+	return "its installer has reported a failure, by a request for " + p.Failed + "; fix that, and use install retry"
 }
 
 func findLast(events []Event, matches func(Event) bool) (Event, bool) {

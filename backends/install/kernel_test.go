@@ -3,6 +3,7 @@ package install
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"ringside/backends/fleet"
 )
@@ -57,5 +58,31 @@ func TestAnInstallersQuestionIsTheCause(t *testing.T) {
 		if cause := p.Explain(r, bootWith("dhcp /linux dhcp"), nil); !strings.Contains(cause, want) {
 			t.Errorf("%s: got %q, want %q", console, cause, want)
 		}
+	}
+}
+
+func TestARunningSystemComesBeforeARefusedFile(t *testing.T) {
+	p := newProfile(&fleet.Fleet{}, fleet.Profile{}, "")
+	events := bootWith("dhcp /grub.cfg /terminal.lst")
+	events[2].Status = 404
+
+	cause := p.Explain(&Record{Stage: Kernel, Check: Check{SSH: SSHAnswers}}, events, nil)
+	if !strings.HasPrefix(cause, "a system answers SSH") || !strings.HasSuffix(cause, "404 for terminal.lst") {
+		t.Errorf("got %q, want the system and then the file", cause)
+	}
+}
+
+func TestAFailureOutlastsAResume(t *testing.T) {
+	p := newProfile(&fleet.Fleet{}, fleet.Profile{Report: "/report", Failed: "/failed"}, "")
+	resumed := Record{Stage: Installed, Judged: time.Now()}
+	for after, stands := range map[string]bool{"": true, "dhcp": true, "/report": false, "dhcp /vmlinuz": false} {
+		if cause := p.FindFailure(&resumed, bootWith("dhcp /vmlinuz /ks/a /failed "+after)); (cause != "") != stands {
+			t.Errorf("followed by %q: got %q", after, cause)
+		}
+	}
+
+	skipped := Record{Stage: SSH, Judged: time.Now(), Skipped: []Stage{Installed}}
+	if cause := p.FindFailure(&skipped, bootWith("/ks/a /failed")); cause != "" {
+		t.Errorf("after a skip: got %q", cause)
 	}
 }
