@@ -114,8 +114,12 @@ func (p saving) expireStep(s fleet.Service) actions.Step {
 
 func (p saving) expire(pr actions.Progress, s fleet.Service) error {
 	deleted, err := deleteExpired(p.Dir, s.Backups.Keep, p.Expired)
-	for _, name := range deleted {
-		pr.Log("deleted the old backup %s", name)
+	for _, name := range p.Expired {
+		if slices.Contains(deleted, name) {
+			pr.Log("deleted the old backup %s", name)
+		} else if err == nil && exists(filepath.Join(filepath.Dir(p.Dir), name)) {
+			pr.Log("kept the old backup %s: the new one has less data, or is not verified", name)
+		}
 	}
 	return err
 }

@@ -98,15 +98,51 @@ func findExpired(fresh *folder, result record.Verification, keep int) (expired [
 		}
 	}
 
+	spared := append(findLastBeforeLoss(fresh, series), newestVerified, firstAttempt)
+
 	kept := 1
 	for _, f := range series {
-		if kept >= keep && f != newestVerified && f != firstAttempt {
+		if kept >= keep && !slices.Contains(spared, f) {
 			expired = append(expired, f)
 		} else if f.isGood() {
 			kept++
 		}
 	}
 	return expired
+}
+
+// Data of at least minLoss bytes may be lost if it has shrunk by lossFactor.
+const (
+	minLoss    = 64 << 10
+	lossFactor = 10
+)
+
+// findLastBeforeLoss returns, for each item that has shrunk, the last good backup from before that.
+// A server that awaits its restore has complete backups too, of nothing.
+func findLastBeforeLoss(fresh *folder, series []*folder) (found []*folder) {
+	for _, it := range fresh.Items {
+		muchMore := max(minLoss, lossFactor*fresh.measureSaved(it.Name()))
+		hasMuchMore := func(f *folder) bool { return f.measureSaved(it.Name()) >= muchMore && f.isGood() }
+		if i := slices.IndexFunc(series, hasMuchMore); i >= 0 {
+			found = append(found, series[i])
+		}
+	}
+	return found
+}
+
+// measureSaved returns the size of a source's files. It ignores engines, since a new server may have a new name.
+func (f *folder) measureSaved(source string) (size int64) {
+	for _, it := range f.Items {
+		if it.Name() != source {
+			continue
+		}
+		for _, name := range it.allFiles() {
+			if info, err := os.Stat(filepath.Join(f.dir, name)); err == nil { // see isGood
+				size += info.Size()
+			}
+		}
+	}
+	return size
 }
 
 // planRetention returns the names of the backups that a planned one replaces, if all goes well.

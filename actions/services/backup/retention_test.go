@@ -22,6 +22,7 @@ type drawnBackup struct {
 	folder
 	result    record.Verification
 	isForeign bool
+	size      int
 }
 
 func (b drawnBackup) isSound() bool { return b.Missing == nil && b.result != record.Unloadable }
@@ -49,7 +50,11 @@ func (b drawnBackup) write(t *testing.T) {
 		t.Fatal(err)
 	}
 	b.Items = []Item{{Files: []string{"uploads.tar"}}}
-	if err := errors.Join(d.write("uploads.tar", func(io.Writer) error { return nil }), d.finish(b.Manifest, b.dir), markVerification(b.dir, b.result)); err != nil {
+	fill := func(w io.Writer) error {
+		_, err := w.Write(make([]byte, b.size))
+		return err
+	}
+	if err := errors.Join(d.write("uploads.tar", fill), d.finish(b.Manifest, b.dir), markVerification(b.dir, b.result)); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -123,4 +128,31 @@ func findReasonToStay(present []drawnBackup, i, keep int) string {
 		return "it is from before the first attempt to migrate"
 	}
 	return ""
+}
+
+func TestBackupsOfAnEmptyServerLeaveTheLastWithData(t *testing.T) {
+	s := fleet.Service{Name: "shop", Backups: fleet.Backups{Directory: t.TempDir(), Keep: 1}}
+	var dirs []string
+
+	for night, c := range []struct {
+		size int
+		want []int // the nights whose backups are left
+	}{{300e3, []int{0}}, {200e3, []int{1}}, {2e3, []int{1, 2}}, {2e3, []int{1, 3}}, {200e3, []int{4}}} {
+		b := drawnBackup{size: c.size, result: record.Verified}
+		b.Manifest = Manifest{Service: s.Name, Began: time.Unix(1e9, 0).AddDate(0, 0, night)}
+		b.dir, _ = NewDir(s, "7k2p", b.Began)
+		dirs = append(dirs, b.dir)
+
+		planned := planRetention(new(services.Tell), s, &b.folder, record.Verified)
+		b.write(t)
+		if _, err := deleteExpired(b.dir, s.Backups.Keep, planned); err != nil {
+			t.Fatal(err)
+		}
+
+		for i, dir := range dirs {
+			if exists(dir) != slices.Contains(c.want, i) {
+				t.Errorf("night %d: backup %d exists: %t; want %v", night, i, exists(dir), c.want)
+			}
+		}
+	}
 }
