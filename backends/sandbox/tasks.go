@@ -4,13 +4,14 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
+	"strings"
 	"time"
-
-	"github.com/moby/moby/api/types/container"
 
 	"ringside/backends/docker"
 	"ringside/backends/docker/compose"
+	"ringside/backends/docker/sharing"
 )
 
 // A task that has completed and a server that was stopped both exit with code 0. This file tells them apart.
@@ -26,7 +27,7 @@ func (h Handle) recordInterrupted(ctx context.Context, s *Sandbox) {
 	if !isEngine || s.Lost != "" || !s.Running() {
 		return
 	}
-	containers, err := e.inspectParts(ctx, s, func(Part) bool { return true })
+	containers, err := e.inspectParts(ctx, s)
 	if err != nil {
 		return
 	}
@@ -43,9 +44,9 @@ func (h Handle) recordInterrupted(ctx context.Context, s *Sandbox) {
 	})
 }
 
-func (e engine) inspectParts(ctx context.Context, s *Sandbox, isWanted func(Part) bool) (found []*docker.Detail, _ error) {
+func (e engine) inspectParts(ctx context.Context, s *Sandbox) (found []*docker.Detail, _ error) {
 	for _, p := range s.Parts {
-		if p.Kind != Container || !p.ran || !isWanted(p) {
+		if p.Kind != Container || !p.ran {
 			continue
 		}
 		c, err := e.Inspect(ctx, p.ID)
@@ -70,40 +71,62 @@ func (s *Set) ListCompleted(ctx context.Context, of *Sandbox) ([]string, error) 
 }
 
 func (e engine) listCompleted(ctx context.Context, s *Sandbox) (names []string, _ error) {
-	stopped, err := e.inspectParts(ctx, s, func(p Part) bool { return !p.Running })
-	for _, c := range stopped {
-		if s.hasCompleted(c, stopped) {
+	all, err := e.inspectParts(ctx, s)
+	for _, c := range all {
+		if s.hasCompleted(c, all) {
 			names = append(names, c.Name)
 		}
 	}
 	return names, err
 }
 
-func (s *Sandbox) hasCompleted(c *docker.Detail, stopped []*docker.Detail) bool {
+func (s *Sandbox) hasCompleted(c *docker.Detail, all []*docker.Detail) bool {
 	switch {
 	case c.State != docker.Exited || c.ExitCode != 0:
 		return false
 	case s.awaits(c.Service, completed):
 		return true
-	case s.isServer(c), slices.Contains(s.Interrupted, nameExecution(&c.Container)):
+	case s.isServer(c, all), slices.Contains(s.Interrupted, nameExecution(&c.Container)):
 		return false
 	}
 
 	// A reboot leaves no record, but it ends a worker at the same time as the servers.
 	margin := min(time.Minute, c.Finished.Sub(c.Started)/10)
-	return !slices.ContainsFunc(stopped, func(other *docker.Detail) bool {
+	return !slices.ContainsFunc(all, func(other *docker.Detail) bool {
 		isRecorded := slices.Contains(s.Interrupted, nameExecution(&other.Container))
-		return !isRecorded && s.isServer(other) && other.Finished.Sub(c.Finished).Abs() < margin
+		endedTogether := !up(&other.Container) && other.Finished.Sub(c.Finished).Abs() < margin
+		return !isRecorded && endedTogether && s.isServer(other, all)
 	})
 }
 
 // isServer reports whether the template says that a container keeps running.
-func (s *Sandbox) isServer(c *docker.Detail) bool {
-	var settings struct{ HostConfig container.HostConfig }
-	_ = json.Unmarshal(c.Raw, &settings) // a stopped container has no Ports
-
+func (s *Sandbox) isServer(c *docker.Detail, all []*docker.Detail) bool {
 	restarts := c.Policy == always || c.Policy == "unless-stopped"
-	return restarts || len(settings.HostConfig.PortBindings) > 0 || s.awaits(c.Service, "service_healthy")
+	return restarts || runsDatabase(c) || hasOwnPorts(c, all) || s.awaits(c.Service, "service_healthy")
+}
+
+// runsDatabase leaves out a script, which may start a server only to seed it.
+func runsDatabase(c *docker.Detail) bool {
+	command := strings.Join(slices.Concat(c.Entrypoint, c.Cmd), " ")
+	return sharing.RunsServer(&docker.Container{Image: c.Image, Command: command}) && !strings.ContainsAny(command, "&;")
+}
+
+// hasOwnPorts is false if another service with the same ports has outlived the container. A task that
+// extends the application inherits its ports.
+func hasOwnPorts(c *docker.Detail, all []*docker.Detail) bool {
+	ports := listPublished(c)
+	return len(ports) > 0 && !slices.ContainsFunc(all, func(other *docker.Detail) bool {
+		hasOutlived := up(&other.Container) || other.Finished.After(c.Finished)
+		return other.Service != c.Service && hasOutlived && slices.Equal(listPublished(other), ports)
+	})
+}
+
+func listPublished(c *docker.Detail) []string {
+	var settings struct {
+		HostConfig struct{ PortBindings map[string]any }
+	}
+	_ = json.Unmarshal(c.Raw, &settings) // a stopped container has no Ports
+	return slices.Sorted(maps.Keys(settings.HostConfig.PortBindings))
 }
 
 // awaits reports whether any part waits for a service to meet a condition.
