@@ -28,9 +28,7 @@ func (c *conversion) addSiblings(b *docker.Build, waiting []string) {
 			return
 		}
 
-		one := *c.reader
-		one.Service = s.Name
-		other := &conversion{reader: &one, project: c.project, s: s, out: &Member{}}
+		other := c.beginSibling(s)
 		other.out.Platform = cmp.Or(s.Platform, c.out.Platform)
 		build := other.convertBuild(s.Build)
 		other.addSiblings(build, waiting)
@@ -38,6 +36,12 @@ func (c *conversion) addSiblings(b *docker.Build, waiting []string) {
 		c.errs = append(c.errs, other.errs...)
 		b.Siblings = append(b.Siblings, docker.Sibling{Name: name, Service: s.Name, Image: c.imageNameOf(s), Build: *build})
 	}
+}
+
+func (c *conversion) beginSibling(s types.ServiceConfig) *conversion {
+	one := *c.reader
+	one.Service = s.Name
+	return &conversion{reader: &one, project: c.project, s: s, out: &Member{}}
 }
 
 // findSiblings returns services by the names that the Dockerfile has for them.

@@ -38,3 +38,26 @@ func TestWhatASandboxBuilds(t *testing.T) {
 		}
 	}
 }
+
+func TestAPartRunsTheImageThatItsSandboxBuilds(t *testing.T) {
+	const php = `php: {build: {dockerfile_inline: FROM x}`
+	for services, want := range map[string]string{
+		php + `}, worker: {image: shop-php}`:                  "php",
+		php + `}, worker: {image: other-php}`:                 "worker",
+		php + `, image: app}, worker: {image: "app:latest"}`:  "php",
+		php + `, image: app, scale: 0}, worker: {image: app}`: "php",
+	} {
+		file := filepath.Join(t.TempDir(), "compose.yaml")
+		if err := os.WriteFile(file, []byte("name: shop\nservices: {"+services+"}"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+
+		p, err := ReadProject(t.Context(), file, "trial", nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := p.Members[len(p.Members)-1].Supply.Service; got != want {
+			t.Errorf("%s: got the image of %s, want that of %s", services, got, want)
+		}
+	}
+}

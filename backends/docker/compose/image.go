@@ -18,6 +18,7 @@ import (
 	"ringside/backends/base/redact"
 	"ringside/backends/base/secrets"
 	"ringside/backends/docker"
+	"ringside/backends/docker/dockerfile"
 )
 
 // Supply says how a sandbox gets the image of a service.
@@ -73,6 +74,27 @@ func (c *conversion) image() {
 		}
 	}
 	c.out.Supply = out
+	if s.Build == nil {
+		c.shareImage()
+	}
+}
+
+// shareImage gives a service the image that another one builds under that name, even one without containers.
+func (c *conversion) shareImage() {
+	for _, name := range c.project.ServiceNames() {
+		s := c.project.Services[name]
+		if s.Build == nil || !c.isImageOf(s, dockerfile.Familiar(c.s.Image)) {
+			continue
+		}
+
+		other := c.beginSibling(s)
+		other.image()
+		c.out.Supply = other.out.Supply
+		if s.GetScale() == 0 { // otherwise it reports them itself
+			c.errs = append(c.errs, other.errs...)
+		}
+		return
+	}
 }
 
 // prefersImage reports whether a service is built only if its image cannot be pulled, since its source is a URL.

@@ -102,7 +102,6 @@ func ReadProject(ctx context.Context, file, project string, vars map[string]stri
 			out.variables[string(word)] = true
 		}
 	}
-	out.shareImages()
 	return out, errors.Join(errs...)
 }
 
@@ -228,16 +227,5 @@ func (r *reader) separate(p *types.Project) {
 			return ok
 		})
 		p.Services[name] = s
-	}
-}
-
-// shareImages gives a service the image that another one builds under the same name.
-func (p *Project) shareImages() {
-	for i, m := range p.Members {
-		for _, other := range p.Members {
-			if m.Supply.Build == nil && other.Supply.Build != nil && m.Image == other.Image {
-				p.Members[i].Supply = other.Supply
-			}
-		}
 	}
 }
