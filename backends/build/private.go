@@ -114,7 +114,7 @@ func tracePrivate(ctx context.Context, b docker.Build) map[string]Leak {
 
 	file := dockerfile.Read(b)
 	b.SecretFiles = slices.Concat(b.SecretFiles, file.Flags.SecretFiles)
-	inputs := map[string]map[string]Leak{"": {}}
+	inputs := map[string]map[string]Leak{}
 	for _, s := range b.Siblings {
 		s.Build.SecretFiles = slices.Concat(s.Build.SecretFiles, b.SecretFiles)
 		inputs[s.Name] = tracePrivate(ctx, s.Build)
@@ -125,13 +125,25 @@ func tracePrivate(ctx context.Context, b docker.Build) map[string]Leak {
 		ignoreFile = own
 	}
 
-	b.SecretFiles = append(b.SecretFiles, followLinks(b.SecretFiles, b.Context)...)
-	for _, name := range listPrivate(ctx, b, ignoreFile) {
-		if full := filepath.Join(b.Context, name); !isTracked(ctx, full) {
-			inputs[""]["/"+name] = Leak{Name: name, IgnoreFile: ignoreFile, IsBackup: isManifest(full)}
-		}
+	inputs[""] = findInContext(ctx, b, ignoreFile)
+	for name, dir := range file.Flags.Directories {
+		named := b
+		named.Context = dir
+		inputs[name] = findInContext(ctx, named, filepath.Join(dir, ignoreSuffix))
 	}
 	return dockerfile.TraceCopies(file, inputs)
+}
+
+// findInContext returns the private files of one context, by their full paths in it.
+func findInContext(ctx context.Context, b docker.Build, ignoreFile string) map[string]Leak {
+	found := map[string]Leak{}
+	b.SecretFiles = slices.Concat(b.SecretFiles, followLinks(b.SecretFiles, b.Context))
+	for _, name := range listPrivate(ctx, b, ignoreFile) {
+		if full := filepath.Join(b.Context, name); !isTracked(ctx, full) {
+			found["/"+name] = Leak{Name: name, IgnoreFile: ignoreFile, IsBackup: isManifest(full)}
+		}
+	}
+	return found
 }
 
 // followLinks returns the paths under which a walk of dir finds some files.

@@ -129,3 +129,14 @@ func TestPrivateFilesComeFromASibling(t *testing.T) {
 		}
 	}
 }
+
+func TestPrivateFilesComeFromANamedContext(t *testing.T) {
+	for ignored, want := range map[string]int{"": 1, ".env": 0} {
+		sources := writeContext(t, map[string]string{".dockerignore": ignored}).Context
+		b := writeContext(t, map[string]string{"Dockerfile": "FROM x\nCOPY --from=src . /app"})
+		b.Flags = append(b.Flags, "--build-context=src="+sources)
+		if got := mustFindLeaks(t, b).Files; len(got) != want || want > 0 && filepath.Dir(got[0].IgnoreFile) != sources {
+			t.Errorf("with %q ignored: got %v, want %d of that context's", ignored, got, want)
+		}
+	}
+}

@@ -25,11 +25,12 @@ type Flags struct {
 	SecretFiles  []string // full paths
 	SecretValues []string // of those that come from variables
 
-	contexts map[string]string
+	Directories map[string]string // the full paths of the named contexts on this machine
+	contexts    map[string]string
 }
 
 func readFlags(b docker.Build) Flags {
-	f := Flags{Arguments: map[string]string{}, contexts: map[string]string{}}
+	f := Flags{Arguments: map[string]string{}, Directories: map[string]string{}, contexts: map[string]string{}}
 	for i, arg := range b.Flags {
 		if !strings.HasPrefix(arg, "-") {
 			continue
@@ -51,6 +52,9 @@ func readFlags(b docker.Build) Flags {
 			}
 		case "--build-context":
 			f.contexts[Familiar(name)] = text
+			if info, err := os.Stat(fullPath(b, text)); err == nil && info.IsDir() {
+				f.Directories[Familiar(name)] = fullPath(b, text)
+			}
 		case "--secret":
 			f.addSecret(b, value)
 		case "--target":
