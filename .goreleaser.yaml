@@ -7,14 +7,7 @@ project_name: ringside
 
 env:
   - CGO_ENABLED=0
-  # Plans and commands wait for servers. Without inlining there, the binary is smaller.
-  - >-
-    GOFLAGS=-trimpath
-    -gcflags=ringside/actions/services/...=-l
-    -gcflags=ringside/actions/containers/...=-l
-    -gcflags=ringside/actions/changes=-l
-    -gcflags=ringside/views/.../cli=-l
-    -gcflags=ringside/views/command=-l
+  - GOFLAGS=-trimpath
 
 # In a clone without a remote, goreleaser reports the commit "none" and no date. The files
 # then get a fixed date, and the binary gets its commit from the go command.
