@@ -157,14 +157,19 @@ func againstLease(env *actions.Env, in cloud.Instance, set map[string]string) st
 	if s == nil {
 		return ""
 	}
+
+	ends := s.Ends.UTC().Format("2006-01-02 15:04 UTC")
+	isDoomed := s.Done || s.Deleting // only a later end takes that back
 	for k, v := range set {
 		until, _ := cloud.ParseUntil(v)
 		most := sandbox.LimitsOf(env.Fleet, s.Owner).Longest
 		switch k = strings.ToLower(k); {
 		case k == cloud.TagOwner && v != s.Owner:
 			return "whose owner cannot change; leave it out"
+		case k == cloud.TagUntil && isDoomed && !until.After(s.Ends):
+			return "which the next reap deletes; to keep it, choose an end later than " + ends
 		case k == cloud.TagUntil && until.Before(s.Ends):
-			return "whose end can only be made later than " + s.Ends.UTC().Format("2006-01-02 15:04 UTC") + "; to end it sooner, run: " + advice.Action("sandbox.done", s.Target()).String()
+			return "whose end can only be made later than " + ends + "; to end it sooner, run: " + advice.Action("sandbox.done", s.Target()).String()
 		case k == cloud.TagUntil && most > 0 && until.Sub(env.Now()) > most:
 			return "which " + s.Owner + " may keep for up to " + human.Span(most) + " from now; choose an earlier date"
 		}

@@ -135,6 +135,24 @@ func TestInstanceThatIsASandbox(t *testing.T) {
 	b.prints(t, "instances stop aws/b --dry-run", cli.ExitPlanned)
 }
 
+func TestExtendingADoneSandboxNeedsALaterEnd(t *testing.T) {
+	t.Parallel()
+	b, _ := threeClouds(t)
+	clouds := b.change
+	b.change = func(f *fleet.Fleet) {
+		clouds(f)
+		fleet.Templates.Set(f, fleet.Template{Name: "vm", Cloud: "aws", Image: "ami-1", Size: "t3.small"})
+	}
+	extend := "instances extend mine --yes --until " + time.Now().AddDate(0, 0, 5).Format(time.DateOnly)
+	b.prints(t, "sandbox up vm --name mine --yes", cli.ExitDone)
+	b.prints(t, extend, cli.ExitDone)
+	b.prints(t, "sandbox done mine --yes", cli.ExitDone)
+
+	b.prints(t, extend, cli.ExitUsage, "the next reap deletes")
+	b.prints(t, "instances extend mine --yes --for 1d", cli.ExitDone)
+	b.prints(t, "sandbox reap --yes", cli.ExitDone, "nothing to do")
+}
+
 func TestSandboxWithoutAnAddressSaysSo(t *testing.T) {
 	t.Parallel()
 	b, _ := threeClouds(t)
