@@ -191,9 +191,6 @@ func (e *ec2) tag(ctx context.Context, id string, tags map[string]string) error 
 
 func (e *ec2) create(ctx context.Context, r Request) (string, error) {
 	form := url.Values{"ImageId": {r.Image}, "InstanceType": {r.Size}, "MinCount": {"1"}, "MaxCount": {"1"}, "TagSpecification.1.ResourceType": {"instance"}}
-	if r.Token != "" { // EC2's list lags, so the search by name may have missed an earlier attempt
-		form.Set("ClientToken", fmt.Sprintf("%x", sha256.Sum256([]byte(r.Token+"/"+r.Name))))
-	}
 	if r.Network != "" {
 		form.Set("SubnetId", r.Network)
 	}
@@ -206,11 +203,32 @@ func (e *ec2) create(ctx context.Context, r Request) (string, error) {
 
 	r.Tags["Name"] = r.Name
 	addTags(form, "TagSpecification.1.", r.Tags, true)
-	var answer struct {
-		ID string `xml:"instancesSet>item>instanceId"`
+	return e.launch(ctx, form, r)
+}
+
+// launch sends a client token, since EC2's list lags and the search by name may have missed an
+// earlier attempt. The token of a terminated instance launches no other, so every caller goes
+// through the same series of tokens until one is not spent.
+func (e *ec2) launch(ctx context.Context, form url.Values, r Request) (string, error) {
+	const mostTokens = 10
+
+	seed := r.Token + "/" + r.Name
+	for tries := 1; ; tries++ {
+		if r.Token != "" {
+			form.Set("ClientToken", fmt.Sprintf("%x", sha256.Sum256([]byte(seed))))
+		}
+		var answer struct {
+			ID    string `xml:"instancesSet>item>instanceId"`
+			State string `xml:"instancesSet>item>instanceState>name"`
+		}
+		err := e.send(ctx, "RunInstances", form, &answer)
+
+		isSpent := r.Token != "" && (answer.State == "terminated" || is(err, NotFound))
+		if !isSpent || tries == mostTokens {
+			return answer.ID, err
+		}
+		seed += "/again"
 	}
-	err := e.send(ctx, "RunInstances", form, &answer)
-	return answer.ID, err
 }
 
 func (e *ec2) consoleLog(ctx context.Context, id string) (string, error) {

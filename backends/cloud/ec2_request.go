@@ -93,6 +93,8 @@ var ec2Troubles = map[string]reason{
 	"InvalidInstanceID.NotFound": {Trouble: NotFound},
 	"IncorrectInstanceState":     {Trouble: Conflict},
 	"IncorrectState":             {Trouble: Conflict},
+
+	"IdempotentInstanceTerminated": {Trouble: NotFound}, // the instance of a client token
 }
 
 func (k *awsLogin) post(ctx context.Context, body string, answer any) error {

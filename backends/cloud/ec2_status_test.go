@@ -77,3 +77,20 @@ func TestTheReferenceListsEveryIAMAction(t *testing.T) {
 		t.Errorf("the reference lists %v, want %v", listed, sent)
 	}
 }
+
+func TestAnAbortedLaunchCanBeRepeated(t *testing.T) {
+	t.Parallel()
+	r := start(t, lab.Options{Kind: EC2})
+	request := Request{Name: "box", Image: "ami-1", Size: "t3.small", Token: "run1"}
+	r.cloud.Set(lab.Faults{NoLaunch: "Client.VolumeLimitExceeded"})
+	aborted, err := r.Create(t.Context(), request)
+	must(t, err)
+	await(t, r.Client, aborted, Deleted)
+
+	r.cloud.Set(lab.Faults{})
+	id, err := r.Create(t.Context(), request)
+	if id == aborted || err != nil {
+		t.Fatalf("got %s, %v; want a new instance", id, err)
+	}
+	await(t, r.Client, id, Running)
+}
