@@ -11,11 +11,13 @@ import (
 // ec2Troubles is what Amazon reports of an instance. find returns the evidence, or "".
 var ec2Troubles = []struct {
 	id, several string
+	brief       string // follows the state in a list
 	find        func(cloud.Instance) string
 	do, command string
 }{
 	{
 		id:      "impaired",
+		brief:   "impaired",
 		several: "instances fail a status check",
 		find:    func(in cloud.Instance) string { return in.Impaired },
 		do:      "read its console: %s",
@@ -23,6 +25,7 @@ var ec2Troubles = []struct {
 	},
 	{
 		id:      "stopped",
+		brief:   "by Amazon",
 		several: "instances were stopped by Amazon",
 		find:    describeStopByAmazon,
 		do:      "start it again: %s",
@@ -30,11 +33,22 @@ var ec2Troubles = []struct {
 	},
 	{
 		id:      "retiring",
+		brief:   "retiring",
 		several: "instances are scheduled for retirement",
 		find:    func(in cloud.Instance) string { return in.Retires },
 		do:      "stop and start it before then, which moves it to other hardware: %s",
 		command: "instances stop",
 	},
+}
+
+// NameEC2Trouble returns a word or two for an EC2 instance's worst problem, or "".
+func NameEC2Trouble(in cloud.Instance) string {
+	for _, kind := range ec2Troubles {
+		if kind.find(in) != "" {
+			return kind.brief
+		}
+	}
+	return ""
 }
 
 func describeStopByAmazon(in cloud.Instance) string {

@@ -28,12 +28,20 @@ func (m *Machine) Sign(now time.Time) summary.Sign {
 		return summary.Bad
 	case m.Requested != "":
 		return summary.Busy
-	case m.Unowned(), impact.Overdue(m.Instance, now):
+	case m.Trouble() != "", m.Unowned(), impact.Overdue(m.Instance, now):
 		return summary.Warn
 	case m.State == cloud.Running:
 		return summary.Good
 	}
 	return summary.Off
+}
+
+// Trouble names a problem that the state does not show, or returns "".
+func (m *Machine) Trouble() string {
+	if m.Kind != cloud.EC2 {
+		return ""
+	}
+	return impact.NameEC2Trouble(m.Instance)
 }
 
 var underWay = map[cloud.State]string{cloud.Running: "starting", cloud.Stopped: "stopping", cloud.Deleted: "deleting", cloud.Rebooted: "rebooting"}
@@ -133,7 +141,7 @@ func (s *Screen) kind() *lists.Kind[*Screen, *Machine] {
 				switch { // other state changes do not reorder rows
 				case m.Kind == Metal:
 					return 0
-				case m.State == cloud.Failed:
+				case m.State == cloud.Failed, m.Trouble() != "":
 					return 3
 				case m.Unowned(), impact.Overdue(m.Instance, s.snap.Now):
 					return 2

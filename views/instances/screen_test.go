@@ -14,6 +14,7 @@ import (
 	"ringside/keymap"
 	"ringside/views/screen"
 	"ringside/views/screen/screentest"
+	"ringside/views/screen/summary"
 )
 
 type robot struct{ screentest.Robot[*robot] }
@@ -164,5 +165,25 @@ func BenchmarkKey(b *testing.B) {
 		s.Refresh(snap)
 		s.Do([]keymap.ID{keymap.Down, keymap.Up}[i/40%2])
 		s.View()
+	}
+}
+
+func TestEC2TroubleHasASign(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		in   cloud.Instance
+		want summary.Sign
+	}{
+		{cloud.Instance{State: cloud.Running}, summary.Good},
+		{cloud.Instance{State: cloud.Running, Impaired: "fails its system status check"}, summary.Warn},
+		{cloud.Instance{State: cloud.Running, Retires: "Amazon retires it"}, summary.Warn},
+		{cloud.Instance{State: cloud.Stopped, Fault: "Server.ScheduledStop"}, summary.Warn},
+		{cloud.Instance{State: cloud.Stopped, Fault: "Server.SpotInstanceShutdown"}, summary.Off},
+	} {
+		m := &Machine{Instance: c.in, Kind: cloud.EC2}
+		m.Owner = "shop"
+		if got := m.Sign(now); got != c.want {
+			t.Errorf("%s: got %v, want %v", m.Status(), got, c.want)
+		}
 	}
 }

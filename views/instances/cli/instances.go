@@ -241,6 +241,9 @@ func printMachines(a *cli.App, list []*instances.Machine, extra ...cli.Column[in
 			if r.Stale && !r.Read.IsZero() {
 				return cli.Cell{Text: r.m.Says() + " " + screen.Since(r.Read, now) + " ago", Style: cli.WarnStyle}
 			}
+			if trouble := r.m.Trouble(); trouble != "" {
+				return cli.Cell{Text: r.m.Says() + " (" + trouble + ")", Style: cli.WarnStyle}
+			}
 			return cli.Cell{Text: r.m.Says()}
 		}},
 		{Title: "SIZE", Drop: 1, Cell: cli.TextCell(func(r instanceRow) string { return r.Size })},
