@@ -72,7 +72,11 @@ func (b *planner) mayReapInstance(s *sandbox.Sandbox, it *item) bool {
 		}
 	}
 	if len(obstacles) > 0 {
-		return b.leaveAlone(s, obstacles[0].Text)
+		why := obstacles[0].Text
+		if it.Chore == sandbox.Delete { // whoever follows the advice must know that
+			why = "it is due for deletion, but " + why
+		}
+		return b.leaveAlone(s, why)
 	}
 
 	var losses []actions.Finding

@@ -26,9 +26,10 @@ func TestAReapLeavesLockedAndShelvedInstancesAlone(t *testing.T) {
 		w.cloud.Edit("shelved", func(m *labcloud.Machine) { m.Parked = "SHELVED_OFFLOADED" })
 		w.cloud.Edit("suspended", func(m *labcloud.Machine) { m.Parked = "SUSPENDED" })
 
+		login := map[string]string{cloud.OpenStack: " --os-cloud ", cloud.EC2: " --region "}[kind]
 		for range 2 {
 			w.add(4 * day)
-			contains(t, b.do(plans.ReapID), "note: left alone", unlock)
+			contains(t, b.do(plans.ReapID), "note: left alone", unlock, login)
 		}
 		if got, want := len(b.instances()), map[string]int{cloud.OpenStack: 2, cloud.EC2: 1}[kind]; got != want || !b.planned(plans.DropID).Refused() {
 			t.Errorf("%s: %d instances are left; want %d, and no override for their removal", kind, got, want)

@@ -54,7 +54,7 @@ func (r *Row) trouble() (text, do string, command *advice.Advice) {
 	case r.Shared && r.InUse() != nil:
 		return "deleted, except for parts in use", "a reap deletes the rest once it is no longer in use", nil
 	case isOver && r.Instance != nil && r.Instance.Locked:
-		return "has ended, but is locked", "ask " + r.Owner + ", then run: openstack server unlock " + r.Instance.ID, nil
+		return "has ended, but is locked", "ask " + r.Owner + ", then run: " + r.Instance.AdviseOpenStack("unlock"), nil
 	case isOver && hasFrozenLease(r.Sandbox):
 		return "has ended, and is " + r.Instance.Native, describeFrozenLease(r.Sandbox), advice.Action(DropID, r.Target())
 	case state == sandbox.Deleting:

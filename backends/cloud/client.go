@@ -209,6 +209,7 @@ func (c *Client) finish(in *Instance) (ended bool) {
 		}
 	}
 	in.Tags = tags
+	in.osCloud = c.Spec.OpenStack
 	in.Owner = cmp.Or(folded[TagOwner], folded[strings.ToLower(c.OwnerTag())])
 	in.Project = cmp.Or(folded[TagProject], in.Project, c.Spec.Name)
 	in.Until, _ = ParseUntil(folded[TagUntil])

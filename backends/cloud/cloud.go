@@ -89,6 +89,7 @@ type Instance struct {
 
 	task     string   // what nova is doing with it
 	borrowed []string // EC2's public addresses that are not elastic
+	osCloud  string   // its cloud's name in clouds.yaml
 	isSparse bool     // nova has left out its lock, or what becomes of a volume
 	stub     bool     // the cloud knows only that it exists
 	ran      Span     // its latest running period, if the cloud lists it; To is zero while it runs

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"ringside/backends/base/safe"
+	"ringside/backends/fleet/advice"
 )
 
 // Obstacle is a reason for which the cloud would refuse a verb. The zero value is none.
@@ -46,6 +47,15 @@ func (in Instance) RefusesTags() bool {
 	return slices.Contains([]string{"SHELVED", "SHELVED_OFFLOADED", "ERROR", "RESCUE", "VERIFY_RESIZE"}, in.Native)
 }
 
+// AdviseOpenStack returns the command with which OpenStack's own client applies a verb to the server.
+func (in Instance) AdviseOpenStack(verb string) string {
+	words := []string{"openstack", "server", verb, in.ID}
+	if in.osCloud != "" && in.osCloud != "envvars" {
+		words = append(words, "--os-cloud", in.osCloud)
+	}
+	return advice.Quote(words)
+}
+
 // tasksBeforeReset are those that a hard reboot may interrupt: ALLOW_REBOOT in nova's task_states.py.
 var tasksBeforeReset = []string{"", "rebooting", "reboot_pending", "reboot_started", "rebooting_hard", "resuming", "unpausing", "pausing", "suspending"}
 
@@ -55,9 +65,9 @@ func novaObstacle(v Verb, in Instance) Obstacle {
 	accepted[HardReboot] = slices.Contains([]string{"ACTIVE", "REBOOT", "HARD_REBOOT", "ERROR", "PAUSED", "SUSPENDED"}, in.Native)
 	switch {
 	case in.Locked:
-		return Obstacle{Why: "it is locked; to unlock it, run: openstack server unlock " + in.ID, Protected: true}
+		return Obstacle{Why: "it is locked; to unlock it, run: " + in.AdviseOpenStack("unlock"), Protected: true}
 	case in.Fault == faultHostDown && v != Delete:
-		return Obstacle{Why: "its compute node " + in.Host + " is down; bring that back, or run: openstack server evacuate " + in.ID}
+		return Obstacle{Why: "its compute node " + in.Host + " is down; bring that back, or run: " + in.AdviseOpenStack("evacuate")}
 	case v == HardReboot && !slices.Contains(tasksBeforeReset, in.task):
 		return Obstacle{Why: "OpenStack cannot reset a server during its task " + clean(in.task) + "; wait until that ends"}
 	case accepted[v], in.Requested == v.Goal():
