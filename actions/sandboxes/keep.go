@@ -10,6 +10,7 @@ import (
 	"ringside/backends/base/human"
 	"ringside/backends/cloud"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 	"ringside/backends/sandbox"
 )
 
@@ -61,6 +62,10 @@ var extend = verb{
 			}}}},
 	harmless: true,
 	plan: func(b *planner, s *sandbox.Sandbox, it *item) bool {
+		if s.Deleting && s.Instance != nil && s.Instance.Requested != cloud.Deleted {
+			keep := advice.Command("instances extend", s.Target().String()).With("for", "1d")
+			return b.say("deleting", actions.Warn, s, "it is marked for deletion; if it was restored, keep it with: %s", keep)
+		}
 		if s.Deleting {
 			return b.say("deleting", actions.Warn, s, "it is being deleted, so it cannot be extended")
 		}
