@@ -36,7 +36,7 @@ func (g Group) findFailingRequests(host *member, members []*member) string {
 	if g.Service != "" || !host.latest.AreFailing() || !hasSoundPeer {
 		return ""
 	}
-	return "a third or more of its visitors get server errors"
+	return "within the last minute, a third or more of its latest requests got server errors"
 }
 
 // findFailingSite says which page fails on a host although a peer serves it, or returns "". A health check

@@ -126,3 +126,14 @@ func TestAPeerWhoseVisitorsFailIsNoSpare(t *testing.T) {
 		}
 	}
 }
+
+func TestErrorsOnTheLastHostMakeNoSpareOfABrokenPeer(t *testing.T) {
+	s := newWebPair("web", 200, 404)
+	for host, errors := range map[string]int{"a": 12, "b": 0} {
+		s.store.Put(fleet.Reading{Source: RequestsSource(host), At: time.Now(), Facts: answers.LatestRequests{Total: 30, Errors: errors}})
+	}
+
+	if groups := s.groups(); groups.IsOut("a") || !groups.IsOut("b") {
+		t.Errorf("got %q, want only b out", groups[0].DescribeOut())
+	}
+}

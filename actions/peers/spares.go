@@ -34,12 +34,13 @@ func (v *View) Assess(g Group) Group {
 		return isVouchedFor
 	})
 
-	impaired := map[string]Absence{}
+	impaired, erring := map[string]Absence{}, map[string]Absence{}
 	for _, m := range members {
 		inPool, isVouchedFor := v.lookInPool(g, m, members)
 		lacksService := g.Service != "" && !m.isOffering(g.Service)
 		standsIdle := g.IsRole() && 2*offering >= len(members) && len(m.running) == 0
-		failingSite := cmp.Or(g.findFailingSite(m, members, hasBusyPeer), g.findFailingRequests(m, members))
+		failingSite := g.findFailingSite(m, members, hasBusyPeer)
+		failingRequests := g.findFailingRequests(m, members)
 
 		switch down := g.findDownDaemons(m); {
 		case m.absent == silent && isVouchedFor:
@@ -54,12 +55,19 @@ func (v *View) Assess(g Group) Group {
 			impaired[m.Name] = down
 		case failingSite != "":
 			impaired[m.Name] = Absence{Why: failingSite, BySite: true}
+		case failingRequests != "":
+			erring[m.Name] = Absence{Why: failingRequests, BySite: true}
 		}
 	}
 
 	// If each of the others lacks some daemon or site, they are all that users have.
 	if len(g.Out)+len(impaired) < len(members) {
 		maps.Copy(g.Out, impaired)
+	}
+
+	// Errors in a log weigh least: the last host that works may have them from its load.
+	if len(g.Out)+len(erring) < len(members) {
+		maps.Copy(g.Out, erring)
 	}
 	return g
 }
