@@ -32,11 +32,11 @@ func RequestsSource(host string) string { return "requests/" + host }
 
 // findFailingRequests is like findFailingSite, for the pages behind a front page that works.
 func (g Group) findFailingRequests(host *member, members []*member) string {
-	hasSoundPeer := slices.ContainsFunc(members, func(peer *member) bool { return peer.latest.AreSound() })
-	if g.Service != "" || !host.latest.AreFailing() || !hasSoundPeer {
+	doesBetter := func(peer *member) bool { return host.latest.FailBeside(peer.latest) }
+	if g.Service != "" || !slices.ContainsFunc(members, doesBetter) {
 		return ""
 	}
-	return "within the last minute, a third or more of its latest requests got server errors"
+	return "within the last minute, its visitors got errors on pages that work on a peer"
 }
 
 // findFailingSite says which page fails on a host although a peer serves it, or returns "". A health check

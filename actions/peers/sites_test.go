@@ -119,7 +119,7 @@ func TestAPeerWhoseVisitorsFailIsNoSpare(t *testing.T) {
 	for errors, want := range map[[2]int]bool{{0, 20}: true, {1, 5}: false, {8, 12}: false} {
 		s := newWebPair("web", 200, 200)
 		for i, host := range []string{"a", "b"} {
-			s.store.Put(fleet.Reading{Source: RequestsSource(host), At: time.Now(), Facts: answers.LatestRequests{Total: 30, Errors: errors[i]}})
+			s.store.Put(fleet.Reading{Source: RequestsSource(host), At: time.Now(), Facts: answers.LatestRequests{1: {Total: 30, Failed: errors[i]}}})
 		}
 		if got := s.groups().IsOut("b"); got != want {
 			t.Errorf("with %v errors of 30: got %t, want %t", errors, got, want)
@@ -130,7 +130,7 @@ func TestAPeerWhoseVisitorsFailIsNoSpare(t *testing.T) {
 func TestErrorsOnTheLastHostMakeNoSpareOfABrokenPeer(t *testing.T) {
 	s := newWebPair("web", 200, 404)
 	for host, errors := range map[string]int{"a": 12, "b": 0} {
-		s.store.Put(fleet.Reading{Source: RequestsSource(host), At: time.Now(), Facts: answers.LatestRequests{Total: 30, Errors: errors}})
+		s.store.Put(fleet.Reading{Source: RequestsSource(host), At: time.Now(), Facts: answers.LatestRequests{1: {Total: 30, Failed: errors}}})
 	}
 
 	if groups := s.groups(); groups.IsOut("a") || !groups.IsOut("b") {

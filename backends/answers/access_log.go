@@ -30,7 +30,6 @@ type LogReading struct {
 	End    Mark
 	Denied bool
 	Requests
-	Latest LatestRequests
 }
 
 // Requests counts those for pages that worked before. Any status from 400 on is a failure: a refusal
@@ -49,50 +48,22 @@ type Requests struct {
 var countRequests string
 
 // ReadLogs returns a reading for each query. Only counts leave the host.
-func ReadLogs(ctx context.Context, h Shell, queries []LogQuery) ([]LogReading, error) {
+func ReadLogs(ctx context.Context, h Shell, queries []LogQuery) (readings []LogReading, _ error) {
 	var args []string
 	for _, q := range queries {
 		args = append(args, q.File, fmt.Sprint(q.Before.Inode), fmt.Sprint(q.Before.Size), fmt.Sprint(q.From.Inode), fmt.Sprint(q.From.Size))
 	}
-	return countInLogs(ctx, h, len(queries), args)
-}
-
-// LatestRequests counts up to 30 of the last minute in each log, for any page.
-type LatestRequests struct{ Total, Errors int }
-
-// AreFailing reports whether a third of them have got a server's error.
-func (r LatestRequests) AreFailing() bool { return r.Total >= fewest && 3*r.Errors >= r.Total }
-
-// AreSound reports whether hardly any have.
-func (r LatestRequests) AreSound() bool { return r.Total >= fewest && 15*r.Errors <= r.Total }
-
-// ReadLatestRequests must follow a request to the sites. It leaves out the logs that it cannot read.
-func ReadLatestRequests(ctx context.Context, h Shell, files []string) (all LatestRequests) {
-	var args []string
-	for _, file := range files {
-		args = append(args, file, "latest", "0", "0", "0")
-	}
-
-	readings, _ := countInLogs(ctx, h, len(files), args)
-	for _, r := range readings {
-		all.Total += r.Latest.Total
-		all.Errors += r.Latest.Errors
-	}
-	return all
-}
-
-func countInLogs(ctx context.Context, h Shell, logs int, args []string) (readings []LogReading, _ error) {
 	out, err := runScript(ctx, h, "web-logs", countRequests, args...)
 
 	for line := range strings.Lines(out) {
 		var r LogReading
-		if _, err := fmt.Sscan(line, &r.End.Inode, &r.End.Size, &r.Earlier, &r.EarlierErrors, &r.Total, &r.Errors, &r.SinceError, &r.Refused, &r.SinceRefusal, &r.OnDeadPage, &r.Latest.Total, &r.Latest.Errors); err != nil {
+		if _, err := fmt.Sscan(line, &r.End.Inode, &r.End.Size, &r.Earlier, &r.EarlierErrors, &r.Total, &r.Errors, &r.SinceError, &r.Refused, &r.SinceRefusal, &r.OnDeadPage); err != nil {
 			r = LogReading{Denied: line == "denied\n"}
 		}
 		readings = append(readings, r)
 	}
-	if err != nil || len(readings) != logs {
-		return make([]LogReading, logs), cmp.Or(err, errors.New("the host did not count them"))
+	if err != nil || len(readings) != len(queries) {
+		return make([]LogReading, len(queries)), cmp.Or(err, errors.New("the host did not count them"))
 	}
 	return readings, nil
 }

@@ -1,7 +1,7 @@
 # Counts the requests in access logs. It only reads, and prints no path and no address.
 # Arguments, for each log: its file, then the inode and size before the run, then those from which to count.
-# With "latest" for the first inode, it reads the end of the log.
 # For each, it prints its inode, its size and the fields of Requests; or "missing", or "denied".
+# With "latest" for the first inode, it reads the end of the log, and adds CHECKSUM:TOTAL:FAILED for each page.
 export LC_ALL=C
 most=1000000
 
@@ -25,7 +25,7 @@ between() {
 # Any status from 400 on is a failure. Those that crawlers and rate limits cause too are counted apart, as
 # refusals, and only on pages where they were rare.
 count() {
-	awk '
+	awk -v mode="$1" '
 	function found(pattern) {
 		if (!match($0, pattern)) return 0
 		hit = substr($0, RSTART, RLENGTH)
@@ -34,6 +34,25 @@ count() {
 	function secondOfDay() {
 		if (found("\"ts\":[0-9]+")) return substr(hit, 6) % 86400
 		if (found("[:T ][0-9][0-9]:[0-9][0-9]:[0-9][0-9]")) return substr(hit, 2, 2) * 3600 + substr(hit, 5, 2) * 60 + substr(hit, 8, 2)
+	}
+	function checksum(text,   at, sum) {
+		for (at = 1; at <= length(text); at++) sum = (sum * 31 + index("/.-_0abcdefghijklmnopqrstuvwxyz", tolower(substr(text, at, 1)))) % 9973
+		return sum
+	}
+	# Our own request tells the time. Failures count until their page has worked three times in a row.
+	# 404 and 503 count only on a page that has not worked for a minute.
+	function listLatest(   at, name, code, isRefusal, taken, worked, totals, faults, list) {
+		for (at = lines; at > 0 && asked && (asked - lineSecond[at] + 86410) % 86400 <= 70; at--)
+			if (lineStatus[at] < 400) worked[linePage[at]] = 1
+		for (; lines > at && taken < 60; lines--) {
+			name = linePage[lines]; code = lineStatus[lines]
+			isRefusal = code >= 400 && (code < 500 || code == 503)
+			if (isRefusal && (name in worked || (code != 404 && code != 503))) continue
+			taken++
+			if (++totals[name] <= 3 || faults[name]) faults[name] += code >= 400
+		}
+		for (name in totals) list = list " " checksum(name) ":" totals[name] ":" faults[name]
+		return list
 	}
 	$0 == "after" { after = 1; next }
 	/["{|]ringside["}|]/ { asked = secondOfDay(); next }
@@ -49,6 +68,7 @@ count() {
 		gsub(/[0-9a-f-]*[0-9][0-9a-f-]*/, "0", page)
 		failed = status >= 400
 	}
+	mode == "latest" { linePage[++lines] = page; lineStatus[lines] = status; lineSecond[lines] = secondOfDay(); next }
 	failed && (status < 500 || status == 503) {
 		if (!after) { refusals[page]++; goodInRow[page] = 0 }
 		else if (credit[page] > 0 && refusals[page] * 5 < served[page]) { refused++; failedOn[page]++; sinceRefusal = 0 }
@@ -78,10 +98,7 @@ count() {
 		# An outage that had ended is no baseline: it was severe, or ten more errors were due since.
 		wasSevere = earlierErrors * 4 > earlier && clean >= 12
 		if (wasSevere || clean * earlierErrors > 10 * earlier) { earlier = clean; earlierErrors = 0 }
-		# Our own request tells the time. Errors count only while they last.
-		for (i = n; i > 0 && asked && latest < 30 && (asked - seconds[i] + 86410) % 86400 <= 70; i--)
-			if (++latest <= 8 || latestErrors) latestErrors += failures[i]
-		print earlier + 0, earlierErrors + 0, total + 0, errors + 0, since + 0, refused + 0, sinceRefusal + 0, dead + 0, latest + 0, latestErrors + 0
+		print earlier + 0, earlierErrors + 0, total + 0, errors + 0, since + 0, refused + 0, sinceRefusal + 0, dead + 0, listLatest()
 	}'
 }
 
@@ -89,13 +106,13 @@ while [ $# -ge 5 ]; do
 	if [ -f "$1" ] && [ -r "$1" ] && end=$(stat -Lc '%i %s' "$1"); then
 		printf '%s ' "$end"
 		if [ "$2" = latest ]; then
-			tail -n 200 "$1"
+			tail -n 1000 "$1"
 		elif [ "$2" != 0 ]; then
 			! marked "$1" "$2" "$3" || between "$old" 0 "$3"
 			printf '\nafter\n'
 			if marked "$1" "$4" "$5"; then between "$old" "$5" "$(stat -Lc %s "$old")"; fi
 			[ "$old" = "$1" ] || between "$1" 0 "${end#* }"
-		fi | count
+		fi | count "$2"
 	elif [ -f "$1" ] || { [ -d "${1%/*}" ] && [ ! -x "${1%/*}" ]; }; then
 		echo denied
 	else

@@ -149,3 +149,37 @@ func TestTheOfferedCommandListsFailingPaths(t *testing.T) {
 		}
 	}
 }
+
+func TestLatestRequestsAreComparedByPage(t *testing.T) {
+	for name, format := range logFormats {
+		visits := func(times int, page string, status int) string {
+			return strings.Repeat(fmt.Sprintf(format+"\n", page, status, "curl"), times)
+		}
+		read := func(log string) LatestRequests {
+			file := filepath.Join(t.TempDir(), "access.log")
+			log = visits(10, "/", 200) + log + fmt.Sprintf(format+"\n", "/", 200, "ringside")
+			if err := os.WriteFile(file, []byte(log), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			return ReadLatestRequests(t.Context(), &thisMachine{}, []string{file})
+		}
+
+		peer := read(visits(20, "/item/1", 200))
+		for _, c := range []struct {
+			what, log string
+			fails     bool
+		}{
+			{"errors", visits(5, "/item/2", 200) + visits(20, "/item/2", 500), true},
+			{"maintenance", visits(20, "/item/2", 503), true},
+			{"lost routes", visits(20, "/item/2", 404), true},
+			{"a repair", visits(20, "/item/2", 500) + visits(3, "/item/2", 200), false},
+			{"a rate limit", visits(1, "/item/2", 200) + visits(200, "/item/2", 503), false},
+			{"a crawler that finds a bug", visits(24, "/bug", 500), false},
+			{"a scanner", visits(40, "/.env", 404), false},
+		} {
+			if got := read(c.log); got.FailBeside(peer) != c.fails {
+				t.Errorf("%s, %s: got %v beside %v, want failing: %t", name, c.what, got, peer, c.fails)
+			}
+		}
+	}
+}
