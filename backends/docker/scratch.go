@@ -10,6 +10,8 @@ import (
 	"github.com/moby/moby/api/types/container"
 	"github.com/moby/moby/api/types/network"
 	"github.com/moby/moby/client"
+
+	"ringside/backends/base/retry"
 )
 
 const scratchPrefix = "ringside-scratch-"
@@ -45,12 +47,24 @@ func (e *Engine) WithScratch(ctx context.Context, name string, s Spec, use func(
 	return use(id)
 }
 
-// RemoveScratch removes the container that a killed WithScratch has left, if there is one.
+// RemoveScratch removes the container that a killed WithScratch has left, if there is one. It returns
+// once the name is free: a watchdog may be in the middle of the same removal.
 func (e *Engine) RemoveScratch(ctx context.Context, name string) error {
-	if err := e.Remove(ctx, scratchPrefix+name, true, true); !IsNotFound(err) {
-		return err
+	ctx, cancel := context.WithTimeout(ctx, scratchLimit)
+	defer cancel()
+
+	for {
+		err := e.Remove(ctx, scratchPrefix+name, true, true)
+		if IsNotFound(err) {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		if err := retry.Sleep(ctx, 100*time.Millisecond); err != nil {
+			return fmt.Errorf("%s is still being removed: %w", scratchPrefix+name, err)
+		}
 	}
-	return nil
 }
 
 // StartScratch is Start for a container of WithScratch.
