@@ -196,7 +196,7 @@ func (n nights) restoreLastNight() {
 
 func TestRealSiteInPlaceWithoutRoom(t *testing.T) {
 	b := startShape(t, "mastodon")
-	b.onServer("cp -a /srv/ops /srv/was; mount -t tmpfs -o size=500m small /srv/ops; cp -a /srv/was/. /srv/ops")
+	b.onServer("mkdir /srv/ringside; mount -t tmpfs -o size=500m small /srv/ringside")
 	b.initShape("--route /streaming=streaming:4000")
 	b.shell(deployInPlace)
 	b.addRow()
@@ -204,7 +204,7 @@ func TestRealSiteInPlaceWithoutRoom(t *testing.T) {
 	b.shell(deployInPlace)
 
 	const starts = "docker ps -q | xargs docker inspect -f '{{.Name}} {{.State.StartedAt}}'"
-	before := b.onServer(leaveFree("/srv/ops", 20) + "; " + starts)
+	before := b.onServer(leaveFree("/srv/ringside", 20) + "; " + starts)
 	b.setVersion(1)
 	b.expect("! ringside deploy shop --swap --yes --accept compose/older", "add --without-saving")
 	b.expect("! ringside rollback shop --with-data --yes --reason test", "leave out --with-data")
