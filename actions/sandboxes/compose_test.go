@@ -131,7 +131,7 @@ func settings(c container.InspectResponse, project string) map[string]any {
 	}
 	for name, ep := range c.NetworkSettings.Networks {
 		for _, alias := range slices.Concat(ep.Aliases, ep.Links, []string{""}) {
-			if !strings.HasPrefix(c.ID, alias) && "/"+alias != c.Name && !strings.HasPrefix(alias, "shop-web") && alias != project+"-web-1" || alias == "" {
+			if alias != c.ID[:12] && "/"+alias != c.Name && !strings.HasPrefix(alias, "shop-web") && alias != project+"-web-1" || alias == "" {
 				networks = append(networks, name+" "+alias)
 			}
 		}
