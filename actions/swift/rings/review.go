@@ -57,7 +57,7 @@ func (s *liveSite) review(ctx context.Context, l *swift.Outlook, order *advice.A
 	files, err := s.readFiles(ctx)
 	on := s.newStage(ctx, files, l)
 	findings := slices.Concat(refuse("builders", cmp.Or(s.checkBuilders(l.Now), err)), s.reviewDeployed(ctx, l.Now))
-	if hasRefusal(findings) {
+	if hasRefusal(findings) && s.Action == Add { // its advice on dead disks needs the builders
 		return findings
 	}
 
