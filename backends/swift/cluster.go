@@ -265,6 +265,7 @@ func (c *Cluster) inspectAndClose(ctx context.Context, q Question, report func(f
 	err := c.newInspector(report).answer(ctx, q)
 	if err == nil && c.spec.Rings.SSH == "" && c.rings.heardMore() { // identify the ring versions that nodes reported
 		_, err = c.rings.read(ctx, report)
+		c.remember() // so that the next reading need not search the backups
 	}
 	return err
 }

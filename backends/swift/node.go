@@ -75,6 +75,8 @@ type node struct {
 	wake    chan struct{} // signals that any due checks should run
 	looked  atomic.Bool
 
+	skipsStatistics bool // only its servers and disks are read
+
 	// Owned by the watch goroutine.
 	facts   Node // reported as shallow copies, so referenced data is never modified
 	port    int  // the port that last answered
@@ -174,7 +176,7 @@ func (n *node) sweep(ctx context.Context) (time.Duration, error) {
 	defer leave()
 	stalled := false // after one disk timeout, other disk checks wait for the next sweep
 	for i, c := range checks {
-		if !p.has(c.kind) || c.ec && !p.ec || c.looked && !n.looked.Load() {
+		if !n.needs(p, c) {
 			continue
 		}
 		if time.Now().Before(n.due[i]) || stalled && c.disks {
@@ -201,6 +203,13 @@ func (n *node) sweep(ctx context.Context) (time.Duration, error) {
 	}
 	n.facts.Servers = n.serversOf(p)
 	return n.nextDue(p), nil
+}
+
+// needs reports whether a check is made of this node at all.
+func (n *node) needs(p *place, c check) bool {
+	applies := p.has(c.kind) && (!c.ec || p.ec)
+	isWanted := (!c.looked || n.looked.Load()) && (c.disks || !n.skipsStatistics)
+	return applies && isWanted
 }
 
 // If a server has not answered after the timeout divided by doubt, the node's other servers
@@ -395,7 +404,7 @@ func (n *node) serversOf(p *place) []Server {
 func (n *node) nextDue(p *place) time.Duration {
 	next := time.Now().Add(pace(livenessEvery))
 	for i, c := range checks {
-		if p.has(c.kind) && (!c.ec || p.ec) && (!c.looked || n.looked.Load()) && n.due[i].Before(next) {
+		if n.needs(p, c) && n.due[i].Before(next) {
 			next = n.due[i]
 		}
 	}

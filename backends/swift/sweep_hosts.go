@@ -9,8 +9,8 @@ import (
 	"ringside/backends/fleet"
 )
 
-// SweepHosts reads the rings, and the nodes and proxies on some hosts. Unlike Sweep, it does not
-// wait for a node that hangs elsewhere, and leaves the nodes' history alone.
+// SweepHosts reads the rings, and which proxies, servers and disks work on some hosts. Unlike Sweep,
+// it does not wait for a node that hangs elsewhere, and leaves the nodes' statistics and history alone.
 func (c *Cluster) SweepHosts(ctx context.Context, hosts []string, report func(fleet.Reading)) {
 	c = c.forOneReading()
 	defer c.close()
@@ -31,6 +31,7 @@ func (c *Cluster) SweepHosts(ctx context.Context, hosts []string, report func(fl
 	for _, p := range rings.places(c.spec) {
 		if p.isOn(hosts, hostAt) {
 			n := c.newNode(p)
+			n.skipsStatistics = true
 			wg.Go(c.Name()+" node", func() { n.read(ctx, report) })
 		}
 	}
