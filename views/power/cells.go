@@ -39,7 +39,7 @@ var columns = []lists.Column[*Screen, *item]{
 		return kit.Cell{Text: strings.Join(it.Facts.Faults, ", "), Style: s.look.Theme.Warn}
 	}},
 	{Column: kit.Column{Title: "BMC", Min: 24, Want: 32, Priority: 7}, Cell: func(s *Screen, it *item) kit.Cell {
-		return kit.Cell{Text: it.bmcAddress(), Style: s.look.Theme.Dim}
+		return kit.Cell{Text: it.bmcAddress()}
 	}},
 }
 
@@ -131,5 +131,5 @@ func driverCell(s *Screen, it *item) kit.Cell {
 	case it.Facts.Insecure != "":
 		return kit.Cell{Text: s.look.Theme.Glyph.Warn + " " + it.Facts.Driver, Style: s.look.Theme.Warn} // the footer gives the reason
 	}
-	return kit.Cell{Text: it.Facts.Driver, Style: s.look.Theme.Dim}
+	return kit.Cell{Text: it.Facts.Driver}
 }
