@@ -108,7 +108,7 @@ func whyNotBeside(c, twin *docker.Container) string {
 	if !related(c, twin) {
 		return "would corrupt the database of " + twin.Name + ": both would serve the same files"
 	}
-	return "cannot run beside " + twin.Name + ", its copy from a recreate on the same volumes"
+	return "cannot run beside " + twin.Name + ": one replaced the other in an update, and both use the same volumes"
 }
 
 // rivalOf returns a rival of c for which runs reports true, or nil. A spare gives way to any twin. Other

@@ -35,7 +35,7 @@ var identify = act{
 	do:     func(ctx context.Context, j *job) error { return j.light(ctx, !j.params.Dark) },
 	undo:   func(ctx context.Context, j *job) error { return j.light(ctx, false) },
 	keep:   func(p params) bool { return p.Dark },
-	final:  "Ringside cannot tell who turned the light on",
+	final:  "Ringside does not turn a light on again, because it cannot tell who had turned it on",
 }
 
 // shines reports whether the light is in the desired state. If the BMC does not report it,

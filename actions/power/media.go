@@ -27,7 +27,7 @@ var media = act{
 	args: []actions.Arg{
 		{Name: "image", Check: checkImage, Help: "URL of an ISO image that the BMC can reach", Suggest: func(*actions.Env, []fleet.Target) string { return "" }},
 		{Name: "boot", Flag: true, Default: "false", Check: checkBool, Help: "power-cycle the host, and boot from the image once"},
-		{Name: "eject", Flag: true, Default: "false", Check: checkBool, Help: "eject; with boot and wait, once the host is back"},
+		{Name: "eject", Flag: true, Default: "false", Check: checkBool, Help: "eject the image; if you also boot from it and wait, eject it when the host is back"},
 		timeoutArg, waitArg,
 	},
 	parse: parseMedia, read: readMedia, notes: mediaNotes, lane: mediaSteps, next: reboot.next,

@@ -236,7 +236,7 @@ type particular struct{ why, hint string }
 var (
 	partial = &particular{"it only accepts images with all their platforms",
 		`remove "platforms:" from the sync, or set validation.manifests.indexes.platforms on the registry (Distribution 3)`}
-	linked = &particular{"it does not accept images whose layers have URLs", "distribution can allow it with validation.manifests.urls.allow"}
+	linked = &particular{"it does not accept images whose layers have URLs", "set validation.manifests.urls.allow on the registry (Distribution)"}
 	old    = &particular{"it does not accept the image format used before Docker 1.10", "push the image again with a newer Docker"}
 )
 

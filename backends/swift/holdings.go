@@ -136,7 +136,7 @@ func (c *Cluster) readHoldings(ctx context.Context, host string, request holding
 	return parseHoldings(out, time.Now())
 }
 
-var errHoldings = errors.New("the list of its partitions is incomplete")
+var errHoldings = errors.New("the node's answer with the list of its partitions was cut off or invalid")
 
 func parseHoldings(out []byte, now time.Time) (*holdings, error) {
 	h := &holdings{sums: map[string]string{}, arrived: map[string]time.Time{}, disks: map[string]*diskHoldings{}}

@@ -101,7 +101,7 @@ again after --for, if it spreads, or if a warning turns critical.`,
 		env := a.Env(f, func() *watch.State { return snap.State }, "command")
 		list, unknown := chooseProblems(snap, args)
 		if unknown != nil {
-			return cli.Usagef("nothing was acknowledged: %q has no problem now, or is ambiguous; %s lists the subjects", unknown[0], advice.Command("status"))
+			return cli.Usagef("nothing was acknowledged: %q has no problem now, or matches several targets; %s lists the targets that have problems", unknown[0], advice.Command("status"))
 		}
 
 		now := env.Now()

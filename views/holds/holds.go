@@ -144,7 +144,7 @@ func describeAck(a actions.Ack, problems []impact.Problem) string {
 		case p.Severity == impact.Critical && !a.Critical:
 			return "now critical, so reported again: " + p.Text
 		default:
-			return "reported, as it also affects other targets: " + p.Text
+			return "still shown, since it affects other targets too: " + p.Text
 		}
 	}
 	return "not reported now: " + a.Text

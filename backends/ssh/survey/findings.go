@@ -161,7 +161,7 @@ func (u Unit) describeFreeze(level Level) Finding {
 
 // down describes a unit that is not up.
 func (u Unit) down(h fleet.Host) Finding {
-	f := Finding{Kind: KindUnit, Key: u.Name + "/stopped", Unit: u.Name, Level: Critical, Text: u.Name + " is stopped", Do: "put the host on hold if that is intended, or start it"}
+	f := Finding{Kind: KindUnit, Key: u.Name + "/stopped", Unit: u.Name, Level: Critical, Text: u.Name + " is stopped", Do: "start the unit; if the stop is intended, put the host on hold"}
 	const journal = "see why"
 	switch {
 	case u.Load == "not-found": // a hold must not hide this
