@@ -42,7 +42,7 @@ func (x Strategy) newPlanner(ctx context.Context, env *actions.Env, s fleet.Serv
 		return nil, err
 	}
 
-	l.present = services.NowWithin(ctx, env, l.world, s, askLimit)
+	l.awaitTraefik(ctx, func() services.Present { return services.NowWithin(ctx, env, l.world, s, askLimit) })
 	if err := l.present.EngineErr(s.Engines[0]); err != nil {
 		return nil, fmt.Errorf("nothing was changed: %w", err)
 	}

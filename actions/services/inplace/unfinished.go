@@ -6,8 +6,10 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"time"
 
 	"ringside/actions"
+	"ringside/actions/impact"
 	"ringside/actions/services"
 	"ringside/actions/services/record"
 	"ringside/backends/base/human"
@@ -51,6 +53,24 @@ func (now state) hasOpened(s fleet.Service, routed fleet.Colour) bool {
 		return m.Late && !m.Job && !slices.ContainsFunc(now.containersOf(m.Name), services.IsActive)
 	}
 	return routed == c.Colour && !slices.ContainsFunc(now.membersOf(c.To), awaitsStart)
+}
+
+// loadLimit is how long a plan waits for Traefik to load its file. Traefik itself waits 2 s between changes.
+const loadLimit = 10 * time.Second
+
+// awaitTraefik reads the present. A run that died in its switch may have written a file that Traefik is about
+// to load, and that decides whether its release has opened. A rollback needs no answer to that, and never waits.
+func (l *planner) awaitTraefik(ctx context.Context, read func() services.Present) {
+	limited, cancel := context.WithTimeout(ctx, loadLimit)
+	defer cancel()
+
+	isLoading := func(p impact.ProxyState) bool { return p.Kind == "traefik" && p.View != nil && !p.View.Agrees() }
+	pause := retry.Backoff{Max: time.Second}
+
+	l.present = read()
+	for !l.Back && slices.ContainsFunc(l.present.Proxies, isLoading) && pause.Wait(limited) {
+		l.present = read()
+	}
 }
 
 func (now state) membersOf(release string) []record.Member {

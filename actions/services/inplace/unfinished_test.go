@@ -4,12 +4,16 @@ import (
 	"cmp"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"ringside/actions"
 	"ringside/actions/impact"
+	"ringside/actions/services"
 	"ringside/actions/services/record"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
+	"ringside/backends/traffic"
 )
 
 var shop = fleet.Service{Name: "shop", Compose: fleet.Compose{Service: "app"}}
@@ -62,6 +66,37 @@ func TestADeploySaysHowItEndsAnUnfinishedChange(t *testing.T) {
 		if blocked := actions.HasFinding(l.Findings, "job/unfinished"); !strings.Contains(says, c.says) || blocked != c.blocked {
 			t.Errorf("%s: got %q and %v; want %q, and a block: %t", name, says, l.Findings, c.says, c.blocked)
 		}
+	}
+}
+
+func TestADeployWaitsUntilTraefikHasLoadedAKilledSwitch(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		loadsAfter time.Duration
+		isRollback bool
+		want       fleet.Colour
+	}{
+		"it loads the file": {loadsAfter: 2 * time.Second, want: fleet.Green},
+		"it never does":     {loadsAfter: time.Hour, want: fleet.Blue},
+		"a rollback":        {loadsAfter: time.Millisecond, isRollback: true, want: fleet.Blue},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var l planner
+			l.Back = c.isRollback
+			written := time.Now()
+
+			l.awaitTraefik(t.Context(), func() (now services.Present) {
+				now.Live = fleet.Blue
+				if time.Since(written) >= c.loadsAfter {
+					now.Live = fleet.Green
+				}
+				now.Proxies = []impact.ProxyState{{Kind: "traefik", View: &traffic.View{Keeps: true, Kept: fleet.Green, Live: now.Live}}}
+				return now
+			})
+			if l.present.Live != c.want {
+				t.Errorf("%s: the plan starts from %s, want %s", name, l.present.Live, c.want)
+			}
+		})
 	}
 }
 
