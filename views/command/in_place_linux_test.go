@@ -74,7 +74,7 @@ func TestRealSiteInPlace(t *testing.T) {
 		upgrades          bool
 	}{
 		{name: "mastodon", flags: "--route /streaming=streaming:4000", ask: visitSite + "streaming/", answer: "stream %d", byDefault: true},
-		{name: "ghost", ask: visitSite + "edition", answer: "edition %d", byDefault: true},
+		{name: "ghost", flags: "--dir caddy=ship", ask: visitSite + "edition", answer: "edition %d", byDefault: true},
 		{name: "gitea", ask: "ssh ops@server 'docker port gitea 22 | grep -q :222 && docker exec gitea env'", answer: "VERSION=%d", staysOpen: true},
 		{name: "laravel", edit: "s/service: web/&, disposable: [assets]/", ask: visitSite + "edition", answer: "edition %d"},
 		{name: "nextcloud", ask: "ringside services exec shop --role cron --yes -- env", answer: "VERSION=%d", upgrades: true},
