@@ -207,7 +207,7 @@ func TestRealSiteAdoptedInPlace(t *testing.T) {
 	b.shell("tar -C .. -c shop | ssh ops@server 'tar -x && cd shop && docker compose up -d'")
 	b.expect(visitSite+" --retry-all-errors --retry 30", "version 1")
 	b.addRow()
-	b.initShape("")
+	b.initShape("--dir caddy=ship")
 
 	b.expect("echo VERSION=0 >.env; ! "+deployInPlace, "is downgraded from 1 to 0")
 	b.expect("sed -i.whole s/XDG_DATA_HOME/OTHER/ compose.yaml; ! "+deployInPlace, "loses variables that the live release has: XDG_DATA_HOME")
@@ -250,7 +250,7 @@ END`)
 		b.expect("curl -fs https://shop.example/{,gone,upload,data/item,data/applied} | xargs", want)
 	}
 
-	b.initShape("--strategy blue-green")
+	b.initShape("--strategy blue-green --dir public=ship")
 	b.shell(deployInPlace)
 	inApp("echo photo >/www/upload; echo item >/www/data/item")
 	b.shell("rm public/gone; echo 'edition 2' >public/index.html; echo two >sql/2; " + deployInPlace)
