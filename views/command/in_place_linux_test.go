@@ -146,7 +146,8 @@ func (b bareServers) interrupt(words, command string) (run string) {
 	b.Helper()
 	return b.shell(`: >../log; ringside deploy shop --swap --yes --reason test >../log 2>&1 & pid=$!
 until grep -q '` + words + `' ../log; do kill -0 $pid || { cat ../log; exit 1; }; sleep 0.02; done
-sleep 0.3; { ` + command + `; wait; } >/dev/null 2>&1
+exec 2>/dev/null # bash may report the kill at any later time
+sleep 0.3; { ` + command + `; wait; } >/dev/null
 ringside services history shop -o json | grep -om1 '"run": *"[^"]*' | head -n 1 | cut -d'"' -f4`)
 }
 
