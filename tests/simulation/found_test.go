@@ -298,7 +298,7 @@ var found = map[string]string{
 		aoi$ ringside swap web # kill-after 7
 		aoi$ ringside deploy web bad-pages --contract-migration
 		aoi$ ringside runs resume EARLIER
-		it says it has been deployed again`,
+		it says the service has been deployed again`,
 	"a contract migration is rolled back while no proxy answers in time": `
 		aoi$ ringside deploy web bad-pages --contract-migration --swap
 		slow haproxy-2
