@@ -19,6 +19,7 @@ type admission struct {
 	admitting    chan struct{} // held while the guards judge the rest of the plan, so that lanes share a reading
 	admittedAt   time.Time     // when they last did
 	actsAdmitted int           // run.acts at that time
+	reading      *stepReading  // nil unless one is under way
 
 	pausedFor []string // what has changed; nil unless the run has paused
 	pausedAt  int      // the step that it paused before
@@ -96,7 +97,7 @@ func (x *run) admitStep(i int) bool {
 	if repeats || step.AtRisk() != nil {
 		x.admitRest(i, func() bool { return !repeats && time.Since(x.admittedAt) < freshFor })
 	}
-	if !x.isPaused() {
+	if !x.isPaused() && !x.isClearToAct(step) {
 		x.askOrPause(i, step, actions.BeforeStep)
 	}
 	return !x.isPaused() && !x.stopped()

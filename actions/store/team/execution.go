@@ -39,6 +39,19 @@ func (l *Ledger) execution(run string) *execution {
 	return l.going[run]
 }
 
+// isStartingRun reports whether a run of this process has yet to write its first step or renewal.
+func (l *Ledger) isStartingRun() bool {
+	l.mu.Lock()
+	going := slices.Collect(maps.Values(l.going))
+	l.mu.Unlock()
+
+	return slices.ContainsFunc(going, func(x *execution) bool {
+		x.mu.Lock()
+		defer x.mu.Unlock()
+		return x.renewed.IsZero()
+	})
+}
+
 // Step implements actions.Ledger. A step that is about to act waits for the database, whose answer
 // proves that the run still has its locks. Other records wait in memory while the database is gone.
 func (l *Ledger) Step(ctx context.Context, run string, steps ...actions.StepRecord) error {
@@ -182,7 +195,7 @@ func (x *execution) send(ctx context.Context, end object) error {
 	return x.lost
 }
 
-// renew keeps the lease, also while a long step writes nothing.
+// renew keeps the lease and uploads events, also while a long step writes nothing.
 func (x *execution) renew() {
 	tick := time.NewTicker(x.l.o.Fleet.Team.Lease / 3)
 	defer tick.Stop()
@@ -194,7 +207,9 @@ func (x *execution) renew() {
 			x.release(true)
 			return
 		case <-tick.C:
-			_ = x.send(x.l.life, nil) // the next step reports it
+			if x.send(x.l.life, nil) == nil { // otherwise the next step reports it
+				x.l.sendEvents(x.l.life)
+			}
 		}
 	}
 }

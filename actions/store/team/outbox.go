@@ -85,7 +85,9 @@ func (l *Ledger) flush(ctx context.Context) error {
 		}
 	}
 
-	l.sendEvents(ctx)
+	if !l.isStartingRun() { // its first action does not wait for the timeline
+		l.sendEvents(ctx)
+	}
 	return nil
 }
 
