@@ -4,11 +4,14 @@ package console_test
 
 import (
 	"bytes"
+	"encoding/pem"
 	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
+	"os"
+	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -61,6 +64,43 @@ func measureUntilPartsAreRead(b *testing.B, l *lab.Lab, s *ptytest.Session) {
 	b.ReportMetric(time.Since(s.Start).Seconds(), "s")
 	b.ReportMetric(100*s.CPU().Seconds()/time.Since(s.Start).Seconds(), "%cpu")
 	b.ReportMetric(float64(s.PeakMemory())/1e6, "peak-MB")
+}
+
+// BenchmarkHealthyEndpoints measures the CPU of a console that watches sites over HTTPS.
+func BenchmarkHealthyEndpoints(b *testing.B) {
+	for _, n := range []int{1, 50} {
+		b.Run(fmt.Sprint(n), func(b *testing.B) {
+			var requests atomic.Int64
+			config, dir := "environment: production\nendpoints:\n", b.TempDir()
+			var site *httptest.Server
+			for i := range n {
+				site = httptest.NewUnstartedServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { requests.Add(1) }))
+				site.EnableHTTP2 = true
+				site.StartTLS()
+				b.Cleanup(site.Close)
+				config += fmt.Sprintf("  - {name: site%d, url: %q}\n", i, site.URL)
+			}
+
+			trusted := filepath.Join(dir, "sites.pem") // they all have the same certificate
+			if err := os.WriteFile(trusted, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: site.Certificate().Raw}), 0o600); err != nil {
+				b.Fatal(err)
+			}
+			s := ptytest.Open(b, ptytest.Options{Env: append(state(b), "SSL_CERT_FILE="+trusted)}, binary(b), "--config", write(b, dir, config))
+			s.See("Attention")
+			time.Sleep(5 * time.Second) // the first probes
+
+			for b.Loop() {
+				cpu, before, began := s.CPU(), requests.Load(), time.Now()
+				time.Sleep(polls)
+				if requests.Load()-before < int64(n) {
+					b.Fatalf("some sites were not probed: %s", s.Screen())
+				}
+				b.ReportMetric(100*(s.CPU()-cpu).Seconds()/time.Since(began).Seconds(), "%cpu")
+				b.ReportMetric(float64(requests.Load()-before), "requests")
+			}
+			b.ReportMetric(0, "ns/op")
+		})
+	}
 }
 
 // BenchmarkSiteFailure times how long Home and the pager take to report a production site that answers
