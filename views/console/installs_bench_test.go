@@ -17,10 +17,10 @@ import (
 )
 
 // benchInstallKeys moves the cursor over 240 hosts while the same console installs them.
-// Meanwhile, the console records their serial consoles and reads 100,000 new lines from the
+// Meanwhile, the console records their serial consoles and reads 800 new lines for each key from the
 // DHCP log.
 func benchInstallKeys(b *testing.B) {
-	const hosts, keys, lines = 240, 125, 100_000
+	const hosts, linesPerKey = 240, 800
 	dir, specs := b.TempDir(), bmc.Many(hosts)
 	for i := range specs {
 		specs[i].Off = true
@@ -69,8 +69,8 @@ func benchInstallKeys(b *testing.B) {
 	var took []float64
 	selected := regexp.MustCompile(`n\d+: `)
 	for b.Loop() {
-		for i := range keys {
-			replay(lines/keys, "Jan  1 00:00:00 dnsmasq-dhcp[1]: DHCPACK(br0) 10.0.0.%[1]d 52:54:00:00:00:%02[1]x")
+		for i := range keyPresses {
+			replay(linesPerKey, "Jan  1 00:00:00 dnsmasq-dhcp[1]: DHCPACK(br0) 10.0.0.%[1]d 52:54:00:00:00:%02[1]x")
 			time.Sleep(time.Duration(60+i*7%50) * time.Millisecond)
 			before, at := selected.FindString(s.Screen()), time.Now()
 			s.Press([]string{"down", "down", "up"}[i%3])

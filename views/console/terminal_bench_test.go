@@ -161,11 +161,14 @@ func still(b *testing.B, s *ptytest.Session) {
 	b.ReportMetric(float64(s.PeakMemory())/(1<<20), "peak-MiB")
 }
 
+// keyPresses is enough for a p99 that one or two slow keys do not decide.
+const keyPresses = 400
+
 func pressKeys(b *testing.B, s *ptytest.Session) {
 	var first, bytes []float64
 	cpu := s.CPU()
 	for b.Loop() {
-		for i := range 120 {
+		for i := range keyPresses {
 			key := "down"
 			if i%4 == 3 {
 				key = "up"
@@ -209,7 +212,7 @@ func benchSources(b *testing.B) {
 		cpu, at := s.CPU(), time.Now()
 		time.Sleep(10 * time.Second)
 		b.ReportMetric(100*(s.CPU()-cpu).Seconds()/time.Since(at).Seconds(), "%cpu")
-		for i := range 100 {
+		for i := range keyPresses {
 			at := time.Now()
 			s.Press([]string{"down", "down", "up"}[i%3])
 			if w := settle(s, at); len(w) > 0 {
