@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/alerts"
+	"ringside/actions/monitoring/alerts"
 	"ringside/backends/fleet"
 )
 

@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"ringside/actions"
-	"ringside/actions/impact/trace"
+	"ringside/actions/planning/impact/trace"
 	"ringside/actions/services"
 	"ringside/actions/services/deploy"
 	"ringside/backends/base/human"

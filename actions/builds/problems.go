@@ -1,7 +1,7 @@
 package builds
 
 import (
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
 	"ringside/backends/build"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"

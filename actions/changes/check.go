@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"ringside/actions"
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
 	"ringside/backends/base/human"
 	"ringside/backends/base/retry"
 	"ringside/backends/ssh/change"

@@ -14,8 +14,8 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/hosts"
-	"ringside/actions/identity"
-	"ringside/actions/impact"
+	"ringside/actions/planning/identity"
+	"ringside/actions/planning/impact"
 	"ringside/backends/base/human"
 	"ringside/backends/base/safe"
 	"ringside/backends/base/sanitize"

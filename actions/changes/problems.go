@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh/change"
 	"ringside/backends/watch"

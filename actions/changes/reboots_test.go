@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/peers"
+	"ringside/actions/planning/peers"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh/change"
 	"ringside/backends/watch"

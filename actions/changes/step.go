@@ -12,8 +12,8 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/hosts"
-	"ringside/actions/impact"
-	"ringside/actions/peers"
+	"ringside/actions/planning/impact"
+	"ringside/actions/planning/peers"
 	"ringside/backends/base/evidence"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"

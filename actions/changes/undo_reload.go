@@ -8,8 +8,8 @@ import (
 	"sync"
 
 	"ringside/actions"
-	"ringside/actions/health"
 	"ringside/actions/hosts"
+	"ringside/actions/running/health"
 	"ringside/backends/base/human"
 	"ringside/backends/base/retry"
 	"ringside/backends/fleet"

@@ -12,8 +12,8 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/hosts"
-	"ringside/actions/peers"
-	"ringside/actions/present"
+	"ringside/actions/planning/peers"
+	"ringside/actions/reading/present"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh"
 	"ringside/backends/ssh/change"

@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"ringside/actions"
-	"ringside/actions/impact"
-	"ringside/actions/peers"
+	"ringside/actions/planning/impact"
+	"ringside/actions/planning/peers"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh/change"

@@ -11,8 +11,8 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/containers"
-	"ringside/actions/runner"
-	"ringside/actions/runner/runnertest"
+	"ringside/actions/running/runner"
+	"ringside/actions/running/runner/runnertest"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/traffic"

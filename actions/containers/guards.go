@@ -9,9 +9,9 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/containers/remains"
-	"ringside/actions/guards"
-	"ringside/actions/impact"
-	"ringside/actions/present"
+	"ringside/actions/planning/guards"
+	"ringside/actions/planning/impact"
+	"ringside/actions/reading/present"
 	"ringside/backends/docker"
 	"ringside/backends/docker/sharing"
 	"ringside/backends/fleet"

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/impact"
-	"ringside/actions/schedule"
+	"ringside/actions/planning/impact"
+	"ringside/actions/running/schedule"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/records"
 	"ringside/backends/docker"

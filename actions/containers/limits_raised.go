@@ -7,7 +7,7 @@ import (
 	"github.com/moby/moby/client/pkg/versions"
 
 	"ringside/actions"
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
 	"ringside/backends/docker"
 	"ringside/backends/docker/sharing"
 	"ringside/backends/fleet/advice"

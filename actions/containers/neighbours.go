@@ -11,8 +11,8 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/containers/proxies"
-	"ringside/actions/guards"
-	"ringside/actions/impact"
+	"ringside/actions/planning/guards"
+	"ringside/actions/planning/impact"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/human"
 	"ringside/backends/base/safe"

@@ -9,7 +9,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/containers/proxies"
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
 	"ringside/backends/answers"
 	"ringside/backends/base/safe"
 	"ringside/backends/docker"

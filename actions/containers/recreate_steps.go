@@ -12,8 +12,8 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/containers/remains"
-	"ringside/actions/health"
-	"ringside/actions/summary"
+	"ringside/actions/planning/summary"
+	"ringside/actions/running/health"
 	"ringside/backends/base/evidence"
 	"ringside/backends/base/lazyregexp"
 	"ringside/backends/docker"

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/health"
-	"ringside/actions/runner"
+	"ringside/actions/running/health"
+	"ringside/actions/running/runner"
 	"ringside/backends/answers"
 	"ringside/backends/base/human"
 	"ringside/backends/base/retry"

@@ -11,9 +11,9 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/containers"
-	"ringside/actions/runner"
-	"ringside/actions/summary"
-	"ringside/actions/verdict"
+	"ringside/actions/planning/summary"
+	"ringside/actions/running/runner"
+	"ringside/actions/running/verdict"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/lab"

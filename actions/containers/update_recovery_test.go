@@ -13,7 +13,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/containers"
 	"ringside/actions/containers/remains"
-	"ringside/actions/schedule"
+	"ringside/actions/running/schedule"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/lab"

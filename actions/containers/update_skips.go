@@ -11,7 +11,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/containers/updates"
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
 	"ringside/backends/docker"
 	"ringside/backends/docker/sharing"
 	"ringside/backends/fleet"

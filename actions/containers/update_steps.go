@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"ringside/actions"
-	"ringside/actions/health"
-	"ringside/actions/summary"
+	"ringside/actions/planning/summary"
+	"ringside/actions/running/health"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 )

@@ -12,7 +12,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/containers"
-	"ringside/actions/services/record"
+	"ringside/actions/reading/record"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/lab"

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"ringside/actions"
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
 	"ringside/backends/base/lazyregexp"
 	"ringside/backends/fleet"
 )

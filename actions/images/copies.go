@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"ringside/actions/impact/stock"
+	"ringside/actions/planning/impact/stock"
 	"ringside/backends/base/safe"
 	"ringside/backends/docker"
 )

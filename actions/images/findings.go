@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"ringside/actions"
-	"ringside/actions/impact/stock"
+	"ringside/actions/planning/impact/stock"
 	"ringside/backends/base/human"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"

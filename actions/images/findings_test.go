@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"ringside/actions"
-	"ringside/actions/impact/stock"
+	"ringside/actions/planning/impact/stock"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 )

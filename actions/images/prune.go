@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/impact/stock"
+	"ringside/actions/planning/impact/stock"
 	"ringside/backends/base/human"
 	"ringside/backends/base/safe"
 	"ringside/backends/docker"

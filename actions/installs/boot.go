@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/identity"
-	"ringside/actions/impact"
+	"ringside/actions/planning/identity"
+	"ringside/actions/planning/impact"
 	"ringside/backends/base/human"
 	"ringside/backends/base/retry"
 	"ringside/backends/bmc"

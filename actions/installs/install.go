@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/impact"
-	"ringside/actions/peers"
+	"ringside/actions/planning/impact"
+	"ringside/actions/planning/peers"
 	"ringside/actions/store/ledger"
 	"ringside/backends/base/human"
 	"ringside/backends/bmc"

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/runner"
-	"ringside/actions/runner/runnertest"
+	"ringside/actions/running/runner"
+	"ringside/actions/running/runner/runnertest"
 	"ringside/backends/bmc"
 	"ringside/backends/fleet"
 	"ringside/backends/install"

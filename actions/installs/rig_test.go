@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/guards"
-	"ringside/actions/runner"
-	"ringside/actions/runner/runnertest"
+	"ringside/actions/planning/guards"
+	"ringside/actions/running/runner"
+	"ringside/actions/running/runner/runnertest"
 	"ringside/actions/store/ledger"
 	"ringside/backends/base/retry"
 	"ringside/backends/bmc"

@@ -1,7 +1,7 @@
 package maintenance
 
 import (
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
 )
 
 // checkGuests reports the compute nodes whose guests no login shows. Waiting would not help there.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/guards"
+	"ringside/actions/planning/guards"
 	"ringside/backends/fleet"
 	"ringside/backends/lab/labtest"
 	"ringside/backends/ssh/survey"

@@ -17,9 +17,9 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/clients"
-	"ringside/actions/peers"
-	"ringside/actions/peers/waves"
+	"ringside/actions/planning/peers"
+	"ringside/actions/planning/peers/waves"
+	"ringside/actions/reading/clients"
 	"ringside/backends/base/human"
 	"ringside/backends/base/redact"
 	"ringside/backends/fleet"

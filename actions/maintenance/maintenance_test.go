@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/impact"
-	"ringside/actions/peers/waves"
+	"ringside/actions/planning/impact"
+	"ringside/actions/planning/peers/waves"
 	"ringside/backends/fleet"
 	"ringside/backends/traffic"
 )

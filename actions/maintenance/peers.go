@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/peers"
-	"ringside/actions/peers/waves"
-	"ringside/actions/present"
+	"ringside/actions/planning/peers"
+	"ringside/actions/planning/peers/waves"
+	"ringside/actions/reading/present"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
 )

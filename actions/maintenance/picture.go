@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"ringside/actions/present"
+	"ringside/actions/reading/present"
 	"ringside/backends/base/safe"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"ringside/actions"
-	"ringside/actions/peers/waves"
+	"ringside/actions/planning/peers/waves"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet/advice"
 	"ringside/backends/swift"

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/clients"
+	"ringside/actions/reading/clients"
 	"ringside/backends/base/human"
 	"ringside/backends/base/retry"
 	"ringside/backends/fleet"

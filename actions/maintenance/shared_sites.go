@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"ringside/actions"
-	"ringside/actions/health"
+	"ringside/actions/running/health"
 )
 
 // watchSharedSites comes before the host leaves its pools. The sites of a lone host are meant to go down with it.

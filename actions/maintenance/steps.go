@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/guards"
-	"ringside/actions/identity"
-	"ringside/actions/impact"
+	"ringside/actions/planning/guards"
+	"ringside/actions/planning/identity"
+	"ringside/actions/planning/impact"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"

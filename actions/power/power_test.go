@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
 	"ringside/actions/power"
-	"ringside/actions/runner"
-	"ringside/actions/runner/runnertest"
+	"ringside/actions/running/runner"
+	"ringside/actions/running/runner/runnertest"
 	"ringside/backends/bmc"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"

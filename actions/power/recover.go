@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/impact"
-	"ringside/actions/present"
+	"ringside/actions/planning/impact"
+	"ringside/actions/reading/present"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/human"
 	"ringside/backends/base/retry"

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
 	"ringside/actions/power"
 	"ringside/backends/bmc"
 	"ringside/backends/docker"

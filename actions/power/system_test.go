@@ -12,8 +12,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"ringside/actions/health"
 	"ringside/actions/power"
+	"ringside/actions/running/health"
 	"ringside/backends/base/retry"
 	"ringside/backends/bmc"
 	"ringside/backends/fleet"

@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"ringside/actions"
-	"ringside/actions/peers"
-	"ringside/actions/present"
+	"ringside/actions/planning/peers"
+	"ringside/actions/reading/present"
 	"ringside/backends/fleet"
 )
 

@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"ringside/actions"
-	"ringside/actions/impact"
-	"ringside/actions/schedule"
+	"ringside/actions/planning/impact"
+	"ringside/actions/running/schedule"
 	"ringside/backends/fleet"
 	"ringside/backends/registry"
 )

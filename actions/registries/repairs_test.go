@@ -8,7 +8,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/registries"
-	"ringside/actions/schedule"
+	"ringside/actions/running/schedule"
 	"ringside/backends/fleet"
 	lab "ringside/backends/lab/registry"
 	"ringside/backends/watch"

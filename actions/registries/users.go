@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"ringside/actions"
-	"ringside/actions/services/record"
+	"ringside/actions/reading/record"
 	"ringside/backends/base/human"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/guards"
-	"ringside/actions/identity"
+	"ringside/actions/planning/guards"
+	"ringside/actions/planning/identity"
 	"ringside/backends/base/human"
 	"ringside/backends/cloud"
 	"ringside/backends/docker"

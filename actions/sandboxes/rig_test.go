@@ -16,9 +16,9 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/guards"
-	"ringside/actions/runner"
-	"ringside/actions/runner/runnertest"
+	"ringside/actions/planning/guards"
+	"ringside/actions/running/runner"
+	"ringside/actions/running/runner/runnertest"
 	plans "ringside/actions/sandboxes"
 	"ringside/actions/store/ledger"
 	"ringside/backends/build"

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet/advice"
 	"ringside/backends/sandbox"

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"ringside/actions"
-	"ringside/actions/services/record"
+	"ringside/actions/reading/record"
 	"ringside/backends/base/human"
 	"ringside/backends/docker/compose"
 	"ringside/backends/fleet"

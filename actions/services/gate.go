@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/health"
-	"ringside/actions/present"
+	"ringside/actions/reading/present"
+	"ringside/actions/running/health"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/evidence"
 	"ringside/backends/base/human"

@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"ringside/actions"
-	"ringside/actions/present"
-	"ringside/actions/services/record"
+	"ringside/actions/reading/present"
+	"ringside/actions/reading/record"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/docker"

@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"ringside/actions"
-	"ringside/actions/impact"
-	"ringside/actions/present"
-	"ringside/actions/services/record"
+	"ringside/actions/planning/impact"
+	"ringside/actions/reading/present"
+	"ringside/actions/reading/record"
 	"ringside/backends/fleet"
 )
 

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/identity"
-	"ringside/actions/present"
-	"ringside/actions/services/record"
+	"ringside/actions/planning/identity"
+	"ringside/actions/reading/present"
+	"ringside/actions/reading/record"
 	"ringside/actions/store/ledger"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/human"

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/impact"
-	"ringside/actions/services/record"
+	"ringside/actions/planning/impact"
+	"ringside/actions/reading/record"
 	"ringside/actions/store/ledger"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
 )
 
 // phases maps the keys of steps to the phases that a plan's outline and a run's strip show.

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
 )
 
 func TestReleasesCanBeToldApart(t *testing.T) {

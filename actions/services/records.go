@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/impact"
-	"ringside/actions/present"
-	"ringside/actions/services/record"
+	"ringside/actions/planning/impact"
+	"ringside/actions/reading/present"
+	"ringside/actions/reading/record"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/safe"
 	"ringside/backends/docker"

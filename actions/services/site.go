@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"path/filepath"
 
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
 	"ringside/backends/traffic"

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/present"
-	"ringside/actions/services/record"
+	"ringside/actions/reading/present"
+	"ringside/actions/reading/record"
 	"ringside/backends/base/retry"
 	"ringside/backends/base/safe"
 	"ringside/backends/docker"

@@ -14,8 +14,8 @@ import (
 	"syscall"
 
 	"ringside/actions"
-	"ringside/actions/impact"
-	"ringside/actions/services/record"
+	"ringside/actions/planning/impact"
+	"ringside/actions/reading/record"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/safe"
 	"ringside/backends/docker"

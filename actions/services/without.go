@@ -11,7 +11,7 @@ import (
 	"strconv"
 
 	"ringside/actions"
-	"ringside/actions/services/record"
+	"ringside/actions/reading/record"
 	"ringside/backends/fleet"
 	"ringside/backends/traffic"
 )

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/impact"
-	"ringside/actions/present"
-	"ringside/actions/services/record"
+	"ringside/actions/planning/impact"
+	"ringside/actions/reading/present"
+	"ringside/actions/reading/record"
 	"ringside/backends/base/exits"
 	"ringside/backends/base/retry"
 	"ringside/backends/base/safe"

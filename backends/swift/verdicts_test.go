@@ -3,7 +3,7 @@ package swift_test
 import (
 	"strings"
 
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
 	"ringside/backends/swift"
 )
 

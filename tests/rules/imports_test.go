@@ -133,7 +133,7 @@ func TestBreach(t *testing.T) {
 		{"backends/docker/wire", "ringside/backends/docker", true},
 		{"backends/fleet", "ringside/backends/docker", false},
 		{"backends/base/retry", "ringside/backends/fleet", false},
-		{"actions/impact", "ringside/backends/docker", true},
+		{"actions/planning/impact", "ringside/backends/docker", true},
 		{"backends/watch", "ringside/actions", false},
 		{"backends/lab", "ringside/backends/docker", false},
 		{"backends/lab", "ringside/backends/lab/bmc", true},

@@ -28,8 +28,8 @@ var warningAreas = []struct{ title, folders string }{
 	{"Containers and images", "containers images"},
 	{"Builds and registries", "builds registries"},
 	{"Hosts, daemons and changes", "hosts changes"},
-	{"Power and maintenance", "power maintenance peers"},
-	{"What a host or container takes down with it", "impact"},
+	{"Power and maintenance", "power maintenance planning/peers"},
+	{"What a host or container takes down with it", "planning/impact"},
 	{"Swift rings and disks", "swift"},
 	{"Installs", "installs"},
 	{"Instances and sandboxes", "instances sandboxes"},
@@ -105,9 +105,9 @@ func keysMatching(key string, listed map[string]string) (matching []string) {
 }
 
 func findArea(file string) string {
-	folder, _, _ := strings.Cut(strings.TrimPrefix(file, root+"actions/"), "/")
+	holdsFile := func(folder string) bool { return below(file, root+"actions/"+folder) }
 	for _, area := range warningAreas {
-		if slices.Contains(strings.Fields(area.folders), folder) {
+		if slices.ContainsFunc(strings.Fields(area.folders), holdsFile) {
 			return area.title
 		}
 	}

@@ -11,7 +11,7 @@ import (
 
 	"ringside/actions"
 	plans "ringside/actions/builds"
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
 	"ringside/actions/services"
 	"ringside/backends/base/human"
 	"ringside/backends/build"

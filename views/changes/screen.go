@@ -10,7 +10,7 @@ import (
 
 	"ringside/actions"
 	plans "ringside/actions/changes"
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh/change"

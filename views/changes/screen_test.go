@@ -9,7 +9,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/changes"
-	"ringside/actions/runner"
+	"ringside/actions/running/runner"
 	"ringside/actions/store/ledger"
 	"ringside/backends/fleet"
 	"ringside/backends/lab"

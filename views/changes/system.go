@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"ringside/actions/changes"
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh/change"
 	"ringside/views/screen"

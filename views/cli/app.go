@@ -18,8 +18,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions"
-	"ringside/actions/clients"
-	"ringside/actions/runner"
+	"ringside/actions/reading/clients"
+	"ringside/actions/running/runner"
 	"ringside/actions/store/ledger"
 	"ringside/backends/base/ownfile"
 	"ringside/backends/base/proc"

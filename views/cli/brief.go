@@ -9,8 +9,8 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/hosts"
+	"ringside/actions/running/verdict"
 	"ringside/actions/services/oneoff"
-	"ringside/actions/verdict"
 	"ringside/backends/base/human"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/base/secrets"

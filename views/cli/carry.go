@@ -9,11 +9,11 @@ import (
 	"strings"
 
 	"ringside/actions"
-	"ringside/actions/approval"
 	"ringside/actions/builds"
 	"ringside/actions/hosts"
+	"ringside/actions/planning/approval"
+	"ringside/actions/running/verdict"
 	"ringside/actions/services"
-	"ringside/actions/verdict"
 	"ringside/backends/base/proc"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"

@@ -8,8 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"ringside/actions/impact"
-	"ringside/actions/present"
+	"ringside/actions/planning/impact"
+	"ringside/actions/reading/present"
 	"ringside/backends/base/selector"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"

@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"ringside/actions"
-	"ringside/actions/schedule"
+	"ringside/actions/running/schedule"
 	"ringside/backends/fleet/advice"
 	"ringside/views/console"
 )

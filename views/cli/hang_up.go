@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"time"
 
-	"ringside/actions/runner"
+	"ringside/actions/running/runner"
 	"ringside/backends/base/proc"
 	"ringside/backends/base/safe"
 	"ringside/backends/fleet/advice"

@@ -5,9 +5,9 @@ import (
 	"os"
 	"strings"
 
-	"ringside/actions/clients"
-	"ringside/actions/impact"
-	"ringside/actions/present"
+	"ringside/actions/planning/impact"
+	"ringside/actions/reading/clients"
+	"ringside/actions/reading/present"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
 )

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
 	"ringside/views/screen"

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/runner"
+	"ringside/actions/running/runner"
 	"ringside/backends/base/proc"
 	"ringside/backends/base/safe"
 	"ringside/views/console"

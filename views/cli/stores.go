@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/alerts"
-	"ringside/actions/clients"
-	"ringside/actions/present"
+	"ringside/actions/monitoring/alerts"
+	"ringside/actions/reading/clients"
+	"ringside/actions/reading/present"
 	"ringside/actions/store/accounts"
 	"ringside/actions/store/ledger"
 	"ringside/actions/store/team"

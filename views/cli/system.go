@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions"
-	"ringside/actions/schedule"
+	"ringside/actions/running/schedule"
 	"ringside/views/screen"
 )
 

@@ -5,7 +5,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/containers"
-	"ringside/actions/schedule"
+	"ringside/actions/running/schedule"
 	"ringside/backends/base/human"
 )
 

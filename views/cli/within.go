@@ -5,7 +5,7 @@ import (
 	"io"
 	"os"
 
-	"ringside/actions/clients"
+	"ringside/actions/reading/clients"
 	"ringside/views/screen"
 )
 

@@ -8,8 +8,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions"
-	"ringside/actions/impact"
-	"ringside/actions/present"
+	"ringside/actions/planning/impact"
+	"ringside/actions/reading/present"
 	"ringside/actions/store/ledger"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
 	"ringside/backends/fleet"
 	"ringside/views/screen"
 )

@@ -48,7 +48,7 @@ func inspectSources(t *testing.T, folders []string, visit func(at token.Position
 
 // mentionsCommands lists the files whose strings name a command without recommending it as data.
 var mentionsCommands = map[string]string{
-	"actions/alerts/alerts.go":              "says that serve is running",
+	"actions/monitoring/alerts/alerts.go":   "says that serve is running",
 	"actions/store/team/database/schema.go": "PostgreSQL stores this text, and raises it for every release",
 }
 

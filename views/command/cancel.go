@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions"
-	"ringside/actions/present"
+	"ringside/actions/reading/present"
 	"ringside/actions/store/ledger"
 	"ringside/backends/fleet/advice"
 	"ringside/views/cli"

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"ringside/actions/setup"
+	"ringside/actions/reading/setup"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh/survey"
 	"ringside/views/cli"

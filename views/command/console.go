@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"ringside/actions/present"
+	"ringside/actions/reading/present"
 	"ringside/actions/store/timeline"
 	"ringside/backends/base/safe"
 	"ringside/backends/base/sanitize"

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/runner"
+	"ringside/actions/monitoring/watcher"
+	"ringside/actions/running/runner"
 	"ringside/actions/store/team"
-	"ringside/actions/store/timeline/watcher"
 	"ringside/backends/base/retry"
 	"ringside/backends/base/safe"
 	"ringside/backends/watch"

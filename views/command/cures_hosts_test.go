@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
 	"ringside/backends/base/retry"
 	"ringside/backends/fleet"
 	"ringside/backends/lab"

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/impact"
-	"ringside/actions/runner"
+	"ringside/actions/planning/impact"
+	"ringside/actions/running/runner"
 	"ringside/actions/store/team/teamtest"
 	"ringside/backends/fleet"
 	"ringside/backends/lab"

@@ -8,8 +8,8 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/custom"
-	"ringside/actions/impact"
-	"ringside/actions/present"
+	"ringside/actions/planning/impact"
+	"ringside/actions/reading/present"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/proc"
 	"ringside/backends/base/sanitize"

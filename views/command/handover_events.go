@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"ringside/actions"
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
 	"ringside/actions/store/timeline"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet/advice"

@@ -8,8 +8,8 @@ import (
 	"slices"
 
 	"ringside/actions"
-	"ringside/actions/identity"
-	"ringside/actions/present"
+	"ringside/actions/planning/identity"
+	"ringside/actions/reading/present"
 	"ringside/actions/store/team/database"
 	"ringside/actions/store/timeline"
 	"ringside/backends/fleet"

@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions"
-	"ringside/actions/identity"
-	"ringside/actions/present"
+	"ringside/actions/planning/identity"
+	"ringside/actions/reading/present"
 	"ringside/actions/store/ledger"
 	"ringside/backends/fleet/advice"
 	"ringside/backends/watch"

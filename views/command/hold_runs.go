@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"ringside/actions"
-	"ringside/actions/identity"
-	"ringside/actions/present"
+	"ringside/actions/planning/identity"
+	"ringside/actions/reading/present"
 	"ringside/views/cli"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"ringside/actions/setup"
+	"ringside/actions/reading/setup"
 	"ringside/backends/base/human"
 	"ringside/backends/docker/compose"
 	"ringside/backends/fleet"

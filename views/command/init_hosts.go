@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"ringside/actions/setup"
+	"ringside/actions/reading/setup"
 	"ringside/backends/base/human"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"

@@ -153,7 +153,7 @@ func TestTheWorkedExample(t *testing.T) {
 		}
 		return string(b)
 	}
-	code := read("backends/plugin/plugin.go") + read("views/plugins/system.go") + read("views/command/systems.go") + read("actions/runner/adding_test.go")
+	code := read("backends/plugin/plugin.go") + read("views/plugins/system.go") + read("views/command/systems.go") + read("actions/running/runner/adding_test.go")
 	blocks := strings.Split(read("docs/development/adding-a-system.md"), "```go\n")
 	for _, b := range blocks[1:] {
 		for part := range strings.SplitSeq(strings.Split(b, "```")[0], "\n\n") {

@@ -8,9 +8,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions"
-	"ringside/actions/approval"
-	"ringside/actions/present"
-	"ringside/actions/runner"
+	"ringside/actions/planning/approval"
+	"ringside/actions/reading/present"
+	"ringside/actions/running/runner"
 	"ringside/backends/watch"
 	"ringside/views/cli"
 	"ringside/views/kit"

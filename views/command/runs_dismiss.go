@@ -10,8 +10,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions"
-	"ringside/actions/impact"
-	"ringside/actions/runner"
+	"ringside/actions/planning/impact"
+	"ringside/actions/running/runner"
 	"ringside/backends/fleet/advice"
 	"ringside/backends/watch"
 	"ringside/views/cli"

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions"
-	"ringside/actions/approval"
+	"ringside/actions/planning/approval"
 	"ringside/actions/store/timeline"
 	"ringside/views/cli"
 	"ringside/views/runs"

@@ -9,9 +9,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions"
-	"ringside/actions/impact"
-	"ringside/actions/present"
-	"ringside/actions/store/timeline/watcher"
+	"ringside/actions/monitoring/watcher"
+	"ringside/actions/planning/impact"
+	"ringside/actions/reading/present"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
 	"ringside/backends/watch"

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"ringside/actions"
-	"ringside/actions/summary"
+	"ringside/actions/planning/summary"
 	"ringside/backends/fleet"
 	"ringside/backends/lab"
 	"ringside/backends/lab/labtest"

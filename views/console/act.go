@@ -14,7 +14,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/custom"
-	"ringside/actions/guards"
+	"ringside/actions/planning/guards"
 	"ringside/actions/services/oneoff"
 	"ringside/backends/base/human"
 	"ringside/backends/base/sanitize"

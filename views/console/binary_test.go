@@ -14,7 +14,7 @@ import (
 	tea "charm.land/bubbletea/v2"
 
 	"ringside/actions"
-	"ringside/actions/runner"
+	"ringside/actions/running/runner"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/lab/labtest"

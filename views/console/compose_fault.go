@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"ringside/actions/present"
+	"ringside/actions/reading/present"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/docker/compose"
 	"ringside/backends/fleet"

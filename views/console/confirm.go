@@ -8,8 +8,8 @@ import (
 	tea "charm.land/bubbletea/v2"
 
 	"ringside/actions"
-	"ringside/actions/approval"
 	"ringside/actions/containers"
+	"ringside/actions/planning/approval"
 	"ringside/views/kit"
 )
 

@@ -17,8 +17,8 @@ import (
 	"github.com/charmbracelet/colorprofile"
 
 	"ringside/actions"
-	"ringside/actions/runner"
-	"ringside/actions/store/timeline/watcher"
+	"ringside/actions/monitoring/watcher"
+	"ringside/actions/running/runner"
 	"ringside/backends/base/proc"
 	"ringside/backends/base/safe"
 	"ringside/backends/fleet"

@@ -9,7 +9,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/changes"
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
 	"ringside/backends/fleet"
 	"ringside/views/screen"
 )

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/guards"
-	"ringside/actions/impact"
+	"ringside/actions/planning/guards"
+	"ringside/actions/planning/impact"
 	"ringside/actions/store/ledger"
 	"ringside/backends/bmc"
 	"ringside/backends/docker"

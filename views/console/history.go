@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/alerts"
+	"ringside/actions/monitoring/alerts"
 	"ringside/backends/base/retry"
 	"ringside/backends/fleet"
 	"ringside/views/screen"

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"ringside/actions/changes"
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh/survey"
 	"ringside/views/screen"

@@ -9,7 +9,7 @@ import (
 	tea "charm.land/bubbletea/v2"
 
 	"ringside/actions"
-	"ringside/actions/verdict"
+	"ringside/actions/running/verdict"
 	"ringside/backends/base/redact"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/summary"
+	"ringside/actions/planning/summary"
 	"ringside/backends/base/human"
 	"ringside/backends/base/sanitize"
 	"ringside/views/kit"

@@ -10,8 +10,8 @@ import (
 	tea "charm.land/bubbletea/v2"
 
 	"ringside/actions"
-	"ringside/actions/approval"
-	"ringside/actions/verdict"
+	"ringside/actions/planning/approval"
+	"ringside/actions/running/verdict"
 	"ringside/backends/base/sanitize"
 	"ringside/views/kit"
 	"ringside/views/screen"

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"ringside/actions/runner"
+	"ringside/actions/running/runner"
 )
 
 // output is a terminal that only records what is written, and can be made to block.

@@ -9,8 +9,8 @@ import (
 	tea "charm.land/bubbletea/v2"
 
 	"ringside/actions"
-	"ringside/actions/impact"
-	"ringside/actions/store/timeline/watcher"
+	"ringside/actions/monitoring/watcher"
+	"ringside/actions/planning/impact"
 	"ringside/backends/watch"
 	"ringside/views/screen"
 )

@@ -9,8 +9,8 @@ import (
 	tea "charm.land/bubbletea/v2"
 
 	"ringside/actions"
-	"ringside/actions/approval"
-	"ringside/actions/runner"
+	"ringside/actions/planning/approval"
+	"ringside/actions/running/runner"
 	"ringside/views/kit"
 	"ringside/views/screen"
 )

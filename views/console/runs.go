@@ -9,9 +9,9 @@ import (
 	tea "charm.land/bubbletea/v2"
 
 	"ringside/actions"
-	"ringside/actions/runner"
-	"ringside/actions/store/timeline/watcher"
-	"ringside/actions/verdict"
+	"ringside/actions/monitoring/watcher"
+	"ringside/actions/running/runner"
+	"ringside/actions/running/verdict"
 	"ringside/backends/base/human"
 	"ringside/backends/base/safe"
 	"ringside/backends/fleet"

@@ -5,7 +5,7 @@ import (
 	"log/slog"
 	"time"
 
-	"ringside/actions/store/timeline/watcher"
+	"ringside/actions/monitoring/watcher"
 	"ringside/backends/base/retry"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
 	"ringside/backends/docker"
 	"ringside/views/kit/kittest"
 	"ringside/views/screen"

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	plans "ringside/actions/containers"
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/approval"
-	"ringside/actions/impact"
-	"ringside/actions/runner"
+	"ringside/actions/planning/approval"
+	"ringside/actions/planning/impact"
+	"ringside/actions/running/runner"
 	"ringside/actions/store/ledger"
 	"ringside/backends/base/safe"
 	"ringside/backends/fleet"

@@ -7,7 +7,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/changes"
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh/survey"
 	"ringside/views/console/tour"

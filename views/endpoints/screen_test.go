@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
 	"ringside/backends/endpoint"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"

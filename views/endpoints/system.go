@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
 	"ringside/backends/base/human"
 	"ringside/backends/endpoint"
 	"ringside/backends/fleet"

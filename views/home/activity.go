@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"ringside/actions"
-	"ringside/actions/verdict"
+	"ringside/actions/running/verdict"
 	"ringside/views/kit"
 	"ringside/views/screen"
 	"ringside/views/screen/summary"

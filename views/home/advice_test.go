@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"ringside/actions"
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
 	"ringside/keymap"
 	"ringside/views/kit"
 	"ringside/views/screen"

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/identity"
-	"ringside/actions/impact"
+	"ringside/actions/planning/identity"
+	"ringside/actions/planning/impact"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh"
 	"ringside/backends/ssh/survey"

@@ -5,8 +5,8 @@ package hosts
 import (
 	"fmt"
 
-	"ringside/actions/alerts"
-	"ringside/actions/impact"
+	"ringside/actions/monitoring/alerts"
+	"ringside/actions/planning/impact"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh/survey"

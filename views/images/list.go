@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"ringside/actions/impact/stock"
+	"ringside/actions/planning/impact/stock"
 	"ringside/backends/base/human"
 	"ringside/backends/base/selector"
 	"ringside/backends/docker"

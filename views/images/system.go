@@ -4,8 +4,8 @@ package images
 
 import (
 	"ringside/actions/builds"
-	"ringside/actions/impact"
-	"ringside/actions/impact/trace"
+	"ringside/actions/planning/impact"
+	"ringside/actions/planning/impact/trace"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/registry"

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"strings"
 
-	"ringside/actions/impact/stock"
-	"ringside/actions/impact/trace"
+	"ringside/actions/planning/impact/stock"
+	"ringside/actions/planning/impact/trace"
 	"ringside/backends/base/human"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"

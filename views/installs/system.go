@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"ringside/actions/impact"
 	plans "ringside/actions/installs"
+	"ringside/actions/planning/impact"
 	"ringside/backends/base/human"
 	"ringside/backends/bmc"
 	"ringside/backends/fleet"

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/views/kit"

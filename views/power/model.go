@@ -4,7 +4,7 @@ import (
 	"strings"
 	"time"
 
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
 	"ringside/backends/bmc"
 	"ringside/backends/fleet"
 	"ringside/views/kit"

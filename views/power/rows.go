@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/bmc"
 	"ringside/backends/fleet"

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
 	"ringside/backends/bmc"
 	"ringside/keymap"
 )

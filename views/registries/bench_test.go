@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
 )
 
 // One cursor key press and the resulting frame, with 5,000 tags in 200 repositories and

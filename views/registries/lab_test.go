@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/guards"
+	"ringside/actions/planning/guards"
 	"ringside/actions/registries"
-	"ringside/actions/runner"
+	"ringside/actions/running/runner"
 	"ringside/actions/store/ledger"
 	"ringside/backends/fleet"
 	lab "ringside/backends/lab/registry"

@@ -3,7 +3,7 @@ package registries
 import (
 	"slices"
 
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
 	"ringside/backends/fleet"
 	"ringside/backends/registry"
 	"ringside/backends/watch"

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/verdict"
+	"ringside/actions/running/verdict"
 	"ringside/backends/fleet"
 )
 

@@ -8,8 +8,8 @@ import (
 	tea "charm.land/bubbletea/v2"
 
 	"ringside/actions"
-	"ringside/actions/approval"
-	"ringside/actions/verdict"
+	"ringside/actions/planning/approval"
+	"ringside/actions/running/verdict"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
 	"ringside/keymap"

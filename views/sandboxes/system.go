@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
 	plans "ringside/actions/sandboxes"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"

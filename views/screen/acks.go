@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
 )
 
 // acknowledge marks the problems that the snapshot's acknowledgements cover, and moves them to the end.

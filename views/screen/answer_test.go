@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
 	"ringside/backends/fleet"
 	"ringside/views/kit"
 )

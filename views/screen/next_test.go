@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
 	"ringside/backends/fleet"
 )
 

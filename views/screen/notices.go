@@ -3,7 +3,7 @@ package screen
 import (
 	"slices"
 
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
 	"ringside/backends/fleet"
 )
 

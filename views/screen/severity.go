@@ -1,7 +1,7 @@
 package screen
 
 import (
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
 	"ringside/views/screen/summary"
 )
 

@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"ringside/actions/impact"
-	"ringside/actions/services/record"
+	"ringside/actions/planning/impact"
+	"ringside/actions/reading/record"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"

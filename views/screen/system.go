@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"ringside/actions"
-	"ringside/actions/guards"
-	"ringside/actions/impact"
+	"ringside/actions/planning/guards"
+	"ringside/actions/planning/impact"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
 	"ringside/views/screen/summary"

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"ringside/actions"
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
 	"ringside/backends/fleet"
 	"ringside/views/screen/summary"
 )

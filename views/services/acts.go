@@ -7,7 +7,7 @@ import (
 	tea "charm.land/bubbletea/v2"
 
 	"ringside/actions"
-	"ringside/actions/verdict"
+	"ringside/actions/running/verdict"
 	"ringside/views/screen"
 )
 

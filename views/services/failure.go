@@ -4,7 +4,7 @@ import (
 	"strings"
 
 	"ringside/actions"
-	"ringside/actions/verdict"
+	"ringside/actions/running/verdict"
 	"ringside/backends/fleet"
 	"ringside/views/kit"
 	"ringside/views/screen/report"

@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
+	releases "ringside/actions/reading/record"
 	"ringside/actions/services"
 	"ringside/actions/services/oneoff"
-	releases "ringside/actions/services/record"
 	"ringside/actions/services/swap"
 	"ringside/backends/fleet"
 )

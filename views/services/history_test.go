@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"ringside/actions"
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
 	"ringside/actions/services/swap"
 	"ringside/backends/fleet"
 )

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
 	"ringside/actions/services/data"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"

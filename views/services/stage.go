@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
+	"ringside/actions/running/verdict"
 	"ringside/actions/services"
-	"ringside/actions/verdict"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
 	"ringside/views/kit"

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"ringside/actions"
+	"ringside/actions/planning/summary"
 	"ringside/actions/services"
-	"ringside/actions/summary"
 )
 
 func TestTheStripHasThePhasesOfThePlan(t *testing.T) {

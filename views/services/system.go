@@ -3,7 +3,7 @@ package services
 import (
 	"strings"
 
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
 	"ringside/actions/services/swap"
 	"ringside/backends/fleet"
 	"ringside/backends/traffic"

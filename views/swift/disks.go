@@ -5,7 +5,7 @@ import (
 	"math"
 	"strings"
 
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
 	"ringside/backends/base/selector"
 	"ringside/backends/fleet"
 	"ringside/backends/swift"

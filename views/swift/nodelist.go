@@ -6,7 +6,7 @@ import (
 	"math"
 	"strings"
 
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
 	"ringside/backends/base/human"
 	"ringside/backends/base/selector"
 	"ringside/backends/fleet"

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
 	"ringside/backends/base/human"
 	"ringside/backends/swift"
 	"ringside/views/kit"

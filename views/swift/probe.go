@@ -6,7 +6,7 @@ import (
 	tea "charm.land/bubbletea/v2"
 
 	"ringside/actions"
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
 	plans "ringside/actions/swift"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"

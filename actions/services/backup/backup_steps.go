@@ -11,9 +11,9 @@ import (
 	"strings"
 
 	"ringside/actions"
+	"ringside/actions/reading/record"
 	"ringside/actions/services"
 	"ringside/actions/services/data"
-	"ringside/actions/services/record"
 	"ringside/backends/base/human"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"

@@ -10,10 +10,10 @@ import (
 	"strings"
 
 	"ringside/actions"
-	"ringside/actions/guards"
+	"ringside/actions/planning/guards"
+	"ringside/actions/reading/record"
 	"ringside/actions/services"
 	"ringside/actions/services/data"
-	"ringside/actions/services/record"
 	"ringside/backends/base/human"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/docker"

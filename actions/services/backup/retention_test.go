@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"ringside/actions/reading/record"
 	"ringside/actions/services"
-	"ringside/actions/services/record"
 	"ringside/backends/fleet"
 )
 

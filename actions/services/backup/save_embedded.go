@@ -13,9 +13,9 @@ import (
 	"strings"
 	"time"
 
+	"ringside/actions/reading/record"
 	"ringside/actions/services"
 	"ringside/actions/services/data"
-	"ringside/actions/services/record"
 	"ringside/backends/base/databases"
 	"ringside/backends/base/human"
 	"ringside/backends/base/retry"

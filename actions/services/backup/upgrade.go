@@ -9,9 +9,9 @@ import (
 	"slices"
 
 	"ringside/actions"
+	"ringside/actions/reading/record"
 	"ringside/actions/services"
 	"ringside/actions/services/data"
-	"ringside/actions/services/record"
 	"ringside/backends/base/human"
 	"ringside/backends/docker"
 	"ringside/backends/docker/dump"

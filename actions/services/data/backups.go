@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"ringside/actions/services/record"
+	"ringside/actions/reading/record"
 	"ringside/backends/base/databases"
 	"ringside/backends/base/human"
 	"ringside/backends/docker"

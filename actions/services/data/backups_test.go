@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"ringside/actions/services/record"
+	"ringside/actions/reading/record"
 	"ringside/backends/docker"
 )
 

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"ringside/actions/present"
+	"ringside/actions/reading/present"
 	"ringside/actions/services"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/lazyregexp"

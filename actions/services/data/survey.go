@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
 	"ringside/actions/services"
 	"ringside/backends/base/lazyregexp"
 	"ringside/backends/docker"

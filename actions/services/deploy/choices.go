@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"ringside/actions"
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
 	"ringside/actions/services"
 	"ringside/backends/base/match"
 	"ringside/backends/docker"

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/services/record"
+	"ringside/actions/reading/record"
 	"ringside/backends/base/human"
 	"ringside/backends/build"
 	"ringside/backends/fleet"

@@ -11,10 +11,10 @@ import (
 	"strings"
 
 	"ringside/actions"
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
+	"ringside/actions/reading/record"
 	syncs "ringside/actions/registries"
 	"ringside/actions/services"
-	"ringside/actions/services/record"
 	"ringside/actions/services/swap"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"

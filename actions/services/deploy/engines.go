@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"ringside/actions"
-	"ringside/actions/impact"
-	"ringside/actions/present"
+	"ringside/actions/planning/impact"
+	"ringside/actions/reading/present"
 	"ringside/actions/services"
 	"ringside/backends/base/bound"
 	"ringside/backends/docker"

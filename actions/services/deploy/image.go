@@ -11,7 +11,7 @@ import (
 	"github.com/distribution/reference"
 
 	"ringside/actions"
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
 	"ringside/backends/fleet"
 	"ringside/backends/registry"
 )

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
+	"ringside/actions/reading/record"
 	syncs "ringside/actions/registries"
 	"ringside/actions/services"
-	"ringside/actions/services/record"
 	"ringside/actions/services/swap"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/safe"

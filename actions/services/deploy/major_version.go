@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"ringside/actions/reading/record"
 	"ringside/actions/services/data"
-	"ringside/actions/services/record"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/databases"
 	"ringside/backends/base/exits"

@@ -6,9 +6,9 @@ import (
 	"slices"
 
 	"ringside/actions"
+	"ringside/actions/reading/record"
 	"ringside/actions/services"
 	"ringside/actions/services/data"
-	"ringside/actions/services/record"
 	"ringside/backends/base/bound"
 	"ringside/backends/docker"
 	"ringside/backends/docker/compose"

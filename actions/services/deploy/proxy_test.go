@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"ringside/actions"
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
 	"ringside/actions/services"
 	"ringside/backends/fleet"
 	"ringside/backends/traffic"

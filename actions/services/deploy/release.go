@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"ringside/actions"
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
 	syncs "ringside/actions/registries"
 	"ringside/actions/services"
 	"ringside/backends/base/bound"

@@ -10,10 +10,10 @@ import (
 	"strings"
 
 	"ringside/actions"
+	"ringside/actions/reading/record"
 	"ringside/actions/services"
 	"ringside/actions/services/backup"
 	"ringside/actions/services/data"
-	"ringside/actions/services/record"
 	"ringside/backends/base/databases"
 	"ringside/backends/docker"
 	"ringside/backends/docker/compose"

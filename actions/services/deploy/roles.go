@@ -12,10 +12,10 @@ import (
 	"github.com/distribution/reference"
 
 	"ringside/actions"
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
+	"ringside/actions/reading/record"
 	"ringside/actions/services"
 	"ringside/actions/services/exposure"
-	"ringside/actions/services/record"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/docker"
 	"ringside/backends/docker/compose"

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
 	"ringside/actions/services"
 	"ringside/actions/services/backup"
 	"ringside/actions/services/swap"

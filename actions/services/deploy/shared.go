@@ -8,9 +8,9 @@ import (
 	"github.com/distribution/reference"
 
 	"ringside/actions"
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
+	"ringside/actions/reading/record"
 	"ringside/actions/services"
-	"ringside/actions/services/record"
 	"ringside/backends/docker"
 	"ringside/backends/docker/compose"
 	"ringside/backends/docker/sharing"

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/reading/record"
 	"ringside/actions/services"
 	"ringside/actions/services/data"
-	"ringside/actions/services/record"
 	"ringside/backends/base/bound"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"

@@ -5,9 +5,9 @@ import (
 	"context"
 
 	"ringside/actions"
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
+	"ringside/actions/reading/record"
 	"ringside/actions/services"
-	"ringside/actions/services/record"
 )
 
 // checkAsPlanned fails if another run has changed the live release since the plan was made.

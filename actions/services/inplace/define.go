@@ -13,8 +13,8 @@ import (
 	"github.com/distribution/reference"
 
 	"ringside/actions"
+	"ringside/actions/reading/record"
 	"ringside/actions/services"
-	"ringside/actions/services/record"
 	"ringside/backends/base/databases"
 	"ringside/backends/base/lazyregexp"
 	"ringside/backends/docker"

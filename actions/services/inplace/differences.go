@@ -10,9 +10,9 @@ import (
 	"strings"
 
 	"ringside/actions"
+	"ringside/actions/reading/record"
 	"ringside/actions/services/data"
 	"ringside/actions/services/exposure"
-	"ringside/actions/services/record"
 	"ringside/backends/base/human"
 	"ringside/backends/base/redact"
 	"ringside/backends/base/sanitize"

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"ringside/actions"
+	"ringside/actions/reading/record"
 	"ringside/actions/services"
-	"ringside/actions/services/record"
 	"ringside/backends/base/human"
 	"ringside/backends/build"
 	"ringside/backends/docker"

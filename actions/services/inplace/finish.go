@@ -10,9 +10,9 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/containers/remains"
-	"ringside/actions/guards"
+	"ringside/actions/planning/guards"
+	"ringside/actions/reading/record"
 	"ringside/actions/services"
-	"ringside/actions/services/record"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/health"
+	"ringside/actions/reading/record"
+	"ringside/actions/running/health"
 	"ringside/actions/services"
-	"ringside/actions/services/record"
 	"ringside/actions/services/swap"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/human"

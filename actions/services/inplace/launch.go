@@ -12,9 +12,9 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/containers/remains"
-	"ringside/actions/present"
+	"ringside/actions/reading/present"
+	"ringside/actions/reading/record"
 	"ringside/actions/services"
-	"ringside/actions/services/record"
 	"ringside/backends/base/evidence"
 	"ringside/backends/base/redact"
 	"ringside/backends/base/sanitize"

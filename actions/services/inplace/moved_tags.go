@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/impact"
-	"ringside/actions/services/record"
+	"ringside/actions/planning/impact"
+	"ringside/actions/reading/record"
 	"ringside/backends/base/safe"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"

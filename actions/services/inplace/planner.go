@@ -8,10 +8,10 @@ import (
 	"strings"
 
 	"ringside/actions"
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
+	"ringside/actions/reading/record"
 	"ringside/actions/services"
 	"ringside/actions/services/deploy"
-	"ringside/actions/services/record"
 	"ringside/actions/services/swap"
 	"ringside/backends/base/human"
 	"ringside/backends/docker/compose"

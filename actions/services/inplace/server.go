@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/reading/record"
 	"ringside/actions/services"
-	"ringside/actions/services/record"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/retry"
 	"ringside/backends/docker"

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/reading/record"
 	"ringside/actions/services"
 	"ringside/actions/services/backup"
-	"ringside/actions/services/record"
 	"ringside/actions/services/swap"
 	"ringside/backends/base/human"
 	"ringside/backends/docker/compose"

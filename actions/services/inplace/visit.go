@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"ringside/actions/health"
+	"ringside/actions/running/health"
 	"ringside/actions/services"
 	"ringside/backends/base/human"
 	"ringside/backends/docker"

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
 	"ringside/backends/fleet"
 	"ringside/backends/traffic"
 )

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"ringside/actions/services/record"
+	"ringside/actions/reading/record"
 	"ringside/backends/base/human"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/docker"

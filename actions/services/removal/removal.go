@@ -10,11 +10,11 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/containers/remains"
+	"ringside/actions/reading/record"
 	"ringside/actions/services"
 	"ringside/actions/services/data"
 	"ringside/actions/services/deploy"
 	"ringside/actions/services/inplace"
-	"ringside/actions/services/record"
 	"ringside/backends/base/human"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"

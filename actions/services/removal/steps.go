@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/reading/record"
 	"ringside/actions/services"
 	"ringside/actions/services/inplace"
-	"ringside/actions/services/record"
 	"ringside/actions/services/swap"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"

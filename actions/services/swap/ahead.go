@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"ringside/actions"
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
 	"ringside/actions/services"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"ringside/actions"
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
 	"ringside/actions/services"
 	"ringside/backends/fleet"
 )

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/impact"
-	"ringside/actions/schedule"
+	"ringside/actions/planning/impact"
+	"ringside/actions/running/schedule"
 	"ringside/backends/fleet"
 )
 

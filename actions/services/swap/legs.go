@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/present"
+	"ringside/actions/reading/present"
 	"ringside/actions/services"
 	"ringside/backends/base/safe"
 	"ringside/backends/endpoint"

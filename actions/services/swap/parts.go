@@ -4,9 +4,9 @@ import (
 	"slices"
 
 	"ringside/actions"
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
+	"ringside/actions/reading/record"
 	"ringside/actions/services"
-	"ringside/actions/services/record"
 	"ringside/backends/fleet"
 )
 

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"ringside/actions"
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
 	"ringside/backends/fleet"
 	"ringside/backends/lab/labtest"
 )

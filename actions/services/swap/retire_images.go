@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/guards"
-	"ringside/actions/impact"
+	"ringside/actions/planning/guards"
+	"ringside/actions/planning/impact"
+	"ringside/actions/reading/record"
 	"ringside/actions/services"
-	"ringside/actions/services/record"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 )

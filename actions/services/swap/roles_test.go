@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/impact"
-	"ringside/actions/verdict"
+	"ringside/actions/planning/impact"
+	"ringside/actions/running/verdict"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/lab"

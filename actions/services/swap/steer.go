@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/present"
+	"ringside/actions/reading/present"
 	"ringside/actions/services"
 	"ringside/backends/base/retry"
 	"ringside/backends/fleet"

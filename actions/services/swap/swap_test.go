@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"ringside/actions"
-	"ringside/actions/runner"
+	"ringside/actions/running/runner"
 	"ringside/backends/fleet"
 	"ringside/backends/lab/labtest"
 )

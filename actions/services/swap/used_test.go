@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/runner"
+	"ringside/actions/running/runner"
 	"ringside/actions/services"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"

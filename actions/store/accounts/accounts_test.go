@@ -22,10 +22,10 @@ import (
 	"golang.org/x/sys/unix"
 
 	"ringside/actions"
-	"ringside/actions/alerts"
-	"ringside/actions/guards"
-	"ringside/actions/runner"
-	"ringside/actions/runner/runnertest"
+	"ringside/actions/monitoring/alerts"
+	"ringside/actions/planning/guards"
+	"ringside/actions/running/runner"
+	"ringside/actions/running/runner/runnertest"
 	"ringside/actions/store/ledger"
 	"ringside/backends/fleet"
 )

@@ -9,7 +9,7 @@ import (
 	"slices"
 
 	"ringside/actions"
-	"ringside/actions/identity"
+	"ringside/actions/planning/identity"
 )
 
 // People who share an account, but not a state directory, post in one place. Each hold has its

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/identity"
+	"ringside/actions/planning/identity"
 	"ringside/backends/fleet"
 )
 

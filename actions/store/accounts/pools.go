@@ -7,7 +7,7 @@ import (
 	"sync"
 
 	"ringside/actions"
-	"ringside/actions/identity"
+	"ringside/actions/planning/identity"
 	"ringside/backends/fleet"
 )
 

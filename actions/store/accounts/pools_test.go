@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/guards"
-	"ringside/actions/identity"
-	"ringside/actions/impact"
+	"ringside/actions/planning/guards"
+	"ringside/actions/planning/identity"
+	"ringside/actions/planning/impact"
 	"ringside/backends/watch"
 )
 

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"ringside/actions"
-	"ringside/actions/approval"
-	"ringside/actions/runner"
+	"ringside/actions/planning/approval"
+	"ringside/actions/running/runner"
 	"ringside/actions/store/team/teamtest"
 	"ringside/backends/fleet"
 )

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/identity"
-	"ringside/actions/runner/runnertest"
+	"ringside/actions/planning/identity"
+	"ringside/actions/running/runner/runnertest"
 	"ringside/actions/store/ledger"
 	"ringside/actions/store/team/teamtest"
 	"ringside/backends/base/secrets"

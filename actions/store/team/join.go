@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/identity"
+	"ringside/actions/planning/identity"
 	"ringside/backends/base/records"
 )
 

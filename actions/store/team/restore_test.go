@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/runner"
+	"ringside/actions/running/runner"
 	"ringside/actions/store/team/database"
 	"ringside/actions/store/timeline"
 	"ringside/backends/fleet"

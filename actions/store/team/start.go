@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/identity"
+	"ringside/actions/planning/identity"
 	"ringside/actions/store/ledger"
 )
 

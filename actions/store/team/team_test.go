@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/runner/runnertest"
+	"ringside/actions/running/runner/runnertest"
 	"ringside/actions/store/team/database"
 	"ringside/actions/store/team/teamtest"
 	"ringside/backends/base/records"

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/runner"
+	"ringside/actions/running/runner"
 	"ringside/backends/base/human"
 	"ringside/backends/base/retry"
 	"ringside/backends/swift"

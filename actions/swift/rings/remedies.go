@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"ringside/actions"
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
 	"ringside/backends/fleet/advice"
 	"ringside/backends/swift"
 	"ringside/backends/swift/ring"

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"ringside/actions"
-	"ringside/actions/guards"
-	"ringside/actions/impact"
+	"ringside/actions/planning/guards"
+	"ringside/actions/planning/impact"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/runner"
+	"ringside/actions/running/runner"
 	"ringside/actions/store/ledger"
 	"ringside/backends/fleet"
 	"ringside/backends/swift/ring"

@@ -13,9 +13,9 @@ import (
 
 	"ringside/actions"
 	plans "ringside/actions/changes"
-	"ringside/actions/present"
-	"ringside/actions/summary"
-	"ringside/actions/verdict"
+	"ringside/actions/planning/summary"
+	"ringside/actions/reading/present"
+	"ringside/actions/running/verdict"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
 	"ringside/backends/ssh/change"

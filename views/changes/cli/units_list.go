@@ -11,9 +11,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"ringside/actions/alerts"
-	"ringside/actions/impact"
-	"ringside/actions/present"
+	"ringside/actions/monitoring/alerts"
+	"ringside/actions/planning/impact"
+	"ringside/actions/reading/present"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh/survey"
 	"ringside/backends/watch"

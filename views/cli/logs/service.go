@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
 	"ringside/actions/services"
 	"ringside/backends/base/retry"
 	"ringside/backends/base/safe"

@@ -6,7 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	plans "ringside/actions/containers"
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"

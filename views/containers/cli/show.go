@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"ringside/actions/impact"
-	"ringside/actions/present"
+	"ringside/actions/planning/impact"
+	"ringside/actions/reading/present"
 	"ringside/backends/docker"
 	"ringside/views/cli"
 	"ringside/views/containers"

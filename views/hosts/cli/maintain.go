@@ -10,9 +10,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions"
-	"ringside/actions/impact"
 	"ringside/actions/maintenance"
-	"ringside/actions/present"
+	"ringside/actions/planning/impact"
+	"ringside/actions/reading/present"
 	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh/survey"

@@ -17,8 +17,8 @@ import (
 
 	"ringside/actions"
 	plans "ringside/actions/hosts"
-	"ringside/actions/impact"
-	"ringside/actions/present"
+	"ringside/actions/planning/impact"
+	"ringside/actions/reading/present"
 	"ringside/backends/base/human"
 	"ringside/backends/base/redact"
 	"ringside/backends/fleet"

@@ -10,11 +10,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"ringside/actions/alerts"
-	"ringside/actions/guards"
 	plans "ringside/actions/hosts"
-	"ringside/actions/impact"
 	"ringside/actions/maintenance"
+	"ringside/actions/monitoring/alerts"
+	"ringside/actions/planning/guards"
+	"ringside/actions/planning/impact"
 	"ringside/actions/power"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"

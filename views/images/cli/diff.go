@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"ringside/actions/impact/trace"
-	"ringside/actions/present"
+	"ringside/actions/planning/impact/trace"
+	"ringside/actions/reading/present"
 	"ringside/backends/base/human"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/docker"

@@ -12,8 +12,8 @@ import (
 
 	"ringside/actions"
 	plans "ringside/actions/images"
-	"ringside/actions/impact/stock"
-	"ringside/actions/impact/trace"
+	"ringside/actions/planning/impact/stock"
+	"ringside/actions/planning/impact/trace"
 	"ringside/backends/base/human"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"

@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"ringside/actions/impact"
-	"ringside/actions/impact/trace"
+	"ringside/actions/planning/impact"
+	"ringside/actions/planning/impact/trace"
 	"ringside/backends/build"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"

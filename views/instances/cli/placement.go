@@ -3,7 +3,7 @@ package cli
 import (
 	"slices"
 
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
 	"ringside/backends/base/lazyregexp"
 	"ringside/backends/cloud"
 	"ringside/backends/fleet"

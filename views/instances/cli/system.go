@@ -10,8 +10,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions"
-	"ringside/actions/impact"
 	plans "ringside/actions/instances"
+	"ringside/actions/planning/impact"
 	"ringside/backends/cloud"
 	"ringside/backends/fleet"
 	"ringside/views/cli"

@@ -12,9 +12,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions"
-	"ringside/actions/present"
+	"ringside/actions/monitoring/watcher"
+	"ringside/actions/reading/present"
 	"ringside/actions/store/ledger"
-	"ringside/actions/store/timeline/watcher"
 	"ringside/backends/base/human"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/bmc"

@@ -8,10 +8,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"ringside/actions/impact"
+	"ringside/actions/monitoring/watcher"
+	"ringside/actions/planning/impact"
 	plans "ringside/actions/power"
-	"ringside/actions/present"
-	"ringside/actions/store/timeline/watcher"
+	"ringside/actions/reading/present"
 	"ringside/backends/base/safe"
 	"ringside/backends/bmc"
 	"ringside/backends/fleet"

@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions"
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
 	plans "ringside/actions/power"
 	"ringside/backends/base/human"
 	"ringside/backends/bmc"

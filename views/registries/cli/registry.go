@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"ringside/actions/impact"
-	"ringside/actions/present"
+	"ringside/actions/planning/impact"
+	"ringside/actions/reading/present"
 	syncs "ringside/actions/registries"
 	"ringside/backends/base/match"
 	"ringside/backends/base/safe"

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions"
-	"ringside/actions/schedule"
+	"ringside/actions/running/schedule"
 	"ringside/backends/registry"
 	"ringside/backends/watch"
 	"ringside/views/cli"

@@ -9,9 +9,9 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/containers/updates"
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
 	plans "ringside/actions/registries"
-	"ringside/actions/schedule"
+	"ringside/actions/running/schedule"
 	"ringside/backends/fleet"
 	"ringside/backends/registry"
 	"ringside/views/cli"

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
 	"ringside/backends/base/human"
 	"ringside/backends/bmc"
 	"ringside/backends/fleet"

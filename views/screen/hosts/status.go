@@ -6,7 +6,7 @@ import (
 	"cmp"
 	"time"
 
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
 	"ringside/backends/bmc"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
 	"ringside/backends/fleet"
 	"ringside/views/screen"
 	"ringside/views/screen/summary"

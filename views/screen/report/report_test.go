@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"ringside/actions"
-	"ringside/actions/verdict"
+	"ringside/actions/running/verdict"
 	"ringside/views/kit"
 )
 

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
 	"ringside/backends/swift"
 	"ringside/backends/swift/ring"
 	"ringside/backends/traffic"

@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"ringside/actions/alerts"
+	"ringside/actions/monitoring/alerts"
 	"ringside/backends/alertmanager"
 	"ringside/backends/base/records"
 	"ringside/backends/base/safe"

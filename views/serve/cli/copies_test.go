@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/alerts"
+	"ringside/actions/monitoring/alerts"
 	"ringside/actions/store/team/database"
 )
 

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/impact"
-	"ringside/actions/runner"
-	"ringside/actions/schedule"
+	"ringside/actions/planning/impact"
+	"ringside/actions/running/runner"
+	"ringside/actions/running/schedule"
 	"ringside/backends/base/safe"
 	"ringside/views/cli"
 )

@@ -15,10 +15,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions"
-	"ringside/actions/impact"
-	"ringside/actions/present"
+	"ringside/actions/monitoring/watcher"
+	"ringside/actions/planning/impact"
+	"ringside/actions/reading/present"
 	"ringside/actions/store/team"
-	"ringside/actions/store/timeline/watcher"
 	"ringside/backends/base/network"
 	"ringside/backends/base/safe"
 	"ringside/backends/base/sanitize"

@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"time"
 
-	"ringside/actions/impact"
-	"ringside/actions/present"
+	"ringside/actions/planning/impact"
+	"ringside/actions/reading/present"
 	"ringside/actions/services/data"
 	"ringside/backends/fleet"
 	"ringside/views/cli"

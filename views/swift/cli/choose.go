@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
 	"ringside/views/cli"

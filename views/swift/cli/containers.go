@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"ringside/actions/present"
+	"ringside/actions/reading/present"
 	"ringside/views/cli"
 )
 

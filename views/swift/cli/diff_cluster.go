@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
 	"ringside/backends/swift"
 	"ringside/views/cli"
 )

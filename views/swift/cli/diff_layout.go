@@ -3,7 +3,7 @@ package cli
 import (
 	"slices"
 
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
 	"ringside/backends/swift"
 	"ringside/backends/swift/ring"
 )

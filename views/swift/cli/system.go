@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions"
-	"ringside/actions/impact"
+	"ringside/actions/planning/impact"
 	plans "ringside/actions/swift"
 	"ringside/actions/swift/disk"
 	"ringside/actions/swift/rings"

@@ -6,8 +6,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions"
-	"ringside/actions/approval"
-	"ringside/actions/runner"
+	"ringside/actions/planning/approval"
+	"ringside/actions/running/runner"
 	"ringside/backends/watch"
 	"ringside/views/cli"
 )

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions"
-	"ringside/actions/approval"
+	"ringside/actions/planning/approval"
 	"ringside/actions/store/team"
 	"ringside/actions/store/team/database"
 	"ringside/backends/base/human"

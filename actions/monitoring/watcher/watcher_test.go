@@ -1,0 +1,441 @@
+package watcher_test
+
+import (
+	"database/sql"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"ringside/actions"
+	"ringside/actions/monitoring/alerts"
+	"ringside/actions/monitoring/watcher"
+	"ringside/actions/planning/impact"
+	"ringside/actions/store/ledger"
+	"ringside/actions/store/timeline"
+	"ringside/backends/bmc"
+	"ringside/backends/docker"
+	"ringside/backends/endpoint"
+	"ringside/backends/fleet"
+	"ringside/backends/ssh/survey"
+	"ringside/backends/traffic"
+	"ringside/backends/watch"
+	"ringside/views/screen"
+)
+
+// world has hosts, a container on the first one, and a ledger.
+type world struct {
+	t      testing.TB
+	fleet  *fleet.Fleet
+	file   string
+	ledger *ledger.Ledger
+	now    time.Time
+
+	power  bmc.Power // of every host
+	silent error     // of every BMC
+	parts  bmc.Condition
+	boot   string
+	app    docker.Container
+	units  []survey.Service
+
+	engine *docker.Facts // as with a real one, the same until something changes
+}
+
+func newWorld(t testing.TB, hosts int) *world {
+	w := &world{t: t, file: filepath.Join(t.TempDir(), "ledger.db"), now: time.Now().AddDate(0, 0, -5), power: bmc.On, boot: "first",
+		fleet: &fleet.Fleet{Engines: []fleet.Engine{{Name: "e", Host: "h0"}}},
+		app:   docker.Container{Engine: "e", ID: "a1", Name: "app", Image: "app", Tag: "1", ImageID: "sha256:1", State: docker.Running, Known: true}}
+	for i := range hosts {
+		w.fleet.Hosts = append(w.fleet.Hosts, fleet.Host{Name: fmt.Sprint("h", i), BMC: &fleet.BMC{}})
+	}
+
+	var err error
+	w.ledger, err = ledger.Open(t.Context(), w.file)
+	w.must(err)
+	t.Cleanup(func() { w.ledger.Close() })
+	return w
+}
+
+func (w *world) must(err error) {
+	w.t.Helper()
+	if err != nil {
+		w.t.Fatal(err)
+	}
+}
+
+func (w *world) read() *watch.State {
+	store := watch.NewStore()
+	for _, h := range w.fleet.Hosts {
+		store.Put(fleet.Reading{Source: "bmc/" + h.Name, At: w.now, Facts: &bmc.Facts{Power: w.power, Health: w.parts.Health, Faults: w.parts.Faults, Parts: new(w.parts)}, Err: w.silent})
+		facts := &survey.Facts{BootID: w.boot}
+		facts.Services.Items = w.units
+		store.Put(fleet.Reading{Source: "ssh/" + h.Name, At: w.now, Facts: facts})
+	}
+	if w.engine == nil || !reflect.DeepEqual(w.engine.Containers[0], &w.app) {
+		w.engine = &docker.Facts{Engine: "e", Containers: []*docker.Container{new(w.app)}}
+	}
+	store.Put(fleet.Reading{Source: "docker/e", At: w.now, Facts: w.engine})
+	return store.State()
+}
+
+// start returns a function with which a new process looks at the world, some time later.
+func (w *world) start(role watcher.Role) func(after time.Duration) []impact.Problem {
+	own := watcher.New(w.ledger, w.ledger, role)
+	var memo impact.DockerMemo
+	painter := screen.NewPainter(w.fleet, screen.Systems{{Read: func(_ *screen.Snapshot, read func(string)) { read("e") }, Problems: func(s *screen.Snapshot) []impact.Problem {
+		return append(impact.Power(s.Fleet, s.State, s.Asked, s.Quiet, s.Now), memo.Problems(s.Fleet, s.State, s.Now)...)
+	}}})
+
+	return func(after time.Duration) []impact.Problem {
+		w.now = w.now.Add(after)
+		memory, err := own.Recall(w.t.Context(), w.now)
+		w.must(err)
+		snap := painter.Paint(w.read(), screen.Ledger{Memory: memory}, w.now)
+		w.must(own.Observe(w.t.Context(), snap.Moment()))
+		return snap.Problems
+	}
+}
+
+func (w *world) expectStatus(after time.Duration, want ...string) {
+	w.t.Helper()
+	var got []string
+	for _, p := range w.start(watcher.Command)(after) {
+		got = append(got, p.ID)
+	}
+	if !slices.Equal(got, want) {
+		w.t.Errorf("problems %q, want %q", got, want)
+	}
+}
+
+func (w *world) expectHistory(q timeline.Query, want ...string) {
+	w.t.Helper()
+	answer, err := timeline.Read(w.t.Context(), w.ledger, q, w.now)
+	w.must(err)
+
+	var got []string
+	for _, e := range answer.Entries {
+		got = append(got, strings.Join(strings.Fields(e.Label()+" "+timeline.Names(e.Targets)+" "+e.Says()), " "))
+	}
+	if !slices.Equal(got, want) {
+		w.t.Errorf("history:\n%s\nwant:\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
+	}
+}
+
+func TestPowerLossOutlastsTheProcessThatSawIt(t *testing.T) {
+	w := newWorld(t, 1)
+	w.expectStatus(0)
+	w.power = bmc.Off
+	w.expectStatus(time.Minute, "bmc/unasked/h0")
+	w.expectStatus(48*time.Hour, "bmc/unasked/h0")
+	w.silent = errors.New("no answer")
+	w.expectStatus(time.Minute, "bmc/unasked/h0", "bmc/unreachable/h0")
+	w.silent, w.power = nil, bmc.On
+	w.expectStatus(time.Minute, "bmc/unasked-on/h0")
+	w.expectStatus(2 * time.Hour)
+}
+
+func TestRunsExplainWhatChangedUnwatched(t *testing.T) {
+	w := newWorld(t, 1)
+	w.expectStatus(0)
+	at := w.now.Add(time.Hour)
+	for kind, target := range map[string]fleet.Target{"power.off": impact.HostTarget(w.fleet.Hosts[0]), "container.recreate": impact.ContainerTarget(&w.app)} {
+		w.must(w.ledger.Import(t.Context(), actions.RunRecord{ID: kind, Kind: kind, Status: actions.Succeeded, Created: at, Ended: at,
+			Steps: []actions.StepRecord{{Key: "act", Target: target, Status: actions.Succeeded, Acted: true, Started: at, Ended: at}}}))
+	}
+
+	w.power, w.app.ImageID, w.app.Created = bmc.Off, "sha256:2", at
+	w.expectStatus(48 * time.Hour)
+	w.expectStatus(time.Hour)
+	w.expectHistory(timeline.Query{Kind: timeline.Change})
+}
+
+func TestOutageLeavesOneTraceAndGapsAreSaid(t *testing.T) {
+	w := newWorld(t, 6)
+	one, two := w.start(watcher.Serve), w.start(watcher.Serve)
+	for _, w.power = range []bmc.Power{bmc.On, bmc.Off, bmc.On} {
+		one(20 * time.Second)
+		two(time.Second)
+	}
+	w.expectHistory(timeline.Query{Kind: timeline.Problem}, "critical h[0-5] powered off unexpectedly", "cleared h[0-5] powered off unexpectedly")
+
+	w.now = w.now.Add(2 * time.Hour)
+	within := timeline.Query{Since: w.now.Add(-time.Hour), Until: w.now.Add(-time.Minute)}
+	w.expectHistory(within, "gap nobody has been monitoring for 2 h")
+	w.start(watcher.Console)(0)
+	w.expectHistory(within, "gap nobody was monitoring for the 2 h before this")
+}
+
+func TestProblemShowsWhatChangedBefore(t *testing.T) {
+	for want, change := range map[string]func(*world){
+		"4 min earlier: new image app:2, was app:1": func(w *world) { w.app.Tag, w.app.ImageID = "2", "sha256:2" },
+		"4 min earlier: booted on h0":               func(w *world) { w.boot = "second" },
+		"":                                          func(*world) {},
+	} {
+		w := newWorld(t, 2)
+		serve := w.start(watcher.Serve)
+		serve(0)
+		change(w)
+		serve(time.Minute)
+
+		w.app.Health = docker.Unhealthy
+		if got := serve(4 * time.Minute)[0].Before; got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+		if got := w.start(watcher.Command)(24 * time.Hour)[0].Before; got != want {
+			t.Errorf("a day later: got %q, want %q", got, want)
+		}
+	}
+}
+
+func TestProblemOfUnknownStartShowsWhatChangedBeforeItWasNoticed(t *testing.T) {
+	w := newWorld(t, 1)
+	w.expectStatus(0)
+	w.boot = "second"
+	w.expectStatus(time.Minute)
+
+	w.app.Health = docker.Unhealthy
+	const want = "4 min before it was noticed: booted on h0"
+	for _, w.boot = range []string{"second", "third", "third"} { // a later boot is not before it
+		if got := w.start(watcher.Command)(4 * time.Minute)[0].Before; got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+func TestDeadContainerStaysAProblem(t *testing.T) {
+	w := newWorld(t, 1)
+	w.app.State, w.app.OOM, w.app.Finished = docker.Exited, true, w.now
+	w.expectStatus(time.Minute, "docker/oom/a1")
+	w.expectStatus(72*time.Hour, "docker/oom/a1")
+	w.app.State, w.app.OOM = docker.Running, false
+	w.expectStatus(time.Minute)
+}
+
+func TestRestartClearsNothingBeforeContainersAreInspected(t *testing.T) {
+	w := newWorld(t, 1)
+	w.app.State = docker.Exited
+	listed := w.app
+	listed.Known = false
+	w.app.ExitCode, w.app.Policy, w.app.Finished = 1, "on-failure", w.now
+	w.expectStatus(time.Minute, "docker/exited/a1")
+
+	serve := w.start(watcher.Serve)
+	for _, w.app = range []docker.Container{listed, w.app} {
+		serve(time.Second)
+	}
+	w.expectHistory(timeline.Query{Kind: timeline.Problem}, "warning e/app exited with code 1")
+}
+
+func TestKilledContainerLeavesATrace(t *testing.T) {
+	w := newWorld(t, 1)
+	serve := w.start(watcher.Serve)
+	for _, code := range []int{137, 0, 1} {
+		w.app.State = docker.Running
+		serve(time.Minute)
+		w.app.State, w.app.ExitCode, w.app.Finished = docker.Exited, code, w.now.Add(time.Second)
+		serve(time.Minute)
+		w.expectStatus(time.Second)
+	}
+	w.expectHistory(timeline.Query{Kind: timeline.Change}, "change e/app exited with code 137", "change e/app exited with code 1")
+}
+
+func TestNewBastionSeesAUnitThatAnotherSawFail(t *testing.T) {
+	w := newWorld(t, 1)
+	finding := survey.Finding{Kind: survey.KindUnit, Key: "queue/failed", Level: survey.Critical}
+	problems := impact.HostProblems([]*impact.HostReport{{Host: w.fleet.Hosts[0], Findings: []survey.Finding{finding}}}, nil)
+	other := watcher.New(w.ledger, w.ledger, watcher.Serve)
+	_, err := other.Recall(t.Context(), w.now)
+	w.must(err)
+	w.must(other.Observe(t.Context(), alerts.Moment{Fleet: w.fleet, State: w.read(), Problems: problems, Now: w.now}))
+
+	w.units = []survey.Service{{Name: "queue", Active: "failed", FailedBefore: true}}
+	w.expectStatus(time.Minute, problems[0].Singles()[0].ID)
+	w.units = []survey.Service{{Name: "queue", FailedBefore: true}, {Name: "legacy", Active: "failed", FailedBefore: true}}
+	w.expectStatus(time.Minute)
+}
+
+func TestFlappingIsFolded(t *testing.T) {
+	w := newWorld(t, 1)
+	serve := w.start(watcher.Serve)
+	for range 30 {
+		for _, w.app.Health = range []docker.Health{docker.Unhealthy, ""} {
+			serve(5 * time.Second)
+		}
+	}
+	serve(10 * time.Minute)
+	w.expectHistory(timeline.Query{Kind: timeline.Problem}, "critical e/app unhealthy (flapping: 6 more changes)", "cleared e/app unhealthy (flapping: it came back 26 more times)")
+}
+
+func TestProxySwitchedByHandIsAChange(t *testing.T) {
+	w := newWorld(t, 0)
+	own, web := watcher.New(w.ledger, w.ledger, watcher.Serve), fleet.Service{Name: "web"}
+	look := func(live fleet.Colour, runs ...actions.RunRecord) {
+		w.now = w.now.Add(5 * time.Second)
+		_, err := own.Recall(t.Context(), w.now)
+		w.must(err)
+		service := impact.Service{Service: web, Proxies: []impact.ProxyState{{Name: "edge", View: &traffic.View{Live: live}, At: w.now}}}
+		w.must(own.Observe(t.Context(), alerts.Moment{Fleet: w.fleet, Services: []impact.Service{service}, Runs: runs, Now: w.now}))
+	}
+
+	look(fleet.Blue)
+	swap := actions.RunRecord{Targets: []fleet.Target{web.Target()}, Created: w.now, Ended: w.now.Add(time.Second)}
+	look(fleet.Green, swap)
+	look(fleet.Blue, swap)
+	w.expectHistory(timeline.Query{Kind: timeline.Change}, "change web proxy edge switched from green to blue, not by Ringside")
+}
+
+func TestEditedConfigurationIsAChange(t *testing.T) {
+	w := newWorld(t, 1)
+	w.fleet.File = filepath.Join(t.TempDir(), "ringside.yaml")
+	for _, text := range []string{"# one", "# one", "# two"} {
+		w.must(os.WriteFile(w.fleet.File, []byte(text), 0o600))
+		w.expectStatus(time.Minute)
+	}
+	host, _ := os.Hostname()
+	w.expectHistory(timeline.Query{Kind: timeline.Change}, "change configuration edited: "+w.fleet.File+" on "+host)
+}
+
+// 240 hosts with one lasting problem, watched for a day.
+func BenchmarkQuietDay(b *testing.B) {
+	w := newWorld(b, 240)
+	w.app.Health = docker.Unhealthy
+	file, err := sql.Open("sqlite", w.file)
+	w.must(err)
+	defer file.Close()
+	size := func() (bytes float64) {
+		w.must(file.QueryRow("SELECT page_count * page_size FROM pragma_page_count, pragma_page_size").Scan(&bytes))
+		return bytes
+	}
+
+	serve := w.start(watcher.Serve)
+	serve(0)
+	before := size()
+	for b.Loop() {
+		for range 24 * time.Hour / timeline.BeatEvery {
+			serve(timeline.BeatEvery)
+		}
+	}
+	b.ReportMetric((size()-before)/float64(b.N), "bytes/day")
+}
+
+func TestAConsoleSeesANewImageAfterAQuietSpell(t *testing.T) {
+	w := newWorld(t, 1)
+	console := w.start(watcher.Console)
+	for _, tag := range []string{"1", "2"} {
+		w.app.Tag, w.app.ImageID = tag, "sha256:"+tag
+		for range 4 {
+			console(5 * time.Second)
+		}
+	}
+	w.expectHistory(timeline.Query{Kind: timeline.Change}, "change e/app new image app:2, was app:1")
+}
+
+func TestAFaultThatOnlyAnotherBastionKnows(t *testing.T) {
+	w := newWorld(t, 1)
+	expect := func(when string, gap bmc.Gap, want string, failed ...bmc.Fault) {
+		t.Helper()
+		facts := &bmc.Facts{Parts: &bmc.Condition{Gap: gap, Unread: string(gap), Updated: w.now.Add(time.Hour)}}
+		w.parts = *facts.WithFailedParts(failed).Parts
+
+		got := ""
+		for _, p := range w.start(watcher.Command)(time.Hour) {
+			if p.ID == "bmc/health/h0" {
+				got = p.Severity.String() + " " + p.Text
+			}
+		}
+		if got != want {
+			t.Errorf("%s: got %q, want %q", when, got, want)
+		}
+	}
+	dead := bmc.Fault{Label: "bay 1", Text: "bay 1: dead", Health: bmc.Critical}
+	slow := bmc.Fault{Label: "fan", Text: "fan: slow", Health: bmc.Warning}
+	gone := bmc.Fault{Label: "bay 2", Text: "bay 2: missing", Health: bmc.Warning, State: bmc.Missing, ReadAt: w.now}
+
+	expect("a drive fails", "", "critical bay 1: dead", dead)
+	expect("another has no pin", bmc.GapUnpinned, "critical bay 1: dead")
+	expect("that sees a slow fan", bmc.GapUnpinned, "critical fan: slow, bay 1: dead", slow)
+	expect("all is read as healthy", "", "")
+
+	expect("a drive is pulled", "", "warning bay 2: missing", gone)
+	expect("another never saw it", "", "warning bay 2: missing")
+	w.must(w.ledger.Record(t.Context(), watcher.ForgetPart(w.fleet.Hosts[0], "bay 2", w.now)))
+	expect("it was forgotten there", "", "", gone)
+}
+
+func TestCrashLoopKeepsItsAgeInANewConsole(t *testing.T) {
+	w := newWorld(t, 1)
+	listed := w.app
+	listed.Known = false
+	w.app.State, w.app.Restarts = docker.Restarting, 5
+	w.expectStatus(0, "docker/loop/a1")
+	firstSeen := w.now
+	w.boot = "second"
+	w.expectStatus(time.Minute, "docker/loop/a1")
+
+	console := w.start(watcher.Console)
+	for _, w.app = range []docker.Container{listed, w.app} {
+		if p := console(time.Second)[0]; !p.Since.Equal(firstSeen) || p.Before != "" {
+			t.Errorf("since %v, after %q; want since %v, after nothing", p.Since, p.Before, firstSeen)
+		}
+	}
+}
+
+func TestSeeingAProblemLateIsNotFlapping(t *testing.T) {
+	w := newWorld(t, 1)
+	console := w.start(watcher.Console)
+	console(0)
+	w.app.Health = docker.Unhealthy
+	w.expectStatus(5*time.Minute, "docker/unhealthy/a1")
+	for _, w.app.Health = range []docker.Health{"", docker.Unhealthy, ""} { // the first reading is an old one
+		console(time.Second)
+	}
+	w.expectHistory(timeline.Query{Kind: timeline.Problem}, "critical e/app unhealthy", "cleared e/app unhealthy")
+}
+
+func TestClearedIsNotTheLastWordOnADeadReplacement(t *testing.T) {
+	w := newWorld(t, 1)
+	w.app.OOM, w.app.Started = true, w.now
+	w.expectStatus(time.Second, "docker/oom/a1")
+	w.app.ID, w.app.State, w.app.Finished = "a2", docker.Exited, w.now.Add(time.Second)
+	w.expectStatus(time.Minute, "docker/oom/a2")
+	w.expectHistory(timeline.Query{Kind: timeline.Problem}, "warning e/app was OOM-killed; up again", "cleared e/app was OOM-killed; up again", "critical e/app OOM-killed")
+}
+
+func TestAnOldProbeClearsNothing(t *testing.T) {
+	w := newWorld(t, 0)
+	look := func(own *watcher.Watcher, probed time.Time, findings ...endpoint.Finding) {
+		store := watch.NewStore()
+		works := []*endpoint.Address{{Legs: [3]endpoint.Leg{{State: endpoint.Works}}}}
+		store.Put(fleet.Reading{Source: "endpoint/www", At: probed, Facts: &endpoint.Report{Addresses: works, Findings: findings}})
+		problems := impact.Endpoints([]endpoint.Target{{Endpoint: fleet.Endpoint{Name: "www"}}}, store.State())
+
+		_, err := own.Recall(t.Context(), w.now)
+		w.must(err)
+		w.must(own.Observe(t.Context(), alerts.Moment{Fleet: w.fleet, State: store.State(), Problems: problems, Now: w.now}))
+		w.now = w.now.Add(time.Minute)
+	}
+	expectEvents := func(want int) {
+		t.Helper()
+		if events, err := w.ledger.Events(t.Context(), timeline.Query{Kind: timeline.Problem, Limit: 10}); err != nil || len(events) != want {
+			t.Errorf("got %+v (%v), want %d events", events, err, want)
+		}
+	}
+
+	serve, probed := watcher.New(w.ledger, w.ledger, watcher.Serve), w.now
+	look(serve, probed)
+	look(watcher.New(w.ledger, w.ledger, watcher.Command), w.now, endpoint.Finding{Kind: "down", Level: endpoint.Critical, Text: "no answer"})
+	for range 3 {
+		look(serve, probed)
+	}
+	expectEvents(1)
+
+	for range 3 {
+		look(serve, w.now)
+	}
+	expectEvents(2)
+}

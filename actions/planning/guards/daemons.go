@@ -1,0 +1,75 @@
+package guards
+
+import (
+	"context"
+	"slices"
+	"sync"
+
+	"ringside/actions"
+	"ringside/actions/planning/impact"
+	"ringside/actions/reading/present"
+	"ringside/backends/fleet"
+	"ringside/backends/watch"
+)
+
+// nameDaemons says what runs on the hosts that a plan takes down. Every host runs something, so it
+// is only a note. So is a host that does not answer, since that is often why it is switched.
+func nameDaemons(_ context.Context, env *actions.Env, p *actions.Plan) actions.Answer {
+	if env.State == nil || p.TakesTurns() {
+		return actions.DoesNotApply
+	}
+
+	ifLeftDown := actions.Note
+	restarts := slices.ContainsFunc(p.EffectsAhead(), func(e actions.Effect) bool { return e.Manner == actions.ByRestart })
+	if restarts && !p.Undo && !p.Urgent { // the user expects everything back
+		ifLeftDown = actions.Warn
+	}
+
+	silent := actions.DetailsOf[impact.FoundSilent](p)
+	var found []actions.Finding
+	for _, host := range impact.OutageOf(p.EffectsAhead()).Hosts {
+		if slices.Contains(silent, impact.FoundSilent(host)) {
+			continue
+		}
+
+		reading := present.Host(env.Fleet, env.State(), host)
+		if reading.Facts != nil {
+			found = append(found, impact.DescribeDaemons(host, reading.Facts)...)
+			found = append(found, impact.JudgeEngineAtBoot(host, reading.Facts, ifLeftDown)...)
+		}
+		if reading.Err != nil {
+			found = append(found, actions.NewFinding("daemons/unread", actions.Note, host, "what runs there now is unknown: the host gave no answer over SSH"))
+		}
+	}
+	return actions.FoundIfAny(found)
+}
+
+// checkRestarts warns of a command that restarts a daemon on so many hosts at once that users notice.
+// Each is back in a moment, so one host at a time is no finding.
+func checkRestarts(ctx context.Context, env *actions.Env, p *actions.Plan) actions.Answer {
+	var restarts []impact.Restart
+	var hosts []fleet.Target
+	for _, e := range p.EffectsAhead() {
+		if r, ok := e.Detail.(*impact.Restart); ok && r.Units != nil {
+			restarts = append(restarts, *r)
+			hosts = append(hosts, r.Host)
+		}
+	}
+	if len(restarts) < 2 || p.Parallel < 2 {
+		return actions.DoesNotApply
+	}
+
+	read := sync.OnceValue(func() *watch.State {
+		if env.Read == nil {
+			return env.State()
+		}
+		return env.State().With(env.Read(ctx, hosts, env.State()))
+	})
+	var found []actions.Finding
+	for together := range slices.Chunk(restarts, p.Parallel) {
+		for _, l := range impact.RestartLoss(env.Fleet, read, together, env.Now()) {
+			found = keepWorst(found, l.Finding())
+		}
+	}
+	return actions.FoundIfAny(found)
+}

@@ -1,0 +1,74 @@
+package guards
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"ringside/actions"
+	"ringside/actions/planning/identity"
+	"ringside/backends/fleet"
+)
+
+// checkLaterRuns warns about changes made to a run's targets after it started, by other runs from
+// any account on the machine. Resuming or rolling back the run would overwrite someone's
+// later decision.
+func checkLaterRuns(ctx context.Context, env *actions.Env, p *actions.Plan) actions.Answer {
+	if env.Ledger == nil || p.Origin == nil {
+		return actions.DoesNotApply
+	}
+	return actions.FoundIfAny(findLaterChanges(ctx, env, *p.Origin, p.Undo))
+}
+
+func findLaterChanges(ctx context.Context, env *actions.Env, run actions.RunRecord, undo bool) (out []actions.Finding) {
+	later, err := env.Ledger.Runs(ctx, actions.RunQuery{Since: run.Created})
+	if err != nil {
+		return nil // the guards report ledger errors
+	}
+	open := map[string]fleet.Target{}
+	for _, s := range run.Steps {
+		if !undo || s.Status != actions.Pending && s.Status != actions.NotStarted {
+			open[s.Target.Key()] = s.Target
+		}
+	}
+	tell := func(r *actions.RunRecord, t fleet.Target) {
+		delete(open, t.Key())
+		why := ""
+		if r.Reason != "" {
+			why = ": " + r.Reason
+		}
+		out = append(out, actions.Finding{Guard: "since", Level: actions.Warn, Subject: t.String(), Affects: []string{r.ID},
+			Text: fmt.Sprintf("changed after this run started: %q by %s at %s%s", r.Title, r.Actor.User, r.Created.Local().Format(time.DateTime), why)})
+	}
+
+	var own actions.Action
+	if env.Actions != nil && !undo {
+		own, _ = env.Actions.Get(run.Kind)
+	}
+
+	var all actions.Keys      // the targets' keys, computed lazily
+	for _, r := range later { // newest first; only the latest change to a target matters
+		if r.ID == run.ID || slices.Contains(own.ResumesAfter, r.Kind) {
+			continue
+		}
+		for _, t := range r.Changed() {
+			if t, ok := open[t.Key()]; ok {
+				tell(&r, t)
+			}
+		}
+		if r.Keys != nil && all == nil {
+			identity.Resolve(ctx, env, run.Targets...)
+			all = identity.KeysOf(env, run.Targets...)
+		}
+		if !r.Keys.Meet(all) {
+			continue
+		}
+		for _, t := range open {
+			if r.Keys.Meet(identity.KeysOf(env, t)) {
+				tell(&r, t)
+			}
+		}
+	}
+	return out
+}

@@ -1,0 +1,130 @@
+package impact
+
+import (
+	"cmp"
+	"testing"
+	"time"
+
+	"ringside/actions"
+	"ringside/actions/reading/record"
+	"ringside/backends/docker"
+	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
+	"ringside/backends/traffic"
+	"ringside/backends/watch"
+)
+
+func TestTheWorldDecidesWhetherADrainCounts(t *testing.T) {
+	f := &fleet.Fleet{Hosts: []fleet.Host{{Name: "h"}}, Engines: []fleet.Engine{{Name: "e", Host: "h"}}}
+	for name, c := range map[string]struct {
+		left   actions.Left
+		server traffic.State // "" if the proxy does not answer
+		want   bool
+	}{
+		"still out":                     {actions.Left{Drained: true}, traffic.Off, true},
+		"put back by hand":              {actions.Left{Drained: true}, traffic.Unchecked, false},
+		"unread":                        {actions.Left{Drained: true}, "", true},
+		"by a command":                  {actions.Left{Depooled: true}, traffic.Unchecked, true},
+		"an earlier release, still out": {actions.Left{Drained: true, NeedsProof: true}, traffic.Off, true},
+		"an earlier release, unread":    {actions.Left{Drained: true, NeedsProof: true}, "", false},
+		"an earlier release's command":  {actions.Left{Depooled: true, NeedsProof: true}, "", false},
+	} {
+		s := Service{Service: fleet.Service{Engines: []string{"e"}}, Live: fleet.Blue, Proxies: make([]ProxyState, 1)}
+		if c.server != "" {
+			s.Proxies[0].View = &traffic.View{Blue: traffic.Side{Servers: []traffic.Server{{State: c.server}}}}
+		}
+
+		c.left.Target = HostTarget(f.Hosts[0])
+		if got := StillLeft(World{Fleet: f, Services: []Service{s}}, c.left).IsOutOfPool(); got != c.want {
+			t.Errorf("%s: it counts: %t, want %t", name, got, c.want)
+		}
+	}
+}
+
+func TestAFailedRestartIsAProblemUntilItsContainerRuns(t *testing.T) {
+	ended := time.Now().Add(-time.Hour)
+	web := fleet.Target{Kind: fleet.KindContainer, Scope: "e", Name: "web", Environment: "production"}
+	run := actions.RunRecord{ID: "r", Kind: "container.restart", Title: "restart", Status: actions.Failed, Created: ended, Ended: ended, Steps: []actions.StepRecord{
+		{Target: web, Status: actions.Failed, Acted: true, Effects: actions.TakesDown.InManner(actions.ByRestart, web)},
+	}}
+
+	for name, c := range map[string]struct {
+		container docker.Container
+		want      string
+	}{
+		"still stopped":       {docker.Container{Name: "web", Known: true, State: docker.Exited, Finished: ended}, "critical failed run left e/web down: restart"},
+		"running":             {docker.Container{Name: "web", Known: true, State: docker.Running}, ""},
+		"stopped again later": {docker.Container{Name: "web", Known: true, State: docker.Exited, Finished: time.Now()}, ""},
+		"stopped long before": {docker.Container{Name: "web", Known: true, State: docker.Exited, Finished: ended.Add(-time.Hour)}, ""},
+		"removed":             {docker.Container{Name: "other"}, ""},
+	} {
+		store := watch.NewStore()
+		store.Put(fleet.Reading{Source: "docker/e", At: time.Now(), Facts: &docker.Facts{Containers: []*docker.Container{&c.container}}})
+
+		var got string
+		for _, p := range RateLeftovers(World{Fleet: &fleet.Fleet{}, State: store.State()}, AbandonedRuns([]actions.RunRecord{run}), nil) {
+			got += p.Severity.String() + " " + p.Text
+		}
+		if got != c.want {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestNoProblemRecommendsAStartOnHalfRestoredData(t *testing.T) {
+	shop := Service{Service: fleet.Service{Name: "shop"}, History: record.History{Restore: record.Restore{Run: "r", Unfinished: true}}}
+	for _, c := range []struct {
+		runs        []actions.RunRecord
+		id, command string
+	}{
+		{[]actions.RunRecord{{ID: "r", Alive: true}}, "service/restoring/shop", ""},
+		{[]actions.RunRecord{{ID: "r"}}, "service/half-restored/shop", "runs rollback"},
+		{nil, "service/half-restored/shop", ""}, // on a colleague's machine
+	} {
+		down := Problem{Subject: shop.Target(), Advice: advice.Command("containers restart")}
+		got := AddRestores([]Problem{down}, []Service{shop}, nil, c.runs, time.Now())
+
+		if len(got) != 2 || got[1].ID != c.id || cmp.Or(got[0].Advice, &advice.Advice{}).Command != c.command {
+			t.Errorf("got %+v, want %s, and the advice %q", got, c.id, c.command)
+		}
+	}
+}
+
+func TestALaterRunMendsAPageOnlyIfItHasAskedIt(t *testing.T) {
+	shop := fleet.Target{Kind: fleet.KindService, Name: "shop", Environment: "production"}
+	runWith := func(status actions.Status, notes actions.Notes) actions.RunRecord {
+		step := actions.StepRecord{Target: shop, Status: actions.Succeeded, Acted: true, Notes: notes}
+		return actions.RunRecord{ID: string(status), Kind: "service.restore", Status: status, Ended: time.Now(), Targets: []fleet.Target{shop}, Steps: []actions.StepRecord{step}}
+	}
+	paused := runWith(actions.Interrupted, actions.Notes{actions.NotePaused: {"500"}, actions.NoteLost: {"page / of shop"}})
+	paused.MarkIfLasting()
+
+	for want, later := range map[Severity][]actions.RunRecord{
+		Critical: nil,
+		Warning:  {runWith(actions.Succeeded, nil)},
+		0:        {runWith(actions.Succeeded, actions.Notes{actions.NoteAsked: {"/ of shop"}})},
+	} {
+		problems := RateLeftovers(World{Fleet: &fleet.Fleet{}}, AbandonedRuns(append(later, paused)), nil)
+		if got := rateProblemsOf(RunTarget(paused), problems); got != want {
+			t.Errorf("after %+v: got %q, want %q", later, got, want)
+		}
+	}
+
+	paused.Back = true
+	paused.Status = actions.Failed
+	if got := RateLeftovers(World{Fleet: &fleet.Fleet{}}, AbandonedRuns([]actions.RunRecord{paused}), nil); len(got) != 1 {
+		t.Errorf("after a rollback that was refused: got %+v, want one problem", got)
+	}
+}
+
+func TestAnotherMachinesRestoreEndsAKilledOne(t *testing.T) {
+	for latest, want := range map[string]int{"1": 1, "3": 0} {
+		shop := Service{Service: fleet.Service{Name: "shop"}, History: record.History{Restore: record.Restore{Run: latest}}}
+		load := actions.StepRecord{Status: actions.Running, Acted: true, Effects: actions.Changes.InManner(actions.ByOverwrite, fleet.Target{})}
+		runs := []actions.RunRecord{{ID: "2", Kind: "service.restore", Status: actions.Running, Targets: []fleet.Target{shop.Target()}, Steps: []actions.StepRecord{load}}}
+
+		if got := AddRestores(AbandonedRuns(runs), []Service{shop}, nil, runs, time.Now()); len(got) != want {
+			t.Errorf("if the latest restore is run %s: got %+v, want %d problems", latest, got, want)
+		}
+	}
+}

@@ -1,0 +1,196 @@
+package present
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"ringside/actions"
+	"ringside/actions/planning/peers"
+	"ringside/backends/answers"
+	"ringside/backends/base/safe"
+	"ringside/backends/fleet"
+	"ringside/backends/ssh"
+	"ringside/backends/ssh/survey"
+	"ringside/backends/watch"
+)
+
+// Limits on the search for a host's peers.
+const (
+	mostOfRole    = 8 // in each site
+	mostMonitored = 32
+	peersLimit    = 8 * time.Second
+	poolsLast     = time.Minute // a proxy's configuration takes several requests to read
+)
+
+type peersKey struct{ hosts string }
+
+// Peers returns the groups around some hosts. Readings in known are not repeated.
+func Peers(ctx context.Context, env *actions.Env, hosts []string, known *watch.State) peers.Groups {
+	state := env.State()
+	if env.ReadPeers != nil {
+		read := func() *watch.State { return env.ReadPeers(ctx, hosts, known) }
+		if known != nil { // a plan and its guards share one reading
+			state = state.With(actions.ReadOnce(ctx, peersKey{fleet.Fold(hosts)}, read))
+		} else {
+			state = read()
+		}
+	}
+
+	return peers.NewView(env.Fleet, state).Groups().Around(hosts...)
+}
+
+// PeerReader implements Env.ReadPeers.
+type PeerReader struct {
+	Fleet       *fleet.Fleet
+	Survey      *survey.Source
+	ReadsFronts bool
+
+	// AskSites, if set, gets a host's front pages, and those at the ports to which a front sends its users.
+	AskSites func(ctx context.Context, host string, facts *survey.Facts, proxied []int) (peers.Sites, answers.LatestRequests)
+
+	fronts sync.Map // by host: a datedFront
+}
+
+type datedFront struct {
+	answers.Front
+	at time.Time
+}
+
+// Read reads the hosts, some others of their roles, and the monitored hosts of their environments.
+func (r *PeerReader) Read(ctx context.Context, hosts []string, known *watch.State) *watch.State {
+	store := watch.NewStore()
+	chosen := r.choose(hosts)
+	if len(chosen) < 2 || r.isForHungHost(hosts, known) {
+		return store.State()
+	}
+
+	r.readHosts(ctx, chosen, known, store)
+	if r.AskSites != nil {
+		r.askPeers(ctx, hosts, chosen, known, store)
+	}
+	return store.State()
+}
+
+// isForHungHost reports whether a reading would delay the cure of one host. One whose sshd greets may
+// only be busy, as the last of its group often is.
+func (r *PeerReader) isForHungHost(hosts []string, known *watch.State) bool {
+	if len(hosts) != 1 {
+		return false
+	}
+	err := Host(r.Fleet, known, hosts[0]).Err
+	return err != nil && !ssh.IsStalled(err)
+}
+
+func (r *PeerReader) readHosts(ctx context.Context, chosen []*survey.Host, known *watch.State, store *watch.Store) {
+	ctx, cancel := context.WithTimeout(ctx, peersLimit+time.Duration(len(chosen))*100*time.Millisecond)
+	defer cancel()
+	safe.Each("read a peer", chosen, safe.AllAtOnce, func(_ int, h *survey.Host) {
+		reading := Host(r.Fleet, known, h.Spec().Name)
+		facts := reading.Facts
+		if reading.Status != Read {
+			survey.ReadAll(ctx, []*survey.Host{h}, func(fresh fleet.Reading) {
+				facts, _ = fresh.Facts.(*survey.Facts)
+				store.Put(fresh)
+			})
+		}
+
+		if r.ReadsFronts && facts != nil && mayBeFront(facts) {
+			store.Put(fleet.Reading{Source: peers.FrontSource(h.Spec().Name), At: time.Now(), Facts: r.readFront(ctx, h)})
+		}
+	})
+}
+
+// askPeers adds the sites of those chosen hosts that share a group with one of hosts.
+func (r *PeerReader) askPeers(ctx context.Context, hosts []string, chosen []*survey.Host, known *watch.State, store *watch.Store) {
+	state := store.State()
+	if known != nil {
+		state = known.With(state)
+	}
+	view := peers.NewView(r.Fleet, state)
+	groups := view.Groups().Around(hosts...)
+
+	safe.Each("ask a peer's sites", chosen, safe.AllAtOnce, func(_ int, h *survey.Host) {
+		name := h.Spec().Name
+		reading, own := Host(r.Fleet, state, name), groups.Around(name)
+		if reading.Status != Read || len(own) == 0 {
+			return
+		}
+
+		sites, latest := r.AskSites(ctx, name, reading.Facts, view.ListProxiedPorts(name, own))
+		store.Put(fleet.Reading{Source: peers.SitesSource(name), At: time.Now(), Facts: sites})
+		store.Put(fleet.Reading{Source: peers.RequestsSource(name), At: time.Now(), Facts: latest})
+	})
+}
+
+func mayBeFront(f *survey.Facts) bool {
+	return slices.ContainsFunc(f.LastingPorts(), func(p survey.Port) bool {
+		return p.Number == 80 || p.Number == 443 || answers.ProgramIn(p.Unit+" "+p.Process, "") != ""
+	})
+}
+
+func (r *PeerReader) readFront(ctx context.Context, h *survey.Host) *answers.Front {
+	stored, _ := r.fronts.Load(h.Source)
+	front, _ := stored.(datedFront)
+	if time.Since(front.at) > poolsLast {
+		front = datedFront{answers.FindFront(ctx, h.Host), time.Now()}
+		if ctx.Err() == nil {
+			r.fronts.Store(h.Source, front)
+		}
+	}
+
+	if front.HasStates() {
+		front.States, _ = answers.ReadPoolStates(ctx, h.Host, front.Sockets) // the hosts' own readings decide then
+	}
+	return &front.Front
+}
+
+func (r *PeerReader) choose(hosts []string) (chosen []*survey.Host) {
+	type kind struct{ environment, role, site string }
+	isAsked, isNear := map[string]bool{}, map[kind]bool{}
+	for _, name := range hosts {
+		isAsked[name] = true
+	}
+	for _, h := range r.Fleet.Hosts {
+		if isAsked[h.Name] {
+			isNear[kind{environment: h.Environment}] = true
+			isNear[kind{environment: h.Environment, role: h.Role}] = true
+		}
+	}
+
+	var monitored []fleet.Host
+	taken := map[kind]int{}
+	for _, h := range r.Survey.Hosts {
+		spec := h.Spec()
+		own := kind{spec.Environment, spec.Role, spec.Site}
+		sharesRole := spec.Role != "" && isNear[kind{environment: spec.Environment, role: spec.Role}]
+		switch {
+		case isAsked[spec.Name]:
+			chosen = append(chosen, h)
+		case sharesRole && taken[own] < mostOfRole:
+			taken[own]++
+			chosen = append(chosen, h)
+		case !sharesRole && h.Watched && isNear[kind{environment: spec.Environment}]:
+			monitored = append(monitored, spec)
+		}
+	}
+
+	for _, h := range MixKinds(monitored)[:min(len(monitored), mostMonitored)] {
+		chosen = append(chosen, r.Survey.Host(h.Name))
+	}
+	return chosen
+}
+
+// MixKinds puts web1 and lb1 before web2, so that a bounded sample has hosts of every kind.
+func MixKinds(hosts []fleet.Host) []fleet.Host {
+	count, rank := map[string]int{}, map[string]int{}
+	for _, h := range hosts {
+		kind := h.Site + " " + h.Name[:strings.IndexAny(h.Name+"0", "0123456789")]
+		rank[h.Name] = count[kind]
+		count[kind]++
+	}
+	slices.SortStableFunc(hosts, func(a, b fleet.Host) int { return rank[a.Name] - rank[b.Name] })
+	return hosts
+}

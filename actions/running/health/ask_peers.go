@@ -1,0 +1,77 @@
+package health
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"ringside/actions/planning/peers"
+	"ringside/backends/answers"
+	"ringside/backends/base/human"
+	"ringside/backends/base/retry"
+	"ringside/backends/fleet"
+	"ringside/backends/ssh/survey"
+)
+
+// Limits on asking a host whether it can stand in for another.
+const (
+	mostPeerSites  = 8
+	peerSitesLimit = 20 * time.Second
+)
+
+// AskSites implements present.PeerReader.AskSites. It leaves out a site that it cannot reach.
+func (c Comparer) AskSites(ctx context.Context, host string, facts *survey.Facts, proxied []int) (_ peers.Sites, latest answers.LatestRequests) {
+	ctx, cancel := context.WithTimeout(ctx, peerSitesLimit)
+	defer cancel()
+
+	s := newSnapshot()
+	s.facts = facts
+	place := fleet.Target{Kind: fleet.KindHost, Name: host}
+	m := c.findMachine(ctx, place, &s)
+	if m == nil {
+		return nil, latest
+	}
+	for _, port := range proxied {
+		if !slices.ContainsFunc(m.sites, func(site answers.Site) bool { return site.Port == port }) {
+			m.sites = append(m.sites, answers.Site{Port: port})
+		}
+	}
+
+	v := firstVisit{machine: m, visits: &visits{memory: c.Memory, place: host}, routes: map[answers.Site]bool{}}
+	for _, site := range m.sites {
+		v.routes[site] = !m.isOwnAddress(ctx, site.Bind)
+	}
+
+	found := peers.Sites{}
+	for _, site := range m.sites[:min(len(m.sites), mostPeerSites)] {
+		if answer, isKnown := v.askAsPeer(ctx, site); isKnown {
+			found[site.String()] = answer
+		}
+	}
+	if len(found) > 0 && m.logs != nil {
+		latest = answers.ReadLatestRequests(ctx, c.shellOf(place), m.logs[:min(len(m.logs), mostLogs)])
+	}
+	return found, latest
+}
+
+// askAsPeer believes a failure only if it is repeated. It leaves most denials to the comparison.
+func (v firstVisit) askAsPeer(ctx context.Context, site answers.Site) (_ answers.Answer, isKnown bool) {
+	const gap = 300 * time.Millisecond
+
+	denialsLeft, latest := v.visits.recall(site)
+	if latest.Status == 0 && denialsLeft < mostDenials {
+		return latest, false
+	}
+
+	answer, unasked := v.askOnce(ctx, site)
+	if answer.IsBroken() && answer.DialErr == nil && retry.Sleep(ctx, gap) == nil {
+		answer, unasked = v.askOnce(ctx, site)
+	}
+	if isRemembered := latest.IsDenial() && denialsLeft < mostDenials; isRemembered {
+		answer.Why = fmt.Sprintf("last answered %d, so Ringside sends no request for up to %s, to avoid a ban", answer.Status, human.Span(denialWindow))
+	}
+
+	wasReached := unasked == "" && answer.DialErr == nil && ctx.Err() == nil
+	return answer, wasReached && !answer.IsFromCatchAll(site, v.sites)
+}

@@ -1,0 +1,240 @@
+package health
+
+import (
+	"context"
+	"fmt"
+	"net/netip"
+	"net/url"
+	"slices"
+	"time"
+
+	"ringside/actions"
+	"ringside/actions/planning/impact"
+	"ringside/backends/answers"
+	"ringside/backends/base/safe"
+	"ringside/backends/endpoint"
+	"ringside/backends/fleet"
+	"ringside/backends/swift"
+	"ringside/backends/watch"
+)
+
+// dependents is one reading of the clusters, services and endpoints around a wave.
+type dependents struct {
+	fleet     *fleet.Fleet
+	hostAt    map[string]string
+	clusters  []*swift.Overview
+	services  []impact.Service
+	clouds    *watch.State // nil if they were not read
+	endpoints []endpoint.Target
+	reports   []*endpoint.Report // nil for one that could not be probed
+}
+
+const probeLimit = 15 * time.Second
+
+// readDependents leaves out what the plan's own steps prove: a swap probes its service and endpoints,
+// and maintenance waits for Swift and services, while the host is out of their pools.
+func (c Comparer) readDependents(ctx context.Context, env *actions.Env, p *actions.Plan, watches []*placeWatch) *dependents {
+	d := &dependents{fleet: env.Fleet.WithEnginesPlaced(), hostAt: env.Fleet.Addresses()}
+	var targets []fleet.Target
+	for _, w := range watches {
+		switch w.place.Kind {
+		case fleet.KindHost:
+			targets = append(targets, w.place)
+		case fleet.KindEngine:
+			targets = append(targets, actions.TargetsOf(w.effects, func(e actions.Effect) bool { return e.Target.Kind == fleet.KindContainer })...)
+		}
+	}
+
+	d.endpoints = slices.DeleteFunc(endpoint.Of(env.Fleet), func(e endpoint.Target) bool {
+		return !slices.ContainsFunc(watches, func(w *placeWatch) bool { return d.mayServe(w, e) && !w.before.isDeniedBy(e) })
+	})
+	d.reports = make([]*endpoint.Report, len(d.endpoints))
+	var wg safe.Group
+	defer wg.Wait()
+	for i, e := range d.endpoints {
+		wg.Go("probe "+e.Name, func() {
+			ctx, cancel := context.WithTimeout(ctx, probeLimit)
+			defer cancel()
+			e.Skip = func(_ netip.AddrPort, p endpoint.Protocol) bool { return p != endpoint.HTTP1 }
+			d.reports[i], _ = endpoint.Probe(ctx, e) // addEndpoints reports a missing one
+		})
+	}
+
+	if c.ReadGuests != nil && len(fleet.Clouds.Of(env.Fleet)) > 0 {
+		wg.Go("read the guests", func() { d.clouds = c.ReadGuests(ctx, targets) })
+	}
+
+	configured := len(env.Fleet.Clusters)+len(env.Fleet.Services) > 0
+	readable := c.ReadCarried != nil && targets != nil
+	if configured && readable && !p.TakesTurns() {
+		d.takeFrom(c.ReadCarried(ctx, targets))
+	}
+	return d
+}
+
+func (d *dependents) takeFrom(state *watch.State) {
+	d.services = impact.Services(d.fleet, state)
+	d.clusters = impact.Clusters(d.fleet, state, time.Now())
+}
+
+// hostOf returns the host of a place, or "".
+func (d *dependents) hostOf(place fleet.Target) string {
+	if place.Kind == fleet.KindHost {
+		return place.Name
+	}
+	e, _ := d.fleet.Engine(place.Name)
+	return e.Host
+}
+
+func (d *dependents) runsEngine(place fleet.Target, engine string) bool {
+	e, _ := d.fleet.Engine(engine)
+	return (place.Kind == fleet.KindHost && e.Host == place.Name) || (place.Kind == fleet.KindEngine && engine == place.Name)
+}
+
+func (d *dependents) runsService(place fleet.Target, s fleet.Service) bool {
+	return slices.ContainsFunc(s.Engines, func(e string) bool { return d.runsEngine(place, e) }) ||
+		slices.ContainsFunc(s.Traffic, func(t fleet.Traffic) bool { return place.Kind == fleet.KindHost && t.SSH == place.Name })
+}
+
+// mayServe reports whether an endpoint may depend on a place. One that names no service may depend on
+// anything in its environment and site.
+func (d *dependents) mayServe(w *placeWatch, e endpoint.Target) bool {
+	if service, named := d.fleet.Service(e.Service); named || w.place.Kind == fleet.KindService {
+		return d.runsService(w.place, service) || w.startsWhole(service.Name)
+	}
+
+	where := w.place
+	if spec, isEngine := d.fleet.Engine(where.Name); isEngine && where.Kind == fleet.KindEngine {
+		where = impact.EngineTarget(spec)
+	}
+	return e.Environment == where.Environment && (e.Site == "" || e.Site == where.Site)
+}
+
+func (d *dependents) addTo(s *snapshot, w *placeWatch) {
+	if w.place.Kind == fleet.KindHost {
+		d.addSwift(s, w.place.Name)
+		d.addGuests(s, &w.before, w.place.Name)
+	}
+	d.addServices(s, w.place)
+	d.addEndpoints(s, w)
+}
+
+func (d *dependents) addSwift(s *snapshot, host string) {
+	for _, c := range d.clusters {
+		if c.Rings == nil {
+			s.Unknown = append(s.Unknown, "Swift, since the rings of "+c.Cluster.Name+" cannot be read")
+		}
+
+		for _, n := range c.NodesOf(host) {
+			node := thing{Kind: kindSwift, Name: "node " + n.Name}
+			s.addAnswer(kindSwift, node.Name, n.State == swift.Up, "does not answer")
+			addPart := func(name string, ok bool, otherwise string) {
+				part := thing{Kind: kindSwift, Name: name, Says: otherwise, AtBoot: true, Needs: []string{node.key()}}
+				if !ok {
+					part.State = missing
+				}
+				s.add(part)
+			}
+			addPart("server group of "+n.Name, n.State == swift.Up && len(n.Dead()) == 0, fmt.Sprint("is not whole: ", n.Dead()))
+			s.setVital(kindSwift+" server group of "+n.Name, true)
+			for _, disk := range n.Devices {
+				addPart("disk "+disk.Label(), disk.State == swift.DeviceOK, fmt.Sprint("is ", disk.State))
+			}
+		}
+
+		for _, p := range c.Proxies {
+			if d.hostAt[(&url.URL{Host: p.Address}).Hostname()] == host {
+				s.addAnswer(kindSwift, "proxy "+p.Address, p.State == swift.Up, "is not up: "+p.Why)
+			}
+		}
+	}
+}
+
+func (d *dependents) addServices(s *snapshot, place fleet.Target) {
+	for _, service := range d.services {
+		if !d.runsService(place, service.Service) {
+			continue
+		}
+
+		for i, p := range service.Proxies {
+			if place.Kind == fleet.KindHost && service.Traffic[i].SSH == place.Name {
+				s.addAnswer(kindService, service.Name+" at proxy "+p.Name, p.View != nil, "does not answer")
+			}
+		}
+		if service.Live == "" {
+			continue
+		}
+		for _, engine := range service.Engines { // the others too, which may use a database here
+			s.addAnswer(kindService, service.Name+" on "+engine, slices.Contains(service.Colour(service.Live).Serving(), engine), "has no healthy live copy")
+			hasCopy := false
+			for _, e := range service.Colour(service.Live).Engines {
+				hasCopy = hasCopy || (e.Engine == engine && e.Container != nil)
+			}
+			s.setVital(kindService+" "+service.Name+" on "+engine, hasCopy && d.runsEngine(place, engine))
+		}
+	}
+}
+
+// addEndpoints judges each as a whole, and at the place's own addresses.
+func (d *dependents) addEndpoints(s *snapshot, w *placeWatch) {
+	for _, t := range w.before.Things {
+		if t.Kind == kindEndpoint && t.State == unread {
+			s.add(t)
+			s.markRead(kindEndpoint)
+		}
+	}
+
+	for i, e := range d.endpoints {
+		report := d.reports[i]
+		if !d.mayServe(w, e) || w.before.isDeniedBy(e) {
+			continue
+		}
+		if report == nil {
+			s.addAnswer(kindEndpoint, e.Name, false, "cannot be probed")
+			continue
+		}
+
+		whole := thing{Kind: kindEndpoint, Name: e.Name, State: missing, Says: "has no address"}
+		for _, address := range report.Addresses {
+			t := legThing(address.Legs[0])
+			if host := d.hostAt[address.At.Addr().String()]; host != "" && host == d.hostOf(w.place) {
+				t.Name, t.Needs = e.Name+" at "+address.At.String(), []string{whole.key()}
+				s.add(t)
+			}
+			if whole.State != works || t.Full {
+				whole.State, whole.Full, whole.Says = t.State, t.Full, t.Says
+				whole.Answer = t.Answer
+			}
+		}
+		s.add(whole)
+		s.markRead(kindEndpoint)
+	}
+}
+
+func legThing(leg endpoint.Leg) thing {
+	t := thing{Kind: kindEndpoint, Says: fmt.Sprint("answers ", leg.Status), Answer: answers.Answer{Status: leg.Status}}
+	switch {
+	case leg.Status == 0:
+		t.State, t.Says = missing, "does not answer: "+leg.Why
+	case leg.Status >= 500:
+		t.State = missing
+	case leg.EndsBadly:
+		t.State, t.Says = missing, leg.Why
+	default:
+		t.Full = leg.Status < 400
+	}
+	return t
+}
+
+// setAsideDenials keeps the endpoints that deny requests from being asked again.
+func (s *snapshot) setAsideDenials() {
+	for _, t := range s.sorted(func(t thing) bool { return t.Kind == kindEndpoint && t.Answer.IsDenial() }) {
+		t.State = unread
+		s.add(t)
+		s.Unknown = append(s.Unknown, t.key()+": it only "+t.Says)
+	}
+}
+
+func (s *snapshot) isDeniedBy(e endpoint.Target) bool {
+	return s.Things[kindEndpoint+" "+e.Name].State == unread
+}
