@@ -166,7 +166,7 @@ func (x Set) prepare(ctx context.Context, env *actions.Env, kind string, orders 
 		if o.service == nil {
 			continue
 		}
-		if i := slices.IndexFunc(p.Deploys, func(d deployed) bool { return d.Service == o.service.Name }); i >= 0 && p.Deploys[i].Build == b.Name {
+		if i := slices.IndexFunc(p.Deploys, func(d plannedDeploy) bool { return d.Service == o.service.Name }); i >= 0 && p.Deploys[i].Build == b.Name {
 			continue
 		} else if i >= 0 {
 			return nil, fmt.Errorf("both %s and %s would be deployed to %s; choose one of them", p.Deploys[i].Build, b.Name, o.service.Name)
@@ -178,7 +178,7 @@ func (x Set) prepare(ctx context.Context, env *actions.Env, kind string, orders 
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", o.service.Name, err)
 		}
-		p.Deploys, t.Findings, sides = append(p.Deploys, deployed{b.Name, o.service.Name, plan.Params}), append(t.Findings, plan.Findings...), plan.Sides
+		p.Deploys, t.Findings, sides = append(p.Deploys, plannedDeploy{b.Name, o.service.Name, plan.Params}), append(t.Findings, plan.Findings...), plan.Sides
 	}
 	plan, err := x.plan(env, p)
 	if err != nil {

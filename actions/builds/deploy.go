@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/services"
 	"ringside/actions/services/deploy"
 	"ringside/backends/fleet"
@@ -43,7 +43,7 @@ func (x Set) BuildingFirst(plain actions.Action) actions.Action {
 // deployParams is what a build needs of a deploy's parameters.
 type deployParams struct {
 	Run, Service, Build string
-	Release             impact.Release
+	Release             deployed.Release
 	Swap                *struct{}
 }
 
@@ -77,7 +77,7 @@ func (x Set) planDeploy(env *actions.Env, kind string, raw json.RawMessage) (*ac
 	}
 
 	plan, err := x.plan(env, params{Kind: kind, Run: p.Run, Swap: p.Swap != nil,
-		Builds: []built{{p.Build, p.Release.Version}}, Deploys: []deployed{{p.Build, p.Service, raw}}})
+		Builds: []built{{p.Build, p.Release.Version}}, Deploys: []plannedDeploy{{p.Build, p.Service, raw}}})
 	if err != nil {
 		return nil, err
 	}

@@ -15,11 +15,11 @@ import (
 
 // params holds everything needed to rebuild a plan. The digests are in the builds' records.
 type params struct {
-	Kind    string     `json:"kind"`
-	Run     string     `json:"run"`
-	Builds  []built    `json:"builds"`
-	Deploys []deployed `json:"deploys,omitempty"`
-	Swap    bool       `json:"swaps,omitempty"`
+	Kind    string          `json:"kind"`
+	Run     string          `json:"run"`
+	Builds  []built         `json:"builds"`
+	Deploys []plannedDeploy `json:"deploys,omitempty"`
+	Swap    bool            `json:"swaps,omitempty"`
 }
 
 type built struct {
@@ -27,7 +27,7 @@ type built struct {
 	Tag  string `json:"tag"`
 }
 
-type deployed struct {
+type plannedDeploy struct {
 	Build   string          `json:"build"`
 	Service string          `json:"service"`
 	Params  json.RawMessage `json:"params"`
@@ -94,7 +94,7 @@ func (x Set) plan(env *actions.Env, p params) (*actions.Plan, error) {
 	return plan, nil
 }
 
-func (x Set) deploy(env *actions.Env, p params, d deployed) (*actions.Plan, error) {
+func (x Set) deploy(env *actions.Env, p params, d plannedDeploy) (*actions.Plan, error) {
 	return x.Plan(env, d.Params, func() (string, error) {
 		r, err := x.Store().Record(d.Build, p.Run)
 		return r.Digest, err

@@ -1,26 +1,25 @@
 package builds
 
 import (
-	"ringside/actions/planning/impact"
+	"ringside/actions/problem"
 	"ringside/backends/build"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
 )
 
 // Problems reports failed builds. A killed build is reported as an unfinished run.
-func Problems(f *fleet.Fleet, state *watch.State) (out []impact.Problem) {
-	e, _ := state.Entry(build.Source)
+func Problems(f *fleet.Fleet, state *watch.State) (out []problem.Problem) {
+	facts, e := build.Latest(state)
 	if e.Err != nil {
-		return []impact.Problem{{ID: "builds/unread", System: "builds", Severity: impact.Warning, Subject: fleet.Target{Kind: fleet.KindBuild, Name: "builds"},
+		return []problem.Problem{{ID: "builds/unread", System: "builds", Severity: problem.Warning, Subject: fleet.Target{Kind: fleet.KindBuild, Name: "builds"},
 			Text: "cannot read the build records", Why: fleet.Short(e.Err), Do: "check Ringside's state directory"}}
 	}
-	facts, _ := e.Facts.(*build.Facts)
 	for _, b := range fleet.Builds.Of(f) {
 		if facts == nil || len(facts.Records[b.Name]) == 0 {
 			continue
 		}
 		if r := facts.Records[b.Name][0]; r.State == build.Failed {
-			out = append(out, impact.Problem{ID: "builds/" + r.Build, System: "builds", Severity: impact.Warning, Subject: b.Target(), Scope: build.Source,
+			out = append(out, problem.Problem{ID: "builds/" + r.Build, System: "builds", Severity: problem.Warning, Subject: b.Target(), Scope: build.Source,
 				Since: r.Ended, Text: "no new image: the last build failed", Why: r.Error, Do: "read its log, fix the cause and build again"})
 		}
 	}

@@ -8,10 +8,10 @@ import (
 	"slices"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
 	"ringside/backends/base/human"
 	"ringside/backends/base/retry"
 	"ringside/backends/ssh/change"
+	"ringside/backends/ssh/survey"
 )
 
 // check inspects the host after the tool exits, successfully or not, and closes the host's
@@ -93,7 +93,7 @@ func (x *hostStep) check(ctx context.Context, progress actions.Progress, made []
 
 // onlyRestartsDocker reports whether a rollback could only repeat what has left containers down.
 func onlyRestartsDocker(effects []change.Effect) bool {
-	isOther := func(e change.Effect) bool { return e.Kind != change.Restart || !impact.IsEngineUnit(e.Name) }
+	isOther := func(e change.Effect) bool { return e.Kind != change.Restart || !survey.IsEngineUnit(e.Name) }
 	return len(effects) > 0 && !slices.ContainsFunc(effects, isOther)
 }
 

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
 	"ringside/actions/planning/peers"
 	"ringside/actions/reading/present"
 	"ringside/actions/running/health"
@@ -324,7 +323,7 @@ func (s *Set) waves(waves [][]string, earlier map[string]actions.StepRecord, ste
 			}
 			was := earlier[name]
 			x := step(h.Host, stage == 0, was)
-			x.Target, x.Stage, x.Detached = impact.HostTarget(h.Spec()), stage, true
+			x.Target, x.Stage, x.Detached = h.Spec().Target(), stage, true
 			x.AddEffectsBothWays(actions.Effect{Verb: actions.Changes, Target: x.Target, Identity: actions.ViaSSH(h.Spec())})
 			x.Done = func(context.Context) (bool, error) { return was.Status == actions.Succeeded, nil }
 			plan.Targets, plan.Steps = append(plan.Targets, x.Target), append(plan.Steps, x)

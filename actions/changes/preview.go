@@ -15,7 +15,6 @@ import (
 	"ringside/actions"
 	"ringside/actions/hosts"
 	"ringside/actions/planning/identity"
-	"ringside/actions/planning/impact"
 	"ringside/backends/base/human"
 	"ringside/backends/base/safe"
 	"ringside/backends/base/sanitize"
@@ -100,7 +99,7 @@ func describe(f *fleet.Fleet, hosts []fleet.Host, holds []actions.Hold, now time
 		}
 		for _, h := range hosts {
 			if hold.Target.Kind != fleet.KindUnit {
-				if identity.HoldApplies(env, hold, impact.HostTarget(h)) {
+				if identity.HoldApplies(env, hold, h.Target()) {
 					out[h.Name] = text
 				}
 			} else if hold.Target.Scope == h.Name {

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/problem"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh/change"
 	"ringside/backends/watch"
@@ -12,17 +12,16 @@ import (
 
 // Problems reports the hosts that a run damaged or missed. Pending restarts of listed units and wrong
 // markers are reported by the Hosts page, which monitors them continuously.
-func (s *Set) Problems(all *fleet.Fleet, state *watch.State, runs []actions.RunRecord, quiet map[string]string, now time.Time) (out []impact.Problem) {
+func (s *Set) Problems(all *fleet.Fleet, state *watch.State, runs []actions.RunRecord, quiet map[string]string, now time.Time) (out []problem.Problem) {
 	for _, b := range s.Stores {
-		add := func(severity impact.Severity, id, text, do string, hosts ...string) {
-			out = append(out, impact.Problem{ID: "changes/" + b.Change.Name + "/" + id, System: "changes", Severity: severity, Subject: b.Target(),
+		add := func(severity problem.Severity, id, text, do string, hosts ...string) {
+			out = append(out, problem.Problem{ID: "changes/" + b.Change.Name + "/" + id, System: "changes", Severity: severity, Subject: b.Target(),
 				Text: text, Why: "based on its preview and run history", Do: do, Affects: hosts})
 		}
-		e, _ := state.Entry(b.Name())
+		f, e := change.Latest(state, b)
 		if e.Err != nil {
-			add(impact.Warning, "unread", fleet.Short(e.Err), "check its directory in ringside.yaml")
+			add(problem.Warning, "unread", fleet.Short(e.Err), "check its directory in ringside.yaml")
 		}
-		f, _ := e.Facts.(*change.Facts)
 		if f == nil || e.Err != nil {
 			continue
 		}
@@ -47,16 +46,16 @@ func (s *Set) Problems(all *fleet.Fleet, state *watch.State, runs []actions.RunR
 			}
 		}
 		if started != nil {
-			add(impact.Critical, "started", "started a held unit on "+fleet.Fold(started), "stop the unit again, or remove the hold, then preview", started...)
+			add(problem.Critical, "started", "started a held unit on "+fleet.Fold(started), "stop the unit again, or remove the hold, then preview", started...)
 		}
 		if failed != nil {
-			add(impact.Warning, "failed", "failed or did not finish on "+fleet.Fold(failed)+lost, "preview it again to see what is missing", failed...)
+			add(problem.Warning, "failed", "failed or did not finish on "+fleet.Fold(failed)+lost, "preview it again to see what is missing", failed...)
 		}
 		if unloaded != nil {
-			add(impact.Warning, "unloaded", fleet.Fold(unloaded)+" "+change.Owes(f.Records[unloaded[0]].Owed), "reload or restart it; if you already did, preview the change", unloaded...)
+			add(problem.Warning, "unloaded", fleet.Fold(unloaded)+" "+change.Owes(f.Records[unloaded[0]].Owed), "reload or restart it; if you already did, preview the change", unloaded...)
 		}
 		if behind != nil && rolledOut {
-			add(impact.Warning, "behind", "has not reached "+fleet.Fold(behind), "apply it again when the hosts are back", behind...)
+			add(problem.Warning, "behind", "has not reached "+fleet.Fold(behind), "apply it again when the hosts are back", behind...)
 		}
 	}
 	return out

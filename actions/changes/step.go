@@ -12,7 +12,6 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/hosts"
-	"ringside/actions/planning/impact"
 	"ringside/actions/planning/peers"
 	"ringside/backends/base/evidence"
 	"ringside/backends/base/sanitize"
@@ -67,7 +66,7 @@ func (s *Set) newHostStep(env *actions.Env, b *change.Store, p *params, host str
 // step returns x as the runner sees it.
 func (x *hostStep) step() actions.Step {
 	host := x.run.Host.Spec()
-	target := impact.HostTarget(host)
+	target := host.Target()
 	step := actions.Step{Target: target, Name: "apply on " + host.Name, Detached: true, Timeout: limit(x.run.Change) + x.settle,
 		Expects: x.expects(),
 		Do:      x.do, Undo: x.undo, Undone: x.undone,
@@ -103,10 +102,10 @@ func (s *Set) declareEffects(b *change.Store, host string, effects []change.Effe
 			continue
 		}
 		if e.Host != "" {
-			declared = append(declared, actions.Changes.On(impact.HostTarget(on.Spec()))...)
+			declared = append(declared, actions.Changes.On(on.Spec().Target())...)
 		}
 		if e.Reboot {
-			declared = append(declared, actions.Effect{Verb: actions.TakesDown, Target: impact.HostTarget(on.Spec()), Manner: actions.ByRestart, Awaited: true, Unproven: true})
+			declared = append(declared, actions.Effect{Verb: actions.TakesDown, Target: on.Spec().Target(), Manner: actions.ByRestart, Awaited: true, Unproven: true})
 		}
 		if !takesDown(e) {
 			continue

@@ -45,7 +45,7 @@ func successors(ctx context.Context, env *actions.Env, p *actions.Plan) actions.
 				byName := c.Name == t.Name || c.Name == stagedName(t.Name, t.ID)
 				byLabel := standsFor(c, t.ID) || strings.HasPrefix(c.Labels[labelReplaces], fmt.Sprintf("%.12s", t.ID))
 				if c.ID != t.ID && (byName || byLabel) {
-					made = append(made, impact.ContainerTarget(c))
+					made = append(made, c.Target())
 				}
 			}
 		}
@@ -75,7 +75,7 @@ func beingRecreated(ctx context.Context, env *actions.Env, p *actions.Plan) acti
 			if old.Name != docker.KeptName(t.Name, old.ID) && t.Name != stagedName(old.Name, old.ID) {
 				continue
 			}
-			if l, isLocked := guards.LockOn(ctx, env, p, impact.ContainerTarget(old)); isLocked {
+			if l, isLocked := guards.LockOn(ctx, env, p, old.Target()); isLocked {
 				out = append(out, actions.NewFinding("lock/recreating", actions.Block, t.String(), "is still being recreated by "+l.Holder()+"; wait for that run"))
 			}
 		}

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/running/schedule"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/records"
@@ -93,7 +93,7 @@ func (n *nightly) endTurn(env *actions.Env, e *docker.Engine, date string) {
 	}
 }
 
-func (n *nightly) plan(ctx context.Context, env *actions.Env, reg *actions.Registry, _ []impact.Service) (*actions.Plan, error) {
+func (n *nightly) plan(ctx context.Context, env *actions.Env, reg *actions.Registry, _ []deployed.Service) (*actions.Plan, error) {
 	opened := n.openedOn(env.Now())
 	if opened != n.window {
 		n.window = opened
@@ -118,7 +118,7 @@ func (n *nightly) plan(ctx context.Context, env *actions.Env, reg *actions.Regis
 			due = append(due, e)
 		}
 		for _, c := range all {
-			targets = append(targets, impact.ContainerTarget(c))
+			targets = append(targets, c.Target())
 		}
 	}
 	if targets == nil {

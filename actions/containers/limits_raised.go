@@ -7,7 +7,7 @@ import (
 	"github.com/moby/moby/client/pkg/versions"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/problem"
 	"ringside/backends/docker"
 	"ringside/backends/docker/sharing"
 	"ringside/backends/fleet/advice"
@@ -20,7 +20,7 @@ const marksAtOnceFrom = "1.43"
 
 // AllowForRaisedLimits corrects the problems of containers that have kept running since they got more
 // memory. An engine goes on reporting the kill and the restarts.
-func AllowForRaisedLimits(problems []impact.Problem, runs []actions.RunRecord, state *watch.State) []impact.Problem {
+func AllowForRaisedLimits(problems []problem.Problem, runs []actions.RunRecord, state *watch.State) []problem.Problem {
 	left := problems[:0]
 	for _, p := range problems {
 		c, api := findSurvivor(p, state)
@@ -42,7 +42,7 @@ func AllowForRaisedLimits(problems []impact.Problem, runs []actions.RunRecord, s
 }
 
 // askForRestart rewrites the problem of a container that was already marked when it got more memory.
-func askForRestart(p impact.Problem) impact.Problem {
+func askForRestart(p problem.Problem) problem.Problem {
 	p.LacksMemory = false
 	p.Text = "lost a process at its old memory limit"
 	p.Why = "that process may still be missing, and Docker would not report another OOM kill"
@@ -52,14 +52,13 @@ func askForRestart(p impact.Problem) impact.Problem {
 
 // findSurvivor returns the running container of a problem that more memory may cure, and its engine's
 // API version. For any other problem, it returns nil.
-func findSurvivor(p impact.Problem, state *watch.State) (c *docker.Container, api string) {
+func findSurvivor(p problem.Problem, state *watch.State) (c *docker.Container, api string) {
 	hasRestarted := strings.HasPrefix(p.ID, "docker/loop/") || strings.HasPrefix(p.ID, "docker/restarts/")
 	if !p.LacksMemory && !hasRestarted {
 		return nil, ""
 	}
 
-	entry, _ := state.Entry("docker/" + p.Subject.Scope)
-	facts, _ := entry.Facts.(*docker.Facts)
+	facts, _ := docker.Latest(state, p.Subject.Scope)
 	if facts == nil {
 		return nil, ""
 	}

@@ -7,7 +7,8 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/monitoring/rules/containerrules"
+	"ringside/actions/problem"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
@@ -29,13 +30,13 @@ func TestMoreMemoryEndsTheWarningOfAKill(t *testing.T) {
 		"lowered again":                {"1.41", 1, 2, 32, "more memory"},
 	} {
 		now := &docker.Container{Engine: "e", ID: "1", Name: "app", State: docker.Running, Started: at(c.started), Finished: at(c.finished), MemLimit: c.memory, OOM: true}
-		target := impact.ContainerTarget(now)
+		target := now.Target()
 		store := watch.NewStore()
 		store.Put(fleet.Reading{Source: "docker/e", At: at(9), Facts: &docker.Facts{API: c.api, Containers: []*docker.Container{now}}})
 
 		raw, _ := json.Marshal(params{Targets: []seen{{Target: target, Started: at(1), Finished: at(2), MemLimit: 32}}})
 		runs := []actions.RunRecord{{Kind: "container.limits", Status: actions.Succeeded, Params: raw}}
-		left := AllowForRaisedLimits([]impact.Problem{{ID: "docker/oom/1", Subject: target, LacksMemory: true}}, runs, store.State())
+		left := AllowForRaisedLimits([]problem.Problem{{ID: "docker/oom/1", Subject: target, LacksMemory: true}}, runs, store.State())
 		cure := ""
 		for _, p := range left {
 			if cure = "more memory"; !p.LacksMemory {
@@ -51,10 +52,10 @@ func TestMoreMemoryEndsTheWarningOfAKill(t *testing.T) {
 func TestMoreMemoryEndsACrashLoop(t *testing.T) {
 	now := time.Now()
 	f := &fleet.Fleet{Engines: []fleet.Engine{{Name: "e"}}}
-	listProblems := func(c docker.Container, runs ...actions.RunRecord) []impact.Problem {
+	listProblems := func(c docker.Container, runs ...actions.RunRecord) []problem.Problem {
 		store := watch.NewStore()
 		store.Put(fleet.Reading{Source: "docker/e", At: now, Facts: &docker.Facts{Engine: "e", API: "1.47", Containers: []*docker.Container{&c}}})
-		return AllowForRaisedLimits(new(impact.DockerMemo).Problems(f, store.State(), now), runs, store.State())
+		return AllowForRaisedLimits(new(containerrules.Memo).Problems(f, store.State(), now), runs, store.State())
 	}
 
 	c := docker.Container{Engine: "e", ID: "1", Name: "app", Known: true, State: docker.Restarting, Restarts: 8, OOM: true, MemLimit: 32, Finished: now}
@@ -62,7 +63,7 @@ func TestMoreMemoryEndsACrashLoop(t *testing.T) {
 		t.Fatalf("got %+v, want a crash loop for lack of memory", got)
 	}
 
-	raw, _ := json.Marshal(params{Targets: []seen{{Target: impact.ContainerTarget(&c), Finished: now.Add(-time.Minute), MemLimit: 32}}})
+	raw, _ := json.Marshal(params{Targets: []seen{{Target: c.Target(), Finished: now.Add(-time.Minute), MemLimit: 32}}})
 	raised := actions.RunRecord{Kind: "container.limits", Status: actions.Succeeded, Params: raw, Ended: now.Add(time.Second)}
 	c.State, c.Started, c.OOM, c.MemLimit = docker.Running, now, false, 64
 	if before, after := listProblems(c), listProblems(c, raised); len(before) != 1 || len(after) != 0 {

@@ -31,8 +31,8 @@ type reach struct {
 
 // pictureOf returns the latest reading of an engine, or else a new one.
 func pictureOf(ctx context.Context, env *actions.Env, e *docker.Engine) (sharing.Picture, error) {
-	if known, _ := env.State().Entry(e.Name()); !impact.Stale(known, env.Now()) {
-		if facts, _ := known.Facts.(*docker.Facts); facts != nil && len(facts.Containers) > 0 {
+	if facts, known := docker.Latest(env.State(), e.Spec().Name); !known.IsStale(env.Now()) {
+		if facts != nil && len(facts.Containers) > 0 {
 			return sharing.Of(facts), nil
 		}
 	}
@@ -97,14 +97,14 @@ func findFronts(ctx context.Context, env *actions.Env, c *docker.Container, all 
 
 	for _, p := range around {
 		// Only a hold is worth running a command while planning: it would block the plan.
-		t := impact.ContainerTarget(p.Container)
+		t := p.Container.Target()
 		if p.MayRemember(c) && (!isHeld(ctx, env, t) || p.MayPassTo(ctx, c)) {
 			fronts = append(fronts, t)
 		}
 	}
 	for _, n := range all.Containers {
 		if n.ID != c.ID && lives(n) && slices.ContainsFunc(c.Addresses, n.Mentions.Has) {
-			fronts = append(fronts, impact.ContainerTarget(n))
+			fronts = append(fronts, n.Target())
 		}
 	}
 	return fronts

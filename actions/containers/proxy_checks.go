@@ -9,12 +9,12 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/containers/proxies"
-	"ringside/actions/planning/impact"
 	"ringside/backends/answers"
 	"ringside/backends/base/safe"
 	"ringside/backends/docker"
 	"ringside/backends/docker/sharing"
 	"ringside/backends/fleet"
+	"ringside/backends/ssh/survey"
 	"ringside/backends/watch"
 )
 
@@ -97,7 +97,7 @@ func proxiesGuard(engines Engines) actions.Guard {
 			case !e.Restarts(), p.Undo:
 			case t.Kind == fleet.KindHost:
 				restarts[t.Name] = true
-			case t.Kind == fleet.KindUnit && impact.IsEngineUnit(strings.TrimSuffix(t.Name, ".service")):
+			case t.Kind == fleet.KindUnit && survey.IsEngineUnit(strings.TrimSuffix(t.Name, ".service")):
 				restarts[t.Scope] = true
 			}
 		}
@@ -109,8 +109,8 @@ func proxiesGuard(engines Engines) actions.Guard {
 		found := make([][]actions.Finding, len(specs))
 		safe.Each("test an engine's proxies", specs, actions.DefaultParallel, func(i int, spec fleet.Engine) {
 			e, known := engines.Engine(spec.Name)
-			entry, _ := env.State().Entry("docker/" + spec.Name)
-			if facts, _ := entry.Facts.(*docker.Facts); known && restarts[spec.Host] && facts != nil && entry.Err == nil {
+			facts, entry := docker.Latest(env.State(), spec.Name)
+			if known && restarts[spec.Host] && facts != nil && entry.Err == nil {
 				found[i] = judgeReturningProxies(ctx, env, e, sharing.Of(facts))
 			}
 		})

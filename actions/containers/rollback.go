@@ -12,7 +12,6 @@ import (
 	"ringside/actions"
 	"ringside/actions/containers/remains"
 	"ringside/actions/containers/updates"
-	"ringside/actions/planning/impact"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/human"
 	"ringside/backends/docker"
@@ -196,17 +195,17 @@ func (b *recreateBuilder) addToReversal(ctx context.Context, r *reversal, a atte
 			if err != nil {
 				return fmt.Errorf("cannot roll back %s; %w: %w", m.target(), actions.ErrNoWay, err)
 			}
-			r.Kept[m.target().ID] = impact.ContainerTarget(old)
+			r.Kept[m.target().ID] = old.Target()
 			m.Recreates.reach = reaches[c.ID]
 			m.Recreates.Running = m.Recreates.Running || (lives(c) && !m.Recreates.Job)
 		case isDependent && c.State == docker.Running:
-			m = member{turn: m.turn, Restarts: &seen{Target: impact.ContainerTarget(c), position: g.positions(present, present)[c], reach: reaches[c.ID], State: c.State, Started: c.Started, Grace: c.Grace}}
+			m = member{turn: m.turn, Restarts: &seen{Target: c.Target(), position: g.positions(present, present)[c], reach: reaches[c.ID], State: c.State, Started: c.Started, Grace: c.Grace}}
 		default:
 			continue
 		}
 		b.findings = append(b.findings, b.judgeGateway(c)...)
 		members = append(members, m)
-		r.Present[m.target().ID] = impact.ContainerTarget(c)
+		r.Present[m.target().ID] = c.Target()
 	}
 	r.Groups = append(r.Groups, members)
 	return nil

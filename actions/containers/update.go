@@ -13,7 +13,6 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/containers/updates"
-	"ringside/actions/planning/impact"
 	"ringside/backends/base/human"
 	"ringside/backends/docker"
 	"ringside/backends/docker/sharing"
@@ -69,13 +68,13 @@ func (s *sweep) draftGroups(ctx context.Context) (groups [][]member, _ error) {
 			earlier := len(s.findings)
 			s.findings = append(s.findings, s.judgeGateway(c)...)
 			if !replaced {
-				s.findings = append(s.findings, findUnfinishedUpdate(ctx, s.env, impact.ContainerTarget(c))...)
+				s.findings = append(s.findings, findUnfinishedUpdate(ctx, s.env, c.Target())...)
 				s.findings = append(s.findings, s.reaches[c.ID].judgeProxies(c, nil)...)
 				if found := findObstacle(ctx, c, s.findings[earlier:], nil); found != nil {
 					return nil, found
 				}
 				members = append(members, member{turn: turns[c], Healthy: c.Health == docker.Healthy,
-					Restarts: &seen{Target: impact.ContainerTarget(c), position: positions[c], reach: s.reaches[c.ID], State: c.State, Started: c.Started, Grace: c.Grace}})
+					Restarts: &seen{Target: c.Target(), position: positions[c], reach: s.reaches[c.ID], State: c.State, Started: c.Started, Grace: c.Grace}})
 				continue
 			}
 
@@ -135,7 +134,7 @@ func (b *recreateBuilder) findOutdated(ctx context.Context, chosen []*docker.Con
 
 	outdated, unchanged := map[*docker.Container]updates.Result{}, map[updates.Status]int{}
 	for _, r := range results {
-		t := impact.ContainerTarget(r.Container)
+		t := r.Container.Target()
 		switch {
 		case r.Outdated(), r.Status == updates.Older && b.args["image"] != "":
 			outdated[r.Container] = r
@@ -165,7 +164,7 @@ const (
 
 // reportOlder makes a problem of a tag that has moved back, as when its publisher withdraws a release.
 func (b *recreateBuilder) reportOlder(ctx context.Context, r updates.Result, chosen []*docker.Container) {
-	t := impact.ContainerTarget(r.Container)
+	t := r.Container.Target()
 	f := leadingNote(findingOlder, t.String(), "has a tag that now points to an older image, "+r.Dates())
 	if optOutOf(r.Container) == "" {
 		f = actions.UnattendedIn(ctx).Skip(t, f)
@@ -236,7 +235,7 @@ func (b *recreateBuilder) prepareMember(ctx context.Context, c *docker.Container
 	ctx, cancel := context.WithTimeout(ctx, prepareLimit)
 	defer cancel()
 
-	d, err := b.beginDraft(ctx, impact.ContainerTarget(c), c)
+	d, err := b.beginDraft(ctx, c.Target(), c)
 	if err != nil {
 		return nil, err
 	}

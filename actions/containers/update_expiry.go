@@ -11,7 +11,6 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/containers/remains"
-	"ringside/actions/planning/impact"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/human"
 	"ringside/backends/docker"
@@ -50,7 +49,7 @@ func (b *recreateBuilder) findExpired(ctx context.Context, chosen []*docker.Cont
 	due, seen := map[string][]attempt{}, map[string]bool{}
 	for _, a := range slices.Backward(b.history) {
 		isChosen := slices.ContainsFunc(chosen, func(c *docker.Container) bool {
-			return c.Engine == a.Old.Scope && c.Name == a.Old.Name && a.isOutlivedBy(c) && !isHeld(ctx, b.env, impact.ContainerTarget(c))
+			return c.Engine == a.Old.Scope && c.Name == a.Old.Name && a.isOutlivedBy(c) && !isHeld(ctx, b.env, c.Target())
 		})
 		isOver := a.Retain > 0 && b.env.Now().Sub(a.ended) >= a.Retain
 		leftSomething := a.isRejected() || (a.outcome == installed && !seen[a.Old.ID])
@@ -116,7 +115,7 @@ func (b *recreateBuilder) findExpiredOn(ctx context.Context, e *docker.Engine, d
 
 // isDisposable reports whether c was kept by one of the attempts, and has nothing that would be missed.
 func (b *recreateBuilder) isDisposable(ctx context.Context, e *docker.Engine, c *docker.Container, due []attempt) (x expired, _ bool) {
-	t := impact.ContainerTarget(c)
+	t := c.Target()
 	i := slices.IndexFunc(due, func(a attempt) bool { return a.outcome == installed && standsFor(c, a.Old.ID) && c.Name == a.aside() })
 	if i < 0 || lives(c) || isHeld(ctx, b.env, t) {
 		return x, false

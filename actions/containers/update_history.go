@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/problem"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/docker"
 	"ringside/backends/docker/sharing"
@@ -205,7 +205,7 @@ func (h history) rejected() map[string]attempt {
 
 // RejectedImages reports the containers that stay on their image because the newer one was bad, or
 // because a run could not get to them.
-func RejectedImages(runs []actions.RunRecord, state *watch.State) (problems []impact.Problem) {
+func RejectedImages(runs []actions.RunRecord, state *watch.State) (problems []problem.Problem) {
 	var unsuccessful []actions.RunRecord
 	for i := range runs {
 		if runs[i].Kind == rollbackID || (runs[i].Kind == RecreateID && runs[i].Status != actions.Succeeded) {
@@ -215,8 +215,7 @@ func RejectedImages(runs []actions.RunRecord, state *watch.State) (problems []im
 
 	told := map[string]bool{}
 	for _, a := range slices.Backward(historyOf(unsuccessful)) {
-		entry, _ := state.Entry("docker/" + a.Old.Scope)
-		facts, _ := entry.Facts.(*docker.Facts)
+		facts, _ := docker.Latest(state, a.Old.Scope)
 		isBehind := a.isRejected() || (a.wasDropped && a.Offered != "")
 		if facts == nil || !isBehind || told[a.Old.String()] {
 			continue
@@ -243,7 +242,7 @@ func RejectedImages(runs []actions.RunRecord, state *watch.State) (problems []im
 			continue
 		}
 
-		p := impact.Problem{ID: "docker/rejected-image/" + a.Old.String(), Severity: impact.Warning, System: "docker", Subject: impact.ContainerTarget(c), Since: a.ended,
+		p := problem.Problem{ID: "docker/rejected-image/" + a.Old.String(), Severity: problem.Warning, System: "docker", Subject: c.Target(), Since: a.ended,
 			Text: "not updated: its new image " + a.fate(), Why: fmt.Sprintf("updates skip %s (%.19s)", docker.ShortImage(a.Ref), a.Offered)}
 		p.Advise("publish a fixed image, or try this one again: %s", adviseImage(c, facts.Containers, a.Ref))
 		problems = append(problems, p)
@@ -252,10 +251,9 @@ func RejectedImages(runs []actions.RunRecord, state *watch.State) (problems []im
 }
 
 // AddSkipped adds the containers that unattended updates leave out, until somebody replaces them.
-func AddSkipped(problems []impact.Problem, skips []actions.Skip, state *watch.State) []impact.Problem {
+func AddSkipped(problems []problem.Problem, skips []actions.Skip, state *watch.State) []problem.Problem {
 	for _, s := range skips {
-		entry, _ := state.Entry("docker/" + s.Target.Scope)
-		facts, _ := entry.Facts.(*docker.Facts)
+		facts, _ := docker.Latest(state, s.Target.Scope)
 		if facts == nil {
 			continue
 		}
@@ -265,18 +263,18 @@ func AddSkipped(problems []impact.Problem, skips []actions.Skip, state *watch.St
 			if s.Finding.ID() == findingOlder {
 				p.Advise("if its release was withdrawn, follow the tag: %s", adviseImage(c, facts.Containers, c.Image+":"+c.Tag))
 			}
-			problems = append(slices.DeleteFunc(problems, func(o impact.Problem) bool { return o.ID == p.ID }), p)
+			problems = append(slices.DeleteFunc(problems, func(o problem.Problem) bool { return o.ID == p.ID }), p)
 		}
 	}
 	return problems
 }
 
-func problemOfSkip(c *docker.Container, why string, since time.Time) impact.Problem {
-	t := impact.ContainerTarget(c)
+func problemOfSkip(c *docker.Container, why string, since time.Time) problem.Problem {
+	t := c.Target()
 	consequence, _, _ := strings.Cut(why, ", ")
-	p := impact.Problem{
+	p := problem.Problem{
 		ID:       "docker/update-skipped/" + t.String(),
-		Severity: impact.Warning,
+		Severity: problem.Warning,
 		System:   "docker",
 		Subject:  t,
 		Since:    since,

@@ -11,7 +11,6 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/containers/updates"
-	"ringside/actions/planning/impact"
 	"ringside/backends/docker"
 	"ringside/backends/docker/sharing"
 	"ringside/backends/fleet"
@@ -91,7 +90,7 @@ func (b *recreateBuilder) missesUpdate(ctx context.Context, c *docker.Container)
 
 // skipFor leaves out a container, those that must be of its release, and those that it could not stand.
 func (s *sweep) skipFor(ctx context.Context, o *obstacle) {
-	s.leaveOut(ctx, impact.ContainerTarget(o.c), o.finding)
+	s.leaveOut(ctx, o.c.Target(), o.finding)
 	_, wasOutdated := s.outdated[o.c]
 	delete(s.outdated, o.c)
 
@@ -99,7 +98,7 @@ func (s *sweep) skipFor(ctx context.Context, o *obstacle) {
 	for _, c := range s.chosen {
 		wouldDisturb := slices.Contains(s.below(o.c), c) && (mustStayUp || sharing.IsTiedTo(o.c, c))
 		if _, isOutdated := s.outdated[c]; isOutdated && (isSameRelease(c, o.c) || wouldDisturb) {
-			s.leaveOut(ctx, impact.ContainerTarget(c), leadingNote("update/tied", c.Engine+"/"+c.Name, "can only be updated with "+o.c.Name))
+			s.leaveOut(ctx, c.Target(), leadingNote("update/tied", c.Engine+"/"+c.Name, "can only be updated with "+o.c.Name))
 			delete(s.outdated, c)
 		}
 	}
@@ -163,7 +162,7 @@ func (s *sweep) skipUnwanted(ctx context.Context, affected []*docker.Container) 
 			s.skip(c, "image/rejected", "has a new image that "+bad.fate())
 		}
 
-		for i, t := range append([]fleet.Target{impact.ContainerTarget(c)}, s.reaches[c.ID].Fronts...) {
+		for i, t := range append([]fleet.Target{c.Target()}, s.reaches[c.ID].Fronts...) {
 			if !isHeld(ctx, s.env, t) {
 				continue
 			}
@@ -196,7 +195,7 @@ func findObstacle(ctx context.Context, c *docker.Container, findings []actions.F
 		return &obstacle{c, actions.NewFinding("state/skipped", actions.Warn, c.Engine+"/"+c.Name, unread.Error())}
 	}
 
-	rule, t := actions.UnattendedIn(ctx), impact.ContainerTarget(c)
+	rule, t := actions.UnattendedIn(ctx), c.Target()
 	if f, found := rule.WhyRuledOut(t); found {
 		return &obstacle{c, f}
 	}

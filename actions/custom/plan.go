@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/human"
 	"ringside/backends/base/redact"
@@ -128,7 +127,7 @@ func workOnEngines(f *fleet.Fleet, t fleet.Target) (effects []actions.Effect) {
 	service, _ := f.Service(t.Name)
 	for _, e := range f.Engines {
 		if t.Kind == fleet.KindService && slices.Contains(service.Engines, e.Name) {
-			effects = append(effects, actions.Changes.On(impact.EngineTarget(e))...)
+			effects = append(effects, actions.Changes.On(e.Target())...)
 		}
 	}
 	return effects

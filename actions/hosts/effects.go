@@ -9,6 +9,7 @@ import (
 	"ringside/actions/planning/impact"
 	"ringside/backends/base/lazyregexp"
 	"ringside/backends/fleet"
+	"ringside/backends/ssh/survey"
 )
 
 // commandEffects is what a shell command is seen to do.
@@ -120,7 +121,7 @@ func (c *commandEffects) readSimpleCommand(words []string) {
 func MayCarryOthers(listed []fleet.Unit, name string) bool {
 	name = strings.TrimSuffix(name, ".service")
 	isListed := slices.ContainsFunc(listed, func(u fleet.Unit) bool { return u.Name == name || strings.TrimSuffix(u.Systemd, ".service") == name })
-	return isListed || strings.Contains(name, "swift") || impact.IsEngineUnit(name)
+	return isListed || strings.Contains(name, "swift") || survey.IsEngineUnit(name)
 }
 
 // effectsOn returns the command's effects on a host. An exit code does not prove them.
@@ -146,7 +147,7 @@ func (c commandEffects) effectsOn(host fleet.Target, listed []fleet.Unit) (effec
 	}
 	restart := &impact.Restart{Host: host}
 	for _, name := range c.restarts {
-		if impact.IsEngineUnit(name) { // it takes its containers along
+		if survey.IsEngineUnit(name) { // it takes its containers along
 			takeDown(name, actions.ByRestart)
 		} else {
 			unknown = true

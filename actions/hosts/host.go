@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
 	"ringside/backends/base/human"
 	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
@@ -214,7 +213,7 @@ func (k kind) plan(env *actions.Env, hosts Hosts, p *params, earlier map[string]
 
 	for _, h := range list {
 		step := k.step(p, h, earlier[h.Spec().Name])
-		step.Target = impact.HostTarget(h.Spec())
+		step.Target = h.Spec().Target()
 		step.Effects = command.effectsOn(step.Target, units[step.Target.Name])
 		step.AddEffectsBothWays(actions.Effect{Verb: actions.Changes, Target: step.Target, Identity: actions.ViaSSH(h.Spec()),
 			Detail: plannedHost{h, p.Markers[step.Target.Name]}})

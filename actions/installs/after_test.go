@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
 	"ringside/actions/running/runner"
 	"ringside/actions/running/runner/runnertest"
 	"ringside/backends/bmc"
@@ -146,7 +145,7 @@ func TestAHoldWithdrawsAWaitingHost(t *testing.T) {
 		r := newRig(t, "", "", "")
 		run := r.startInOrder(RunID, "h[1-3]")
 		time.Sleep(time.Second)
-		r.must(r.env.Ledger.Hold(t.Context(), actions.Hold{Target: impact.HostTarget(r.env.Fleet.Hosts[1]), By: "ren", Why: "mine", Since: time.Now()}))
+		r.must(r.env.Ledger.Hold(t.Context(), actions.Hold{Target: r.env.Fleet.Hosts[1].Target(), By: "ren", Why: "mine", Since: time.Now()}))
 		if status := r.wait(run); status != actions.Interrupted || r.machines["h2"].boots+r.machines["h3"].boots != 0 || r.record("h1").Stage != install.Done {
 			t.Errorf("the run is %s, want it paused after h1:\n%+v\n%+v", status, r.record("h2"), r.record("h3"))
 		}

@@ -11,10 +11,10 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/planning/identity"
-	"ringside/actions/planning/impact"
 	"ringside/backends/base/human"
 	"ringside/backends/base/retry"
 	"ringside/backends/bmc"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
 	"ringside/backends/install"
 )
@@ -95,7 +95,7 @@ func (j *job) stillUnclaimed(ctx context.Context) error {
 	holds, err := j.env.Ledger.Holds(ctx)
 	for _, h := range holds {
 		isLater := !h.Since.Before(j.params.Made) && h.Stands(j.env.Now())
-		if isLater && identity.HoldApplies(j.env, h, impact.HostTarget(j.host)) {
+		if isLater && identity.HoldApplies(j.env, h, j.host.Target()) {
 			return stuck{"not started", "put on hold by " + h.By + ": " + h.Why}
 		}
 	}
@@ -107,7 +107,7 @@ func (j *job) stillUnclaimed(ctx context.Context) error {
 func (j *job) powerOn(ctx context.Context, logs *install.Evidence) error {
 	r := &j.record
 	failed := func(err error) error {
-		if t := fleet.TroubleOf(err); t == bmc.Silent || t == bmc.Refused { // omit the address so that errors across a rack can be grouped
+		if t := fleet.TroubleOf(err); t == bmcstate.Silent || t == bmcstate.Refused { // omit the address so that errors across a rack can be grouped
 			return stuck{"not powered on", "its BMC does not answer"}
 		}
 		return stuck{"not powered on", fleet.Short(err)}
@@ -117,11 +117,11 @@ func (j *job) powerOn(ctx context.Context, logs *install.Evidence) error {
 	switch {
 	case err != nil:
 		return failed(err)
-	case !r.Began.IsZero() && (f.Power != bmc.Off || len(events) > 0):
+	case !r.Began.IsZero() && (f.Power != bmcstate.Off || len(events) > 0):
 		r.Reach(install.DHCP, j.env.Now())
 		return nil
 	}
-	if err := j.stillAllowed(ctx, logs, f.Power != bmc.Off); err != nil {
+	if err := j.stillAllowed(ctx, logs, f.Power != bmcstate.Off); err != nil {
 		return err
 	}
 	if err := j.sameMachine(ctx); errors.As(err, new(stuck)) {
@@ -129,8 +129,8 @@ func (j *job) powerOn(ctx context.Context, logs *install.Evidence) error {
 	} else if err != nil {
 		return failed(err)
 	}
-	if f.Power != bmc.Off {
-		if err := j.power(ctx, bmc.ForceOff, bmc.Off); err != nil {
+	if f.Power != bmcstate.Off {
+		if err := j.power(ctx, bmcstate.ForceOff, bmcstate.Off); err != nil {
 			return failed(err)
 		}
 	}
@@ -158,7 +158,7 @@ func (j *job) powerOn(ctx context.Context, logs *install.Evidence) error {
 	if err := j.save(); err != nil {
 		return err
 	}
-	if err := j.power(ctx, bmc.TurnOn, bmc.On); err != nil {
+	if err := j.power(ctx, bmcstate.TurnOn, bmcstate.On); err != nil {
 		r.Unlit = true
 		return failed(err)
 	}
@@ -168,10 +168,10 @@ func (j *job) powerOn(ctx context.Context, logs *install.Evidence) error {
 }
 
 // power sends a command once, and waits until the BMC reports the new state.
-func (j *job) power(ctx context.Context, verb bmc.Verb, want bmc.Power) error {
+func (j *job) power(ctx context.Context, verb bmcstate.Verb, want bmcstate.Power) error {
 	ctx, cancel := context.WithTimeout(ctx, j.profile.Limits[install.Power])
 	defer cancel()
-	if err := j.bmc.Switch(ctx, verb); err != nil && fleet.TroubleOf(err) != bmc.Silent { // an unanswered command may still have run
+	if err := j.bmc.Switch(ctx, verb); err != nil && fleet.TroubleOf(err) != bmcstate.Silent { // an unanswered command may still have run
 		return err
 	}
 	for pause := (retry.Backoff{Min: 20 * time.Millisecond, Max: time.Second}); ; {
@@ -284,7 +284,7 @@ func (j *job) booting(ctx context.Context) bool {
 func (j *job) stopLoop(ctx context.Context) error {
 	j.record.Stage = install.Installed
 	s := stuck{"it did not boot from its disk", "it started to reinstall itself, so Ringside powered it off: put its disk first in the boot order"}
-	if err := j.power(ctx, bmc.ForceOff, bmc.Off); err != nil {
+	if err := j.power(ctx, bmcstate.ForceOff, bmcstate.Off); err != nil {
 		s.cause = "it is reinstalling itself and could not be powered off: " + fleet.Short(err)
 		return s
 	}

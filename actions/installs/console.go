@@ -10,6 +10,7 @@ import (
 	"ringside/backends/base/retry"
 	"ringside/backends/base/safe"
 	"ringside/backends/bmc"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
 	"ringside/backends/install"
 )
@@ -41,7 +42,7 @@ func (j *job) listen(ctx context.Context) *console {
 			if err != nil {
 				say(fleet.Reason(err))
 			}
-			if t := fleet.TroubleOf(err); t == bmc.Unsupported || t == bmc.WrongPassword || !retry.Rest(ctx, 10*time.Second, nil) {
+			if t := fleet.TroubleOf(err); t == bmcstate.Unsupported || t == bmcstate.WrongPassword || !retry.Rest(ctx, 10*time.Second, nil) {
 				return
 			}
 		}

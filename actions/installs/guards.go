@@ -10,14 +10,16 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/present"
 	"ringside/backends/base/human"
 	"ringside/backends/base/safe"
-	"ringside/backends/bmc"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
 	"ringside/backends/install"
 	"ringside/backends/ssh"
+	"ringside/backends/swift"
 )
 
 // NewTag marks hosts that have never held any data.
@@ -137,7 +139,7 @@ func inUse(env *actions.Env, hosts []string) (out []actions.Finding) {
 	}
 	f, state := env.Fleet, env.State()
 	for _, c := range f.Clusters {
-		o := impact.Cluster(f, c, state, env.Now(), nil)
+		o := swift.Latest(f, c, state, env.Now(), nil)
 		if o.Rings == nil || len(o.Rings.Broken) > 0 {
 			out = append(out, block("rings-unread", c.Name, "cannot read all its rings to see if they use these hosts"))
 		}
@@ -149,7 +151,7 @@ func inUse(env *actions.Env, hosts []string) (out []actions.Finding) {
 			}
 		}
 	}
-	services := impact.Services(f, state)
+	services := deployed.Services(f, state)
 	for _, e := range f.Engines {
 		if !slices.Contains(hosts, e.Host) {
 			continue
@@ -225,7 +227,7 @@ func (s *Set) inspect(ctx context.Context, env *actions.Env, p *params) ([]actio
 				e.Identity.BMC = bmcOf(h)
 				f, err := b.Status(ctx)
 				if err == nil {
-					e.On = f.Power != bmc.Off
+					e.On = f.Power != bmcstate.Off
 					e.Identity, err = s.identify(ctx, h, lists[e.Profile], learnt)
 				}
 				if err != nil {

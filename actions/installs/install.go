@@ -14,11 +14,11 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
 	"ringside/actions/planning/peers"
 	"ringside/actions/store/ledger"
 	"ringside/backends/base/human"
 	"ringside/backends/bmc"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
 	"ringside/backends/install"
 	"ringside/backends/ssh"
@@ -37,9 +37,9 @@ func Follows(kind string) bool { return kind == RunID || kind == RetryID || kind
 
 // BMC is the part of a bmc.Controller that an install needs.
 type BMC interface {
-	Status(context.Context) (*bmc.Facts, error)
+	Status(context.Context) (*bmcstate.Facts, error)
 	Identity(context.Context) (bmc.Identity, error)
-	Switch(context.Context, bmc.Verb) error
+	Switch(context.Context, bmcstate.Verb) error
 	SetBoot(context.Context, bmc.Boot) (bmc.Boot, error)
 	Console(context.Context, bmc.Serial) error
 }
@@ -286,7 +286,7 @@ func (s *Set) plan(env *actions.Env, p *params) (plan *actions.Plan, err error) 
 			return nil, err
 		}
 		shared.jobs = append(shared.jobs, j)
-		step := actions.Step{Target: impact.HostTarget(j.host), Name: "install " + e.Name, Timeout: stepLimit, Detached: true, Done: j.done, Undone: j.untouched, Do: j.do, Release: sync.OnceFunc(j.release), Final: "a stage that has run is not reversed"}
+		step := actions.Step{Target: j.host.Target(), Name: "install " + e.Name, Timeout: stepLimit, Detached: true, Done: j.done, Undone: j.untouched, Do: j.do, Release: sync.OnceFunc(j.release), Final: "a stage that has run is not reversed"}
 		if e.Lent || p.Kind == AsideID {
 			step.Target = Target(j.host)
 		}
@@ -318,7 +318,7 @@ func (s *Set) plan(env *actions.Env, p *params) (plan *actions.Plan, err error) 
 		case e.Skips == "":
 			kept = append(kept, e.Name)
 		}
-		effect := actions.Effect{Verb: actions.Changes, Target: impact.HostTarget(j.host), Detail: j}
+		effect := actions.Effect{Verb: actions.Changes, Target: j.host.Target(), Detail: j}
 		if len(erased) > 0 && erased[len(erased)-1] == e.Name {
 			effect.Verb, effect.Manner = actions.Destroys, actions.ByReplacement
 			step.Final, step.Requires = "Ringside keeps no copy of the disks", []actions.Precondition{j.notAnother()}

@@ -11,8 +11,9 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/power"
+	"ringside/actions/reading/powerlog"
 	"ringside/backends/bmc"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/install"
 )
 
@@ -164,7 +165,7 @@ func TestRetrySkipAside(t *testing.T) {
 				t.Errorf("%s: %v", refused, err)
 			}
 		}
-		if asks := power.Asks([]actions.RunRecord{r.ended(r.start(RetryID, "h[1-2]", nil))}); len(asks) != 2 || asks[0].Want != bmc.On || !asks[0].Installs {
+		if asks := powerlog.ListRequests([]actions.RunRecord{r.ended(r.start(RetryID, "h[1-2]", nil))}); len(asks) != 2 || asks[0].Want != bmcstate.On || !asks[0].Installs {
 			t.Errorf("powering on would look unexpected: %+v", asks)
 		}
 		skip := r.ended(r.start(SkipID, "h3", nil))

@@ -13,6 +13,7 @@ import (
 	"ringside/actions/running/runner"
 	"ringside/actions/running/runner/runnertest"
 	"ringside/backends/bmc"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
 	"ringside/backends/install"
 	"ringside/backends/lab/labtest"
@@ -57,15 +58,15 @@ func through[T any](ctx context.Context, p *mortal, name string, call func() (T,
 	return answer, err
 }
 
-func (p *mortal) Status(ctx context.Context) (*bmc.Facts, error) {
-	return through(ctx, p, "status", func() (*bmc.Facts, error) { return p.machine.Status(ctx) })
+func (p *mortal) Status(ctx context.Context) (*bmcstate.Facts, error) {
+	return through(ctx, p, "status", func() (*bmcstate.Facts, error) { return p.machine.Status(ctx) })
 }
 
 func (p *mortal) SetBoot(ctx context.Context, b bmc.Boot) (bmc.Boot, error) {
 	return through(ctx, p, "boot device", func() (bmc.Boot, error) { return p.machine.SetBoot(ctx, b) })
 }
 
-func (p *mortal) Switch(ctx context.Context, v bmc.Verb) error {
+func (p *mortal) Switch(ctx context.Context, v bmcstate.Verb) error {
 	_, err := through(ctx, p, "switch", func() (any, error) { return nil, p.machine.Switch(ctx, v) })
 	return err
 }

@@ -19,6 +19,7 @@ import (
 	"ringside/actions/store/ledger"
 	"ringside/backends/base/retry"
 	"ringside/backends/bmc"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
 	"ringside/backends/install"
 	"ringside/backends/ssh"
@@ -147,13 +148,13 @@ func (r *rig) with(host string, f func(*machine)) {
 
 func (m *machine) mac() string { return fmt.Sprintf("52:54:00:00:00:%02x", m.n) }
 
-func (m *machine) Status(context.Context) (*bmc.Facts, error) {
+func (m *machine) Status(context.Context) (*bmcstate.Facts, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.fault == "silent" {
-		return nil, &fleet.Error{Trouble: bmc.Silent}
+		return nil, &fleet.Error{Trouble: bmcstate.Silent}
 	}
-	return &bmc.Facts{Power: map[bool]bmc.Power{true: bmc.On, false: bmc.Off}[m.on]}, nil
+	return &bmcstate.Facts{Power: map[bool]bmcstate.Power{true: bmcstate.On, false: bmcstate.Off}[m.on]}, nil
 }
 
 func (m *machine) Identity(context.Context) (bmc.Identity, error) {
@@ -161,7 +162,7 @@ func (m *machine) Identity(context.Context) (bmc.Identity, error) {
 	defer m.mu.Unlock()
 	switch {
 	case m.fault == "silent":
-		return bmc.Identity{}, &fleet.Error{Trouble: bmc.Silent}
+		return bmc.Identity{}, &fleet.Error{Trouble: bmcstate.Silent}
 	case m.reports != nil:
 		return *m.reports, nil
 	}
@@ -178,13 +179,13 @@ func (m *machine) SetBoot(_ context.Context, b bmc.Boot) (bmc.Boot, error) {
 	return bmc.Boot{Device: m.device, EFIKnown: m.fault == "legacy"}, nil
 }
 
-func (m *machine) Switch(_ context.Context, v bmc.Verb) error {
+func (m *machine) Switch(_ context.Context, v bmcstate.Verb) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.stop(); m.fault == "bmc" {
 		return nil
 	}
-	if m.on, m.up = v == bmc.TurnOn, false; m.on && m.device == bmc.PXE {
+	if m.on, m.up = v == bmcstate.TurnOn, false; m.on && m.device == bmc.PXE {
 		var ctx context.Context
 		ctx, m.stop = context.WithCancel(context.Background())
 		m.boots, m.booting = m.boots+1, m.booting+1

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/problem"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
 	"ringside/backends/install"
@@ -24,8 +24,7 @@ type Host struct {
 
 // Hosts returns the hosts that are new or have an install record, in fleet order.
 func Hosts(all *fleet.Fleet, state *watch.State, runs []actions.RunRecord) (out []Host) {
-	e, _ := state.Entry(install.Source)
-	f, _ := e.Facts.(*install.Facts)
+	f, _ := install.Latest(state)
 	if f == nil {
 		return nil
 	}
@@ -100,14 +99,14 @@ func (g *Group) Says() string {
 }
 
 // Problems reports the installs that are stuck, except on quiet hosts.
-func Problems(all *fleet.Fleet, state *watch.State, runs []actions.RunRecord, quiet map[string]string) (out []impact.Problem) {
-	if e, _ := state.Entry(install.Source); e.Err != nil {
-		out = append(out, impact.Problem{ID: "installs/unread", System: "installs", Severity: impact.Warning, Subject: fleet.Target{Kind: fleet.KindInstall, Name: "installs"},
+func Problems(all *fleet.Fleet, state *watch.State, runs []actions.RunRecord, quiet map[string]string) (out []problem.Problem) {
+	if _, e := install.Latest(state); e.Err != nil {
+		out = append(out, problem.Problem{ID: "installs/unread", System: "installs", Severity: problem.Warning, Subject: fleet.Target{Kind: fleet.KindInstall, Name: "installs"},
 			Text: "cannot read the install records", Why: fleet.Short(e.Err), Do: "check Ringside's state directory"})
 	}
 	// A paused install is reported as an unfinished run.
 	for _, g := range Fold(slices.DeleteFunc(Hosts(all, state, runs), func(h Host) bool { return h.State != install.Stuck || quiet[h.Spec.Name] != "" })) {
-		p := impact.Problem{ID: "installs/" + g.key, System: "installs", Severity: impact.Warning, Subject: Target(g.Spec), Scope: install.Source, Since: g.Since,
+		p := problem.Problem{ID: "installs/" + g.key, System: "installs", Severity: problem.Warning, Subject: Target(g.Spec), Scope: install.Source, Since: g.Since,
 			Text: "install " + g.Says() + ": " + g.Cause, Why: g.Missing, Do: "fix the cause and retry, or set it aside"}
 
 		group := p

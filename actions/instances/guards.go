@@ -6,6 +6,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/planning/impact"
+	"ringside/actions/reading/vms"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
 )
@@ -28,7 +29,7 @@ func listed(_ context.Context, env *actions.Env, p *actions.Plan) actions.Answer
 		if !slices.ContainsFunc(down, func(t fleet.Target) bool { return t.Scope == c.Name }) {
 			continue
 		}
-		switch list, e := impact.Instances(env.State(), c.Name); {
+		switch list, e := vms.Instances(env.State(), c.Name); {
 		case e.Facts == nil || e.Err != nil:
 			out = append(out, actions.NotChecked("instances/unread", c.Name, "its instances could not be listed, so what runs on them is unknown").Advise("; see ", advice.Command("check")))
 		case list.Missing != "":
@@ -49,7 +50,7 @@ func checkDeletedEngines(_ context.Context, env *actions.Env, p *actions.Plan) a
 	}
 
 	var found []actions.Finding
-	f, hosts := impact.AsHosts(env.Fleet, env.State(), deleted)
+	f, hosts := vms.AsHosts(env.Fleet, env.State(), deleted)
 	for _, e := range f.Engines {
 		if slices.Contains(hosts, e.Host) {
 			found = append(found, actions.NewFinding("runs there/engine", actions.Warn, e.Name, "this engine is deleted too, with the containers, images and volumes on the deleted disks"))

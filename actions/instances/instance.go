@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/vms"
 	"ringside/backends/base/human"
 	"ringside/backends/cloud"
 	"ringside/backends/fleet"
@@ -113,7 +113,7 @@ func needs(v cloud.Verb, in cloud.Instance) bool {
 
 func why(env *actions.Env, v cloud.Verb, targets []fleet.Target) (why string) {
 	for _, t := range targets {
-		list, e := impact.Instances(env.State(), t.Scope)
+		list, e := vms.Instances(env.State(), t.Scope)
 		i := slices.IndexFunc(list.Items, func(in cloud.Instance) bool { return in.ID == t.ID })
 		if i < 0 || e.Err != nil || list.Items[i].State == cloud.Unknown || needs(v, list.Items[i]) {
 			return ""
@@ -196,7 +196,7 @@ func (r planner) plan(verb string, p params) (*actions.Plan, error) {
 func findNamesakes(env *actions.Env, targets []fleet.Target) map[string]bool {
 	ids := map[string]bool{}
 	for _, t := range targets {
-		list, _ := impact.Instances(env.State(), t.Scope)
+		list, _ := vms.Instances(env.State(), t.Scope)
 		if slices.ContainsFunc(list.Items, func(in cloud.Instance) bool { return in.Name == t.Name && in.ID != t.ID && in.State != cloud.Deleted }) {
 			ids[t.ID] = true
 		}

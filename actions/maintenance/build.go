@@ -13,6 +13,7 @@ import (
 	"ringside/actions/monitoring/alerts"
 	"ringside/actions/planning/impact"
 	"ringside/actions/planning/peers/waves"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/present"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/human"
@@ -56,7 +57,7 @@ func (r *round) build(ctx context.Context, targets []fleet.Target) (*actions.Pla
 		if !ok {
 			return nil, fmt.Errorf("%s is not a host of the fleet", t.Name)
 		}
-		if m := (member{Target: impact.HostTarget(h), Rack: h.Rack}); !r.has(h.Name) {
+		if m := (member{Target: h.Target(), Rack: h.Rack}); !r.has(h.Name) {
 			r.Hosts, r.members[h.Name] = append(r.Hosts, m), m
 		}
 	}
@@ -153,7 +154,7 @@ func (b *builder) scheduleAfterRepool(now *picture, o others, s *schedule) {
 func (b *builder) classify(now *picture) {
 	for i, m := range b.Hosts {
 		listedProxy := slices.ContainsFunc(now.Clusters, func(c *swift.Overview) bool { return slices.Contains(b.proxyHosts(c), m.Name) })
-		inService := slices.ContainsFunc(now.Services, func(s impact.Service) bool { return slices.Contains(present.HostsOf(b.env.Fleet, s.Service), m.Name) })
+		inService := slices.ContainsFunc(now.Services, func(s deployed.Service) bool { return slices.Contains(present.HostsOf(b.env.Fleet, s.Service), m.Name) })
 
 		m.Storage = slices.ContainsFunc(now.Clusters, func(c *swift.Overview) bool { return len(c.NodesOf(m.Name)) > 0 })
 		m.Unknown = !m.Storage && !listedProxy && !inService

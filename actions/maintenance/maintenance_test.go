@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
 	"ringside/actions/planning/peers/waves"
+	"ringside/actions/reading/deployed"
 	"ringside/backends/fleet"
 	"ringside/backends/traffic"
 )
@@ -119,10 +119,10 @@ func TestAServerThatAColleagueHasDrainedStaysSo(t *testing.T) {
 }
 
 func TestAServerWithoutWeightIsNoCopy(t *testing.T) {
-	s := impact.Service{Live: fleet.Blue, Service: fleet.Service{Engines: []string{"e"}, Traffic: []fleet.Traffic{{}},
+	s := deployed.Service{Live: fleet.Blue, Service: fleet.Service{Engines: []string{"e"}, Traffic: []fleet.Traffic{{}},
 		Ports: fleet.Ports{Publish: fleet.Publish{Blue: 19001, Green: 19002}}}}
 	for _, idle := range []bool{false, true} {
-		s.Proxies = []impact.ProxyState{{View: &traffic.View{Blue: traffic.Side{Servers: []traffic.Server{{Address: "127.0.0.1:19001", State: traffic.Up, Idle: idle}}}}}}
+		s.Proxies = []deployed.ProxyState{{View: &traffic.View{Blue: traffic.Side{Servers: []traffic.Server{{Address: "127.0.0.1:19001", State: traffic.Up, Idle: idle}}}}}}
 		if got := new(round).inPools(&s, "e"); got == idle {
 			t.Errorf("with a weight of 0: %v, in its pool: %v", idle, got)
 		}

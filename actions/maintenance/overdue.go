@@ -1,12 +1,10 @@
 package maintenance
 
 import (
-	"strings"
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
-	"ringside/backends/fleet/advice"
+	"ringside/actions/running/leftovers"
 )
 
 // byHandPatience is how long a host may be handed over before that is a problem.
@@ -20,7 +18,7 @@ type notingOverdue struct {
 
 func (n notingOverdue) Note(notes actions.Notes) {
 	if notes != nil {
-		notes[noteOverdue] = []string{n.at().UTC().Format(time.RFC3339)}
+		notes[leftovers.NoteOverdue] = []string{n.at().UTC().Format(time.RFC3339)}
 		notes = notes.WithDeadline(n.at())
 	}
 	n.Progress.Note(notes)
@@ -43,27 +41,4 @@ func (r *round) patience() time.Duration {
 		}
 	}
 	return patience
-}
-
-// Overdue reports the runs that have waited too long. The subject is the run, since its hosts may be healthy.
-func Overdue(runs []actions.RunRecord, now time.Time) (out []impact.Problem) {
-	for _, run := range runs {
-		if run.Kind != ID || run.Status != actions.Running || run.Unfinished() {
-			continue
-		}
-
-		for _, s := range run.Steps {
-			since, err := time.Parse(time.RFC3339, strings.Join(s.Notes[noteOverdue], ""))
-			if err != nil || s.Status != actions.Running || now.Before(since) {
-				continue
-			}
-
-			p := impact.Problem{ID: "runs/overdue/" + run.ID, System: "runs", Severity: impact.Warning, Subject: impact.RunTarget(run), Since: since,
-				Text: "maintenance is overdue: " + run.Title, Why: "waiting for " + strings.Join(s.Notes[noteWaiting], "")}
-			p.Advise("fix what the run is waiting for; see %s", advice.Command("hosts waves", run.ID))
-			out = append(out, p)
-			break
-		}
-	}
-	return out
 }

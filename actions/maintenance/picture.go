@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/present"
 	"ringside/backends/base/safe"
 	"ringside/backends/docker"
@@ -19,7 +20,7 @@ const readLimit = 30 * time.Second
 
 // picture is one reading of the systems that the run's hosts are part of.
 type picture struct {
-	present.Picture
+	deployed.Picture
 	began, ended time.Time
 }
 
@@ -92,7 +93,7 @@ func enginesOn(f *fleet.Fleet, host string) (out []string) {
 func (r *round) facts(ctx context.Context, host string) (f *survey.Facts, err error) {
 	h := r.shells[host]
 	if h == nil {
-		return nil, problem("it has no SSH address")
+		return nil, plainError("it has no SSH address")
 	}
 	f, err = h.Facts(ctx, survey.Detail{Containers: true})
 	var trouble *fleet.Error
@@ -100,21 +101,21 @@ func (r *round) facts(ctx context.Context, host string) (f *survey.Facts, err er
 	case ssh.EndedCredential(err) != nil:
 		return nil, ssh.EndedCredential(err)
 	case errors.As(err, &trouble): // its hint is for a host that should be up
-		return nil, problem("no answer over SSH: " + trouble.Why)
+		return nil, plainError("no answer over SSH: " + trouble.Why)
 	case err != nil:
 		return nil, err
 	case f.Marker.Conflict(h.Spec()) != "":
-		return nil, problem("this may not be the intended host: its " + f.Marker.Conflict(h.Spec()))
+		return nil, plainError("this may not be the intended host: its " + f.Marker.Conflict(h.Spec()))
 	case f.BootID == "":
-		return nil, problem("it reports no boot ID")
+		return nil, plainError("it reports no boot ID")
 	}
 	return f, nil
 }
 
-// problem is an error in plain words.
-type problem string
+// plainError is an error in plain words.
+type plainError string
 
-func (p problem) Error() string { return string(p) }
+func (p plainError) Error() string { return string(p) }
 
 // factsOf reads hosts concurrently.
 func (r *round) factsOf(ctx context.Context, hosts []string) ([]*survey.Facts, []error) {

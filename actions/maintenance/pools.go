@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/human"
 	"ringside/backends/base/retry"
@@ -34,7 +34,7 @@ func (s server) String() string {
 }
 
 // serversAt returns the servers of a colour that are on an engine. The port tells, or else the address.
-func (r *round) serversAt(s *impact.Service, v *traffic.View, c fleet.Colour, engine string) (out []traffic.Server) {
+func (r *round) serversAt(s *deployed.Service, v *traffic.View, c fleet.Colour, engine string) (out []traffic.Server) {
 	for _, x := range v.Side(c).Servers {
 		address, text, _ := net.SplitHostPort(x.Address)
 		port, _ := strconv.Atoi(text)
@@ -57,7 +57,7 @@ func (r *round) serversAt(s *impact.Service, v *traffic.View, c fleet.Colour, en
 }
 
 // inPools reports whether every proxy that shows its servers sends users to the engine.
-func (r *round) inPools(s *impact.Service, engine string) bool {
+func (r *round) inPools(s *deployed.Service, engine string) bool {
 	for i, p := range s.Proxies {
 		if p.View == nil {
 			return false
@@ -225,7 +225,7 @@ func (h *host) setFlag(ctx context.Context, on bool) error {
 	ctx, cancel := bound.Silence(ctx, readLimit)
 	defer cancel()
 	if h.shells[h.name()] == nil {
-		return problem("it has no SSH address")
+		return plainError("it has no SSH address")
 	}
 	return h.shells[h.name()].SetFlag(ctx, h.DisablePath, on, h.sudo())
 }

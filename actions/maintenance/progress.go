@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"ringside/actions"
+	"ringside/actions/running/leftovers"
 	"ringside/backends/fleet"
 )
 
@@ -139,7 +140,7 @@ func ProgressOf(run actions.RunRecord) (out Progress, ok bool) {
 	}
 	out.Waves = slices.DeleteFunc(out.Waves, func(w Wave) bool { return w.Hosts == nil })
 	if live {
-		out.Waiting = strings.Join(notes[noteWaiting], "")
+		out.Waiting = strings.Join(notes[leftovers.NoteWaiting], "")
 	}
 	for _, h := range out.Hosts {
 		if h.State == Done {
@@ -200,7 +201,7 @@ func (l lane) progress(m member, live bool) HostProgress {
 			h.State = Pending
 		default:
 			if h.State = x.state; live {
-				h.Waiting = strings.Join(s.Notes[noteWaiting], "")
+				h.Waiting = strings.Join(s.Notes[leftovers.NoteWaiting], "")
 			}
 		}
 		break

@@ -11,7 +11,9 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
+	"ringside/actions/reading/ringpush"
+	"ringside/actions/running/leftovers"
 	"ringside/backends/base/human"
 	"ringside/backends/ssh"
 	"ringside/backends/swift"
@@ -43,7 +45,7 @@ func (h *host) note(ctx context.Context, pr actions.Progress) error {
 		return actions.NothingDone(err)
 	}
 	if why := h.doubt(now, h.name()); why != "" {
-		return actions.NothingDone(problem(why))
+		return actions.NothingDone(plainError(why))
 	}
 	was := &before{Boot: f.BootID, Servers: h.serversOf(now, h.name()), Proxies: h.proxiesOn(now, h.name()), Services: h.liveOn(now)}
 	for _, c := range now.Clusters {
@@ -107,7 +109,7 @@ func (h *host) prove(ctx context.Context, pr actions.Progress) error {
 
 	defer pr.Note(nil)
 	_, err := actions.AwaitHealth(ctx, actions.Awaiting{Waiting: func(what string) {
-		pr.Note(actions.Notes{noteWaiting: {"the host: " + what}})
+		pr.Note(actions.Notes{leftovers.NoteWaiting: {"the host: " + what}})
 	}})
 	return err
 }
@@ -152,7 +154,7 @@ func (h *host) balancers() (out []string) {
 func (h *host) missingServices(now *picture, was *before) string {
 	live := h.liveOn(now)
 	for _, s := range now.Services {
-		silent := slices.ContainsFunc(s.Proxies, func(p impact.ProxyState) bool { return p.View == nil })
+		silent := slices.ContainsFunc(s.Proxies, func(p deployed.ProxyState) bool { return p.View == nil })
 		switch {
 		case slices.Contains(h.balancers(), s.Name) && (s.Live == "" || silent):
 			return "the proxies of service " + s.Name + " to answer and agree"
@@ -183,7 +185,7 @@ func (h *host) missingSwift(now *picture, was *before) string {
 				return "the right rings " + human.Few(n.StaleRings, 3)
 			case n.ConfDiffers:
 				return "the right swift.conf"
-			case n.DriftKnown && n.Drift.Abs() > impact.DriftLimit:
+			case n.DriftKnown && n.Drift.Abs() > ringpush.DriftLimit:
 				return "its clock, which is off"
 			}
 			for _, d := range n.Devices {

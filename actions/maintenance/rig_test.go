@@ -14,7 +14,6 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/planning/guards"
-	"ringside/actions/planning/impact"
 	"ringside/actions/reading/clients"
 	"ringside/actions/running/runner"
 	"ringside/actions/running/runner/runnertest"
@@ -136,7 +135,7 @@ func (r *rig) must(err error) {
 
 func (r *rig) target(name string) fleet.Target {
 	h, _ := r.env.Fleet.Host(name)
-	return impact.HostTarget(h)
+	return h.Target()
 }
 
 // build takes hosts and NAME=VALUE.

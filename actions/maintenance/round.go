@@ -15,6 +15,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/reading/clients"
+	"ringside/actions/running/leftovers"
 	"ringside/backends/base/human"
 	"ringside/backends/base/retry"
 	"ringside/backends/fleet"
@@ -141,7 +142,7 @@ type notingAside struct {
 }
 
 func (n notingAside) Note(notes actions.Notes) {
-	n.Progress.Note(actions.Notes{noteWaiting: notes[noteWaiting], noteOverdue: notes[noteOverdue], noteAside: slices.Collect(maps.Keys(*n.left))})
+	n.Progress.Note(actions.Notes{leftovers.NoteWaiting: notes[leftovers.NoteWaiting], leftovers.NoteOverdue: notes[leftovers.NoteOverdue], noteAside: slices.Collect(maps.Keys(*n.left))})
 }
 
 // turn runs one wave.
@@ -261,7 +262,7 @@ func (r *round) mayGo(ctx context.Context, pr actions.Progress, host string, goi
 		case err != nil:
 			return err.Error(), nil
 		case o.held[host] != "":
-			return "", actions.NothingDone(problem(o.held[host]))
+			return "", actions.NothingDone(plainError(o.held[host]))
 		}
 		r.mu.Lock()
 		defer r.mu.Unlock()
@@ -315,7 +316,7 @@ func await(ctx context.Context, pr actions.Progress, limit time.Duration, check 
 			pr.Detail("waiting for %s", waiting)
 		}
 
-		notes := actions.Notes{noteWaiting: {waiting}}
+		notes := actions.Notes{leftovers.NoteWaiting: {waiting}}
 		if limit > 0 {
 			notes = notes.WithDeadline(began.Add(limit))
 		}

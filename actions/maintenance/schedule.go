@@ -12,7 +12,10 @@ import (
 	"ringside/actions/planning/identity"
 	"ringside/actions/planning/impact"
 	"ringside/actions/planning/peers/waves"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/present"
+	"ringside/actions/reading/vms"
+	"ringside/actions/running/leftovers"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
 	"ringside/backends/swift"
@@ -54,7 +57,7 @@ func (r *round) others(ctx context.Context) (others, error) {
 			if !wave && !r.has(h.Name) {
 				continue
 			}
-			t := impact.HostTarget(h)
+			t := h.Target()
 			switch {
 			case identity.HoldApplies(r.env, hold, t):
 				if o.held[h.Name] = fmt.Sprintf("put on hold by %s: %s", hold.By, hold.Why); wave {
@@ -75,7 +78,7 @@ func (r *round) others(ctx context.Context) (others, error) {
 		}
 		why := fmt.Sprintf("run %s is running there: %s", l.Run, l.Title)
 		for _, h := range f.Hosts {
-			if identity.LockApplies(r.env, l, impact.HostTarget(h)) {
+			if identity.LockApplies(r.env, l, h.Target()) {
 				o.busy[h.Name], o.down = why, append(o.down, h.Name)
 			}
 		}
@@ -105,9 +108,9 @@ func (r *round) readLeftDrained(ctx context.Context, exceptRun string) ([]action
 
 // findDrained returns the hosts that other runs have left out of their load balancers.
 func (o others) findDrained(now *picture) (hosts []string) {
-	world := impact.World{Fleet: now.Fleet, State: now.State, Services: now.Services, Clusters: now.Clusters}
+	world := deployed.Picture{Fleet: now.Fleet, State: now.State, Services: now.Services, Clusters: now.Clusters}
 	for _, l := range o.left {
-		if impact.StillLeft(world, l).IsOutOfPool() {
+		if leftovers.StillLeft(world, l).IsOutOfPool() {
 			hosts = append(hosts, l.Target.Name)
 		}
 	}
@@ -232,7 +235,7 @@ func (r *round) onlyCopy(now *picture, host string) string {
 // lossOf returns what goes down with a host, apart from services and Swift.
 func (r *round) lossOf(now *picture, host string) []impact.Loss {
 	f := *r.env.Fleet
-	mayHaveGuests := func(c fleet.Cloud) bool { return c.Host == host || impact.PlacementOf(now.State, c.Name).Nodes != nil }
+	mayHaveGuests := func(c fleet.Cloud) bool { return c.Host == host || vms.PlacementOf(now.State, c.Name).Nodes != nil }
 	if enginesOn(&f, host) == nil && !slices.ContainsFunc(fleet.Clouds.Of(&f), mayHaveGuests) {
 		return nil
 	}
@@ -329,7 +332,7 @@ func (r *round) swiftProxies(c *swift.Overview, out []string) waves.Group {
 }
 
 // groupsOf returns the live copies of a service that its proxies use, and those proxies.
-func (r *round) groupsOf(s *impact.Service, out []string) []waves.Group {
+func (r *round) groupsOf(s *deployed.Service, out []string) []waves.Group {
 	if s.Live == "" {
 		return nil // see doubt
 	}

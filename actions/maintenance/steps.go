@@ -13,7 +13,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/planning/guards"
 	"ringside/actions/planning/identity"
-	"ringside/actions/planning/impact"
+	"ringside/actions/running/leftovers"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
@@ -37,16 +37,14 @@ const (
 
 // Keys of notes.
 const (
-	noteWave    = "wave"                // of keyHold: its number
-	noteBefore  = "before"              // of keyHold: see before
-	noteAhead   = impact.NoteWavesAhead // of keyWaves: the hosts of each wave to come
-	noteAside   = "aside"               // of keyWaves
-	noteWaiting = "waiting"             // of any step
-	noteOverdue = "overdue"             // of a step that waits: when that becomes a problem
-	noteBoot    = "boot"                // of keyChange and keyCommand: the boot ID afterwards
-	noteFailed  = "failed"              // of keyCommand: the attempt that failed
-	notePower   = "power"               // of keyReboot, if the host did not come back
-	noteConsole = "console"             // likewise
+	noteWave    = "wave"                   // of keyHold: its number
+	noteBefore  = "before"                 // of keyHold: see before
+	noteAhead   = leftovers.NoteWavesAhead // of keyWaves: the hosts of each wave to come
+	noteAside   = "aside"                  // of keyWaves
+	noteBoot    = "boot"                   // of keyChange and keyCommand: the boot ID afterwards
+	noteFailed  = "failed"                 // of keyCommand: the attempt that failed
+	notePower   = "power"                  // of keyReboot, if the host did not come back
+	noteConsole = "console"                // likewise
 )
 
 // forever is the timeout of the steps. Those that can be late have limits of their own.

@@ -15,6 +15,7 @@ import (
 	"ringside/backends/base/human"
 	"ringside/backends/base/safe"
 	"ringside/backends/bmc"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh"
 )
@@ -177,7 +178,7 @@ func (h *host) ask(ctx context.Context, pr actions.Progress, boot string) error 
 func (h *host) notBack(ctx context.Context, pr actions.Progress, console *serial, err error) error {
 	ctx, cancel := bound.Silence(ctx, readLimit)
 	defer cancel()
-	power, lines := bmc.Unknown, []string(nil)
+	power, lines := bmcstate.Unknown, []string(nil)
 	if c, ok := h.BMCs.Controller(h.name()); ok {
 		if f, err := c.Status(ctx); err == nil {
 			power = f.Power

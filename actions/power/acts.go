@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/backends/bmc"
+	"ringside/backends/bmc/bmcstate"
 )
 
 // acts lists the host actions in menu order.
@@ -16,8 +16,8 @@ var acts = []act{
 		menu: actions.Menu{Group: actions.GroupRun, Spoken: "power off"},
 		help: "Shut hosts down through their BMC, which asks the operating system to shut down. Hosts that do not shut down in time are left on; you can then force them off.",
 		args: []actions.Arg{timeoutArg}, parse: parseTimeout, limit: limit,
-		there: inState("is already off", bmc.Off), notes: mayIgnoreShutdown,
-		done: is(bmc.Off), do: softOff, undo: turnOn, undone: is(bmc.On),
+		there: inState("is already off", bmcstate.Off), notes: mayIgnoreShutdown,
+		done: is(bmcstate.Off), do: softOff, undo: turnOn, undone: is(bmcstate.On),
 		next: offNext,
 	},
 	{
@@ -25,8 +25,8 @@ var acts = []act{
 		menu: actions.Menu{Group: actions.GroupRun, Spoken: "force off"},
 		help: "Cut the power to hosts without a shutdown.",
 		args: []actions.Arg{timeoutArg}, parse: parseTimeout, limit: limit,
-		there: inState("is already off", bmc.Off), notes: loses,
-		done: is(bmc.Off), do: send(bmc.ForceOff), undo: turnOn, undone: is(bmc.On),
+		there: inState("is already off", bmcstate.Off), notes: loses,
+		done: is(bmcstate.Off), do: send(bmcstate.ForceOff), undo: turnOn, undone: is(bmcstate.On),
 	},
 	cycle,
 	{
@@ -34,8 +34,8 @@ var acts = []act{
 		menu: actions.Menu{Group: actions.GroupRun, Presets: awaitsReturn},
 		help: "Reset hosts without a shutdown, like the reset button. The power stays on.",
 		args: []actions.Arg{timeoutArg, waitArg}, parse: parseTimeout, limit: limit,
-		cannot: inState("is off: turn it on instead", bmc.Off), notes: each(loses, otherWay, netboots),
-		read: readWays(bmc.Reset), done: restarted, do: restart, once: true, final: "what runs there is interrupted",
+		cannot: inState("is off: turn it on instead", bmcstate.Off), notes: each(loses, otherWay, netboots),
+		read: readWays(bmcstate.Reset), done: restarted, do: restart, once: true, final: "what runs there is interrupted",
 		next: cycleNext("reset", "reset"),
 	},
 	gracefulRestart,
@@ -55,8 +55,8 @@ var powerOn = act{
 	menu: actions.Menu{Group: actions.GroupRun, Spoken: "power on", Title: "Power hosts on", OnlyStarts: true},
 	help: "Turn hosts on, in waves. Waits until the BMC reports them on.",
 	args: []actions.Arg{timeoutArg, waitArg}, parse: parseTimeout, limit: limit,
-	there: inState("is already on", bmc.On), read: readBoot, notes: netboots,
-	done: is(bmc.On), do: turnOn, undo: softOff, undone: is(bmc.Off),
+	there: inState("is already on", bmcstate.On), read: readBoot, notes: netboots,
+	done: is(bmcstate.On), do: turnOn, undo: softOff, undone: is(bmcstate.Off),
 	next: onNext,
 }
 
@@ -65,8 +65,8 @@ var cycle = act{
 	menu: actions.Menu{Group: actions.GroupRun, Spoken: "power cycle", Presets: awaitsReturn},
 	help: "Turn the power off and on again, in waves.",
 	args: []actions.Arg{timeoutArg, waitArg}, parse: parseTimeout, limit: limit,
-	cannot: inState("is off: turn it on instead", bmc.Off), notes: each(loses, otherWay, netboots),
-	read: readWays(bmc.Cycle), done: restarted, do: restart, once: true, final: "what runs there is interrupted",
+	cannot: inState("is off: turn it on instead", bmcstate.Off), notes: each(loses, otherWay, netboots),
+	read: readWays(bmcstate.Cycle), done: restarted, do: restart, once: true, final: "what runs there is interrupted",
 	next: cycleNext("cycle", "power-cycled"),
 }
 
@@ -75,8 +75,8 @@ var gracefulRestart = act{
 	menu: actions.Menu{Group: actions.GroupRun, Spoken: "reboot", Title: "Reboot hosts through the BMC", Instead: RebootID, Presets: awaitsReturn},
 	help: "Restart hosts through their BMC, in waves. The BMC asks the operating system to restart. Hosts that do not restart in time are not forced.",
 	args: []actions.Arg{timeoutArg, waitArg}, parse: parseTimeout, limit: limit,
-	cannot: inState("is off: turn it on instead", bmc.Off, bmc.TurningOff), notes: each(mayIgnoreShutdown, otherWay, netboots),
-	read: readWays(bmc.Restart), done: restarted, do: restart, once: true, final: "what runs there is interrupted",
+	cannot: inState("is off: turn it on instead", bmcstate.Off, bmcstate.TurningOff), notes: each(mayIgnoreShutdown, otherWay, netboots),
+	read: readWays(bmcstate.Restart), done: restarted, do: restart, once: true, final: "what runs there is interrupted",
 	next: cycleNext("reset", "restarted"),
 }
 
@@ -94,8 +94,8 @@ func each(notes ...func(seen, params) []actions.Finding) func(seen, params) []ac
 func limit(p params) time.Duration { return p.Timeout }
 
 // inState returns a function that returns text if a host is in one of the given states.
-func inState(text string, states ...bmc.Power) func(bmc.Power) string {
-	return func(p bmc.Power) string {
+func inState(text string, states ...bmcstate.Power) func(bmcstate.Power) string {
+	return func(p bmcstate.Power) string {
 		for _, s := range states {
 			if p == s {
 				return text
@@ -107,7 +107,7 @@ func inState(text string, states ...bmc.Power) func(bmc.Power) string {
 
 // loses warns about data loss when a running host loses power.
 func loses(s seen, _ params) []actions.Finding {
-	if s.Power == bmc.Off {
+	if s.Power == bmcstate.Off {
 		return nil
 	}
 	return []actions.Finding{{Guard: "data", Key: "unsaved", Level: actions.Warn,
@@ -131,7 +131,7 @@ func still(run actions.RunRecord, undoing bool, states ...actions.Observed) acti
 
 // offNext offers to force off the hosts that did not shut down in time.
 func offNext(run actions.RunRecord) (actions.Next, bool) {
-	n := still(run, false, words[bmc.On], words[bmc.TurningOff])
+	n := still(run, false, words[bmcstate.On], words[bmcstate.TurningOff])
 	n.Action, n.Why = "power.force", hosts(n)+" still on: cut the power?"
 	return n, true
 }
@@ -139,7 +139,7 @@ func offNext(run actions.RunRecord) (actions.Next, bool) {
 // onNext is like offNext, but for a rollback, which shuts down the hosts that were turned
 // on.
 func onNext(run actions.RunRecord) (actions.Next, bool) {
-	n := still(run, true, words[bmc.On], words[bmc.TurningOff])
+	n := still(run, true, words[bmcstate.On], words[bmcstate.TurningOff])
 	n.Action, n.Why = "power.force", hosts(n)+" still on: cut the power?"
 	return n, true
 }
@@ -148,7 +148,7 @@ func onNext(run actions.RunRecord) (actions.Next, bool) {
 // whose outcome is unknown. Such a retry is never automatic.
 func cycleNext(verb, past string) func(actions.RunRecord) (actions.Next, bool) {
 	return func(run actions.RunRecord) (actions.Next, bool) {
-		n := still(run, false, words[bmc.Off], words[bmc.TurningOff])
+		n := still(run, false, words[bmcstate.Off], words[bmcstate.TurningOff])
 		n.Action, n.Why = "power.on", hosts(n)+" still off: turn on?"
 		if len(n.Targets) > 0 {
 			return n, true
@@ -165,7 +165,7 @@ func cycleNext(verb, past string) func(actions.RunRecord) (actions.Next, bool) {
 		}
 
 		for _, s := range run.Steps {
-			if s.Status == actions.Failed && s.Notes[noteOwesPower] != nil && s.Saw == string(words[bmc.On]) {
+			if s.Status == actions.Failed && s.Notes[noteOwesPower] != nil && s.Saw == string(words[bmcstate.On]) {
 				n.Targets = append(n.Targets, s.Target)
 			}
 		}

@@ -10,6 +10,7 @@ import (
 
 	"ringside/actions"
 	"ringside/backends/bmc"
+	"ringside/backends/bmc/bmcstate"
 )
 
 // devices lists the supported boot devices.
@@ -93,7 +94,7 @@ func bootNotes(s seen, p params) (out []actions.Finding) {
 // readBoot reads the boot override for netboots. A BMC that does not report it must not keep its
 // host from starting.
 func readBoot(ctx context.Context, j *job) error {
-	if j.seen.Power == bmc.On && j.seen.Asked == "" { // it is not going to start
+	if j.seen.Power == bmcstate.On && j.seen.Asked == "" { // it is not going to start
 		return nil
 	}
 	if b, err := j.Controller.Boot(ctx); err == nil && b.Device != bmc.NoDevice && b.Device != bmc.Disk {

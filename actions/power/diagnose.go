@@ -11,11 +11,11 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/liveness"
 	"ringside/actions/reading/present"
 	"ringside/backends/base/human"
 	"ringside/backends/base/safe"
-	"ringside/backends/bmc"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
 	"ringside/backends/watch"
@@ -65,10 +65,10 @@ func (j *job) inquire(ctx context.Context, state *watch.State, how inquiry) (*wa
 	defer cancel()
 
 	var asked, withoutSSH []string
-	for _, name := range impact.Neighbours(j.env.Fleet, j.spec()) {
+	for _, name := range liveness.Neighbours(j.env.Fleet, j.spec()) {
 		if _, hasSSH := j.clients.Shell(name); !hasSSH {
 			withoutSSH = append(withoutSSH, name)
-		} else if len(asked) < how.witnesses && shown(j.env, name) != bmc.Off {
+		} else if len(asked) < how.witnesses && shown(j.env, name) != bmcstate.Off {
 			asked = append(asked, name)
 		}
 	}
@@ -121,11 +121,11 @@ func (p picture) judge(h fleet.Host, heard hearing) []actions.Finding {
 	}
 
 	life := p.lifeOf(h.Name)
-	served := slices.DeleteFunc(slices.Clone(life.Answers), func(name string) bool { return name == impact.RefusesSSH })
+	served := slices.DeleteFunc(slices.Clone(life.Answers), func(name string) bool { return name == liveness.RefusesSSH })
 	switch {
 	case slices.Contains(life.Answers, "SSH"):
 		f := actions.NewFinding("hung/alive", actions.Block, "", "is not hung: it answers over SSH")
-		return only(f.Advise("; to restart it: ", advice.Action(RebootID, impact.HostTarget(h))))
+		return only(f.Advise("; to restart it: ", advice.Action(RebootID, h.Target())))
 	case life.Way.Broken:
 		return cutOff("its jump host " + life.Way.Via + " fails, so its state is unknown; check the jump host")
 	case len(served) > 0:
@@ -139,10 +139,10 @@ func (p picture) judge(h fleet.Host, heard hearing) []actions.Finding {
 	}
 
 	var path actions.Finding
-	switch others := impact.Witnesses(p.Fleet, p.State, p.Clusters, h.Name, heard.neighbours); {
+	switch others := liveness.Witnesses(p.Fleet, p.State, p.Clusters, h.Name, heard.neighbours); {
 	case heard.reachedFrom != "":
 		return cutOff("it answers " + heard.reachedFrom + ", so the path from here is broken; check the network")
-	case life.IsStuck() && others.Stuck+1 < impact.ManySilent:
+	case life.IsStuck() && others.Stuck+1 < liveness.ManySilent:
 		path = actions.NewFinding("hung/hung", actions.Note, "", "hung, not disconnected: it accepts connections, but does not serve them")
 	case others.Answers != "":
 		path = actions.NewFinding("hung/hung", actions.Note, "", "hung, unless its own link is down: its BMC reports power on, and the nearby host "+others.Answers+" answers")

@@ -9,6 +9,7 @@ import (
 	"ringside/actions"
 	"ringside/backends/base/retry"
 	"ringside/backends/bmc"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
 )
 
@@ -26,7 +27,7 @@ type job struct {
 	pr   actions.Progress // nil until the step starts
 	sent time.Time        // when the request was accepted; zero until then
 	was  bmc.Start        // the host's last boot before the request
-	last bmc.Power        // result of the last check
+	last bmcstate.Power   // result of the last check
 	dark bool             // the host was seen off, or its BMC was unreachable, after the request
 	lit  bool             // requested state of the light
 
@@ -77,22 +78,22 @@ func (j *job) begin(ctx context.Context, pr actions.Progress, f func(context.Con
 
 // untouched lists the errors that are certain to leave the host unchanged: the request never
 // reached the BMC, or the BMC does not support it.
-var untouched = map[bmc.Trouble]bool{
-	bmc.Refused: true, bmc.WrongPassword: true, bmc.SessionsFull: true, bmc.BadTLS: true,
-	bmc.Unsupported: true, bmc.NoSecret: true,
+var untouched = map[bmcstate.Trouble]bool{
+	bmcstate.Refused: true, bmcstate.WrongPassword: true, bmcstate.SessionsFull: true, bmcstate.BadTLS: true,
+	bmcstate.Unsupported: true, bmcstate.NoSecret: true,
 }
 
 // errUnknown reports an unknown power state, which is never treated as off.
 var errUnknown = errors.New("the BMC does not report the power state")
 
 // power reads the power state and logs any change while the step is running.
-func (j *job) power(ctx context.Context) (bmc.Power, error) {
+func (j *job) power(ctx context.Context) (bmcstate.Power, error) {
 	f, err := j.Status(ctx)
 	switch {
 	case err != nil:
-		return bmc.Unknown, err
-	case f.Power == bmc.Unknown || f.Power == "":
-		return bmc.Unknown, errUnknown
+		return bmcstate.Unknown, err
+	case f.Power == bmcstate.Unknown || f.Power == "":
+		return bmcstate.Unknown, errUnknown
 	}
 	if j.pr != nil && f.Power != j.last {
 		j.pr.Detail("observed: %s", saw(f.Power))
@@ -102,17 +103,17 @@ func (j *job) power(ctx context.Context) (bmc.Power, error) {
 }
 
 // saw describes a power state for findings, errors and records.
-func saw(p bmc.Power) actions.Observed {
+func saw(p bmcstate.Power) actions.Observed {
 	if w, ok := words[p]; ok {
 		return w
 	}
 	return "unknown"
 }
 
-var words = map[bmc.Power]actions.Observed{bmc.On: "on", bmc.Off: "off", bmc.TurningOn: "turning on", bmc.TurningOff: "turning off"}
+var words = map[bmcstate.Power]actions.Observed{bmcstate.On: "on", bmcstate.Off: "off", bmcstate.TurningOn: "turning on", bmcstate.TurningOff: "turning off"}
 
 // until waits for a power transition to finish, since BMCs drop requests during one.
-func (j *job) until(ctx context.Context, not bmc.Power) (bmc.Power, error) {
+func (j *job) until(ctx context.Context, not bmcstate.Power) (bmcstate.Power, error) {
 	pause := retry.Backoff{Min: pace / 10, Max: pace}
 	for {
 		p, err := j.power(ctx)
@@ -126,7 +127,7 @@ func (j *job) until(ctx context.Context, not bmc.Power) (bmc.Power, error) {
 }
 
 // send sends one request.
-func (j *job) send(ctx context.Context, v bmc.Verb) error {
+func (j *job) send(ctx context.Context, v bmcstate.Verb) error {
 	if err := j.Switch(ctx, v); err != nil {
 		return err
 	}
@@ -135,11 +136,11 @@ func (j *job) send(ctx context.Context, v bmc.Verb) error {
 	return nil
 }
 
-var asked = map[bmc.Verb]string{bmc.TurnOn: "turn on", bmc.SoftOff: "shut down and turn off (ACPI)", bmc.ForceOff: "cut the power",
-	bmc.Cycle: "power off and on again", bmc.Reset: "reset", bmc.Restart: "restart (through the operating system)"}
+var asked = map[bmcstate.Verb]string{bmcstate.TurnOn: "turn on", bmcstate.SoftOff: "shut down and turn off (ACPI)", bmcstate.ForceOff: "cut the power",
+	bmcstate.Cycle: "power off and on again", bmcstate.Reset: "reset", bmcstate.Restart: "restart (through the operating system)"}
 
 // is returns a check for the given power state.
-func is(want bmc.Power) func(context.Context, *job) (bool, error) {
+func is(want bmcstate.Power) func(context.Context, *job) (bool, error) {
 	return func(ctx context.Context, j *job) (bool, error) {
 		p, err := j.power(ctx)
 		if err != nil {
@@ -151,7 +152,7 @@ func is(want bmc.Power) func(context.Context, *job) (bool, error) {
 
 // turn returns a function that waits for any opposite transition to finish and then sends
 // v, unless the host has reached or is already moving to the desired state.
-func turn(v bmc.Verb, to, way, back bmc.Power) func(context.Context, *job) error {
+func turn(v bmcstate.Verb, to, way, back bmcstate.Power) func(context.Context, *job) error {
 	return func(ctx context.Context, j *job) error {
 		p, err := j.until(ctx, back)
 		if err != nil {
@@ -167,12 +168,12 @@ func turn(v bmc.Verb, to, way, back bmc.Power) func(context.Context, *job) error
 
 // These requests first wait for any transition in progress to finish.
 var (
-	turnOn  = turn(bmc.TurnOn, bmc.On, bmc.TurningOn, bmc.TurningOff)
-	softOff = turn(bmc.SoftOff, bmc.Off, bmc.TurningOff, bmc.TurningOn)
+	turnOn  = turn(bmcstate.TurnOn, bmcstate.On, bmcstate.TurningOn, bmcstate.TurningOff)
+	softOff = turn(bmcstate.SoftOff, bmcstate.Off, bmcstate.TurningOff, bmcstate.TurningOn)
 )
 
 // send returns a function that sends v regardless of the host's state.
-func send(v bmc.Verb) func(context.Context, *job) error {
+func send(v bmcstate.Verb) func(context.Context, *job) error {
 	return func(ctx context.Context, j *job) error { return j.send(ctx, v) }
 }
 
@@ -190,7 +191,7 @@ func restarted(ctx context.Context, j *job) (bool, error) {
 		return false, err
 	case j.sent.IsZero(), j.owesPower && !j.dark:
 		return false, saw(p)
-	case p != bmc.On:
+	case p != bmcstate.On:
 		j.dark = true
 		return false, saw(p)
 	case j.dark:

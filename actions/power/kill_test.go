@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/backends/bmc"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/lab/labtest"
 )
 
@@ -63,7 +63,7 @@ func TestKilledAtEveryPoint(t *testing.T) {
 				t.Run(act+" "+point, func(t *testing.T) {
 					t.Parallel()
 					dir := t.TempDir()
-					newRig(t, dir, killHosts, bmc.On).env.Ledger.Close()
+					newRig(t, dir, killHosts, bmcstate.On).env.Ledger.Close()
 					cmd := exec.Command(os.Args[0])
 					cmd.Env = append(os.Environ(), "RINGSIDE_TEST_DIR="+dir, "RINGSIDE_TEST_ACT="+act, "RINGSIDE_TEST_DIE="+point)
 					out, err := cmd.CombinedOutput()

@@ -5,7 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
+	"ringside/actions/reading/liveness"
 	"ringside/actions/reading/present"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh/survey"
@@ -14,7 +15,7 @@ import (
 )
 
 // picture is a reading, with what a power action concludes from it.
-type picture struct{ present.Picture }
+type picture struct{ deployed.Picture }
 
 // readSystem logs in to the job's host.
 func (j *job) readSystem(ctx context.Context, limit time.Duration) *watch.State {
@@ -25,13 +26,12 @@ func (j *job) readSystem(ctx context.Context, limit time.Duration) *watch.State 
 
 // systemOf returns a host's last known facts, and why they are not current.
 func systemOf(state *watch.State, host string) (*survey.Facts, error) {
-	e, _ := state.Entry(survey.Name + "/" + host)
-	facts, _ := e.Facts.(*survey.Facts)
+	facts, e := survey.Latest(state, host)
 	return facts, e.Err
 }
 
-func (p picture) lifeOf(host string) impact.Life {
-	return impact.LifeOf(p.Fleet, p.State, p.Clusters, host)
+func (p picture) lifeOf(host string) liveness.Life {
+	return liveness.LifeOf(p.Fleet, p.State, p.Clusters, host)
 }
 
 // splitEngines sorts engines into those on a host and the others.

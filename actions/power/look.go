@@ -14,6 +14,7 @@ import (
 	"ringside/actions/reading/present"
 	"ringside/backends/base/safe"
 	"ringside/backends/bmc"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
 )
@@ -49,7 +50,7 @@ func (a act) look(ctx context.Context, env *actions.Env, c Controllers, targets 
 		t.Site, t.Environment = h.Site, h.Environment
 		r.seen.Target, r.seen.At = t, actions.BMCAddress(h)
 		now := r.seen.Power
-		if was := shown(env, t.Name); was != "" && was != bmc.Unknown && was != now && now != "" && !a.blind {
+		if was := shown(env, t.Name); was != "" && was != bmcstate.Unknown && was != now && now != "" && !a.blind {
 			tell("stale/changed", actions.Note, fmt.Sprintf("was shown as %s but is now %s", saw(was), saw(now)))
 		}
 		if why := a.needless(r.seen, *p); why != "" {
@@ -143,7 +144,7 @@ func (a act) readOne(ctx context.Context, j *job) error {
 	j.seen.Power, j.seen.Light = f.Power, f.Identify
 
 	switch {
-	case !a.blind && (f.Power == bmc.Unknown || f.Power == ""):
+	case !a.blind && (f.Power == bmcstate.Unknown || f.Power == ""):
 		return errUnknown
 	case a.read != nil:
 		return a.read(ctx, j)
@@ -183,7 +184,7 @@ func (x *troubles) add(t fleet.Target, err error) {
 		x.why[kind] = fleet.Reason(err)
 	} else if x.why[kind] != fleet.Reason(err) {
 		x.why[kind] = kind
-		if kind == string(bmc.BadTLS) { // the remedy differs from host to host
+		if kind == string(bmcstate.BadTLS) { // the remedy differs from host to host
 			x.why[kind] += " (" + advice.Command("power status").WithFlag("each").String() + " shows why)"
 		}
 	}
@@ -200,9 +201,9 @@ func (x *troubles) findings() (out []actions.Finding) {
 }
 
 // shown returns a host's cached power state, or "" if there is none.
-func shown(env *actions.Env, host string) bmc.Power {
-	e, _ := env.State().Entry("bmc/" + host)
-	if f, ok := e.Facts.(*bmc.Facts); ok {
+func shown(env *actions.Env, host string) bmcstate.Power {
+	f, _ := bmcstate.Latest(env.State(), host)
+	if f != nil {
 		return f.Power
 	}
 	return ""
@@ -217,7 +218,7 @@ func (a act) why(env *actions.Env, targets []fleet.Target) (first string) {
 			continue
 		}
 		now, why := shown(env, t.Name), ""
-		if now == "" || now == bmc.Unknown {
+		if now == "" || now == bmcstate.Unknown {
 			return ""
 		}
 		if a.there != nil {

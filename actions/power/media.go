@@ -8,17 +8,14 @@ import (
 	"path"
 
 	"ringside/actions"
+	"ringside/actions/reading/powerlog"
 	"ringside/backends/bmc"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
 )
 
-// Keys of the steps for virtual media. The step that switches the power has the plan's kind.
-const (
-	keyMount    = "mount"
-	keyBootOnce = "boot-once"
-	keyBooted   = "booted"
-	keyEject    = "eject"
-)
+// keyBooted is the key of the step that waits for the image to boot. Package powerlog has the other keys.
+const keyBooted = "booted"
 
 var media = act{
 	verb: "media", title: "Virtual media", does: "change the virtual CD of", surge: true,
@@ -89,8 +86,8 @@ func readMedia(ctx context.Context, j *job) (err error) {
 		return nil
 	}
 
-	if j.seen.Power != bmc.Off {
-		if err := readWays(bmc.Cycle)(ctx, j); err != nil {
+	if j.seen.Power != bmcstate.Off {
+		if err := readWays(bmcstate.Cycle)(ctx, j); err != nil {
 			return err
 		}
 	}
@@ -116,22 +113,22 @@ func mediaNotes(s seen, p params) (found []actions.Finding) {
 func mediaSteps(j *job) []actions.Step {
 	p, host := j.params, j.seen.Name
 	if p.Image == "" {
-		return []actions.Step{j.mediaStep(keyEject, "eject "+j.seen.Image+" from "+host, j.seen.Image, "")}
+		return []actions.Step{j.mediaStep(powerlog.KeyEject, "eject "+j.seen.Image+" from "+host, j.seen.Image, "")}
 	}
 
-	mount := j.mediaStep(keyMount, "mount "+p.Image+" on "+host, "", p.Image)
+	mount := j.mediaStep(powerlog.KeyMount, "mount "+p.Image+" on "+host, "", p.Image)
 	if !p.bootsImage() {
 		return []actions.Step{mount}
 	}
 
 	own := *j // a job remembers one request
 	once := boot.step(&own)
-	once.Key = keyBootOnce
+	once.Key = powerlog.KeyBootOnce
 	once.Timeout = max(p.Timeout, actions.DefaultStepTimeout) // an older iDRAC runs a job for it
 
 	steps := append([]actions.Step{j.untilBooted(mount), j.untilBooted(once)}, j.thenWait(j.coldStartStep())...)
 	if p.Eject && j.seen.Carried != nil {
-		steps = append(steps, j.mediaStep(keyEject, "eject it from "+host, p.Image, ""))
+		steps = append(steps, j.mediaStep(powerlog.KeyEject, "eject it from "+host, p.Image, ""))
 	}
 	if p.Virtual {
 		steps = append(steps, j.bootedStep())

@@ -19,6 +19,7 @@ import (
 
 	"ringside/actions"
 	"ringside/backends/bmc"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh/survey"
 )
@@ -26,10 +27,10 @@ import (
 // Controller is the BMC interface that plans use. It is implemented by *bmc.Controller.
 type Controller interface {
 	Host() fleet.Host
-	Status(ctx context.Context) (*bmc.Facts, error)
-	Switch(ctx context.Context, v bmc.Verb) error
+	Status(ctx context.Context) (*bmcstate.Facts, error)
+	Switch(ctx context.Context, v bmcstate.Verb) error
 	Start(ctx context.Context) (bmc.Start, error)
-	Ways(ctx context.Context, v bmc.Verb) ([]bmc.Way, error)
+	Ways(ctx context.Context, v bmcstate.Verb) ([]bmc.Way, error)
 	Boot(ctx context.Context) (bmc.Boot, error)
 	SetBoot(ctx context.Context, b bmc.Boot) (bmc.Boot, error)
 	Identify(ctx context.Context, on bool) error
@@ -95,9 +96,9 @@ type act struct {
 	noLogin   bool // works before the BMC is trusted
 	blind     bool // ignores the power state
 
-	there  func(bmc.Power) string                       // why there is nothing to do, or ""; may be nil
+	there  func(bmcstate.Power) string                  // why there is nothing to do, or ""; may be nil
 	same   func(seen, params) string                    // like there, but depends on the arguments; may be nil
-	cannot func(bmc.Power) string                       // why the target is skipped; may be nil
+	cannot func(bmcstate.Power) string                  // why the target is skipped; may be nil
 	notes  func(seen, params) []actions.Finding         // extra findings; may be nil
 	read   func(context.Context, *job) error            // reads more of the target's state into seen; may be nil
 	done   func(context.Context, *job) (bool, error)    // checks whether the action took effect
@@ -135,16 +136,16 @@ type params struct {
 // seen is a target and its state at planning time.
 type seen struct {
 	fleet.Target
-	At     string     `json:"at,omitempty"` // where its BMC was; see actions.BMCAddress
-	Power  bmc.Power  `json:"power,omitempty"`
-	Boot   bmc.Boot   `json:"boot,omitzero"`
-	Light  bool       `json:"light,omitempty"`
-	Policy bmc.Policy `json:"policy,omitempty"`
-	Empty  bool       `json:"empty,omitempty"`  // the event log is empty
-	Newest string     `json:"newest,omitempty"` // the fingerprint of the log's newest entry
-	Start  bmc.Start  `json:"start,omitzero"`
-	Asked  bmc.Verb   `json:"asked,omitempty"` // the requested kind of restart
-	Ways   []bmc.Way  `json:"ways,omitempty"`  // restart methods, tried in order
+	At     string         `json:"at,omitempty"` // where its BMC was; see actions.BMCAddress
+	Power  bmcstate.Power `json:"power,omitempty"`
+	Boot   bmc.Boot       `json:"boot,omitzero"`
+	Light  bool           `json:"light,omitempty"`
+	Policy bmc.Policy     `json:"policy,omitempty"`
+	Empty  bool           `json:"empty,omitempty"`  // the event log is empty
+	Newest string         `json:"newest,omitempty"` // the fingerprint of the log's newest entry
+	Start  bmc.Start      `json:"start,omitzero"`
+	Asked  bmcstate.Verb  `json:"asked,omitempty"` // the requested kind of restart
+	Ways   []bmc.Way      `json:"ways,omitempty"`  // restart methods, tried in order
 
 	BootID  string   `json:"boot_id,omitempty"` // set if it is rebooted over SSH
 	Silent  bool     `json:"silent,omitempty"`  // nothing on it answered

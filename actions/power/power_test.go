@@ -11,11 +11,13 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/monitoring/rules/powerrules"
 	"ringside/actions/power"
+	"ringside/actions/reading/powerlog"
 	"ringside/actions/running/runner"
 	"ringside/actions/running/runner/runnertest"
 	"ringside/backends/bmc"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
@@ -31,22 +33,22 @@ func TestActs(t *testing.T) {
 	for _, tt := range []struct {
 		act        string
 		args       actions.Args
-		from       bmc.Power
+		from       bmcstate.Power
 		transit    bool
 		want, sent string
 		back, undo string // empty if it cannot be undone
 	}{
-		{"on", nil, bmc.Off, false, "on, the BIOS order, light false", "on", "off, the BIOS order, light false", "soft"},
-		{"on", nil, bmc.Off, true, "on, the BIOS order, light false", "on", "off, the BIOS order, light false", "soft"},
-		{"off", nil, bmc.On, false, "off, the BIOS order, light false", "soft", "on, the BIOS order, light false", "on"},
-		{"off", nil, bmc.On, true, "off, the BIOS order, light false", "soft", "on, the BIOS order, light false", "on"},
-		{"force", nil, bmc.On, false, "off, the BIOS order, light false", "off", "on, the BIOS order, light false", "on"},
-		{"cycle", nil, bmc.On, false, "on, the BIOS order, light false", "cycle", "", ""},
-		{"reset", nil, bmc.On, false, "on, the BIOS order, light false", "reset", "", ""},
-		{"boot", actions.Args{"device": "pxe"}, bmc.Off, false, "off, pxe once (EFI), light false", "boot pxe", "off, the BIOS order, light false", "boot none"},
-		{"boot", actions.Args{"device": "disk", "always": "true", "legacy": "true"}, bmc.On, false, "on, disk always (legacy), light false", "boot disk", "on, the BIOS order, light false", "boot none"},
-		{"identify", nil, bmc.On, false, "on, the BIOS order, light true", "light true", "on, the BIOS order, light false", "light false"},
-		{"identify", actions.Args{"off": "true"}, bmc.On, false, "on, the BIOS order, light false", "light false", "", ""},
+		{"on", nil, bmcstate.Off, false, "on, the BIOS order, light false", "on", "off, the BIOS order, light false", "soft"},
+		{"on", nil, bmcstate.Off, true, "on, the BIOS order, light false", "on", "off, the BIOS order, light false", "soft"},
+		{"off", nil, bmcstate.On, false, "off, the BIOS order, light false", "soft", "on, the BIOS order, light false", "on"},
+		{"off", nil, bmcstate.On, true, "off, the BIOS order, light false", "soft", "on, the BIOS order, light false", "on"},
+		{"force", nil, bmcstate.On, false, "off, the BIOS order, light false", "off", "on, the BIOS order, light false", "on"},
+		{"cycle", nil, bmcstate.On, false, "on, the BIOS order, light false", "cycle", "", ""},
+		{"reset", nil, bmcstate.On, false, "on, the BIOS order, light false", "reset", "", ""},
+		{"boot", actions.Args{"device": "pxe"}, bmcstate.Off, false, "off, pxe once (EFI), light false", "boot pxe", "off, the BIOS order, light false", "boot none"},
+		{"boot", actions.Args{"device": "disk", "always": "true", "legacy": "true"}, bmcstate.On, false, "on, disk always (legacy), light false", "boot disk", "on, the BIOS order, light false", "boot none"},
+		{"identify", nil, bmcstate.On, false, "on, the BIOS order, light true", "light true", "on, the BIOS order, light false", "light false"},
+		{"identify", actions.Args{"off": "true"}, bmcstate.On, false, "on, the BIOS order, light false", "light false", "", ""},
 	} {
 		t.Run(fmt.Sprint(tt.act, " ", tt.args, " ", tt.transit), func(t *testing.T) {
 			t.Parallel()
@@ -79,7 +81,7 @@ func TestActs(t *testing.T) {
 // If a BMC lacks the requested method, the plan uses a fallback and says which one. A BMC
 // with no fallback is skipped and does not hold up the others.
 func TestRestartsByWhatIsOffered(t *testing.T) {
-	offOn := []bmc.Way{{bmc.ForceOff, bmc.TurnOn}}
+	offOn := []bmc.Way{{bmcstate.ForceOff, bmcstate.TurnOn}}
 	for _, tt := range []struct {
 		act        string
 		ways       []bmc.Way
@@ -87,16 +89,16 @@ func TestRestartsByWhatIsOffered(t *testing.T) {
 		note, sent string
 	}{
 		{"cycle", nil, nil, "", "cycle"},
-		{"cycle", []bmc.Way{{bmc.Reset}}, nil, "its BMC does not support power cycle: using a reset", "reset"},
+		{"cycle", []bmc.Way{{bmcstate.Reset}}, nil, "its BMC does not support power cycle: using a reset", "reset"},
 		{"cycle", offOn, nil, "its BMC does not support power cycle: using power off, then power on", "off, on"},
-		{"cycle", []bmc.Way{{bmc.Cycle}, {bmc.Reset}, offOn[0]}, []string{"cycle", "reset"}, "", "off, on"}, // the BMC did not list its methods
+		{"cycle", []bmc.Way{{bmcstate.Cycle}, {bmcstate.Reset}, offOn[0]}, []string{"cycle", "reset"}, "", "off, on"}, // the BMC did not list its methods
 		{"reset", offOn, nil, "its BMC does not support reset: using power off, then power on", "off, on"},
 		{"restart", nil, nil, "", "restart"},
-		{"restart", []bmc.Way{{bmc.SoftOff, bmc.TurnOn}}, nil, "does not support graceful restart: using a shutdown, then power on", "soft, on"},
+		{"restart", []bmc.Way{{bmcstate.SoftOff, bmcstate.TurnOn}}, nil, "does not support graceful restart: using a shutdown, then power on", "soft, on"},
 	} {
 		t.Run(fmt.Sprint(tt.act, tt.ways), func(t *testing.T) {
 			t.Parallel()
-			r := newRig(t, t.TempDir(), 2, bmc.On)
+			r := newRig(t, t.TempDir(), 2, bmcstate.On)
 			r.bmcs["sw001"].ways, r.bmcs["sw001"].lack, r.bmcs["sw002"].ways = tt.ways, tt.lack, []bmc.Way{}
 			p := r.build(t, tt.act, nil, r.hosts()...)
 			if got := said(p.Findings); !strings.Contains(got, tt.note) || tt.note == "" && strings.Contains(got, "way sw001") || !strings.Contains(got, "warn stale sw002: skipped: this BMC cannot") {
@@ -128,9 +130,9 @@ func TestCare(t *testing.T) {
 	} {
 		t.Run(fmt.Sprint(tt.act, tt.deaf), func(t *testing.T) {
 			t.Parallel()
-			r := newRig(t, t.TempDir(), 1, bmc.On)
+			r := newRig(t, t.TempDir(), 1, bmcstate.On)
 			b := r.bmcs["sw001"]
-			b.write(state{Power: bmc.On, Events: events, Policy: bmc.StayOff})
+			b.write(state{Power: bmcstate.On, Events: events, Policy: bmc.StayOff})
 			b.deaf = tt.deaf
 			rec := r.run(t, r.build(t, tt.act, tt.args, r.hosts()...))
 			if rec.Status != tt.status || r.sent("sw001") != tt.sent {
@@ -155,8 +157,8 @@ func TestCare(t *testing.T) {
 // Cancelling a restart does not leave the host powered off.
 func TestCancelledBetweenOffAndOn(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, t.TempDir(), 1, bmc.On)
-	r.bmcs["sw001"].ways = []bmc.Way{{bmc.ForceOff, bmc.TurnOn}}
+	r := newRig(t, t.TempDir(), 1, bmcstate.On)
+	r.bmcs["sw001"].ways = []bmc.Way{{bmcstate.ForceOff, bmcstate.TurnOn}}
 	p := r.build(t, "cycle", nil, r.hosts()...)
 	r.at = func(point, _ string) {
 		if live := r.Live(); point == "after" && len(live) > 0 {
@@ -173,7 +175,7 @@ func TestCancelledBetweenOffAndOn(t *testing.T) {
 
 // Some BMCs report only the boot device, or do not report the state of the identify light.
 func TestBoardsThatTellLess(t *testing.T) {
-	r := newRig(t, t.TempDir(), 1, bmc.On)
+	r := newRig(t, t.TempDir(), 1, bmcstate.On)
 	b := r.bmcs["sw001"]
 	b.plain, b.unlit = true, true
 	rec := r.run(t, r.build(t, "boot", actions.Args{"device": "pxe", "always": "true"}, r.hosts()...))
@@ -193,7 +195,7 @@ func TestBoardsThatTellLess(t *testing.T) {
 // Forty hosts in waves of ten run one wave at a time, in order.
 func TestWaves(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, t.TempDir(), 40, bmc.Off)
+	r := newRig(t, t.TempDir(), 40, bmcstate.Off)
 	p := r.build(t, "on", actions.Args{"wave": "10", "pause": "0s"}, r.hosts()...)
 	if p.Title != "turn on 40 hosts (sw[001-040]) in 4 waves" || p.Confirm.Word != "40" || p.Steps[39].Stage != 3 {
 		t.Errorf("%q %+v, stage %d", p.Title, p.Confirm, p.Steps[39].Stage)
@@ -217,10 +219,10 @@ func TestWaves(t *testing.T) {
 func TestBrokenPowerControlStopsTheRemainingWaves(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t, t.TempDir(), 40, bmc.On)
+		r := newRig(t, t.TempDir(), 40, bmcstate.On)
 		r.at = func(string, string) { time.Sleep(time.Second) } // the whole wave has begun before any host refuses
 		for i := 5; i < 10; i++ {
-			r.bmcs[fmt.Sprintf("sw%03d", i)].refuse = &fleet.Error{Trouble: bmc.Rejected, Why: "power fault"}
+			r.bmcs[fmt.Sprintf("sw%03d", i)].refuse = &fleet.Error{Trouble: bmcstate.Rejected, Why: "power fault"}
 		}
 
 		rec := r.run(t, r.build(t, "off", actions.Args{"wave": "10", "stop-after": "5"}, r.hosts()...))
@@ -235,7 +237,7 @@ func TestBrokenPowerControlStopsTheRemainingWaves(t *testing.T) {
 func TestSoftOffThatNeverEnds(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t, t.TempDir(), 40, bmc.On)
+		r := newRig(t, t.TempDir(), 40, bmcstate.On)
 		for _, name := range []string{"sw007", "sw008", "sw033"} {
 			r.bmcs[name].never = true
 		}
@@ -272,7 +274,7 @@ func TestSoftOffThatNeverEnds(t *testing.T) {
 func TestRollbackThatNeverEnds(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t, t.TempDir(), 2, bmc.Off)
+		r := newRig(t, t.TempDir(), 2, bmcstate.Off)
 		rec := r.run(t, r.build(t, "on", actions.Args{"timeout": "5s"}, r.hosts()...))
 		r.bmcs["sw002"].never = true
 		id, err := r.Rollback(t.Context(), rec.ID, confirmed)
@@ -292,12 +294,12 @@ func TestOnTheirWay(t *testing.T) {
 		from       state
 		want, sent string
 	}{
-		{"on", state{Power: bmc.TurningOff, Next: []bmc.Power{bmc.TurningOff, bmc.TurningOff, bmc.TurningOff, bmc.TurningOff, bmc.Off}}, "1 on", "on"},
-		{"on", state{Power: bmc.TurningOn, Next: []bmc.Power{bmc.TurningOn, bmc.TurningOn, bmc.TurningOn, bmc.On}}, "1 on", ""},
-		{"off", state{Power: bmc.TurningOff, Next: []bmc.Power{bmc.TurningOff, bmc.TurningOff, bmc.TurningOff, bmc.Off}}, "1 off", ""},
-		{"off", state{Power: bmc.TurningOn, Next: []bmc.Power{bmc.TurningOn, bmc.TurningOn, bmc.TurningOn, bmc.TurningOn, bmc.On}}, "1 off", "soft"},
+		{"on", state{Power: bmcstate.TurningOff, Next: []bmcstate.Power{bmcstate.TurningOff, bmcstate.TurningOff, bmcstate.TurningOff, bmcstate.TurningOff, bmcstate.Off}}, "1 on", "on"},
+		{"on", state{Power: bmcstate.TurningOn, Next: []bmcstate.Power{bmcstate.TurningOn, bmcstate.TurningOn, bmcstate.TurningOn, bmcstate.On}}, "1 on", ""},
+		{"off", state{Power: bmcstate.TurningOff, Next: []bmcstate.Power{bmcstate.TurningOff, bmcstate.TurningOff, bmcstate.TurningOff, bmcstate.Off}}, "1 off", ""},
+		{"off", state{Power: bmcstate.TurningOn, Next: []bmcstate.Power{bmcstate.TurningOn, bmcstate.TurningOn, bmcstate.TurningOn, bmcstate.TurningOn, bmcstate.On}}, "1 off", "soft"},
 	} {
-		r := newRig(t, t.TempDir(), 1, bmc.On)
+		r := newRig(t, t.TempDir(), 1, bmcstate.On)
 		r.bmcs["sw001"].write(tt.from)
 		rec := r.run(t, r.build(t, tt.act, nil, r.hosts()...))
 		if rec.Status != actions.Succeeded || r.powers() != tt.want || r.sent("sw001") != tt.sent {
@@ -308,12 +310,12 @@ func TestOnTheirWay(t *testing.T) {
 
 // A plan rereads every target and briefly reports what it skips.
 func TestBuild(t *testing.T) {
-	r := newRig(t, t.TempDir(), 30, bmc.On)
+	r := newRig(t, t.TempDir(), 30, bmcstate.On)
 	for i := 1; i <= 20; i++ {
-		r.bmcs[fmt.Sprintf("sw%03d", i)].write(state{Power: bmc.Off})
+		r.bmcs[fmt.Sprintf("sw%03d", i)].write(state{Power: bmcstate.Off})
 	}
 	store := watch.NewStore()
-	store.Put(fleet.Reading{Source: "bmc/sw001", At: time.Now(), Facts: &bmc.Facts{Power: bmc.On}})
+	store.Put(fleet.Reading{Source: "bmc/sw001", At: time.Now(), Facts: &bmcstate.Facts{Power: bmcstate.On}})
 	r.state = store.State()
 	p := r.build(t, "force", nil, r.hosts()...)
 	for _, want := range []string{"note stale sw001: was shown as on but is now off", "note state sw[001-020]: is already off", "warn data sw[021-030]: loses data not yet written to disk"} {
@@ -351,7 +353,7 @@ func TestBuild(t *testing.T) {
 }
 
 func TestBuildRefuses(t *testing.T) {
-	r := newRig(t, t.TempDir(), 1, bmc.On)
+	r := newRig(t, t.TempDir(), 1, bmcstate.On)
 	for _, tt := range []struct {
 		act  string
 		args actions.Args
@@ -371,7 +373,7 @@ func TestBuildRefuses(t *testing.T) {
 
 // Starting many hosts at once adds a note, unless the default waves are used.
 func TestInrush(t *testing.T) {
-	r := newRig(t, t.TempDir(), 30, bmc.Off)
+	r := newRig(t, t.TempDir(), 30, bmcstate.Off)
 	if p := r.build(t, "on", nil, r.hosts()...); strings.Contains(said(p.Findings), "inrush") || p.Pause != 10*time.Second {
 		t.Errorf("%s, pause %v", said(p.Findings), p.Pause)
 	}
@@ -382,10 +384,10 @@ func TestInrush(t *testing.T) {
 
 // The reason shown in the menu comes from cached state alone.
 func TestWhy(t *testing.T) {
-	r := newRig(t, t.TempDir(), 3, bmc.On)
+	r := newRig(t, t.TempDir(), 3, bmcstate.On)
 	store := watch.NewStore()
-	store.Put(fleet.Reading{Source: "bmc/sw001", At: time.Now(), Facts: &bmc.Facts{Power: bmc.On}})
-	store.Put(fleet.Reading{Source: "bmc/sw002", At: time.Now(), Facts: &bmc.Facts{Power: bmc.Off}})
+	store.Put(fleet.Reading{Source: "bmc/sw001", At: time.Now(), Facts: &bmcstate.Facts{Power: bmcstate.On}})
+	store.Put(fleet.Reading{Source: "bmc/sw002", At: time.Now(), Facts: &bmcstate.Facts{Power: bmcstate.Off}})
 	r.state = store.State()
 	r.fleet.Hosts = append(r.fleet.Hosts, fleet.Host{Name: "db1"})
 	for _, tt := range []struct {
@@ -406,7 +408,7 @@ func TestWhy(t *testing.T) {
 // A plan or rollback that takes a host down lists its workloads, and a hold on any of them
 // blocks it.
 func TestWhatRunsThere(t *testing.T) {
-	r := newRig(t, t.TempDir(), 3, bmc.On)
+	r := newRig(t, t.TempDir(), 3, bmcstate.On)
 	r.fleet.Engines = []fleet.Engine{{Name: "e1", Host: "sw001"}, {Name: "e2", Host: "sw002"}, {Name: "e3"}}
 	store := watch.NewStore()
 	store.Put(fleet.Reading{Source: "docker/e1", At: time.Now(), Facts: &docker.Facts{Engine: "e1", Containers: []*docker.Container{
@@ -428,7 +430,7 @@ func TestWhatRunsThere(t *testing.T) {
 	if p := r.build(t, "off", nil, r.hosts()...); !strings.Contains(said(p.Findings), "block hold sw001: runs e1/web, put on hold by aoi: debugging") {
 		t.Error(said(p.Findings))
 	}
-	r.bmcs["sw003"].write(state{Power: bmc.Off})
+	r.bmcs["sw003"].write(state{Power: bmcstate.Off})
 	rec := r.run(t, r.build(t, "on", nil, r.hosts("sw003")...))
 	r.fleet.Engines[2].Host = "sw003"
 	forward, err := runner.Rebuild(t.Context(), r.env, r.reg, rec, false)
@@ -441,7 +443,7 @@ func TestWhatRunsThere(t *testing.T) {
 // When two consoles try to switch the same host, one succeeds and the other reports who
 // holds the lock.
 func TestTwoConsoles(t *testing.T) {
-	r := newRig(t, t.TempDir(), 1, bmc.On)
+	r := newRig(t, t.TempDir(), 1, bmcstate.On)
 	other := *r.env
 	other.Actor.User, other.Actor.Session = "ren", "another"
 	two := runnertest.New(&other, r.reg, runner.Options{})
@@ -469,7 +471,7 @@ func TestTwoConsoles(t *testing.T) {
 func TestLostAnswer(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t, t.TempDir(), 2, bmc.On)
+		r := newRig(t, t.TempDir(), 2, bmcstate.On)
 		var n atomic.Int64
 		r.at = func(point, host string) {
 			if point == "after" && n.Add(1) == 1 {
@@ -488,7 +490,7 @@ func TestLostAnswer(t *testing.T) {
 			t.Errorf("resumed: %s, sent %q", rec.Steps[0].Error, r.sent("sw001"))
 		}
 		// A definite refusal is retried on resume.
-		r.bmcs["sw002"].refuse = &fleet.Error{Trouble: bmc.SessionsFull, Why: "all its sessions are taken"}
+		r.bmcs["sw002"].refuse = &fleet.Error{Trouble: bmcstate.SessionsFull, Why: "all its sessions are taken"}
 		rec = r.run(t, r.build(t, "cycle", nil, r.hosts("sw002")...))
 		r.bmcs["sw002"].refuse = nil
 		id, err = r.Resume(t.Context(), rec.ID, confirmed)
@@ -502,10 +504,10 @@ func TestLostAnswer(t *testing.T) {
 func TestCycleThatStaysOff(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t, t.TempDir(), 1, bmc.On)
+		r := newRig(t, t.TempDir(), 1, bmcstate.On)
 		r.at = func(point, host string) {
 			if point == "after" {
-				r.bmcs[host].write(state{Power: bmc.Off})
+				r.bmcs[host].write(state{Power: bmcstate.Off})
 			}
 		}
 		rec := r.run(t, r.build(t, "cycle", actions.Args{"timeout": "1s"}, r.hosts()...))
@@ -518,12 +520,12 @@ func TestCycleThatStaysOff(t *testing.T) {
 func TestAsks(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t, t.TempDir(), 2, bmc.Off)
+		r := newRig(t, t.TempDir(), 2, bmcstate.Off)
 		rec := r.run(t, r.build(t, "on", nil, r.hosts()...))
 		r.bmcs["sw002"].never = true
 		off := r.run(t, r.build(t, "off", actions.Args{"timeout": "4s", "stop-after": "5"}, r.hosts()...))
 		light := r.run(t, r.build(t, "identify", nil, r.hosts()...))
-		asks := power.Asks([]actions.RunRecord{light, off, rec})
+		asks := powerlog.ListRequests([]actions.RunRecord{light, off, rec})
 		var got []string
 		for _, a := range asks {
 			got = append(got, fmt.Sprint(a.Host, " ", a.Verb, " ", a.Want, " ", a.Failed, " ", !a.Until.IsZero()))
@@ -533,16 +535,16 @@ func TestAsks(t *testing.T) {
 		}
 		r.bmcs["sw002"].never = false
 		id, err := r.Rollback(t.Context(), rec.ID, confirmed)
-		back := power.Asks([]actions.RunRecord{r.ended(t, id, err)})
-		if len(back) != 2 || back[1].Verb != bmc.SoftOff || back[1].Want != bmc.Off {
+		back := powerlog.ListRequests([]actions.RunRecord{r.ended(t, id, err)})
+		if len(back) != 2 || back[1].Verb != bmcstate.SoftOff || back[1].Want != bmcstate.Off {
 			t.Errorf("rollback: %+v", back)
 		}
 		rec.Steps[0].Status, rec.Steps[0].Ended, rec.Alive = actions.Running, time.Time{}, true
-		if a := power.Asks([]actions.RunRecord{rec})[0]; !a.Until.IsZero() || a.Failed {
+		if a := powerlog.ListRequests([]actions.RunRecord{rec})[0]; !a.Until.IsZero() || a.Failed {
 			t.Errorf("under way: %+v", a)
 		}
 		rec.Alive = false
-		if a := power.Asks([]actions.RunRecord{rec})[0]; a.Until.IsZero() || !a.Failed {
+		if a := powerlog.ListRequests([]actions.RunRecord{rec})[0]; a.Until.IsZero() || !a.Failed {
 			t.Errorf("its process is gone: %+v", a)
 		}
 	})
@@ -560,7 +562,7 @@ func TestBook(t *testing.T) {
 		r.Steps = append(r.Steps, s)
 		return r
 	}
-	var b power.AskCache
+	var b powerlog.Cache
 	said := func(runs ...actions.RunRecord) string {
 		var out []string
 		for _, a := range b.Read(runs) {
@@ -600,7 +602,7 @@ func BenchmarkBook(b *testing.B) {
 		}
 		runs = append(runs, r)
 	}
-	var book power.AskCache
+	var book powerlog.Cache
 	b.ReportAllocs()
 	for b.Loop() {
 		if len(book.Read(runs)) != 4*240 {
@@ -611,10 +613,10 @@ func BenchmarkBook(b *testing.B) {
 
 func TestAClearedLogIsNotSavedOrClearedAgain(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, t.TempDir(), 1, bmc.On)
-	r.bmcs["sw001"].write(state{Power: bmc.On, Events: []bmc.Event{{ID: "2", Text: "fan 3 stopped"}, {ID: "1", Text: "fan 2 stopped"}}})
+	r := newRig(t, t.TempDir(), 1, bmcstate.On)
+	r.bmcs["sw001"].write(state{Power: bmcstate.On, Events: []bmc.Event{{ID: "2", Text: "fan 3 stopped"}, {ID: "1", Text: "fan 2 stopped"}}})
 	plan := r.build(t, "clear-sel", nil, r.hosts()...)
-	r.bmcs["sw001"].write(state{Power: bmc.On, Events: []bmc.Event{{ID: "2", Text: "door opened"}, {ID: "1", Text: "log cleared"}}})
+	r.bmcs["sw001"].write(state{Power: bmcstate.On, Events: []bmc.Event{{ID: "2", Text: "door opened"}, {ID: "1", Text: "log cleared"}}})
 	rec, err := r.env.Ledger.Run(t.Context(), r.run(t, plan).ID)
 	if err != nil || rec.Status != actions.Succeeded || r.sent("sw001") != "" || len(rec.Steps[0].Log) > 0 {
 		t.Errorf("%+v, sent %q: %v", rec, r.sent("sw001"), err)
@@ -623,7 +625,7 @@ func TestAClearedLogIsNotSavedOrClearedAgain(t *testing.T) {
 
 func TestANetworkBootWarns(t *testing.T) {
 	t.Parallel()
-	for act, now := range map[string]bmc.Power{"on": bmc.Off, "cycle": bmc.On, "reset": bmc.On, "restart": bmc.On} {
+	for act, now := range map[string]bmcstate.Power{"on": bmcstate.Off, "cycle": bmcstate.On, "reset": bmcstate.On, "restart": bmcstate.On} {
 		r := newRig(t, t.TempDir(), 2, now)
 		r.bmcs["sw002"].write(state{Power: now, Boot: bmc.Boot{Device: bmc.PXE, Persistent: true, PersistentKnown: true}})
 		if got := said(r.build(t, act, nil, r.hosts()...).Findings); !strings.Contains(got, "warn boot sw002: may start an installer: its BMC is set to boot from pxe always") {
@@ -634,11 +636,11 @@ func TestANetworkBootWarns(t *testing.T) {
 
 func TestALogThatEndsInAPanicIsSavedRaw(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, t.TempDir(), 1, bmc.On)
-	r.bmcs["sw001"].write(state{Power: bmc.On, Events: []bmc.Event{{ID: "2", Text: "ry", Raw: "72 79"}}})
+	r := newRig(t, t.TempDir(), 1, bmcstate.On)
+	r.bmcs["sw001"].write(state{Power: bmcstate.On, Events: []bmc.Event{{ID: "2", Text: "ry", Raw: "72 79"}}})
 	plan := r.build(t, "clear-sel", nil, r.hosts()...)
 
-	r.bmcs["sw001"].write(state{Power: bmc.On, Events: []bmc.Event{{ID: "2", Text: "Out of memory", Raw: "72 79"}, {ID: "1"}}})
+	r.bmcs["sw001"].write(state{Power: bmcstate.On, Events: []bmc.Event{{ID: "2", Text: "Out of memory", Raw: "72 79"}, {ID: "1"}}})
 	rec, err := r.env.Ledger.Run(t.Context(), r.run(t, plan).ID)
 	if err != nil || r.sent("sw001") != "clear log" || !strings.Contains(fmt.Sprint(rec.Steps[0].Log), "Out of memory  raw: 72 79") {
 		t.Errorf("got %+v, %v after %q; want the entry saved and cleared", rec.Steps, err, r.sent("sw001"))
@@ -648,15 +650,15 @@ func TestALogThatEndsInAPanicIsSavedRaw(t *testing.T) {
 func TestRefusedLoginsAfterThePowerIsCut(t *testing.T) {
 	t.Parallel()
 	for _, recovers := range []bool{true, false} {
-		r := newRig(t, t.TempDir(), 1, bmc.On)
+		r := newRig(t, t.TempDir(), 1, bmcstate.On)
 		b := r.bmcs["sw001"]
-		b.ways = []bmc.Way{{bmc.ForceOff, bmc.TurnOn}}
+		b.ways = []bmc.Way{{bmcstate.ForceOff, bmcstate.TurnOn}}
 		p := r.build(t, "cycle", nil, r.hosts()...)
 
 		retries := 0
 		r.at = func(point, _ string) {
 			if point == "after" && retries == 0 {
-				b.silent = &fleet.Error{Trouble: bmc.WrongPassword, Why: "refused"}
+				b.silent = &fleet.Error{Trouble: bmcstate.WrongPassword, Why: "refused"}
 			}
 		}
 		b.onRetry = func() {
@@ -673,7 +675,7 @@ func TestRefusedLoginsAfterThePowerIsCut(t *testing.T) {
 
 		store := watch.NewStore()
 		store.Put(fleet.Reading{Source: "bmc/sw001", At: time.Now(), Err: silent("sw001")})
-		problems := impact.Power(&fleet.Fleet{Hosts: []fleet.Host{b.host}}, store.State(), power.Asks([]actions.RunRecord{rec}), nil, time.Now())
+		problems := powerrules.Problems(&fleet.Fleet{Hosts: []fleet.Host{b.host}}, store.State(), powerlog.ListRequests([]actions.RunRecord{rec}), nil, time.Now())
 		if isReported := problems[0].Text == "left off by a restart"; isReported == recovers {
 			t.Errorf("recovers %t: got the problem %q", recovers, problems[0].Text)
 		}

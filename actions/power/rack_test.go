@@ -16,12 +16,12 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/planning/guards"
-	"ringside/actions/planning/impact"
 	"ringside/actions/power"
 	"ringside/actions/running/runner"
 	"ringside/actions/running/runner/runnertest"
 	"ringside/actions/store/ledger"
 	"ringside/backends/bmc"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
 )
@@ -60,8 +60,8 @@ type board struct {
 
 // state is a board's persistent state.
 type state struct {
-	Power  bmc.Power
-	Next   []bmc.Power // upcoming states, one per poll
+	Power  bmcstate.Power
+	Next   []bmcstate.Power // upcoming states, one per poll
 	Boot   bmc.Boot
 	Light  bool
 	Starts int
@@ -99,7 +99,7 @@ func (b *board) point(name string) {
 
 func (b *board) Host() fleet.Host { return b.host }
 
-func (b *board) Status(ctx context.Context) (*bmc.Facts, error) {
+func (b *board) Status(ctx context.Context) (*bmcstate.Facts, error) {
 	b.point("look")
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -113,28 +113,28 @@ func (b *board) Status(ctx context.Context) (*bmc.Facts, error) {
 		return nil, silent(b.host.Name)
 	}
 	if len(s.Next) > 0 {
-		if s.Power == bmc.Off && s.Next[0] == bmc.On {
+		if s.Power == bmcstate.Off && s.Next[0] == bmcstate.On {
 			s.Starts++
 		}
 		s.Power, s.Next = s.Next[0], s.Next[1:]
 		b.write(s)
 	}
-	f := &bmc.Facts{Host: b.host.Name, Power: s.Power, Identify: s.Light && !b.unlit, Lights: !b.unlit}
+	f := &bmcstate.Facts{Host: b.host.Name, Power: s.Power, Identify: s.Light && !b.unlit, Lights: !b.unlit}
 	if b.unknown {
-		f.Power = bmc.Unknown
+		f.Power = bmcstate.Unknown
 	}
 	return f, nil
 }
 
 // then returns the sequence of states leading to a power state.
-func (b *board) then(way, to bmc.Power) []bmc.Power {
+func (b *board) then(way, to bmcstate.Power) []bmcstate.Power {
 	if b.transit {
-		return []bmc.Power{way, way, to}
+		return []bmcstate.Power{way, way, to}
 	}
-	return []bmc.Power{b.read().Power, to}
+	return []bmcstate.Power{b.read().Power, to}
 }
 
-func (b *board) Switch(_ context.Context, v bmc.Verb) error {
+func (b *board) Switch(_ context.Context, v bmcstate.Verb) error {
 	b.point("before")
 	b.mu.Lock()
 	if err := cmp.Or(b.silent, b.refuse); err != nil {
@@ -143,7 +143,7 @@ func (b *board) Switch(_ context.Context, v bmc.Verb) error {
 	}
 	if slices.Contains(b.lack, string(v)) {
 		b.mu.Unlock()
-		return &fleet.Error{Trouble: bmc.Unsupported, Why: "this BMC does not support " + string(v)}
+		return &fleet.Error{Trouble: bmcstate.Unsupported, Why: "this BMC does not support " + string(v)}
 	}
 	b.log(string(v))
 	s := b.read()
@@ -151,18 +151,18 @@ func (b *board) Switch(_ context.Context, v bmc.Verb) error {
 		v = ""
 	}
 	switch v {
-	case bmc.Reset, bmc.Restart:
+	case bmcstate.Reset, bmcstate.Restart:
 		s.Starts++
-	case bmc.TurnOn:
-		s.Next = b.then(bmc.TurningOn, bmc.On)
-	case bmc.SoftOff:
-		if s.Next = b.then(bmc.TurningOff, bmc.Off); b.never {
+	case bmcstate.TurnOn:
+		s.Next = b.then(bmcstate.TurningOn, bmcstate.On)
+	case bmcstate.SoftOff:
+		if s.Next = b.then(bmcstate.TurningOff, bmcstate.Off); b.never {
 			s.Next = nil
 		}
-	case bmc.ForceOff:
-		s.Next = []bmc.Power{bmc.Off}
-	case bmc.Cycle:
-		s.Next = []bmc.Power{bmc.On, bmc.Off, bmc.Off, bmc.On}
+	case bmcstate.ForceOff:
+		s.Next = []bmcstate.Power{bmcstate.Off}
+	case bmcstate.Cycle:
+		s.Next = []bmcstate.Power{bmcstate.On, bmcstate.Off, bmcstate.Off, bmcstate.On}
 	}
 	b.write(s)
 	b.mu.Unlock()
@@ -179,12 +179,12 @@ func (b *board) Start(context.Context) (bmc.Start, error) {
 	return bmc.Start{Mark: fmt.Sprint(b.read().Starts), Sure: true}, b.silent
 }
 
-func (b *board) Ways(_ context.Context, v bmc.Verb) ([]bmc.Way, error) {
+func (b *board) Ways(_ context.Context, v bmcstate.Verb) ([]bmc.Way, error) {
 	switch {
 	case b.ways == nil:
 		return []bmc.Way{{v}}, b.silent
 	case len(b.ways) == 0:
-		return nil, &fleet.Error{Trouble: bmc.Unsupported, Why: "this BMC cannot " + string(v) + " its host"}
+		return nil, &fleet.Error{Trouble: bmcstate.Unsupported, Why: "this BMC cannot " + string(v) + " its host"}
 	}
 	return b.ways, b.silent
 }
@@ -294,12 +294,12 @@ func (r *rack) Controller(host string) (power.Controller, bool) {
 
 // powers counts hosts by power state: "38 off, 2 on".
 func (r *rack) powers() string {
-	n := map[bmc.Power]int{}
+	n := map[bmcstate.Power]int{}
 	for _, b := range r.bmcs {
 		n[b.read().Power]++
 	}
 	var out []string
-	for _, p := range []bmc.Power{bmc.Off, bmc.On} {
+	for _, p := range []bmcstate.Power{bmcstate.Off, bmcstate.On} {
 		if n[p] > 0 {
 			out = append(out, fmt.Sprintf("%d %s", n[p], p))
 		}
@@ -319,7 +319,7 @@ type rig struct {
 
 // newRig creates n hosts, sw001…, in the given power state. Hosts that already exist in dir
 // are left unchanged.
-func newRig(t testing.TB, dir string, n int, now bmc.Power) *rig {
+func newRig(t testing.TB, dir string, n int, now bmcstate.Power) *rig {
 	t.Helper()
 	led, err := ledger.Open(t.Context(), filepath.Join(dir, "ledger.db"))
 	if err != nil {
@@ -350,7 +350,7 @@ func newRig(t testing.TB, dir string, n int, now bmc.Power) *rig {
 func (r *rig) hosts(names ...string) (out []fleet.Target) {
 	for _, h := range r.fleet.Hosts {
 		if len(names) == 0 || slices.Contains(names, h.Name) {
-			out = append(out, impact.HostTarget(h))
+			out = append(out, h.Target())
 		}
 	}
 	return out
@@ -398,7 +398,7 @@ func said(findings []actions.Finding) string {
 }
 
 func silent(host string) error {
-	return &fleet.Error{Where: "bmc " + host, Op: "read power", Trouble: bmc.Silent, Why: "no answer from 192.0.2.1:623 in 3 tries"}
+	return &fleet.Error{Where: "bmc " + host, Op: "read power", Trouble: bmcstate.Silent, Why: "no answer from 192.0.2.1:623 in 3 tries"}
 }
 
 // processT provides what newRig needs from testing.TB, outside a test.

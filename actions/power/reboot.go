@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"ringside/actions"
-	"ringside/backends/bmc"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh"
 )
@@ -30,7 +30,7 @@ var reboot = act{
 	cannot: gracefulRestart.cannot, notes: gracefulRestart.notes, read: readForReboot,
 	lane: func(j *job) []actions.Step { return j.thenWait(j.rebootStep()) },
 	next: func(run actions.RunRecord) (actions.Next, bool) {
-		n := still(run, false, words[bmc.Off])
+		n := still(run, false, words[bmcstate.Off])
 		n.Action, n.Why = "power.on", hosts(n)+" still off: turn on?"
 		return n, true
 	},
@@ -39,7 +39,7 @@ var reboot = act{
 // readForReboot needs an answer from the host or from its BMC.
 func readForReboot(ctx context.Context, j *job) error {
 	noBMC := gracefulRestart.readOne(ctx, j)
-	if j.shell == nil || j.seen.Power == bmc.Off {
+	if j.shell == nil || j.seen.Power == bmcstate.Off {
 		return noBMC
 	}
 	if noBMC != nil {

@@ -10,12 +10,14 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/planning/impact"
+	"ringside/actions/reading/liveness"
+	"ringside/actions/reading/powerlog"
 	"ringside/actions/reading/present"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/human"
 	"ringside/backends/base/retry"
 	"ringside/backends/base/safe"
-	"ringside/backends/bmc"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
 	"ringside/backends/watch"
@@ -24,11 +26,8 @@ import (
 // RecoverID is the ID of the recovery of a hung host.
 const RecoverID = "hosts.recover"
 
-// Keys of a recovery's steps. The step that switches the power has the plan's kind.
-const (
-	keyEvidence = "evidence"
-	keyNMI      = "nmi"
-)
+// keyEvidence is the key of a recovery's first step. The step that switches the power has the plan's kind.
+const keyEvidence = "evidence"
 
 var recovery = act{
 	noun: "hosts", verb: "recover", title: "Recover a hung host", does: "recover", single: true, effect: actions.TakesDown, takesOver: softerThanCycle,
@@ -50,7 +49,7 @@ var recovery = act{
 }
 
 func readForRecovery(ctx context.Context, j *job) error {
-	if j.seen.Power == bmc.Off {
+	if j.seen.Power == bmcstate.Off {
 		j.seen.findings = []actions.Finding{actions.NewFinding("hung/off", actions.Note, "", "is off, not hung: Ringside turns it on")}
 		return readBoot(ctx, j)
 	}
@@ -58,12 +57,12 @@ func readForRecovery(ctx context.Context, j *job) error {
 	var wg safe.Group
 	defer wg.Wait()
 	wg.Go("diagnose "+j.seen.Name, func() { j.diagnose(ctx) })
-	return readWays(bmc.Cycle)(ctx, j)
+	return readWays(bmcstate.Cycle)(ctx, j)
 }
 
 func recoverySteps(j *job) []actions.Step {
 	steps := []actions.Step{j.evidenceStep()}
-	if j.params.Dump > 0 && j.seen.Power != bmc.Off {
+	if j.params.Dump > 0 && j.seen.Power != bmcstate.Off {
 		steps = append(steps, j.onlyWhileSilent(j.nmiStep()))
 	}
 	return append(steps, j.thenWait(j.onlyWhileSilent(j.coldStartStep()))...)
@@ -71,7 +70,7 @@ func recoverySteps(j *job) []actions.Step {
 
 // coldStartStep makes a host boot, whether it is on or off.
 func (j *job) coldStartStep() actions.Step {
-	if j.seen.Power == bmc.Off {
+	if j.seen.Power == bmcstate.Off {
 		return powerOn.step(j)
 	}
 	return cycle.step(j)
@@ -80,7 +79,7 @@ func (j *job) coldStartStep() actions.Step {
 // onlyWhileSilent skips a step if the host that the plan found hung answers again. It is more patient
 // than the plan, so a host that is merely slow keeps running.
 func (j *job) onlyWhileSilent(step actions.Step) actions.Step {
-	if !j.seen.Silent || j.seen.Power == bmc.Off {
+	if !j.seen.Silent || j.seen.Power == bmcstate.Off {
 		return step
 	}
 
@@ -100,7 +99,7 @@ func (j *job) onlyWhileSilent(step actions.Step) actions.Step {
 }
 
 // readLife returns what answers on the host now.
-func (j *job) readLife(ctx context.Context) impact.Life {
+func (j *job) readLife(ctx context.Context) liveness.Life {
 	ctx, cancel := bound.Silence(ctx, loginLimit)
 	defer cancel()
 
@@ -118,7 +117,7 @@ func (j *job) readLife(ctx context.Context) impact.Life {
 func (j *job) nmiStep() actions.Step {
 	sent := false
 	step := actions.Step{
-		Key: keyNMI, Target: j.seen.Target, Once: true, Final: "its kernel may panic", Timeout: j.params.Dump + 2*time.Minute,
+		Key: powerlog.KeyNMI, Target: j.seen.Target, Once: true, Final: "its kernel may panic", Timeout: j.params.Dump + 2*time.Minute,
 		Name:  fmt.Sprintf("send %s an NMI, and allow %s for a crash dump", j.seen.Name, human.Span(j.params.Dump)),
 		Done:  func(context.Context) (bool, error) { return sent, nil },
 		Begun: func(context.Context) (bool, error) { return true, nil }, // a second one would abort the dump

@@ -10,9 +10,12 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/monitoring/rules/powerrules"
 	"ringside/actions/power"
+	"ringside/actions/problem"
+	"ringside/actions/reading/powerlog"
 	"ringside/backends/bmc"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh"
@@ -180,11 +183,11 @@ func TestARestartOwesARunningHost(t *testing.T) {
 		}
 
 		time.Sleep(time.Minute)
-		r.bmcs["sw001"].write(state{Power: bmc.Off})
+		r.bmcs["sw001"].write(state{Power: bmcstate.Off})
 		store := watch.NewStore()
-		store.Put(fleet.Reading{Source: "bmc/sw001", At: time.Now(), Facts: &bmc.Facts{Power: bmc.Off}})
-		problems := impact.Power(r.fleet, store.State(), power.Asks([]actions.RunRecord{rec}), nil, time.Now())
-		if len(problems) != 1 || problems[0].Severity != impact.Critical || problems[0].Advice.String() != "ringside power on sw001" {
+		store.Put(fleet.Reading{Source: "bmc/sw001", At: time.Now(), Facts: &bmcstate.Facts{Power: bmcstate.Off}})
+		problems := powerrules.Problems(r.fleet, store.State(), powerlog.ListRequests([]actions.RunRecord{rec}), nil, time.Now())
+		if len(problems) != 1 || problems[0].Severity != problem.Critical || problems[0].Advice.String() != "ringside power on sw001" {
 			t.Errorf("got %+v, want one critical problem that offers to turn it on", problems)
 		}
 
@@ -200,7 +203,7 @@ func TestAResumeTurnsOnAHostThatGoesOffMeanwhile(t *testing.T) {
 		r := newSystems(t, hosts)
 		for _, b := range r.bmcs {
 			b.system.notRoot = true
-			b.never, b.mute, b.ways = true, true, []bmc.Way{{bmc.SoftOff, bmc.TurnOn}}
+			b.never, b.mute, b.ways = true, true, []bmc.Way{{bmcstate.SoftOff, bmcstate.TurnOn}}
 		}
 		return r
 	}
@@ -210,8 +213,8 @@ func TestAResumeTurnsOnAHostThatGoesOffMeanwhile(t *testing.T) {
 			r := newHosts(t, 1)
 			rec := r.run(t, r.build(t, act, actions.Args{"timeout": "15s"}, r.hosts()...))
 
-			stillOn := slices.Repeat([]bmc.Power{bmc.On}, 4) // more looks than the plan takes
-			r.bmcs["sw001"].write(state{Power: bmc.On, Next: append(stillOn, bmc.Off)})
+			stillOn := slices.Repeat([]bmcstate.Power{bmcstate.On}, 4) // more looks than the plan takes
+			r.bmcs["sw001"].write(state{Power: bmcstate.On, Next: append(stillOn, bmcstate.Off)})
 
 			id, err := r.Resume(t.Context(), rec.ID, confirmed)
 			if rec := r.ended(t, id, err); rec.Status != actions.Succeeded || r.sent("sw001") != "soft, on" {
@@ -241,7 +244,7 @@ func TestAResumeSaysWhyItCannotReadThePower(t *testing.T) {
 
 func TestACycleEndsAStuckShutdown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t, t.TempDir(), 1, bmc.TurningOff)
+		r := newRig(t, t.TempDir(), 1, bmcstate.TurningOff)
 		if rec := r.run(t, r.build(t, "cycle", nil, r.hosts()...)); rec.Status != actions.Succeeded || r.sent("sw001") != "off, on" {
 			t.Errorf("%s (%s) after %q, want off and on", rec.Status, rec.Error, r.sent("sw001"))
 		}
@@ -250,8 +253,8 @@ func TestACycleEndsAStuckShutdown(t *testing.T) {
 
 func TestOnlyAForgottenBootOverrideWarns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t, t.TempDir(), 2, bmc.Off)
-		r.bmcs["sw001"].write(state{Power: bmc.Off, Boot: bmc.Boot{Device: "uefihttp", Persistent: true}})
+		r := newRig(t, t.TempDir(), 2, bmcstate.Off)
+		r.bmcs["sw001"].write(state{Power: bmcstate.Off, Boot: bmc.Boot{Device: "uefihttp", Persistent: true}})
 		r.run(t, r.build(t, "boot", actions.Args{"device": "pxe"}, r.hosts("sw002")...))
 
 		got := said(r.build(t, "on", nil, r.hosts()...).Findings)
@@ -270,7 +273,7 @@ func TestBootingAnImage(t *testing.T) {
 			t.Errorf("%s (%s) after %q, want %q", rec.Status, rec.Error, r.sent("sw001"), want)
 		}
 
-		r.bmcs["sw001"].write(state{Power: bmc.On, Image: "other.iso"})
+		r.bmcs["sw001"].write(state{Power: bmcstate.On, Image: "other.iso"})
 		for image, want := range map[string]string{"http://192.0.2.1/a.iso": "eject it first", "http://me:hunter2@192.0.2.1/a.iso": "no login"} {
 			_, err := r.reg.Build(t.Context(), r.env, "power.media", r.hosts(), actions.Args{"image": image})
 			if got := fmt.Sprint(err); !strings.Contains(got, want) || strings.Contains(got, "hunter2") {

@@ -9,15 +9,17 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/reading/powerlog"
 	"ringside/backends/base/human"
 	"ringside/backends/base/retry"
 	"ringside/backends/bmc"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
 )
 
 // nouns maps each kind of restart to its name in findings: "supports no power cycle".
-var nouns = map[bmc.Verb]string{bmc.Cycle: "power cycle", bmc.Reset: "reset", bmc.Restart: "graceful restart"}
+var nouns = map[bmcstate.Verb]string{bmcstate.Cycle: "power cycle", bmcstate.Reset: "reset", bmcstate.Restart: "graceful restart"}
 
 // by describes how a host will be restarted if that differs from the request, and returns ""
 // otherwise.
@@ -28,7 +30,7 @@ func (s seen) by() string {
 	switch w := s.Ways[0]; {
 	case len(w) == 1:
 		return "a " + nouns[w[0]]
-	case w[0] == bmc.SoftOff:
+	case w[0] == bmcstate.SoftOff:
 		return "a shutdown, then power on"
 	}
 	return "power off, then power on"
@@ -36,7 +38,7 @@ func (s seen) by() string {
 
 // readWays reads the restart methods that a host supports, and saves the BMC's record of the
 // last boot for use on resume.
-func readWays(v bmc.Verb) func(context.Context, *job) error {
+func readWays(v bmcstate.Verb) func(context.Context, *job) error {
 	return func(ctx context.Context, j *job) (err error) {
 		j.seen.Asked = v
 		if j.seen.Ways, err = j.Ways(ctx, v); err == nil {
@@ -45,8 +47,8 @@ func readWays(v bmc.Verb) func(context.Context, *job) error {
 		if err != nil {
 			return err
 		}
-		if j.seen.Power == bmc.TurningOff && v != bmc.Restart { // a BMC that waits for a shutdown takes only a power cut
-			j.seen.Ways = []bmc.Way{{bmc.ForceOff, bmc.TurnOn}}
+		if j.seen.Power == bmcstate.TurningOff && v != bmcstate.Restart { // a BMC that waits for a shutdown takes only a power cut
+			j.seen.Ways = []bmc.Way{{bmcstate.ForceOff, bmcstate.TurnOn}}
 		}
 		return readBoot(ctx, j)
 	}
@@ -55,7 +57,7 @@ func readWays(v bmc.Verb) func(context.Context, *job) error {
 // otherWay notes the fallback used when a BMC does not support the requested restart.
 func otherWay(s seen, _ params) []actions.Finding {
 	by := s.by()
-	if by == "" || s.Power == bmc.TurningOff || s.BootID != "" {
+	if by == "" || s.Power == bmcstate.TurningOff || s.BootID != "" {
 		return nil
 	}
 	return []actions.Finding{{Guard: "way", Level: actions.Note, Text: fmt.Sprintf("its BMC does not support %s: using %s", nouns[s.Asked], by)}}
@@ -64,14 +66,14 @@ func otherWay(s seen, _ params) []actions.Finding {
 // restart reads the BMC's record of the last boot, then restarts the host with the first
 // method that the BMC accepts.
 func restart(ctx context.Context, j *job) (err error) {
-	if c := j.seen.Carried; c != nil && (c.Answered || j.seen.Asked == bmc.Restart) {
+	if c := j.seen.Carried; c != nil && (c.Answered || j.seen.Asked == bmcstate.Restart) {
 		j.bootID = j.readBootID(ctx)
 	}
 	if j.was, err = j.Start(ctx); err != nil {
 		return actions.NothingDone(err)
 	}
 	for _, w := range j.seen.Ways {
-		if err = j.take(ctx, w); err == nil || !j.sent.IsZero() || fleet.TroubleOf(err) != bmc.Unsupported {
+		if err = j.take(ctx, w); err == nil || !j.sent.IsZero() || fleet.TroubleOf(err) != bmcstate.Unsupported {
 			return err
 		}
 		j.pr.Log("not supported: %s", asked[w[0]])
@@ -85,8 +87,8 @@ func (j *job) take(ctx context.Context, w bmc.Way) error {
 		return err
 	}
 	j.owesPower = true
-	cut := actions.Notes{noteOwesPower: {j.seen.Name}, notePowerCut: {j.seen.Name}}
-	if w[0] == bmc.ForceOff {
+	cut := actions.Notes{noteOwesPower: {j.seen.Name}, powerlog.NotePowerCut: {j.seen.Name}}
+	if w[0] == bmcstate.ForceOff {
 		j.pr.Note(cut)
 	} else {
 		j.pr.Note(actions.Notes{noteOwesPower: {j.seen.Name}})
@@ -103,12 +105,12 @@ func (j *job) take(ctx context.Context, w bmc.Way) error {
 		if j.awaitLastLogin(ctx, err) {
 			p, err = j.power(ctx)
 		}
-		if p == bmc.Off {
+		if p == bmcstate.Off {
 			break
 		}
 
 		if isRefusedLogin(err) || !pause.Wait(waiting) {
-			if isRefusedLogin(err) && w[0] == bmc.ForceOff {
+			if isRefusedLogin(err) && w[0] == bmcstate.ForceOff {
 				return fmt.Errorf("the host is left off: %w", err)
 			}
 			if err != nil {
@@ -137,13 +139,10 @@ func (j *job) take(ctx context.Context, w bmc.Way) error {
 // noteOwesPower marks a step that has sent only the first half of a restart.
 const noteOwesPower = "owes-power"
 
-// notePowerCut marks such a step once the host has lost its power.
-const notePowerCut = "power-cut"
-
 // lastLoginAfter counts in units of pace.
 const lastLoginAfter = 10
 
-func isRefusedLogin(err error) bool { return fleet.TroubleOf(err) == bmc.WrongPassword }
+func isRefusedLogin(err error) bool { return fleet.TroubleOf(err) == bmcstate.WrongPassword }
 
 // awaitLastLogin reports whether a step that owes the power may try again after err. The controller has
 // made two attempts by then, and a fourth could lock the account.
@@ -168,14 +167,14 @@ func (j *job) powerOn(ctx context.Context) error {
 	const attempts = 4
 
 	for attempt := 1; ; attempt++ {
-		err := j.send(ctx, bmc.TurnOn)
+		err := j.send(ctx, bmcstate.TurnOn)
 		if j.awaitLastLogin(ctx, err) {
-			err = j.send(ctx, bmc.TurnOn)
+			err = j.send(ctx, bmcstate.TurnOn)
 		}
 		if err == nil || attempt == attempts || retry.Sleep(ctx, pace) != nil {
 			return err
 		}
-		if p, _ := j.power(ctx); p == bmc.On || p == bmc.TurningOn {
+		if p, _ := j.power(ctx); p == bmcstate.On || p == bmcstate.TurningOn {
 			return nil
 		}
 	}
@@ -197,7 +196,7 @@ func findOff(ctx context.Context, c Controllers, p params) map[string]bool {
 
 	off := map[string]bool{}
 	for i, r := range (act{}).readAll(ctx, nil, c, targets, p) {
-		off[targets[i].Name] = r.err == nil && r.seen.Power == bmc.Off
+		off[targets[i].Name] = r.err == nil && r.seen.Power == bmcstate.Off
 	}
 	return off
 }
@@ -213,7 +212,7 @@ func (j *job) finishRestart(step *actions.Step) {
 		case !earlier.Ran():
 			return false, nil
 		}
-		return is(bmc.On)(ctx, j)
+		return is(bmcstate.On)(ctx, j)
 	}
 
 	step.Do = func(ctx context.Context, pr actions.Progress) error {
@@ -240,7 +239,7 @@ func (j *job) finishRestartIfOffLater(step *actions.Step) {
 			isLastLook := time.Now().After(end)
 
 			p, unread := j.power(ctx)
-			if p == bmc.Off {
+			if p == bmcstate.Off {
 				current = &rest
 				return false, actions.ErrHalfDone
 			}

@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 
 	"ringside/actions"
-	"ringside/backends/bmc"
+	"ringside/backends/bmc/bmcstate"
 )
 
 // A request that a BMC accepts but ignores never succeeds. If the BMC cannot show the
@@ -38,7 +38,7 @@ func TestDoneIsWhatIsShown(t *testing.T) {
 			{act: "boot", args: actions.Args{"device": "pxe", "always": "true"}, mute: true, status: actions.Sent, want: "reports only pxe: check the next boot"},
 			{act: "boot", args: actions.Args{"device": "pxe"}, deaf: true, status: actions.Sent, want: "still reports the BIOS order"},
 		} {
-			r := newRig(t, t.TempDir(), 1, bmc.On)
+			r := newRig(t, t.TempDir(), 1, bmcstate.On)
 			b := r.bmcs["sw001"]
 			b.deaf, b.mute, b.unlit, b.plain = c.deaf, c.mute, c.mute, c.mute
 			args := actions.Args{}
@@ -61,7 +61,7 @@ func TestDoneIsWhatIsShown(t *testing.T) {
 func TestKilledResetIsFoundDone(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t, t.TempDir(), 1, bmc.On)
+		r := newRig(t, t.TempDir(), 1, bmcstate.On)
 		b := r.bmcs["sw001"]
 		r.at = func(point, _ string) {
 			if point == "after" {

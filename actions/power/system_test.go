@@ -16,6 +16,7 @@ import (
 	"ringside/actions/running/health"
 	"ringside/backends/base/retry"
 	"ringside/backends/bmc"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh"
 	"ringside/backends/ssh/survey"
@@ -43,7 +44,7 @@ type system struct {
 
 // newSystems returns hosts that are on and have SSH.
 func newSystems(t *testing.T, n int) *rig {
-	r := newRig(t, t.TempDir(), n, bmc.On)
+	r := newRig(t, t.TempDir(), n, bmcstate.On)
 	for i := range r.fleet.Hosts {
 		h := &r.fleet.Hosts[i]
 		h.SSH, h.BMC.System = &fleet.SSH{Address: h.Name}, h.Name
@@ -89,7 +90,7 @@ func (s *system) Facts(ctx context.Context, _ survey.Detail) (*survey.Facts, err
 	switch {
 	case s.trouble != "" && (s.heals.IsZero() || time.Now().Before(s.heals)):
 		return nil, &fleet.Error{Trouble: s.trouble, Why: string(s.trouble), Err: s.way.Wrap(errLost)}
-	case now.Power != bmc.On, time.Since(s.booted) < bootTime:
+	case now.Power != bmcstate.On, time.Since(s.booted) < bootTime:
 		return nil, &fleet.Error{Trouble: ssh.Unreachable}
 	}
 

@@ -10,14 +10,15 @@ import (
 	"ringside/actions/running/runner"
 	"ringside/actions/running/runner/runnertest"
 	"ringside/backends/bmc"
+	"ringside/backends/bmc/bmcstate"
 )
 
 // newSlowRack returns hosts that restart by a shutdown and a power-on, and are slow to shut down.
 func newSlowRack(t *testing.T, hosts int) *rig {
-	r := newRig(t, t.TempDir(), hosts, bmc.On)
+	r := newRig(t, t.TempDir(), hosts, bmcstate.On)
 	for _, b := range r.bmcs {
 		b.host.BMC.System = b.host.Name
-		b.never, b.mute, b.ways = true, true, []bmc.Way{{bmc.SoftOff, bmc.TurnOn}}
+		b.never, b.mute, b.ways = true, true, []bmc.Way{{bmcstate.SoftOff, bmcstate.TurnOn}}
 	}
 	return r
 }
@@ -47,13 +48,13 @@ func TestAPowerCutTakesOver(t *testing.T) {
 		time.Sleep(time.Second)
 		slow := r.bmcs["sw002"]
 		slow.mu.Lock()
-		slow.write(state{Power: bmc.Off})
+		slow.write(state{Power: bmcstate.Off})
 		slow.mu.Unlock()
 
 		if restart := r.ended(t, id, err); !strings.Contains(restart.Error, "took over") {
 			t.Errorf("the restart ended with %q, want it taken over", restart.Error)
 		}
-		for host, want := range map[string]bmc.Verb{"sw001": bmc.SoftOff + ", " + bmc.ForceOff, "sw002": bmc.SoftOff + ", " + bmc.TurnOn, "sw003": ""} {
+		for host, want := range map[string]bmcstate.Verb{"sw001": bmcstate.SoftOff + ", " + bmcstate.ForceOff, "sw002": bmcstate.SoftOff + ", " + bmcstate.TurnOn, "sw003": ""} {
 			if got := r.sent(host); got != string(want) {
 				t.Errorf("%s got %q, want %q", host, got, want)
 			}
@@ -72,8 +73,8 @@ func TestAPowerCutTakesOver(t *testing.T) {
 
 // A resume switches a finished host again if somebody has switched it back, so a hold must stop that.
 func TestAHoldOnAFinishedHost(t *testing.T) {
-	for now, pauses := range map[bmc.Power]bool{bmc.Off: false, bmc.On: true} {
-		r := newRig(t, t.TempDir(), 2, bmc.On)
+	for now, pauses := range map[bmcstate.Power]bool{bmcstate.Off: false, bmcstate.On: true} {
+		r := newRig(t, t.TempDir(), 2, bmcstate.On)
 		r.at = func(point, host string) {
 			if point == "after" && host == "sw001" {
 				for _, held := range r.hosts() {
@@ -95,7 +96,7 @@ func TestAHoldOnAFinishedHost(t *testing.T) {
 		}
 
 		id, err := r.Start(t.Context(), shown, confirmed)
-		if rec := r.ended(t, id, err); (rec.Paused() != nil) != pauses || r.sent("sw001") != string(bmc.SoftOff) {
+		if rec := r.ended(t, id, err); (rec.Paused() != nil) != pauses || r.sent("sw001") != string(bmcstate.SoftOff) {
 			t.Errorf("sw001 is %s: the resume is %s (%s), and it got %q; want one shutdown", now, rec.Status, rec.Error, r.sent("sw001"))
 		}
 	}

@@ -7,14 +7,13 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/reading/powerlog"
 	"ringside/backends/base/human"
-	"ringside/backends/bmc"
+	"ringside/backends/bmc/bmcstate"
 )
 
 // UsualWait is how long a recovery, and a restart from the console, waits for a host.
 const UsualWait = "15m"
-
-const keyReturn = "return"
 
 // loginLimit is the timeout for one look at a host that may be down.
 const loginLimit = 10 * time.Second
@@ -51,7 +50,7 @@ func (j *job) noteCarried(around func() picture) {
 	}
 
 	c := &carried{}
-	if facts, err := systemOf(now.State, j.seen.Name); facts != nil && err == nil && j.seen.Power != bmc.Off {
+	if facts, err := systemOf(now.State, j.seen.Name); facts != nil && err == nil && j.seen.Power != bmcstate.Off {
 		c.Answered, c.BootID = true, facts.BootID
 	}
 	if !now.canSee(j.seen.Name) {
@@ -85,7 +84,7 @@ func (j *job) thenWait(start actions.Step) []actions.Step {
 
 	var result error = actions.Observed("no answer from it")
 	return []actions.Step{start, {
-		Key: keyReturn, Target: j.seen.Target, Name: "wait until " + j.seen.Name + " is back", Looks: true, Undo: undoNothing,
+		Key: powerlog.KeyReturn, Target: j.seen.Target, Name: "wait until " + j.seen.Name + " is back", Looks: true, Undo: undoNothing,
 		Timeout: j.params.Wait + j.params.Wait/2 + settleMargin,
 		Do: func(ctx context.Context, pr actions.Progress) (err error) {
 			result, err = j.awaitReturn(ctx, pr)

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
 	"ringside/backends/fleet"
 	"ringside/backends/registry"
 )
@@ -45,7 +44,7 @@ func Behind(ctx context.Context, f *fleet.Fleet, r Registries, repository, tag s
 		if spec.To != to || !mine || !known || !s.Picks(source, tag) {
 			continue
 		}
-		b := &Bring{Sync: impact.SyncTarget(f, spec), From: spec.From, To: to, Repository: source, Tag: tag}
+		b := &Bring{Sync: f.SyncTarget(spec), From: spec.From, To: to, Repository: source, Tag: tag}
 		var err error
 		b.Digest, err = s.From().Digest(ctx, source, tag)
 		if registry.IsMissing(err) {
@@ -71,7 +70,7 @@ func Between(f *fleet.Fleet, r Registries, source, target, tag string) *Bring {
 	to, name := registry.SplitImage(target, f.Registries)
 	for _, spec := range f.Syncs {
 		if s, ok := r.Sync(spec.Name); ok && spec.From == from && spec.To == to && spec.TargetName(repository) == name && s.Picks(repository, tag) {
-			return &Bring{Sync: impact.SyncTarget(f, spec), From: from, To: to, Repository: repository, Tag: tag}
+			return &Bring{Sync: f.SyncTarget(spec), From: from, To: to, Repository: repository, Tag: tag}
 		}
 	}
 	return nil

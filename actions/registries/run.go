@@ -109,10 +109,9 @@ func explainNoSteps(findings []actions.Finding, notes []string) error {
 // idle returns a reason if the cached state shows that there is nothing to do.
 func idle(env *actions.Env, r Registries, targets []fleet.Target) string {
 	for _, t := range targets {
-		e, ok := env.State().Entry("registry/" + t.Name)
-		f, read := e.Facts.(*registry.Facts)
+		f, e := registry.Latest(env.State(), t.Name)
 		s, known := r.Sync(t.Name)
-		if !ok || !read || !known || e.Err != nil || f.Swept.IsZero() || f.Counts.Behind() > 0 || f.Counts.Unknown > 0 || s.Spec().Referrers {
+		if !e.Heard || f == nil || !known || e.Err != nil || f.Swept.IsZero() || f.Counts.Behind() > 0 || f.Counts.Unknown > 0 || s.Spec().Referrers {
 			return ""
 		}
 	}

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/problem"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
@@ -37,16 +37,16 @@ func (p *syncParams) skipRefused(rule *actions.Unattended, s *registry.Sync, fin
 }
 
 // AddSkipped adds the tags that unattended syncs leave out, while their registries differ.
-func AddSkipped(problems []impact.Problem, skips []actions.Skip, state *watch.State) []impact.Problem {
+func AddSkipped(problems []problem.Problem, skips []actions.Skip, state *watch.State) []problem.Problem {
 	for _, s := range skips {
-		entry, _ := state.Entry("registry/" + s.Target.Name)
-		if f, _ := entry.Facts.(*registry.Facts); f == nil || f.Counts.Equal == f.Counts.Tags() {
+		f, _ := registry.Latest(state, s.Target.Name)
+		if f == nil || f.Counts.Equal == f.Counts.Tags() {
 			continue
 		}
 
-		p := impact.Problem{
+		p := problem.Problem{
 			ID:       "registry/skipped/" + s.Target.Name + "/" + s.Finding.Subject,
-			Severity: impact.Warning,
+			Severity: problem.Warning,
 			System:   "registry",
 			Subject:  s.Target,
 			Since:    s.Since,

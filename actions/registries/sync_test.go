@@ -12,7 +12,6 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/planning/guards"
-	"ringside/actions/planning/impact"
 	"ringside/actions/reading/record"
 	"ringside/actions/registries"
 	"ringside/actions/running/runner"
@@ -95,7 +94,7 @@ func (r *rig) push(repository, tag string) lab.Built {
 	return b
 }
 
-func (r *rig) sync() fleet.Target { return impact.SyncTarget(r.f, r.f.Syncs[0]) }
+func (r *rig) sync() fleet.Target { return r.f.SyncTarget(r.f.Syncs[0]) }
 
 func (r *rig) tag(registry, name string) fleet.Target {
 	return fleet.Target{Kind: fleet.KindTag, Scope: registry, Name: name, Environment: "development"}

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/running/schedule"
 	"ringside/backends/fleet"
 	"ringside/backends/sandbox"
@@ -21,7 +21,7 @@ func Jobs(set *sandbox.Set) (out []schedule.Job) {
 	}
 	for i, place := range set.Providers {
 		out = append(out, schedule.Job{Name: "reap/" + place.Target().Name, Reason: "required by their leases", Duty: schedule.Every(2 * time.Minute),
-			Plan: func(ctx context.Context, env *actions.Env, reg *actions.Registry, _ []impact.Service) (*actions.Plan, error) {
+			Plan: func(ctx context.Context, env *actions.Env, reg *actions.Registry, _ []deployed.Service) (*actions.Plan, error) {
 				survey := set.Survey(ctx, set.Providers[i:i+1])
 				if survey.Silent != nil {
 					return nil, errors.Join(survey.Silent...)

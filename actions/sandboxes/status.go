@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/problem"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet/advice"
 	"ringside/backends/sandbox"
@@ -28,8 +28,7 @@ func (r *Row) Key() string { return r.ID }
 // Rows returns all known sandboxes, sorted by end time.
 func Rows(state *watch.State, now time.Time) (out []*Row) {
 	for e, f := range watch.Latest[*sandbox.Facts](state) {
-		measured, _ := state.Entry(sandbox.UseSource + f.Provider.Name)
-		uses, _ := measured.Facts.(map[string]sandbox.Use)
+		uses, _ := sandbox.LatestUse(state, f.Provider.Name)
 		for _, b := range f.Sandboxes {
 			out = append(out, &Row{b, uses[b.ID], now, e.Err != nil})
 		}
@@ -76,17 +75,17 @@ func (r *Row) trouble() (text, do string, command *advice.Advice) {
 }
 
 // Problems reports the sandboxes that need a decision or a reap, and wrong clocks.
-func Problems(state *watch.State, now time.Time) (out []impact.Problem) {
+func Problems(state *watch.State, now time.Time) (out []problem.Problem) {
 	for _, r := range Rows(state, now) {
 		if text, do, command := r.trouble(); text != "" {
-			out = append(out, impact.Problem{ID: fmt.Sprintf("sandboxes/%s/%s", r.State(r.Now), r.ID), System: "sandboxes", Severity: impact.Warning,
+			out = append(out, problem.Problem{ID: fmt.Sprintf("sandboxes/%s/%s", r.State(r.Now), r.ID), System: "sandboxes", Severity: problem.Warning,
 				Subject: r.Target(), Scope: sandbox.Source + r.RunsOn.Name, Text: "sandbox " + text, Do: do, Advice: command,
 				Why: cmp.Or(r.Lost, strings.Join(r.InUse(), "; "), strings.TrimSuffix("it belongs to "+r.Owner+": "+r.Purpose, ": "))})
 		}
 	}
 	for e, f := range watch.Latest[*sandbox.Facts](state) {
 		if why := f.Skewed(); why != "" {
-			out = append(out, impact.Problem{ID: "sandboxes/clock/" + f.Provider.Name, System: "sandboxes", Severity: impact.Warning, Subject: f.Provider, Scope: e.Source,
+			out = append(out, problem.Problem{ID: "sandboxes/clock/" + f.Provider.Name, System: "sandboxes", Severity: problem.Warning, Subject: f.Provider, Scope: e.Source,
 				Text: "no sandboxes are created or reaped here", Why: why, Do: "fix the incorrect clock"})
 		}
 	}

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/backends/base/human"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -65,8 +65,8 @@ func sessions(ctx context.Context, proxies []*traffic.Proxy, c fleet.Colour) (su
 }
 
 // Cut warns about the requests and streams that removing a colour will cut off.
-func (t *Tell) Cut(st impact.Service, c *impact.ColourState) {
-	runs := func(p impact.EngineColour) bool { return p.Container != nil && p.Container.State == docker.Running }
+func (t *Tell) Cut(st deployed.Service, c *deployed.ColourState) {
+	runs := func(p deployed.EngineColour) bool { return p.Container != nil && p.Container.State == docker.Running }
 	if c.Sessions == 0 || !slices.ContainsFunc(c.Engines, runs) {
 		return
 	}

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/record"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/safe"
@@ -142,7 +142,7 @@ func IsOutsideRelease(s fleet.Service, part string) bool {
 
 // FindLongLived returns the containers of a long-lived part. An engine that does not answer is an error
 // only if no other has the part.
-func FindLongLived(ctx context.Context, w World, st impact.Service, part string) (found []*docker.Container, _ error) {
+func FindLongLived(ctx context.Context, w World, st deployed.Service, part string) (found []*docker.Container, _ error) {
 	ctx, cancel := bound.Silence(ctx, estateLimit)
 	defer cancel()
 

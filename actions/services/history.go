@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/present"
 	"ringside/actions/reading/record"
 	"ringside/backends/fleet"
@@ -80,7 +80,7 @@ func deployedBy(r *actions.RunRecord) string {
 		return r.ID
 	}
 	var p struct {
-		Will impact.Release `json:"will"`
+		Will deployed.Release `json:"will"`
 	}
 	if json.Unmarshal(r.Params, &p) != nil { // written by a different version
 		return ""
@@ -90,7 +90,7 @@ func deployedBy(r *actions.RunRecord) string {
 
 // Unproven returns the service's latest run that moved users, if it ended before its watch had passed
 // and did not move them back. Otherwise it returns "". runs must be sorted newest first.
-func Unproven(runs []actions.RunRecord, s impact.Service) string {
+func Unproven(runs []actions.RunRecord, s deployed.Service) string {
 	for i := range runs {
 		if !slices.ContainsFunc(runs[i].Targets, func(t fleet.Target) bool { return t.Key() == s.Target().Key() }) {
 			continue
@@ -116,7 +116,7 @@ func Unproven(runs []actions.RunRecord, s impact.Service) string {
 
 // LastGood warns a plan that removes the idle colour, if users left it in a swap that did not finish.
 // Only a finished swap puts the old colour on hold.
-func (t *Tell) LastGood(ctx context.Context, env *actions.Env, s impact.Service, idle *impact.ColourState) {
+func (t *Tell) LastGood(ctx context.Context, env *actions.Env, s deployed.Service, idle *deployed.ColourState) {
 	if id := Unproven(Runs(ctx, env, s.Service), s); id != "" && !idle.Empty() {
 		t.Add("hold/unproven", actions.Warn, s.Name, "%s may be the last good release: run %s moved users, but its watch did not pass; resume it or roll it back first", idle.Colour, id)
 	}

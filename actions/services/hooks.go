@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
 )
@@ -32,12 +32,12 @@ type Event struct {
 	Hook      fleet.Hook
 	Run, By   string
 	From, To  fleet.Colour
-	Was, Will impact.Release
+	Was, Will deployed.Release
 }
 
 // input returns what the command reads. Scripts rely on its names, so they never change.
 func (e Event) input(s fleet.Service) ([]byte, error) {
-	side := func(c fleet.Colour, r impact.Release) map[string]string {
+	side := func(c fleet.Colour, r deployed.Release) map[string]string {
 		return map[string]string{"colour": string(c), "image": r.Image, "version": r.Version, "digest": r.Digest}
 	}
 	return json.Marshal(map[string]any{"hook": e.Hook, "run": e.Run, "user": e.By, "service": s.Name, "environment": s.Environment,

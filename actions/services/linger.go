@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 )
@@ -16,7 +16,7 @@ const longIdle = 24 * time.Hour
 
 // Linger marks the idle colours that are still running although nobody needs them. Call it
 // after Mark. runs must be sorted newest first.
-func Linger(list []impact.Service, holds []actions.Hold, runs []actions.RunRecord, now time.Time) {
+func Linger(list []deployed.Service, holds []actions.Hold, runs []actions.RunRecord, now time.Time) {
 	for i := range list {
 		if s := &list[i]; s.Live != "" {
 			s.Colour(s.Live.Other()).Lingers = lingers(s, holds, runs, now)
@@ -24,7 +24,7 @@ func Linger(list []impact.Service, holds []actions.Hold, runs []actions.RunRecor
 	}
 }
 
-func lingers(s *impact.Service, holds []actions.Hold, runs []actions.RunRecord, now time.Time) *impact.Lingering {
+func lingers(s *deployed.Service, holds []actions.Hold, runs []actions.RunRecord, now time.Time) *deployed.Lingering {
 	idle := s.Colour(s.Live.Other())
 	if !running(idle) || s.Share().Percent > 0 || held(idle, holds, now) {
 		return nil
@@ -32,7 +32,7 @@ func lingers(s *impact.Service, holds []actions.Hold, runs []actions.RunRecord, 
 	theirs, _ := idle.Release()
 	ours, _ := s.Colour(s.Live).Release()
 	var moved time.Time
-	var failed *impact.Lingering
+	var failed *deployed.Lingering
 	for i := range runs {
 		r := &runs[i]
 		if !slices.ContainsFunc(r.Targets, func(t fleet.Target) bool { return t.Kind == fleet.KindService && t.Name == s.Name }) {
@@ -47,11 +47,11 @@ func lingers(s *impact.Service, holds []actions.Hold, runs []actions.RunRecord, 
 			moved = r.Ended
 		}
 		if r.ID == theirs.Run && slices.ContainsFunc(steps, func(x actions.StepRecord) bool { return x.Key == StepHealthy && x.Status == actions.Failed }) {
-			failed = &impact.Lingering{Failed: true, Since: r.Ended}
+			failed = &deployed.Lingering{Failed: true, Since: r.Ended}
 		}
 	}
 	if gate := Gates(runs)[Deployed{s.Name, theirs.Run}]; gate != nil && gate.Status == actions.Failed {
-		return &impact.Lingering{Failed: true, Since: gate.Ended}
+		return &deployed.Lingering{Failed: true, Since: gate.Ended}
 	} else if failed != nil && (gate == nil || gate.Status != actions.Succeeded) {
 		return failed
 	}
@@ -65,20 +65,20 @@ func lingers(s *impact.Service, holds []actions.Hold, runs []actions.RunRecord, 
 	if now.Before(due) {
 		return nil
 	}
-	return &impact.Lingering{Since: due}
+	return &deployed.Lingering{Since: due}
 }
 
 // running reports whether any engine is known to run a colour.
-func running(c *impact.ColourState) bool {
-	return slices.ContainsFunc(c.Engines, func(p impact.EngineColour) bool {
+func running(c *deployed.ColourState) bool {
+	return slices.ContainsFunc(c.Engines, func(p deployed.EngineColour) bool {
 		return p.Err == nil && p.Container != nil && (p.Container.State == docker.Running || p.Container.State == docker.Restarting)
 	})
 }
 
 // held reports whether a container of the colour is on hold.
-func held(c *impact.ColourState, holds []actions.Hold, now time.Time) bool {
+func held(c *deployed.ColourState, holds []actions.Hold, now time.Time) bool {
 	return slices.ContainsFunc(holds, func(h actions.Hold) bool {
 		return h.Target.Kind == fleet.KindContainer && (h.Until.IsZero() || h.Until.After(now)) &&
-			slices.ContainsFunc(c.Engines, func(p impact.EngineColour) bool { return p.Container != nil && p.Container.ID == h.Target.ID })
+			slices.ContainsFunc(c.Engines, func(p deployed.EngineColour) bool { return p.Container != nil && p.Container.ID == h.Target.ID })
 	})
 }

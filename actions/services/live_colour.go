@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/present"
 	"ringside/actions/reading/record"
 	"ringside/actions/store/ledger"
@@ -21,11 +21,11 @@ import (
 // Present is the state of a service according to its reachable proxies. Unreachable proxies
 // are listed in Silent, so that later steps do not wait for them.
 type Present struct {
-	impact.Service              // Live is based on reachable proxies that have not missed a switch
-	Meant          fleet.Colour // the colour that all users should be on
-	Silent         []string     // unreachable proxies
-	Deaf           []string     // unreachable engines
-	Behind         []string     // proxies that are reachable again but still on the previous colour
+	deployed.Service              // Live is based on reachable proxies that have not missed a switch
+	Meant            fleet.Colour // the colour that all users should be on
+	Silent           []string     // unreachable proxies
+	Deaf             []string     // unreachable engines
+	Behind           []string     // proxies that are reachable again but still on the previous colour
 }
 
 // Now reads a service's current state and determines which proxies are reliable.
@@ -43,7 +43,7 @@ func NowWithin(ctx context.Context, env *actions.Env, w World, s fleet.Service, 
 			p.Deaf = append(p.Deaf, e)
 		}
 	}
-	var sure, late []impact.ProxyState
+	var sure, late []deployed.ProxyState
 	for _, x := range p.Proxies {
 		switch _, listed := missed[x.Name]; {
 		case x.View == nil:
@@ -58,10 +58,10 @@ func NowWithin(ctx context.Context, env *actions.Env, w World, s fleet.Service, 
 	case len(s.Traffic) == 0:
 		p.Meant = p.Live
 	case len(sure) > 0:
-		p.Live, p.Why = impact.Live(sure)
+		p.Live, p.Why = deployed.Live(sure)
 		p.Meant = p.Live
 	case len(late) > 0: // these proxies determine where users go, regardless of what was intended
-		p.Live, p.Why = impact.Live(late)
+		p.Live, p.Why = deployed.Live(late)
 		p.Meant = missed[late[0].Name]
 	default: // no proxy is reachable; Look reports that
 		for _, want := range missed {
@@ -209,7 +209,7 @@ func (t *Tell) Silent(p Present, level actions.Level, effect string) {
 // Mark annotates services with information from the ledger: releases that failed a
 // trial, runs that have not ended, and late proxies. A proxy known to be late is ignored when determining the live
 // colour.
-func Mark(list []impact.Service, late []actions.MissedSwitch, runs []actions.RunRecord) {
+func Mark(list []deployed.Service, late []actions.MissedSwitch, runs []actions.RunRecord) {
 	for i := range list {
 		s := &list[i]
 		s.History = record.Merge(s.History, HistoryIn(runs, s.Service))
@@ -228,7 +228,7 @@ func Mark(list []impact.Service, late []actions.MissedSwitch, runs []actions.Run
 			}
 		}
 		s.Unproven = Unproven(runs, *s)
-		var rest []impact.ProxyState
+		var rest []deployed.ProxyState
 		for k := range s.Proxies {
 			p := &s.Proxies[k]
 			at := slices.IndexFunc(late, func(l actions.MissedSwitch) bool { return l.Proxy.Scope == s.Name && l.Proxy.Name == p.Name })
@@ -239,7 +239,7 @@ func Mark(list []impact.Service, late []actions.MissedSwitch, runs []actions.Run
 			}
 		}
 		if s.Live == "" && len(rest) > 0 && len(rest) < len(s.Proxies) {
-			s.Live, s.Why = impact.Live(rest)
+			s.Live, s.Why = deployed.Live(rest)
 		}
 	}
 }

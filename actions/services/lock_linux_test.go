@@ -6,7 +6,8 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/monitoring/rules/servicerules"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/record"
 	"ringside/actions/store/ledger"
 	"ringside/backends/docker"
@@ -40,11 +41,11 @@ func TestAColleaguesReleaseInPlace(t *testing.T) {
 
 		has := record.Gather("blog", []*docker.Container{lock}, nil)
 		has.History.Change = record.Change{Serial: 1, Run: "1", Phase: record.Closed, Colour: fleet.Blue, Since: time.Now().Add(-c.closed)}
-		list := []impact.Service{impact.ServiceOf(blog, map[string]impact.Reading[record.Holdings]{"a": {Facts: has, At: time.Now()}}, nil)}
+		list := []deployed.Service{deployed.ServiceOf(blog, map[string]deployed.Reading[record.Holdings]{"a": {Facts: has, At: time.Now()}}, nil)}
 		Mark(list, nil, nil)
 
 		got := ""
-		for _, p := range impact.ServiceProblems(list) {
+		for _, p := range servicerules.Problems(list) {
 			got += p.Text
 		}
 		if got != c.problem {

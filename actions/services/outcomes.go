@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/record"
 	"ringside/backends/fleet"
 )
@@ -53,7 +53,7 @@ func HistoryIn(runs []actions.RunRecord, s fleet.Service) (h record.History) {
 
 		r := Part(&runs[i], s.Name)
 		var p struct {
-			Release   impact.Release
+			Release   deployed.Release
 			Colour    fleet.Colour
 			Migration bool
 		}
@@ -81,7 +81,7 @@ func concerns(r actions.RunRecord, s fleet.Service) bool {
 }
 
 // FailedBefore warns of a release, or a digest, that has failed a trial.
-func (t *Tell) FailedBefore(st impact.Service, runs []actions.RunRecord, r impact.Release) {
+func (t *Tell) FailedBefore(st deployed.Service, runs []actions.RunRecord, r deployed.Release) {
 	failure := st.History.Failure(r.Run, r.Digest)
 	if failure == nil {
 		return
@@ -106,7 +106,7 @@ func (t *Tell) FailedBefore(st impact.Service, runs []actions.RunRecord, r impac
 
 // BeforeContract adds a finding if a release is older than a contract migration. level applies while
 // the data has that migration, as far as is known.
-func (t *Tell) BeforeContract(st impact.Service, r impact.Release, level actions.Level) {
+func (t *Tell) BeforeContract(st deployed.Service, r deployed.Release, level actions.Level) {
 	h, contract := st.History, st.History.Contract()
 	live, _ := st.Colour(st.Live).Release()
 	alreadySaid := actions.HasFinding(t.Findings, "migration/live")

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 )
 
 // phases maps the keys of steps to the phases that a plan's outline and a run's strip show.
@@ -63,13 +63,13 @@ func Outline(p *actions.Plan, m actions.Move) {
 }
 
 // NewMove names two releases so that a person can tell them apart.
-func NewMove(service string, from, to impact.Release) actions.Move {
+func NewMove(service string, from, to deployed.Release) actions.Move {
 	return actions.Move{Service: service, From: NameBeside(from, to), To: cmp.Or(NameBeside(to, from), "the new release")}
 }
 
 // NameBeside returns a release's version, or "" if there is none. It adds the date of the deploy
 // to a tag that moves: one without a digit, or one that the other release has too.
-func NameBeside(r, other impact.Release) string {
+func NameBeside(r, other deployed.Release) string {
 	name := cmp.Or(r.Version, Short(r.Digest), r.Run, r.Image)
 	isShared := r.Version == other.Version && r != other
 	if isMoving := r.Version != "" && (isShared || !strings.ContainsAny(name, "0123456789")); !isMoving {

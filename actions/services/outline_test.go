@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 )
 
 func TestReleasesCanBeToldApart(t *testing.T) {
@@ -19,7 +19,7 @@ func TestReleasesCanBeToldApart(t *testing.T) {
 		{"16", "16", 48 * time.Hour, "16 (1 Mar 12:00) > 16 (3 Mar 12:00)"},
 		{"latest", "latest", time.Second, "latest (1 Mar 12:00:00) > latest (1 Mar 12:00:01)"},
 	} {
-		m := NewMove("web", impact.Release{Version: c.from, At: noon}, impact.Release{Version: c.to, At: noon.Add(c.apart)})
+		m := NewMove("web", deployed.Release{Version: c.from, At: noon}, deployed.Release{Version: c.to, At: noon.Add(c.apart)})
 		if got := m.From + " > " + m.To; got != c.want {
 			t.Errorf("got %q, want %q", got, c.want)
 		}

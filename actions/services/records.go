@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/present"
 	"ringside/actions/reading/record"
 	"ringside/backends/base/bound"
@@ -153,7 +153,7 @@ func Forget(ctx context.Context, e *docker.Engine, service string, removed func(
 // that an earlier version of Ringside deployed.
 func Capture(ctx context.Context, e *docker.Engine, s fleet.Service, has record.Holdings) (captured record.History, err error) {
 	for _, c := range has.Containers {
-		release, role := impact.ReleaseOf(c), impact.Role{Container: c}
+		release, role := deployed.ReleaseOf(c), deployed.Role{Container: c}
 		if c.Labels[docker.LabelRecord] != "" || has.History.Release(release.Run).Describes(c) {
 			continue
 		}
@@ -186,12 +186,12 @@ func Capture(ctx context.Context, e *docker.Engine, s fleet.Service, has record.
 }
 
 // RecordOf returns the record of a release, without its parts.
-func RecordOf(r impact.Release, c fleet.Colour) record.Release {
+func RecordOf(r deployed.Release, c fleet.Colour) record.Release {
 	return record.Release{Run: r.Run, Colour: c, Image: r.Image, Version: r.Version, Digest: r.Digest, By: r.By, At: r.At}
 }
 
-func capturePart(ctx context.Context, e *docker.Engine, s fleet.Service, r record.Release, c impact.Role) (record.Part, error) {
-	part := record.Part{Name: c.Name, Role: c.Called(), Kind: c.Kind(), Nth: impact.Replica(c.Container), Sum: c.Labels[fleet.LabelRoleSum]}
+func capturePart(ctx context.Context, e *docker.Engine, s fleet.Service, r record.Release, c deployed.Role) (record.Part, error) {
+	part := record.Part{Name: c.Name, Role: c.Called(), Kind: c.Kind(), Nth: deployed.Replica(c.Container), Sum: c.Labels[fleet.LabelRoleSum]}
 	if part.Kind == fleet.Job {
 		part.Done = c.Known && c.State == docker.Exited && c.ExitCode == 0
 		return part, nil

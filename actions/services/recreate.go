@@ -12,7 +12,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/containers/remains"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/record"
 	"ringside/backends/docker"
 	"ringside/backends/docker/compose"
@@ -202,7 +202,7 @@ func (l lostPart) specWithoutRecord(ctx context.Context, pr actions.Progress, s 
 // Unrecorded returns, by engine, the workers and singletons that an earlier version of Ringside
 // deployed with a colour's release, and that are gone without a record. The deploy's run lists them.
 // If that is on another machine, the release is taken to have the roles of the other colour's.
-func Unrecorded(runs []actions.RunRecord, st impact.Service, c fleet.Colour) map[string][]record.Part {
+func Unrecorded(runs []actions.RunRecord, st deployed.Service, c fleet.Colour) map[string][]record.Part {
 	lost := map[string][]record.Part{}
 	for _, place := range st.Colour(c).Engines {
 		lead := place.Lead()
@@ -222,7 +222,7 @@ func Unrecorded(runs []actions.RunRecord, st impact.Service, c fleet.Colour) map
 
 		for _, part := range parts {
 			part.Name = PartName(st.Name, part.Role, part.Nth, c, run)
-			exists := slices.ContainsFunc(place.Roles, func(r impact.Role) bool { return r.Name == part.Name })
+			exists := slices.ContainsFunc(place.Roles, func(r deployed.Role) bool { return r.Name == part.Name })
 			if part.Kind.Lasts() && !exists && !place.Record.Has(part.Name) {
 				lost[place.Engine] = append(lost[place.Engine], part)
 			}

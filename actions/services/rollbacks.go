@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/record"
 	"ringside/backends/base/redact"
 	"ringside/backends/base/sanitize"
@@ -22,7 +22,7 @@ func rollbacksIn(r *actions.RunRecord) (verdicts []record.Outcome) {
 		return nil
 	}
 	movedAt := findMove(r)
-	var p struct{ Was, Will impact.Release }
+	var p struct{ Was, Will deployed.Release }
 	if movedAt.IsZero() || json.Unmarshal(r.Params, &p) != nil {
 		return nil
 	}
@@ -80,7 +80,7 @@ func wasWatched(r *actions.RunRecord) bool {
 }
 
 // RolledBackBefore adds a finding if a person has rolled the release back.
-func (t *Tell) RolledBackBefore(st impact.Service, r impact.Release, level actions.Level) {
+func (t *Tell) RolledBackBefore(st deployed.Service, r deployed.Release, level actions.Level) {
 	if o := st.History.RolledBack(r.Run); o != nil {
 		t.Add("rollback/repeated", level, st.Name, "release %s %s", cmp.Or(r.Version, Short(r.Digest)), DescribeRollback(*o))
 	}

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/present"
 	"ringside/actions/reading/record"
 	"ringside/backends/base/human"
@@ -44,11 +44,11 @@ func Find(env *actions.Env, t fleet.Target) (fleet.Service, error) {
 }
 
 // Look reads a service's containers and proxies concurrently, bypassing cached state.
-func Look(ctx context.Context, w World, s fleet.Service) impact.Service {
+func Look(ctx context.Context, w World, s fleet.Service) deployed.Service {
 	return look(ctx, w, s, readLimit)
 }
 
-func look(ctx context.Context, w World, s fleet.Service, engineLimit time.Duration) impact.Service {
+func look(ctx context.Context, w World, s fleet.Service, engineLimit time.Duration) deployed.Service {
 	limits := present.ServiceLimits{Engine: engineLimit, Proxy: readLimit}
 	return present.ReadService(ctx, s, w.Proxies(s.Name), limits, func(ctx context.Context, engine string) (record.Holdings, error) {
 		return Holdings(ctx, w, engine, s.Name)
@@ -127,9 +127,9 @@ func (t *Tell) Proxies(st Present) {
 	if len(st.Behind) > 0 {
 		t.Add("proxy/late", actions.Note, st.Name, "%s missed the last switch: this plan switches it along with the others", strings.Join(st.Behind, ", "))
 	}
-	if slices.ContainsFunc(st.Proxies, func(p impact.ProxyState) bool { return p.View != nil && p.View.Unknown() }) && st.Live == "" {
+	if slices.ContainsFunc(st.Proxies, func(p deployed.ProxyState) bool { return p.View != nil && p.View.Unknown() }) && st.Live == "" {
 		t.Unseen("proxy/unknown", actions.Block, st.Name, "has no known live colour: %s; to reload the proxy, run: %s", st.Why, advice.Action("service.settle", st.Target()))
-	} else if i := slices.IndexFunc(st.Proxies, func(p impact.ProxyState) bool { return p.View != nil && p.View.Live == "" }); i >= 0 && st.Blue.Empty() && st.Green.Empty() {
+	} else if i := slices.IndexFunc(st.Proxies, func(p deployed.ProxyState) bool { return p.View != nil && p.View.Live == "" }); i >= 0 && st.Blue.Empty() && st.Green.Empty() {
 		t.Add("proxy/split", actions.Block, st.Name, "sends users to %s: %s", st.Proxies[i].View.LiveName, traffic.ToAdopt)
 	} else if st.Live == "" && st.Settled() && !st.Headless() {
 		t.Add("proxy/split", actions.Block, st.Name, "no colour is live on all proxies: %s; resume or roll back the unfinished run, or switch by hand", st.Why)
@@ -139,7 +139,7 @@ func (t *Tell) Proxies(st Present) {
 // Addresses checks that the proxies route a colour to the addresses where its containers
 // are published; otherwise another program could pass the gate. On the engines listed in
 // open, the container uses host networking and may listen on any address.
-func (t *Tell) Addresses(st impact.Service, c fleet.Colour, open ...string) {
+func (t *Tell) Addresses(st deployed.Service, c fleet.Colour, open ...string) {
 	for _, p := range st.Colour(c).Strays {
 		t.Add("proxy/unassigned", actions.Block, p.Engine+"/"+p.Container.Name, "may receive traffic, although colours: does not assign %s to %s; remove it, and remove its server from the proxies", c, p.Engine)
 	}
@@ -214,7 +214,7 @@ func astray(side traffic.Side, ip, port string) string {
 
 // Costs adds findings about how switching these proxies affects users, and about the
 // promises that they cannot keep.
-func (t *Tell) Costs(st impact.Service) {
+func (t *Tell) Costs(st deployed.Service) {
 	for _, p := range st.Proxies {
 		if p.View == nil {
 			continue
@@ -255,9 +255,9 @@ func Short(digest string) string {
 }
 
 // Named formats a release: "1.9.2 (sha256 0123456789ab)".
-func Named(r impact.Release) string {
+func Named(r deployed.Release) string {
 	switch {
-	case r == (impact.Release{}):
+	case r == (deployed.Release{}):
 		return "nothing"
 	case r.Version == "" && r.Digest == "":
 		return r.Image
@@ -270,8 +270,8 @@ func Named(r impact.Release) string {
 }
 
 // Holds formats a colour and its release: "blue 1.9.2 (sha256 0123456789ab)".
-func Holds(c fleet.Colour, r impact.Release) string {
-	if r == (impact.Release{}) {
+func Holds(c fleet.Colour, r deployed.Release) string {
+	if r == (deployed.Release{}) {
 		return string(c) + ", which is empty"
 	}
 	return string(c) + " " + Named(r)

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/backends/fleet"
 )
 
@@ -13,7 +13,7 @@ import (
 type Side struct {
 	Title   string // "live now"
 	Colour  fleet.Colour
-	Release impact.Release
+	Release deployed.Release
 }
 
 // Sides compares two colours, showing both digests in full.

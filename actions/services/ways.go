@@ -14,7 +14,7 @@ import (
 	"syscall"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/record"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/safe"
@@ -153,7 +153,7 @@ func UserHost(s fleet.Service, otherwise string) string {
 // Ways determines how to reach the idle colour. blind gives the reason for each engine or proxy that
 // cannot be used. A route that fails on the live colour is left out only if a proxy stands in for it, or
 // if the network is to blame: the live release may be what the deploy is meant to mend.
-func Ways(ctx context.Context, w World, st impact.Service) (ways []Way, blind map[string]string) {
+func Ways(ctx context.Context, w World, st deployed.Service) (ways []Way, blind map[string]string) {
 	if st.Headless() {
 		return nil, nil
 	}
@@ -207,7 +207,7 @@ func Ways(ctx context.Context, w World, st impact.Service) (ways []Way, blind ma
 }
 
 // wayAt tests the live colour at its own address on an engine.
-func wayAt(ctx context.Context, w World, st impact.Service, engine string) (Way, error) {
+func wayAt(ctx context.Context, w World, st deployed.Service, engine string) (Way, error) {
 	way := Way{Engine: engine}
 	live, _ := st.Colour(st.Live).On(engine)
 	switch c := live.Container; {
@@ -230,7 +230,7 @@ func wayAt(ctx context.Context, w World, st impact.Service, engine string) (Way,
 	return way, err
 }
 
-func routeToIdle(w World, st impact.Service, engine string) (docker.Route, error) {
+func routeToIdle(w World, st deployed.Service, engine string) (docker.Route, error) {
 	e, ok := w.Engine(engine)
 	at, err := netip.ParseAddrPort(st.Ports.On(engine).Address(st.Live.Other()))
 	if !ok || err != nil {
@@ -239,7 +239,7 @@ func routeToIdle(w World, st impact.Service, engine string) (docker.Route, error
 	return e.RouteTo(at)
 }
 
-func reachable(w World, st impact.Service, engine string) error {
+func reachable(w World, st deployed.Service, engine string) error {
 	route, err := routeToIdle(w, st, engine)
 	if err == nil {
 		route.Close()
@@ -249,7 +249,7 @@ func reachable(w World, st impact.Service, engine string) error {
 
 // knock returns an error if the network keeps this machine from the idle colour's port. A refusal comes
 // from its host, and so proves the way.
-func knock(ctx context.Context, w World, st impact.Service, engine string) error {
+func knock(ctx context.Context, w World, st deployed.Service, engine string) error {
 	if err := st.EngineErr(engine); err != nil {
 		return err
 	}
@@ -276,7 +276,7 @@ func knock(ctx context.Context, w World, st impact.Service, engine string) error
 
 // wayThrough checks that a proxy's responses identify the colour: a normal request must
 // reach the live colour, and a test request for the idle colour must not.
-func wayThrough(ctx context.Context, x *traffic.Proxy, st impact.Service) error {
+func wayThrough(ctx context.Context, x *traffic.Proxy, st deployed.Service) error {
 	if !x.Asks() {
 		return errors.New("it has no url, so no test requests can go through it")
 	}
@@ -311,7 +311,7 @@ func wayThrough(ctx context.Context, x *traffic.Proxy, st impact.Service) error 
 
 // Gate returns the routes over which a gate can test the idle colour, and adds a finding
 // for any engines that would go live untested.
-func (t *Tell) Gate(ctx context.Context, w World, st impact.Service, level actions.Level) []Way {
+func (t *Tell) Gate(ctx context.Context, w World, st deployed.Service, level actions.Level) []Way {
 	if _, err := traffic.GateHeaders(ctx, st.Gate); err != nil {
 		t.Add("gate/headers", actions.Block, st.Name, "%s cannot be tested: %v", st.Live.Other(), err)
 		return nil

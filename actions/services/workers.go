@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/present"
 	"ringside/actions/reading/record"
 	"ringside/backends/base/exits"
@@ -46,7 +46,7 @@ func WorkersOf(w World, s fleet.Service, c fleet.Colour, run string) Workers {
 
 // member is a worker or singleton of any release.
 type member struct {
-	impact.Role
+	deployed.Role
 	engine   *docker.Engine
 	ours     bool
 	stopping bool // it still runs, but was asked to stop
@@ -105,7 +105,7 @@ func (t Workers) read(ctx context.Context, limit time.Duration) (all []member, l
 }
 
 // runOn returns the run that deployed the release to an engine.
-func (t Workers) runOn(own impact.EngineColour) string {
+func (t Workers) runOn(own deployed.EngineColour) string {
 	lead, adoption := own.Lead(), own.History.Adoption
 	switch {
 	case lead != nil && (t.run == "" || !own.Headless && lead.State == docker.Running):
@@ -117,7 +117,7 @@ func (t Workers) runOn(own impact.EngineColour) string {
 }
 
 // recordOn returns what the release should have on an engine.
-func (t Workers) recordOn(own impact.EngineColour, run string) (release record.Release) {
+func (t Workers) recordOn(own deployed.EngineColour, run string) (release record.Release) {
 	recorded, lead := own.History.Release(run), own.Lead()
 	switch {
 	case own.Behind:
@@ -125,7 +125,7 @@ func (t Workers) recordOn(own impact.EngineColour, run string) (release record.R
 	case recorded != nil && recorded.Colour == t.colour && (recorded.Kept || lead != nil):
 		release = *recorded
 	case lead != nil:
-		release = RecordOf(impact.ReleaseOf(lead), t.colour)
+		release = RecordOf(deployed.ReleaseOf(lead), t.colour)
 	}
 
 	for _, part := range t.Unrecorded[own.Engine] {
@@ -425,11 +425,11 @@ func (m member) crashedSince(ctx context.Context, was *docker.Container) bool {
 
 // Working blocks a plan that would remove an idle colour's workers or singletons while they run.
 // excused may be nil.
-func (t *Tell) Working(st impact.Service, idle *impact.ColourState, excused func(engine string, r impact.Role) bool) {
+func (t *Tell) Working(st deployed.Service, idle *deployed.ColourState, excused func(engine string, r deployed.Role) bool) {
 	for _, p := range idle.Engines {
 		for _, r := range p.Roles {
 			if r.Kind().Lasts() && r.Active() && (excused == nil || !excused(p.Engine, r)) {
-				t.Add("role/working", actions.Block, p.Engine+"/"+r.Name, "is still running, although %s is live: first resume or roll back the run that was switching it, or run: %s", st.Live, impact.SettleRoles(st.Service))
+				t.Add("role/working", actions.Block, p.Engine+"/"+r.Name, "is still running, although %s is live: first resume or roll back the run that was switching it, or run: %s", st.Live, deployed.SettleRoles(st.Service))
 			}
 		}
 	}

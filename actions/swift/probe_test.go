@@ -14,7 +14,6 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/planning/guards"
-	"ringside/actions/planning/impact"
 	"ringside/actions/running/runner"
 	"ringside/actions/running/runner/runnertest"
 	"ringside/actions/store/ledger"
@@ -112,7 +111,7 @@ func (r *rig) build(t testing.TB, policy string) *actions.Plan {
 }
 
 func (r *rig) targets() []fleet.Target {
-	return []fleet.Target{impact.ClusterTarget(r.fleet.Clusters[0])}
+	return []fleet.Target{r.fleet.Clusters[0].Target()}
 }
 
 var confirmed = actions.Approval{Confirmed: true}

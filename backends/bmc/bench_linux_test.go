@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
 	lab "ringside/backends/lab/bmc"
 	"ringside/backends/lab/labtest"
@@ -116,7 +117,7 @@ func cpu(b *testing.B, who int, round func()) {
 func sweep(b *testing.B, s *Set, parallel int) {
 	b.Helper()
 	n := 0
-	s.Sweep(context.Background(), nil, parallel, func(host string, f *Facts, err error) {
+	s.Sweep(context.Background(), nil, parallel, func(host string, f *bmcstate.Facts, err error) {
 		if err != nil {
 			b.Errorf("%s: %v", host, err)
 		}
@@ -197,7 +198,7 @@ func BenchmarkSilent(b *testing.B) {
 				ctx, cancel := context.WithCancel(context.Background())
 				defer cancel()
 				began, left := time.Now(), len(f.Hosts)*(100-silent)/100
-				s.Sweep(ctx, nil, Parallel, func(_ string, _ *Facts, err error) {
+				s.Sweep(ctx, nil, Parallel, func(_ string, _ *bmcstate.Facts, err error) {
 					if err == nil {
 						left--
 						others = max(others, time.Since(began))
@@ -212,7 +213,7 @@ func BenchmarkSilent(b *testing.B) {
 			}
 			round()
 			first := others
-			s.Sweep(context.Background(), nil, Parallel, func(string, *Facts, error) {}) // after this sweep, the silent BMCs are known
+			s.Sweep(context.Background(), nil, Parallel, func(string, *bmcstate.Facts, error) {}) // after this sweep, the silent BMCs are known
 			var sum time.Duration
 			for b.Loop() {
 				others = 0

@@ -16,6 +16,7 @@ import (
 
 	"ringside/backends/base/bound"
 	"ringside/backends/base/sanitize"
+	"ringside/backends/bmc/bmcstate"
 )
 
 // bridge is the HTTP transport of bmclib's providers. Left alone, they would skip certificate checks,
@@ -88,7 +89,7 @@ func (b *bridge) run(call func() error) (err error) {
 	if err == nil {
 		return b.lost
 	}
-	return cmp.Or[error](b.lost, b.lastErr, &reason{Trouble: Rejected, Why: "bmclib: " + sanitize.Line(err.Error())})
+	return cmp.Or[error](b.lost, b.lastErr, &reason{Trouble: bmcstate.Rejected, Why: "bmclib: " + sanitize.Line(err.Error())})
 }
 
 // RoundTrip implements http.RoundTripper.

@@ -3,6 +3,8 @@ package bmc
 import (
 	"context"
 	"time"
+
+	"ringside/backends/bmc/bmcstate"
 )
 
 // Policy is what a host does when power returns after an outage.
@@ -22,7 +24,7 @@ const (
 func (c *Controller) RestartBMC(ctx context.Context) error {
 	return c.call(ctx, "restart BMC", actLimit, func(ctx context.Context, d driver) error {
 		err := d.restartBMC(ctx)
-		if troubleOf(err) == Silent && ctx.Err() == nil {
+		if troubleOf(err) == bmcstate.Silent && ctx.Err() == nil {
 			err = nil
 		}
 		if err == nil {
@@ -56,7 +58,7 @@ func (c *Controller) Draw(ctx context.Context) (watts float64, err error) {
 	defer c.mu.Unlock()
 	if c.drawn = time.Now(); err == nil {
 		c.watts = watts
-	} else if c.watts = 0; troubleOf(err) == Unsupported {
+	} else if c.watts = 0; troubleOf(err) == bmcstate.Unsupported {
 		c.drawn = c.drawn.Add(time.Hour) // unlikely to change soon
 	}
 	return watts, err

@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"ringside/backends/base/safe"
+	"ringside/backends/bmc/bmcstate"
 )
 
 // Default ports.
@@ -143,13 +144,13 @@ func (c *Controller) find(ctx context.Context, i *ipmi, r *redfish) (driver, err
 func neither(ipmiErr, redfishErr error) error {
 	out := &reason{Trouble: troubleOf(ipmiErr), Why: "neither IPMI nor Redfish: " + ipmiErr.Error() + "; " + redfishErr.Error(),
 		Hint: "check the address, and that IPMI over LAN or Redfish is enabled"}
-	if t := troubleOf(redfishErr); t != Refused && t != Silent {
+	if t := troubleOf(redfishErr); t != bmcstate.Refused && t != bmcstate.Silent {
 		out.Trouble = t
-		if r, isExplained := errors.AsType[*reason](redfishErr); isExplained && t == BadTLS {
+		if r, isExplained := errors.AsType[*reason](redfishErr); isExplained && t == bmcstate.BadTLS {
 			out.Hint = cmp.Or(r.Hint, out.Hint)
 		}
-	} else if out.Trouble == Silent && t == Refused {
-		out.Trouble = Refused // the host is reachable
+	} else if out.Trouble == bmcstate.Silent && t == bmcstate.Refused {
+		out.Trouble = bmcstate.Refused // the host is reachable
 	}
 	return out
 }

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/bougou/go-ipmi/pkg/client"
+
+	"ringside/backends/bmc/bmcstate"
 )
 
 // ClearLimit is the timeout for saving and clearing an event log. IPMI needs one command for
@@ -39,7 +41,7 @@ func saveAll(read func(most int) ([]Event, error), save func([]Event) error) err
 			return err
 		}
 	}
-	return &reason{Trouble: Other, Why: "entries arrive faster than they can be saved, so the log was not cleared"}
+	return &reason{Trouble: bmcstate.Other, Why: "entries arrive faster than they can be saved, so the log was not cleared"}
 }
 
 // clearEvents reserves the log (section 31.9) before the last look at it, so that the BMC
@@ -78,7 +80,7 @@ func (d *redfish) clearEvents(ctx context.Context, save func([]Event) error) err
 	case err != nil:
 		return err
 	case log.Actions.Clear.Target == "":
-		return &reason{Trouble: Unsupported, Why: "this BMC does not support clearing its event log"}
+		return &reason{Trouble: bmcstate.Unsupported, Why: "this BMC does not support clearing its event log"}
 	}
 	if err := saveAll(func(most int) ([]Event, error) { return d.newest(ctx, log.Entries.ID, most) }, save); err != nil {
 		return err

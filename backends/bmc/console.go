@@ -8,10 +8,12 @@ import (
 	"github.com/bougou/go-ipmi/pkg/client"
 	"github.com/bougou/go-ipmi/pkg/command/transport"
 	"github.com/bougou/go-ipmi/pkg/types"
+
+	"ringside/backends/bmc/bmcstate"
 )
 
 // Taken means that another session is using the serial console. A BMC has only one.
-const Taken Trouble = "console in use"
+const Taken bmcstate.Trouble = "console in use"
 
 // Serial describes one use of a host's serial console.
 type Serial struct {
@@ -24,9 +26,9 @@ type Serial struct {
 // activations explains the completion codes of Activate Payload (IPMI v2.0 table 24-2).
 var activations = map[types.CompletionCode]reason{
 	0x80: {Trouble: Taken, Why: "someone else is using the console"},
-	0x81: {Trouble: Unsupported, Why: "serial over LAN is disabled", Hint: "enable it on the BMC"},
+	0x81: {Trouble: bmcstate.Unsupported, Why: "serial over LAN is disabled", Hint: "enable it on the BMC"},
 	0x82: {Trouble: Taken, Why: "someone else is using the console"},
-	0x83: {Trouble: Unsupported, Why: "the BMC cannot encrypt serial over LAN"},
+	0x83: {Trouble: bmcstate.Unsupported, Why: "the BMC cannot encrypt serial over LAN"},
 }
 
 // Console connects to the host's serial console using IPMI serial over LAN, until ctx is

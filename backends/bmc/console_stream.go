@@ -11,6 +11,7 @@ import (
 	"github.com/bougou/go-ipmi/pkg/types"
 
 	"ringside/backends/base/safe"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/bmc/rmcp"
 )
 
@@ -27,8 +28,8 @@ const (
 )
 
 var (
-	errTakenAway = &reason{Trouble: Other, Why: "someone else took over the console or closed it"}
-	errCutOff    = &reason{Trouble: Silent, Why: "the BMC stopped answering"}
+	errTakenAway = &reason{Trouble: bmcstate.Other, Why: "someone else took over the console or closed it"}
+	errCutOff    = &reason{Trouble: bmcstate.Silent, Why: "the BMC stopped answering"}
 )
 
 // stream transfers serial over LAN data (IPMI v2.0 section 15.9). The BMC sends one packet

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"ringside/backends/bmc/bmcstate"
 	lab "ringside/backends/lab/bmc"
 )
 
@@ -57,7 +58,7 @@ func TestConsoleOnlyListens(t *testing.T) {
 	}
 	_, err := c.SetBoot(ctx, Boot{Device: PXE})
 	must(t, err)
-	must(t, c.Switch(ctx, TurnOn))
+	must(t, c.Switch(ctx, bmcstate.TurnOn))
 	until(t, "the host's output", func() bool {
 		_, _ = c.Status(ctx) // the simulated host starts when its status is read
 		return slices.Contains(seen.Lines(), "no route to host")

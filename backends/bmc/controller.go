@@ -11,6 +11,7 @@ import (
 
 	"ringside/backends/base/bound"
 	"ringside/backends/base/sanitize"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
 )
 
@@ -51,16 +52,16 @@ type Controller struct {
 	driver   driver // nil until detected
 	ipmi     *ipmi  // created on demand, as is the redfish field
 	redfish  *redfish
-	known    Power // last state read; "" before the first poll
-	was      Power
+	known    bmcstate.Power // last state read; "" before the first poll
+	was      bmcstate.Power
 	changed  time.Time
 	busy     time.Time // a power change is expected until this time
 	spared   time.Time // Watch does not poll by itself until this time; see Relay
 	watts    float64   // power draw; 0 if unknown
 	drawn    time.Time // time of the last attempt to read the power draw
 
-	summary   summary    // of the last poll
-	condition *Condition // of the parts; nil until read
+	summary   summary             // of the last poll
+	condition *bmcstate.Condition // of the parts; nil until read
 	partsDue  time.Time
 	examining atomic.Bool
 
@@ -89,7 +90,7 @@ func newController(h *fleet.Host, cred *fleet.Credential, s *secrets) *Controlle
 func (c *Controller) Host() fleet.Host { return *c.host }
 
 // Name returns the source name: "bmc/sw017".
-func (c *Controller) Name() string { return "bmc/" + c.host.Name }
+func (c *Controller) Name() string { return bmcstate.SourceOf(c.host.Name) }
 
 // Refresh makes a running Watch poll now.
 func (c *Controller) Refresh() {
@@ -100,9 +101,9 @@ func (c *Controller) Refresh() {
 }
 
 // Status reads the current power state. A running Watch also reports the result.
-func (c *Controller) Status(ctx context.Context) (*Facts, error) {
+func (c *Controller) Status(ctx context.Context) (*bmcstate.Facts, error) {
 	began := time.Now()
-	var f *Facts
+	var f *bmcstate.Facts
 	err := c.call(ctx, "read power", statusLimit, func(ctx context.Context, d driver) (err error) {
 		f, err = d.status(ctx)
 		return err
@@ -137,14 +138,14 @@ func (c *Controller) Read(ctx context.Context, report func(fleet.Reading)) {
 // Switch sends a power command. Success means only that the BMC accepted it, so poll the
 // state to confirm. It never retries; if there is no response, the error says that the
 // command may still have run.
-func (c *Controller) Switch(ctx context.Context, v Verb) error {
+func (c *Controller) Switch(ctx context.Context, v bmcstate.Verb) error {
 	if _, known := resetTypes[v]; !known {
-		return c.fail("switch power", &reason{Trouble: Unsupported, Why: "unknown power command " + sanitize.Line(string(v))})
+		return c.fail("switch power", &reason{Trouble: bmcstate.Unsupported, Why: "unknown power command " + sanitize.Line(string(v))})
 	}
 	err := c.call(ctx, "switch power: "+string(v), actLimit, func(ctx context.Context, d driver) error {
 		return d.power(ctx, v)
 	})
-	if err == nil && v != SoftOff && v != ForceOff {
+	if err == nil && v != bmcstate.SoftOff && v != bmcstate.ForceOff {
 		c.noteRestart()
 	}
 	c.expectChange()
@@ -164,7 +165,7 @@ func (c *Controller) Boot(ctx context.Context) (Boot, error) {
 // SetBoot sets the boot override and returns what the BMC actually stored.
 func (c *Controller) SetBoot(ctx context.Context, b Boot) (Boot, error) {
 	if _, known := ipmiDevices[b.Device]; !known && b.Native == "" {
-		return Boot{}, c.fail("set boot device", &reason{Trouble: Unsupported, Why: "unknown boot device " + sanitize.Line(string(b.Device))})
+		return Boot{}, c.fail("set boot device", &reason{Trouble: bmcstate.Unsupported, Why: "unknown boot device " + sanitize.Line(string(b.Device))})
 	}
 	var kept Boot
 	err := c.call(ctx, "set boot device", actLimit, func(ctx context.Context, d driver) (err error) {
@@ -268,25 +269,25 @@ func (c *Controller) call(ctx context.Context, op string, limit time.Duration, d
 		err = errClosed
 	}
 	t := troubleOf(err)
-	if err != nil && (t == Silent || t == Refused) {
+	if err != nil && (t == bmcstate.Silent || t == bmcstate.Refused) {
 		c.doubt(d)
 	}
 	if ctx.Err() == nil { // a cancelled call says nothing about the BMC
-		c.silent.Store(err != nil && t == Silent)
+		c.silent.Store(err != nil && t == bmcstate.Silent)
 	}
 	out := c.fail(op, err)
-	if e, ok := out.(*fleet.Error); ok && t == WrongPassword && d != nil && d.name() == "ipmi" && c.auto() {
+	if e, ok := out.(*fleet.Error); ok && t == bmcstate.WrongPassword && d != nil && d.name() == "ipmi" && c.auto() {
 		e.Hint += "; if the account is for Redfish only, set driver: redfish"
 	}
 	return out
 }
 
 // remember records the power state and fills in f's history fields.
-func (c *Controller) remember(f *Facts, at time.Time) {
+func (c *Controller) remember(f *bmcstate.Facts, at time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	f.Host = c.host.Name
-	if f.Power != Unknown {
+	if f.Power != bmcstate.Unknown {
 		if c.known != "" && c.known != f.Power {
 			c.was, c.changed = c.known, at
 		}
@@ -295,8 +296,8 @@ func (c *Controller) remember(f *Facts, at time.Time) {
 	f.Was, f.Changed = c.was, c.changed
 	c.noteSummary(f, at)
 	f.Summary = f.Health
-	f.setCondition(f.Faults, c.condition)
-	if f.Power != Off {
+	f.SetCondition(f.Faults, c.condition)
+	if f.Power != bmcstate.Off {
 		f.Watts = c.watts
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"ringside/backends/base/human"
 	"ringside/backends/base/sanitize"
+	"ringside/backends/bmc/bmcstate"
 )
 
 // Drive is a disk as reported by its BMC.
@@ -75,9 +76,9 @@ func (c *Controller) FindDrive(ctx context.Context, serial string) (found Drive,
 		}
 		switch {
 		case len(matches) != 1:
-			return &reason{Trouble: Unsupported, Why: "the BMC lists " + human.Count(len(matches), "drive") + " with the serial number " + sanitize.Line(serial)}
+			return &reason{Trouble: bmcstate.Unsupported, Why: "the BMC lists " + human.Count(len(matches), "drive") + " with the serial number " + sanitize.Line(serial)}
 		case r.Location == nil && r.Indicator == "":
-			return &reason{Trouble: Unsupported, Why: "the drive in " + found.Slot + " has no identify light"}
+			return &reason{Trouble: bmcstate.Unsupported, Why: "the drive in " + found.Slot + " has no identify light"}
 		}
 		return nil
 	})
@@ -104,7 +105,7 @@ func (c *Controller) LightDrive(ctx context.Context, drive Drive, serial string,
 		case err != nil:
 			return err
 		case on && !strings.EqualFold(strings.TrimSpace(r.Serial), serial):
-			return &reason{Trouble: Rejected, Why: drive.Slot + " no longer holds that drive"}
+			return &reason{Trouble: bmcstate.Rejected, Why: drive.Slot + " no longer holds that drive"}
 		case r.lit() == on:
 			return nil
 		}

@@ -1,6 +1,10 @@
 package bmc
 
-import "context"
+import (
+	"context"
+
+	"ringside/backends/bmc/bmcstate"
+)
 
 // driver speaks one protocol to one BMC. It is safe for concurrent use and serialises
 // commands. Errors have type *reason if the cause is known. Strings in results are safe to
@@ -8,12 +12,12 @@ import "context"
 type driver interface {
 	name() string // "ipmi", "redfish"
 
-	status(ctx context.Context) (*Facts, error)
+	status(ctx context.Context) (*bmcstate.Facts, error)
 	// power sends the verb once. Success means that it was accepted, not that it has
 	// completed.
-	power(ctx context.Context, v Verb) error
+	power(ctx context.Context, v bmcstate.Verb) error
 	// offers reports which verbs are supported. If told is false, the result is only a guess.
-	offers(ctx context.Context) (offer func(Verb) bool, told bool, err error)
+	offers(ctx context.Context) (offer func(bmcstate.Verb) bool, told bool, err error)
 	start(ctx context.Context) (Start, error)
 	boot(ctx context.Context) (Boot, error)
 	// setBoot sets the override. Call boot to see what the BMC stored.

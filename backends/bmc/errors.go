@@ -8,37 +8,21 @@ import (
 	"syscall"
 
 	"ringside/backends/base/sanitize"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
-)
-
-// Trouble is a kind of BMC failure.
-type Trouble = fleet.Trouble
-
-// Kinds of failure. None of them implies anything about the host's power state.
-const (
-	Silent        Trouble = "silent"         // no response at all
-	Refused       Trouble = "refused"        // the port is closed
-	WrongPassword Trouble = "wrong password" // wrong user name, password or role
-	SessionsFull  Trouble = "sessions full"  // all the BMC's sessions are in use
-	BadTLS        Trouble = "TLS"            // untrusted certificate, or no TLS on that port
-	Booting       Trouble = "BMC starting"   // the BMC reports that it is not ready
-	Unsupported   Trouble = "not offered"    // not supported by this BMC
-	NoSecret      Trouble = "no secret"      // the credential could not be loaded
-	Rejected      Trouble = "rejected"       // the BMC returned an error
-	Other         Trouble = "trouble"
 )
 
 // reason is a failure with a user-facing explanation, not yet tied to an operation.
 type reason = fleet.Cause[Controller]
 
-var errClosed = &reason{Trouble: Other, Why: "Ringside closed the connection"}
+var errClosed = &reason{Trouble: bmcstate.Other, Why: "Ringside closed the connection"}
 
 // fail wraps a driver error in a *fleet.Error. It returns nil if err is nil.
 func (c *Controller) fail(op string, err error) error {
 	if err == nil {
 		return nil
 	}
-	out := &fleet.Error{Where: "bmc " + c.host.Name, Op: op, Trouble: Other, Err: err}
+	out := &fleet.Error{Where: "bmc " + c.host.Name, Op: op, Trouble: bmcstate.Other, Err: err}
 	var done *fleet.Error
 	var r *reason
 	switch {
@@ -49,7 +33,7 @@ func (c *Controller) fail(op string, err error) error {
 	case errors.Is(err, context.Canceled):
 		out.Why = "cancelled"
 	case errors.Is(err, context.DeadlineExceeded):
-		out.Trouble, out.Why = Silent, "timed out"
+		out.Trouble, out.Why = bmcstate.Silent, "timed out"
 	default:
 		out.Why = sanitize.Line(err.Error())
 	}
@@ -57,7 +41,7 @@ func (c *Controller) fail(op string, err error) error {
 }
 
 // troubleOf returns the kind of a failure, or Other if it is not a BMC error.
-func troubleOf(err error) Trouble {
+func troubleOf(err error) bmcstate.Trouble {
 	var e *fleet.Error
 	var r *reason
 	switch {
@@ -66,12 +50,12 @@ func troubleOf(err error) Trouble {
 	case errors.As(err, &r):
 		return r.Trouble
 	}
-	return Other
+	return bmcstate.Other
 }
 
 // interrupted returns the error for a change that was abandoned after being sent.
 func interrupted(ctx context.Context) error {
-	return &reason{Trouble: Other, Why: "interrupted after sending: the command may still have run", Hint: "check the state before you retry", Err: ctx.Err()}
+	return &reason{Trouble: bmcstate.Other, Why: "interrupted after sending: the command may still have run", Hint: "check the state before you retry", Err: ctx.Err()}
 }
 
 // refused reports whether err means that a port is closed. Windows uses its own error codes.
@@ -91,7 +75,7 @@ func badName(address string, err error) *reason {
 		return nil
 	}
 	if dns.IsTimeout {
-		return &reason{Trouble: Silent, Why: "DNS lookup timed out for " + address, Hint: "check the network and DNS", Err: err}
+		return &reason{Trouble: bmcstate.Silent, Why: "DNS lookup timed out for " + address, Hint: "check the network and DNS", Err: err}
 	}
-	return &reason{Trouble: Other, Why: "the name " + sanitize.Line(dns.Name) + " cannot be resolved: " + sanitize.Line(dns.Err), Hint: "check bmc.address", Err: err}
+	return &reason{Trouble: bmcstate.Other, Why: "the name " + sanitize.Line(dns.Name) + " cannot be resolved: " + sanitize.Line(dns.Err), Hint: "check bmc.address", Err: err}
 }

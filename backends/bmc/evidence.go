@@ -12,10 +12,12 @@ import (
 	generic "github.com/bmc-toolbox/bmclib/v2/providers/redfish"
 	"github.com/bmc-toolbox/bmclib/v2/providers/supermicro"
 	"github.com/go-logr/logr"
+
+	"ringside/backends/bmc/bmcstate"
 )
 
 // interrupt is the verb for an NMI. Switch does not take it.
-const interrupt Verb = "NMI"
+const interrupt bmcstate.Verb = "NMI"
 
 // SendNMI interrupts the host's processors, which makes a kernel that is set up for it write a crash
 // dump. It never retries.
@@ -58,11 +60,11 @@ func (c *Controller) Screenshot(ctx context.Context) (p Picture, err error) {
 		case strings.Contains(vendor, "supermicro"):
 			err = b.run(func() error { return b.captureSupermicro(&p) })
 		default:
-			return &reason{Trouble: Unsupported, Why: "screenshots work only with Dell and Supermicro BMCs"}
+			return &reason{Trouble: bmcstate.Unsupported, Why: "screenshots work only with Dell and Supermicro BMCs"}
 		}
 
 		if err == nil && !strings.HasPrefix(http.DetectContentType(p.Data), "image/") {
-			return &reason{Trouble: Rejected, Why: "the BMC returned no image"}
+			return &reason{Trouble: bmcstate.Rejected, Why: "the BMC returned no image"}
 		}
 		return err
 	})

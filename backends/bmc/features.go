@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
 )
 
@@ -22,7 +23,7 @@ func (c *Controller) useRedfish(ctx context.Context, main driver, use func(*redf
 		return use(r)
 	}
 	if !c.auto() {
-		return &reason{Trouble: Unsupported, Why: "it needs Redfish, but the driver is ipmi", Hint: "remove driver: ipmi if the BMC also has Redfish", Err: errNoRedfish}
+		return &reason{Trouble: bmcstate.Unsupported, Why: "it needs Redfish, but the driver is ipmi", Hint: "remove driver: ipmi if the BMC also has Redfish", Err: errNoRedfish}
 	}
 
 	_, r := c.drivers()
@@ -32,7 +33,7 @@ func (c *Controller) useRedfish(ctx context.Context, main driver, use func(*redf
 		return use(r)
 	}
 
-	return &reason{Trouble: Unsupported, Why: "it needs Redfish: " + fleet.Reason(c.fail("", err)), Err: c.classifyRedfish(ctx, r, err)}
+	return &reason{Trouble: bmcstate.Unsupported, Why: "it needs Redfish: " + fleet.Reason(c.fail("", err)), Err: c.classifyRedfish(ctx, r, err)}
 }
 
 // ipmiService is how Redfish describes a BMC's IPMI.
@@ -80,7 +81,7 @@ func (c *Controller) consoleDriver(ctx context.Context, op string) (*ipmi, error
 			return nil
 		}
 		if r.wanted != "" {
-			return &reason{Trouble: Unsupported, Why: "it needs IPMI, but this BMC manages several systems and IPMI cannot select one"}
+			return &reason{Trouble: bmcstate.Unsupported, Why: "it needs IPMI, but this BMC manages several systems and IPMI cannot select one"}
 		}
 
 		s, m, err := r.manager(ctx)
@@ -94,7 +95,7 @@ func (c *Controller) consoleDriver(ctx context.Context, op string) (*ipmi, error
 
 		offered := protocols.IPMI.ProtocolEnabled || s.SerialConsole.IPMI.ServiceEnabled || slices.Contains(m.SerialConsole.ConnectTypesSupported, "IPMI")
 		if !offered {
-			return &reason{Trouble: Unsupported, Why: "it needs IPMI, which this BMC does not offer"}
+			return &reason{Trouble: bmcstate.Unsupported, Why: "it needs IPMI, which this BMC does not offer"}
 		}
 		console.address = c.address(cmp.Or(protocols.IPMI.Port, s.SerialConsole.IPMI.Port, ipmiPort))
 		return nil

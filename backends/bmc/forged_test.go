@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"ringside/backends/bmc/bmcstate"
 	lab "ringside/backends/lab/bmc"
 )
 
@@ -54,7 +55,7 @@ func TestForgedAnswers(t *testing.T) {
 		return append(out, p)
 	})
 	for range 5 {
-		if f := status(t, c); f.Power != Off {
+		if f := status(t, c); f.Power != bmcstate.Off {
 			t.Fatalf("%+v", f)
 		}
 	}
@@ -76,7 +77,7 @@ func TestReplayedAnswer(t *testing.T) {
 	}
 	b.Cut()
 	r.set(nil, func(p []byte) [][]byte { return [][]byte{old, p} })
-	if f := status(t, c); f.Power != Off {
+	if f := status(t, c); f.Power != bmcstate.Off {
 		t.Errorf("%+v", f)
 	}
 }
@@ -103,7 +104,7 @@ func TestWeakenedSuite(t *testing.T) {
 				if must(t, err); d.usedSuite() != 3 {
 					t.Errorf("it uses suite %d", d.usedSuite())
 				}
-			} else if e := trouble(t, err); e.Trouble != Unsupported || !strings.Contains(e.Why, "chose a different one") {
+			} else if e := trouble(t, err); e.Trouble != bmcstate.Unsupported || !strings.Contains(e.Why, "chose a different one") {
 				t.Errorf("%+v", e)
 			}
 		})

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
 	lab "ringside/backends/lab/bmc"
 )
@@ -61,9 +62,9 @@ func TestHabits(t *testing.T) {
 	}
 	power := func(c *Controller) (any, error) {
 		f, err := c.Status(t.Context())
-		return f != nil && f.Power == On, err
+		return f != nil && f.Power == bmcstate.On, err
 	}
-	cycle := func(c *Controller) (any, error) { return c.Ways(t.Context(), Cycle) }
+	cycle := func(c *Controller) (any, error) { return c.Ways(t.Context(), bmcstate.Cycle) }
 	boot := func(d Device) func(*Controller) (any, error) {
 		return func(c *Controller) (any, error) {
 			b, err := c.SetBoot(t.Context(), Boot{Device: d})
@@ -125,13 +126,13 @@ func TestHabits(t *testing.T) {
 			}
 		}, power, true, ""},
 
-		{"no power cycle", offered("On", "ForceOff", "ForceRestart"), cycle, []Way{{ForceOff, TurnOn}}, ""},
-		{"neither cycle nor reset", offered("On", "ForceOff", "GracefulShutdown"), cycle, []Way{{ForceOff, TurnOn}}, ""},
-		{"a maker's own power cycle", offered("On", "ForcePowerCycle"), cycle, []Way{{Cycle}}, ""},
+		{"no power cycle", offered("On", "ForceOff", "ForceRestart"), cycle, []Way{{bmcstate.ForceOff, bmcstate.TurnOn}}, ""},
+		{"neither cycle nor reset", offered("On", "ForceOff", "GracefulShutdown"), cycle, []Way{{bmcstate.ForceOff, bmcstate.TurnOn}}, ""},
+		{"a maker's own power cycle", offered("On", "ForcePowerCycle"), cycle, []Way{{bmcstate.Cycle}}, ""},
 		{"nothing to restart with", offered("On", "Nmi"), cycle, "cannot cycle its host", ""},
 		{"the list of resets is not there", func(f *fake) {
 			f.system(object{"Actions": object{"#ComputerSystem.Reset": object{"target": fakeSystem + "/Reset", "@Redfish.ActionInfo": "/nowhere"}}})
-		}, cycle, []Way{{Cycle}, {ForceOff, TurnOn}, {Reset}}, ""},
+		}, cycle, []Way{{bmcstate.Cycle}, {bmcstate.ForceOff, bmcstate.TurnOn}, {bmcstate.Reset}}, ""},
 
 		{"boot flag under another name", func(f *fake) {
 			f.system(object{"Boot": object{"BootSourceOverrideTarget": "None", "BootSourceOverrideEnabled": "Disabled", "BootSourceOverrideTarget@Redfish.AllowableValues": []string{"None", "CD/DVD"}}})
@@ -230,7 +231,7 @@ func TestIPMIAccounts(t *testing.T) {
 				waits(c, doubtful)
 			}
 			f, err := c.Status(t.Context())
-			if h.says == "" && (err != nil || f.Power != On) || h.says != "" && (err == nil || !strings.Contains(err.Error(), h.says)) {
+			if h.says == "" && (err != nil || f.Power != bmcstate.On) || h.says != "" && (err == nil || !strings.Contains(err.Error(), h.says)) {
 				t.Errorf("%+v %v", f, err)
 			}
 		})
@@ -250,7 +251,7 @@ func TestSlowIPMI(t *testing.T) {
 	i, _ := c.drivers()
 	i.wait = wait
 	until(t, "an answer", func() bool { _, err := c.Status(soon(t)); return err == nil })
-	must(t, c.Switch(soon(t), ForceOff))
+	must(t, c.Switch(soon(t), bmcstate.ForceOff))
 }
 
 func cut(path string) string { return "/" + strings.Trim(path, "/") }

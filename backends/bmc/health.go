@@ -10,6 +10,7 @@ import (
 
 	"ringside/backends/base/bound"
 	"ringside/backends/base/safe"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
 )
 
@@ -23,7 +24,7 @@ const (
 )
 
 // examine is like Status, but reads the parts too.
-func (c *Controller) examine(ctx context.Context) (*Facts, error) {
+func (c *Controller) examine(ctx context.Context) (*bmcstate.Facts, error) {
 	f, err := c.Status(ctx)
 	if err != nil {
 		return nil, err
@@ -32,24 +33,24 @@ func (c *Controller) examine(ctx context.Context) (*Facts, error) {
 }
 
 // AddParts reads the parts, and returns a copy of what Status has returned with their health.
-func (c *Controller) AddParts(ctx context.Context, f *Facts, depth Depth) *Facts {
+func (c *Controller) AddParts(ctx context.Context, f *bmcstate.Facts, depth Depth) *bmcstate.Facts {
 	ctx, cancel := bound.Within(ctx, partsLimit)
 	defer cancel()
 	c.updateCondition(ctx, f, depth)
 
 	examined := *f
-	examined.setCondition(f.listSummaryFaults(), c.latestCondition())
+	examined.SetCondition(f.ListSummaryFaults(), c.latestCondition())
 	return &examined
 }
 
-func (c *Controller) latestCondition() *Condition {
+func (c *Controller) latestCondition() *bmcstate.Condition {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.condition
 }
 
 // updateCondition reads the parts, and reports whether their condition has changed.
-func (c *Controller) updateCondition(ctx context.Context, f *Facts, depth Depth) bool {
+func (c *Controller) updateCondition(ctx context.Context, f *bmcstate.Facts, depth Depth) bool {
 	was := c.latestCondition()
 	if f.Summary.Faulty() { // any section may have the cause
 		depth = max(depth, Continued)
@@ -64,7 +65,7 @@ func (c *Controller) updateCondition(ctx context.Context, f *Facts, depth Depth)
 	}
 
 	now := c.latestCondition()
-	return now != nil && (was == nil || !now.saysTheSame(was))
+	return now != nil && (was == nil || !isSameCondition(now, was))
 }
 
 // readParts reads both protocols side by side, since each knows faults that the other lacks. It returns
@@ -107,29 +108,29 @@ func (c *Controller) readParts(ctx context.Context, depth Depth, afterWalk func(
 
 // chooseError prefers an error that more time would not cure.
 func chooseError(first, second error) error {
-	if first == nil || second != nil && gapOf(first) == GapTime {
+	if first == nil || second != nil && gapOf(first) == bmcstate.GapTime {
 		return second
 	}
 	return first
 }
 
 // recordReading completes a reading with the host's state and its own error, and merges it into the record.
-func (c *Controller) recordReading(ctx context.Context, f *Facts, n *reading, err error) {
+func (c *Controller) recordReading(ctx context.Context, f *bmcstate.Facts, n *reading, err error) {
 	interrupted := errors.Is(ctx.Err(), context.Canceled) || c.closing.Err() != nil
 	switch {
 	case interrupted && n.parts == nil:
 		return
 	case interrupted && err != nil:
-		n.gap, n.unread = GapTime, "the check was interrupted"
+		n.gap, n.unread = bmcstate.GapTime, "the check was interrupted"
 	case err != nil:
 		n.gap, n.unread = gapOf(err), fleet.Reason(err)
-		if n.gap == GapTime && ctx.Err() == nil { // it had all of walkLimit, so nobody can wait longer
-			n.gap = GapParts
+		if n.gap == bmcstate.GapTime && ctx.Err() == nil { // it had all of walkLimit, so nobody can wait longer
+			n.gap = bmcstate.GapParts
 		}
 	}
 
 	n.power = f.Power
-	n.starting = n.starting || f.isStarting() || c.wasJustRestarted(n.at)
+	n.starting = n.starting || isStarting(f) || c.wasJustRestarted(n.at)
 	n.excuseUnpowered()
 	n.maskSecrets()
 
@@ -139,8 +140,8 @@ func (c *Controller) recordReading(ctx context.Context, f *Facts, n *reading, er
 	}
 
 	err = c.changeRecord(func(r record) record {
-		for _, fault := range f.listSummaryFaults() { // each poll answers for these
-			r.noteEnded(labelOf(fault))
+		for _, fault := range f.ListSummaryFaults() { // each poll answers for these
+			r.noteEnded(bmcstate.LabelOf(fault))
 		}
 		return r.merge(n)
 	})
@@ -149,7 +150,7 @@ func (c *Controller) recordReading(ctx context.Context, f *Facts, n *reading, er
 	}
 }
 
-func (f *Facts) isStarting() bool { return f.inSelfTest || time.Since(f.Changed) < startsFor }
+func isStarting(f *bmcstate.Facts) bool { return f.InSelfTest || time.Since(f.Changed) < startsFor }
 
 // isStillRunning has its own deadline, since a slow BMC always uses up that of the reading.
 func (c *Controller) isStillRunning(ctx context.Context) bool {
@@ -160,7 +161,7 @@ func (c *Controller) isStillRunning(ctx context.Context) bool {
 	defer cancel()
 
 	f, err := c.Status(ctx)
-	isRunning := err == nil && f.Power == On && !f.isStarting()
+	isRunning := err == nil && f.Power == bmcstate.On && !isStarting(f)
 	return isRunning && !c.reportsRestart(ctx)
 }
 
@@ -176,12 +177,12 @@ func (n *reading) excuseUnpowered() {
 
 // summary is what a poll says about health.
 type summary struct {
-	Health Health
+	Health bmcstate.Health
 	Faults []string
 }
 
 // noteSummary keeps the health that a poll reported. A change makes the parts due. The caller must hold c.mu.
-func (c *Controller) noteSummary(f *Facts, at time.Time) {
+func (c *Controller) noteSummary(f *bmcstate.Facts, at time.Time) {
 	changed := f.Health != c.summary.Health || !slices.Equal(f.Faults, c.summary.Faults)
 	wasRead := c.condition != nil && !c.partsDue.IsZero()
 	switch {

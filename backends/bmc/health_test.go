@@ -9,6 +9,7 @@ import (
 
 	"github.com/bougou/go-ipmi/pkg/types"
 
+	"ringside/backends/bmc/bmcstate"
 	lab "ringside/backends/lab/bmc"
 )
 
@@ -18,15 +19,15 @@ func TestHealthNamesThePart(t *testing.T) {
 		if got := status(t, c).Health; got != "" {
 			t.Errorf("before the parts are read, health is %q; want none", got)
 		}
-		if f, err := c.examine(soon(t)); err != nil || f.Health != OK || f.Faults != nil {
+		if f, err := c.examine(soon(t)); err != nil || f.Health != bmcstate.OK || f.Faults != nil {
 			t.Fatalf("a healthy host: %+v, %v", f, err)
 		}
 
 		b.Set(lab.FanFault, true)
 		s, _ := watched(t, c)
 		until(t, "the watch names the fan", func() bool {
-			f, _ := s.last().Facts.(*Facts)
-			return f != nil && f.Health == Critical && slices.Contains(f.Faults, "FAN3: critical")
+			f, _ := s.last().Facts.(*bmcstate.Facts)
+			return f != nil && f.Health == bmcstate.Critical && slices.Contains(f.Faults, "FAN3: critical")
 		})
 		if got := b.Counters().Opened; got != 1 {
 			t.Errorf("%d sessions were opened, want 1", got)
@@ -39,17 +40,17 @@ func TestDiscreteStates(t *testing.T) {
 		class  types.EventReadingType
 		typ    types.SensorType
 		states uint16
-		want   Health
+		want   bmcstate.Health
 	}{
-		"supply present":      {0x6f, 0x08, offsets(0, 15), OK},
-		"supply failed":       {0x6f, 0x08, offsets(0, 1), Critical},
+		"supply present":      {0x6f, 0x08, offsets(0, 15), bmcstate.OK},
+		"supply failed":       {0x6f, 0x08, offsets(0, 1), bmcstate.Critical},
 		"empty bay":           {0x6f, 0x08, offsets(15), ""},
-		"corrected error":     {0x6f, 0x0c, offsets(0, 6), OK},
-		"uncorrectable error": {0x6f, 0x0c, offsets(1, 6), Critical},
-		"processor error":     {0x6f, 0x07, offsets(0, 7), Critical},
-		"hot spare":           {0x6f, 0x0d, offsets(0, 3), OK},
-		"failing drive":       {0x6f, 0x0d, offsets(0, 2), Warning},
-		"redundancy lost":     {0x0b, 0x08, offsets(1), Warning},
+		"corrected error":     {0x6f, 0x0c, offsets(0, 6), bmcstate.OK},
+		"uncorrectable error": {0x6f, 0x0c, offsets(1, 6), bmcstate.Critical},
+		"processor error":     {0x6f, 0x07, offsets(0, 7), bmcstate.Critical},
+		"hot spare":           {0x6f, 0x0d, offsets(0, 3), bmcstate.OK},
+		"failing drive":       {0x6f, 0x0d, offsets(0, 2), bmcstate.Warning},
+		"redundancy lost":     {0x0b, 0x08, offsets(1), bmcstate.Warning},
 		"device absent":       {0x08, 0x08, offsets(0), ""},
 		"a vendor's own":      {0x70, 0x08, offsets(1), ""},
 	} {

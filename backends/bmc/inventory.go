@@ -9,6 +9,8 @@ import (
 
 	generic "github.com/bmc-toolbox/bmclib/v2/providers/redfish"
 	"github.com/bmc-toolbox/common"
+
+	"ringside/backends/bmc/bmcstate"
 )
 
 // Inventory lists the host's parts, faulty ones first. A sensor is listed only if it reports a fault.
@@ -50,7 +52,7 @@ func (c *Controller) Inventory(ctx context.Context) ([]Part, error) {
 func addUnconfirmed(parts, unconfirmed []Part) []Part {
 	for _, kept := range unconfirmed {
 		i := slices.IndexFunc(parts, func(p Part) bool {
-			provesNothing := p.Health == "" || p.offline && p.Health == OK
+			provesNothing := p.Health == "" || p.offline && p.Health == bmcstate.OK
 			return provesNothing && p.slot.Place == kept.slot.Place && p.Name == kept.Name
 		})
 		if i < 0 {

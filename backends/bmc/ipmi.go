@@ -15,6 +15,7 @@ import (
 	"github.com/bougou/go-ipmi/pkg/rmcpplus"
 	"github.com/bougou/go-ipmi/pkg/types"
 
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/bmc/rmcp"
 	"ringside/backends/fleet"
 )
@@ -122,7 +123,7 @@ func (d *ipmi) do(ctx context.Context, again bool, f func(context.Context, *clie
 			}
 			return ctx.Err()
 		case !unheard(err):
-			return &reason{Trouble: Rejected, Why: errNonsense.Error(), Err: err}
+			return &reason{Trouble: bmcstate.Rejected, Why: errNonsense.Error(), Err: err}
 		}
 		other := d.session.conn.Answers() > answers
 		d.drop()
@@ -130,7 +131,7 @@ func (d *ipmi) do(ctx context.Context, again bool, f func(context.Context, *clie
 			return d.unanswered(err)
 		}
 		if fresh && other {
-			return &reason{Trouble: Rejected, Why: d.address + " sends responses that do not match the request", Hint: "set bmc.timeout if it is slow, or use Redfish", Err: err}
+			return &reason{Trouble: bmcstate.Rejected, Why: d.address + " sends responses that do not match the request", Hint: "set bmc.timeout if it is slow, or use Redfish", Err: err}
 		}
 		if fresh {
 			return d.silence(err)
@@ -186,9 +187,9 @@ func (d *ipmi) loadAccount(ctx context.Context) (who rmcp.Account, err error) {
 	case err != nil:
 		return who, err
 	case len(who.Password) > maxPassword:
-		return who, &reason{Trouble: NoSecret, Why: fmt.Sprintf("the password exceeds IPMI's limit of %d bytes", maxPassword)}
+		return who, &reason{Trouble: bmcstate.NoSecret, Why: fmt.Sprintf("the password exceeds IPMI's limit of %d bytes", maxPassword)}
 	case len(who.User) > rmcpplus.MaxUserNameLength:
-		return who, &reason{Trouble: NoSecret, Why: fmt.Sprintf("the user name exceeds IPMI's limit of %d bytes", rmcpplus.MaxUserNameLength)}
+		return who, &reason{Trouble: bmcstate.NoSecret, Why: fmt.Sprintf("the user name exceeds IPMI's limit of %d bytes", rmcpplus.MaxUserNameLength)}
 	case d.second.Name == "":
 		return who, nil
 	}
@@ -373,19 +374,19 @@ func (d *ipmi) present(ctx context.Context) error {
 	return d.silence(err)
 }
 
-var errOldIPMI = &reason{Trouble: Unsupported, Why: "it supports only IPMI 1.5, which sends passwords unencrypted", Hint: "use Redfish, or update the BMC's firmware"}
+var errOldIPMI = &reason{Trouble: bmcstate.Unsupported, Why: "it supports only IPMI 1.5, which sends passwords unencrypted", Hint: "use Redfish, or update the BMC's firmware"}
 
 // silence explains an exchange that got no response.
 func (d *ipmi) silence(err error) error {
 	switch {
 	case refused(err):
-		return &reason{Trouble: Refused, Why: "UDP port " + d.address + " is closed", Hint: "check that IPMI over LAN is enabled on the BMC", Err: err}
+		return &reason{Trouble: bmcstate.Refused, Why: "UDP port " + d.address + " is closed", Hint: "check that IPMI over LAN is enabled on the BMC", Err: err}
 	case errors.Is(err, syscall.ENETUNREACH), errors.Is(err, syscall.EHOSTUNREACH):
-		return &reason{Trouble: Silent, Why: "no route to " + d.address, Hint: "check the network", Err: err}
+		return &reason{Trouble: bmcstate.Silent, Why: "no route to " + d.address, Hint: "check the network", Err: err}
 	case errors.Is(err, errNonsense):
-		return &reason{Trouble: Rejected, Why: "the response from " + d.address + " is invalid", Hint: "check that it is a BMC", Err: err}
+		return &reason{Trouble: bmcstate.Rejected, Why: "the response from " + d.address + " is invalid", Hint: "check that it is a BMC", Err: err}
 	}
-	return &reason{Trouble: Silent, Why: fmt.Sprintf("no answer from %s after %d attempts", d.address, ipmiTries), Hint: "check the BMC and the network", Err: err}
+	return &reason{Trouble: bmcstate.Silent, Why: fmt.Sprintf("no answer from %s after %d attempts", d.address, ipmiTries), Hint: "check the BMC and the network", Err: err}
 }
 
 // unanswered explains a missing response to a command that the BMC may have received.
@@ -393,6 +394,6 @@ func (d *ipmi) unanswered(err error) error {
 	if refused(err) {
 		return d.silence(err)
 	}
-	return &reason{Trouble: Silent, Why: "no answer from " + d.address + ": the command may still have run",
+	return &reason{Trouble: bmcstate.Silent, Why: "no answer from " + d.address + ": the command may still have run",
 		Hint: "check the state before you retry", Err: err}
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/bougou/go-ipmi/pkg/command/dcmi"
 
 	"ringside/backends/base/lazyregexp"
+	"ringside/backends/bmc/bmcstate"
 )
 
 func (d *ipmi) restartBMC(ctx context.Context) error {
@@ -50,7 +51,7 @@ var (
 
 // draw falls back to the sensors if the BMC has no DCMI.
 func (d *ipmi) draw(ctx context.Context) (float64, error) {
-	if watts, err := d.drawByDCMI(ctx); err == nil || troubleOf(err) != Unsupported {
+	if watts, err := d.drawByDCMI(ctx); err == nil || troubleOf(err) != bmcstate.Unsupported {
 		return watts, err
 	}
 
@@ -87,7 +88,7 @@ func (d *ipmi) drawByDCMI(ctx context.Context) (float64, error) {
 		return err
 	})
 	switch {
-	case err != nil && troubleOf(err) == Rejected:
+	case err != nil && troubleOf(err) == bmcstate.Rejected:
 		return 0, errNoDraw
 	case err != nil:
 		return 0, err
@@ -97,4 +98,4 @@ func (d *ipmi) drawByDCMI(ctx context.Context) (float64, error) {
 	return float64(got.CurrentPower), nil
 }
 
-var errNoDraw = &reason{Trouble: Unsupported, Why: "this BMC does not report power draw"}
+var errNoDraw = &reason{Trouble: bmcstate.Unsupported, Why: "this BMC does not report power draw"}

@@ -8,6 +8,8 @@ import (
 
 	"github.com/bougou/go-ipmi/pkg/client"
 	"github.com/bougou/go-ipmi/pkg/crypto"
+
+	"ringside/backends/bmc/bmcstate"
 )
 
 // keyOf parses a K_G key (IPMI v2.0 section 13.31): text, or 0x and hex digits.
@@ -16,11 +18,11 @@ func keyOf(text string) ([]byte, error) {
 	if digits, binary := strings.CutPrefix(text, "0x"); binary {
 		var err error
 		if key, err = hex.DecodeString(digits); err != nil {
-			return nil, &reason{Trouble: NoSecret, Why: "the second key (K_G) starts with 0x but is not valid hex"}
+			return nil, &reason{Trouble: bmcstate.NoSecret, Why: "the second key (K_G) starts with 0x but is not valid hex"}
 		}
 	}
 	if len(key) > maxPassword {
-		return nil, &reason{Trouble: NoSecret, Why: "the second key (K_G) is longer than 20 bytes"}
+		return nil, &reason{Trouble: bmcstate.NoSecret, Why: "the second key (K_G) is longer than 20 bytes"}
 	}
 	return crypto.PadPassword20(key), nil
 }

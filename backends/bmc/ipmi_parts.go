@@ -11,6 +11,8 @@ import (
 
 	"github.com/bougou/go-ipmi/pkg/client"
 	"github.com/bougou/go-ipmi/pkg/types"
+
+	"ringside/backends/bmc/bmcstate"
 )
 
 // severity holds the states of a discrete sensor that are faults, one bit for each offset.
@@ -50,7 +52,7 @@ var genericStates = map[types.EventReadingType]severity{
 }
 
 // judge returns what the active states of a discrete sensor say about its part.
-func (r sensorRecord) judge(states uint16) Health {
+func (r sensorRecord) judge(states uint16) bmcstate.Health {
 	faults, known := genericStates[r.class]
 	if r.class == types.EventReadingTypeSensorSpecific {
 		faults, known = specificStates[r.typ]
@@ -61,11 +63,11 @@ func (r sensorRecord) judge(states uint16) Health {
 	case !known, states&^reserved == 0:
 		return ""
 	case states&faults.critical != 0:
-		return Critical
+		return bmcstate.Critical
 	case states&faults.warning != 0:
-		return Warning
+		return bmcstate.Warning
 	}
-	return OK
+	return bmcstate.OK
 }
 
 // watchedKinds has the kinds of parts by the type of their sensors.
@@ -88,7 +90,7 @@ func (d *ipmi) readPiece(ctx context.Context) ([]Part, piece, error) {
 // parts returns the sensors, with what they say about health. One that fails hides no other.
 func (d *ipmi) parts(ctx context.Context) (parts []Part, unread error) {
 	cache, err := d.records(ctx)
-	if troubleOf(err) == Unsupported {
+	if troubleOf(err) == bmcstate.Unsupported {
 		return nil, nil
 	} else if err != nil {
 		return nil, err

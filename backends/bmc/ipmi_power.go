@@ -6,9 +6,11 @@ import (
 	"github.com/bougou/go-ipmi/pkg/client"
 	"github.com/bougou/go-ipmi/pkg/command/chassis"
 	"github.com/bougou/go-ipmi/pkg/types"
+
+	"ringside/backends/bmc/bmcstate"
 )
 
-func (d *ipmi) status(ctx context.Context) (*Facts, error) {
+func (d *ipmi) status(ctx context.Context) (*bmcstate.Facts, error) {
 	// A user may read this (appendix G), so a sweep need not raise its sessions.
 	s := &chassis.GetChassisStatusResponse{}
 	err := d.do(ctx, true, readChassis(s))
@@ -18,14 +20,14 @@ func (d *ipmi) status(ctx context.Context) (*Facts, error) {
 	if err != nil {
 		return nil, err
 	}
-	f := &Facts{Driver: d.name(), Suite: d.usedSuite(), Power: Off}
+	f := &bmcstate.Facts{Driver: d.name(), Suite: d.usedSuite(), Power: bmcstate.Off}
 	if s.PowerIsOn {
-		f.Power = On
+		f.Power = bmcstate.On
 	}
 	for _, row := range chassisFaults {
 		if row.is(s) {
 			f.Faults = append(f.Faults, row.words)
-			if f.Health != Critical {
+			if f.Health != bmcstate.Critical {
 				f.Health = row.health
 			}
 		}
@@ -39,15 +41,15 @@ func (d *ipmi) status(ctx context.Context) (*Facts, error) {
 var chassisFaults = []struct {
 	is     func(*chassis.GetChassisStatusResponse) bool
 	words  string
-	health Health
+	health bmcstate.Health
 }{
-	{func(s *chassis.GetChassisStatusResponse) bool { return s.PowerFault }, "main power fault", Critical},
-	{func(s *chassis.GetChassisStatusResponse) bool { return s.PowerControlFault }, "power control fault", Critical},
-	{func(s *chassis.GetChassisStatusResponse) bool { return s.PowerOverload }, "power overload", Critical},
-	{func(s *chassis.GetChassisStatusResponse) bool { return s.InterLock }, "power interlock active", Critical},
-	{func(s *chassis.GetChassisStatusResponse) bool { return s.CollingFanFault }, "cooling fault", Warning},
-	{func(s *chassis.GetChassisStatusResponse) bool { return s.DriveFault }, "drive fault", Warning},
-	{func(s *chassis.GetChassisStatusResponse) bool { return s.ChassisIntrusionActive }, "chassis intrusion", Warning},
+	{func(s *chassis.GetChassisStatusResponse) bool { return s.PowerFault }, "main power fault", bmcstate.Critical},
+	{func(s *chassis.GetChassisStatusResponse) bool { return s.PowerControlFault }, "power control fault", bmcstate.Critical},
+	{func(s *chassis.GetChassisStatusResponse) bool { return s.PowerOverload }, "power overload", bmcstate.Critical},
+	{func(s *chassis.GetChassisStatusResponse) bool { return s.InterLock }, "power interlock active", bmcstate.Critical},
+	{func(s *chassis.GetChassisStatusResponse) bool { return s.CollingFanFault }, "cooling fault", bmcstate.Warning},
+	{func(s *chassis.GetChassisStatusResponse) bool { return s.DriveFault }, "drive fault", bmcstate.Warning},
+	{func(s *chassis.GetChassisStatusResponse) bool { return s.ChassisIntrusionActive }, "chassis intrusion", bmcstate.Warning},
 }
 
 func (d *ipmi) chassis(ctx context.Context) (*chassis.GetChassisStatusResponse, error) {
@@ -68,22 +70,22 @@ func (d *ipmi) usedSuite() int {
 }
 
 // ipmiVerbs maps verbs to Chassis Control commands (section 28.3).
-var ipmiVerbs = map[Verb]chassis.ChassisControl{
-	TurnOn:    chassis.ChassisControlPowerUp,
-	SoftOff:   chassis.ChassisControlSoftShutdown,
-	ForceOff:  chassis.ChassisControlPowerDown,
-	Cycle:     chassis.ChassisControlPowerCycle,
-	Reset:     chassis.ChassisControlHardReset,
-	interrupt: chassis.ChassisControlDiagnosticInterrupt,
+var ipmiVerbs = map[bmcstate.Verb]chassis.ChassisControl{
+	bmcstate.TurnOn:   chassis.ChassisControlPowerUp,
+	bmcstate.SoftOff:  chassis.ChassisControlSoftShutdown,
+	bmcstate.ForceOff: chassis.ChassisControlPowerDown,
+	bmcstate.Cycle:    chassis.ChassisControlPowerCycle,
+	bmcstate.Reset:    chassis.ChassisControlHardReset,
+	interrupt:         chassis.ChassisControlDiagnosticInterrupt,
 }
 
 // offers can only guess: cycle and soft off are optional (section 28.3), and support for
 // them cannot be queried. IPMI has no graceful restart.
-func (d *ipmi) offers(context.Context) (offer func(Verb) bool, told bool, err error) {
-	return func(v Verb) bool { _, known := ipmiVerbs[v]; return known }, false, nil
+func (d *ipmi) offers(context.Context) (offer func(bmcstate.Verb) bool, told bool, err error) {
+	return func(v bmcstate.Verb) bool { _, known := ipmiVerbs[v]; return known }, false, nil
 }
 
-func (d *ipmi) power(ctx context.Context, v Verb) error {
+func (d *ipmi) power(ctx context.Context, v bmcstate.Verb) error {
 	// Read first: it verifies the session, and BMCs differ in how they handle resetting a
 	// host that is off.
 	s, err := d.chassis(ctx)
@@ -98,12 +100,12 @@ func (d *ipmi) power(ctx context.Context, v Verb) error {
 		return err
 	})
 	if answered(err, types.CodeRequestDataFieldInvalid, types.CodeParameterOutOfRange) {
-		return &reason{Trouble: Unsupported, Why: "this BMC does not support " + string(v), Err: err}
+		return &reason{Trouble: bmcstate.Unsupported, Why: "this BMC does not support " + string(v), Err: err}
 	}
 	return err
 }
 
-var errHostOff = &reason{Trouble: Rejected, Why: "the host is off", Hint: "power it on instead"}
+var errHostOff = &reason{Trouble: bmcstate.Rejected, Why: "the host is off", Hint: "power it on instead"}
 
 // identify keeps the light on indefinitely. If the BMC does not support that (the second
 // byte is optional, section 28.5), it requests the maximum duration.
@@ -112,7 +114,7 @@ func (d *ipmi) identify(ctx context.Context, on bool) error {
 		_, err := c.ChassisIdentify(ctx, 0, on)
 		return err
 	})
-	if on && err != nil && (troubleOf(err) == Rejected || troubleOf(err) == Unsupported) {
+	if on && err != nil && (troubleOf(err) == bmcstate.Rejected || troubleOf(err) == bmcstate.Unsupported) {
 		return d.read(ctx, func(ctx context.Context, c *client.Client) error {
 			_, err := c.RawCommand(ctx, 0x00, 0x04, []byte{0xff}, "Chassis Identify")
 			return err

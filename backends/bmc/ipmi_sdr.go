@@ -11,6 +11,7 @@ import (
 	"github.com/bougou/go-ipmi/pkg/types"
 
 	"ringside/backends/base/sanitize"
+	"ringside/backends/bmc/bmcstate"
 )
 
 // maxRecords stops the walk if a repository never ends.
@@ -71,7 +72,7 @@ func (d *ipmi) records(ctx context.Context) (*sdrCache, error) {
 		}
 		return err
 	})
-	if err != nil && troubleOf(err) != Unsupported {
+	if err != nil && troubleOf(err) != bmcstate.Unsupported {
 		return nil, err
 	}
 	d.known.Lock()

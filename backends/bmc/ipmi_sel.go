@@ -14,6 +14,7 @@ import (
 	"github.com/bougou/go-ipmi/pkg/types"
 
 	"ringside/backends/base/sanitize"
+	"ringside/backends/bmc/bmcstate"
 )
 
 const (
@@ -28,7 +29,7 @@ const (
 func (d *ipmi) events(ctx context.Context, most int) ([]Event, error) {
 	cache, err := d.records(ctx)
 	switch {
-	case err != nil && (troubleOf(err) == Unsupported || troubleOf(err) == Rejected):
+	case err != nil && (troubleOf(err) == bmcstate.Unsupported || troubleOf(err) == bmcstate.Rejected):
 		cache = &sdrCache{} // continue without sensor names
 	case err != nil:
 		return nil, err
@@ -82,7 +83,7 @@ func (d *ipmi) chain(ctx context.Context, id uint16) ([]selEntry, error) {
 		}
 		id = next
 	}
-	return nil, &reason{Trouble: Other, Why: fmt.Sprintf("the event log does not end after %d entries", maxEntries)}
+	return nil, &reason{Trouble: bmcstate.Other, Why: fmt.Sprintf("the event log does not end after %d entries", maxEntries)}
 }
 
 // selEntry is an entry of the event log. If it cannot be parsed, SEL holds only its ID.
@@ -116,7 +117,7 @@ func (c *sdrCache) event(e selEntry) Event {
 	out := Event{ID: fmt.Sprintf("%04x", e.RecordID), Raw: fmt.Sprintf("% x", e.raw)}
 	switch {
 	case e.panicText() != "":
-		out.Sensor, out.Text, out.Severity = "kernel panic", e.panicText(), Critical
+		out.Sensor, out.Text, out.Severity = "kernel panic", e.panicText(), bmcstate.Critical
 	case e.Standard != nil:
 		s := e.Standard
 		out.At = eventTime(s.Timestamp)
@@ -142,9 +143,9 @@ func (c *sdrCache) event(e selEntry) Event {
 
 // severities maps FreeIPMI's severities to ours. Info is omitted, because unknown events get
 // it too.
-var severities = map[types.EventSeverity]Health{
-	types.EventSeverityOK: OK, types.EventSeverityWarning: Warning, types.EventSeverityDegraded: Warning,
-	types.EventSeverityNonFatal: Warning, types.EventSeverityCritical: Critical,
+var severities = map[types.EventSeverity]bmcstate.Health{
+	types.EventSeverityOK: bmcstate.OK, types.EventSeverityWarning: bmcstate.Warning, types.EventSeverityDegraded: bmcstate.Warning,
+	types.EventSeverityNonFatal: bmcstate.Warning, types.EventSeverityCritical: bmcstate.Critical,
 }
 
 // eventTime returns zero for timestamps that are not dates: unspecified, or relative to the

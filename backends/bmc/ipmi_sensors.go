@@ -9,6 +9,7 @@ import (
 	"github.com/bougou/go-ipmi/pkg/types"
 
 	"ringside/backends/base/sanitize"
+	"ringside/backends/bmc/bmcstate"
 )
 
 func (d *ipmi) sensors(ctx context.Context) ([]Sensor, error) {
@@ -77,7 +78,7 @@ func (r sensorRecord) reading(got *sensor.GetSensorReadingResponse) Sensor {
 	}
 	if r.class.IsThreshold() {
 		s.State = thresholdStates[got.ThresholdStatus()]
-		s.Health = Health(s.State)
+		s.Health = bmcstate.Health(s.State)
 		return s
 	}
 

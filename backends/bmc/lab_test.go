@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
 	lab "ringside/backends/lab/bmc"
 )
@@ -71,7 +72,7 @@ func each(t *testing.T, speed float64, test func(*testing.T, *Controller, *lab.B
 
 func redfishOnly(c *Controller) bool { return c.host.BMC.Driver == "redfish" }
 
-func status(t testing.TB, c *Controller) *Facts {
+func status(t testing.TB, c *Controller) *bmcstate.Facts {
 	t.Helper()
 	f, err := c.Status(soon(t))
 	must(t, err)
@@ -79,7 +80,7 @@ func status(t testing.TB, c *Controller) *Facts {
 }
 
 // becomes waits for a power state.
-func becomes(t testing.TB, c *Controller, want Power) {
+func becomes(t testing.TB, c *Controller, want bmcstate.Power) {
 	t.Helper()
 	until(t, fmt.Sprintf("%s is %s", c.Host().Name, want), func() bool { return status(t, c).Power == want })
 }

@@ -5,6 +5,7 @@ import (
 	"runtime"
 	"testing"
 
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
 	lab "ringside/backends/lab/bmc"
 	"ringside/backends/lab/labtest"
@@ -27,7 +28,7 @@ func TestNothingLeaks(t *testing.T) {
 			c.linger = patience
 			waits(c, patience)
 		}
-		s.Sweep(soon(t), nil, 20, func(_ string, _ *Facts, err error) { must(t, err) })
+		s.Sweep(soon(t), nil, 20, func(_ string, _ *bmcstate.Facts, err error) { must(t, err) })
 		s.Close()
 	}
 	round() // warm-up: the lab allocates long-lived resources on the first datagram

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
 )
 
@@ -19,17 +20,17 @@ func TestLivePower(t *testing.T) {
 	t.Parallel()
 	s := sim(t, 1)
 	c := s.controller(nil)
-	must(t, c.Switch(soon(t), TurnOn))
+	must(t, c.Switch(soon(t), bmcstate.TurnOn))
 	for _, row := range []struct {
-		verb        Verb
-		first, then Power // the simulator stays in the first state for at least a second
+		verb        bmcstate.Verb
+		first, then bmcstate.Power // the simulator stays in the first state for at least a second
 	}{
-		{ForceOff, Off, Off},
-		{TurnOn, On, On},
-		{SoftOff, On, Off},
-		{TurnOn, On, On},
-		{Cycle, Off, On},
-		{Reset, On, On},
+		{bmcstate.ForceOff, bmcstate.Off, bmcstate.Off},
+		{bmcstate.TurnOn, bmcstate.On, bmcstate.On},
+		{bmcstate.SoftOff, bmcstate.On, bmcstate.Off},
+		{bmcstate.TurnOn, bmcstate.On, bmcstate.On},
+		{bmcstate.Cycle, bmcstate.Off, bmcstate.On},
+		{bmcstate.Reset, bmcstate.On, bmcstate.On},
 	} {
 		began := time.Now()
 		must(t, c.Switch(soon(t), row.verb))
@@ -47,7 +48,7 @@ func TestLivePower(t *testing.T) {
 }
 
 // tool reads the power state with ipmitool.
-func (s simulator) tool(args ...string) Power {
+func (s simulator) tool(args ...string) bmcstate.Power {
 	s.t.Helper()
 	cmd := exec.Command("ipmitool", append([]string{"-I", "lanplus", "-H", s.address, "-U", "admin", "-E", "-C", "3", "-N", "20"}, args...)...)
 	cmd.Env = append(os.Environ(), "IPMITOOL_PASSWORD=secret")
@@ -56,7 +57,7 @@ func (s simulator) tool(args ...string) Power {
 		s.t.Fatalf("ipmitool %v: %v: %s", args, err, out)
 	}
 	_, state, _ := strings.Cut(strings.TrimSpace(string(out)), "Chassis Power is ")
-	return Power(state)
+	return bmcstate.Power(state)
 }
 
 // The simulator stores the boot device but not the other flags, and Boot reports that.
@@ -80,7 +81,7 @@ func TestLiveReads(t *testing.T) {
 	for range 2 {
 		got, err := c.Sensors(soon(t))
 		must(t, err)
-		want := []Sensor{{Name: "CPU Temp", Kind: "temperature", Value: 42, Unit: "C", State: "ok", Health: OK}, {Name: "Fan 1 speed", Kind: "fan", Value: 6000, Unit: "RPM", State: "ok", Health: OK}}
+		want := []Sensor{{Name: "CPU Temp", Kind: "temperature", Value: 42, Unit: "C", State: "ok", Health: bmcstate.OK}, {Name: "Fan 1 speed", Kind: "fan", Value: 6000, Unit: "RPM", State: "ok", Health: bmcstate.OK}}
 		if fmt.Sprint(got) != fmt.Sprint(want) {
 			t.Errorf("%+v", got)
 		}
@@ -88,15 +89,15 @@ func TestLiveReads(t *testing.T) {
 	events, err := c.Events(soon(t), 10)
 	must(t, err)
 	want := []Event{
-		{ID: "0002", Sensor: "Power Supply #3", Text: "Power Supply Failure detected", Severity: Critical},
-		{ID: "0001", Sensor: "CPU Temp", Text: "Upper Non-critical - going high (161 C, limit 160 C)", Severity: Warning},
+		{ID: "0002", Sensor: "Power Supply #3", Text: "Power Supply Failure detected", Severity: bmcstate.Critical},
+		{ID: "0001", Sensor: "CPU Temp", Text: "Upper Non-critical - going high (161 C, limit 160 C)", Severity: bmcstate.Warning},
 	}
 	for i, ending := range []string{"04 08 03 6f 01 ff ff", "04 01 01 01 57 a1 a0"} { // the BMC sets the time
 		if i < len(events) && strings.HasSuffix(events[i].Raw, ending) {
 			want[i].Raw = events[i].Raw
 		}
 	}
-	if f, err := c.examine(soon(t)); err != nil || f.Health != OK {
+	if f, err := c.examine(soon(t)); err != nil || f.Health != bmcstate.OK {
 		t.Errorf("got %+v, %v; want a healthy host", f, err)
 	}
 	if fmt.Sprint(events) != fmt.Sprint(want) {
@@ -116,18 +117,18 @@ func TestLiveTroubles(t *testing.T) {
 	s := sim(t, 3)
 	for name, cred := range map[string]fleet.Credential{"password": account(t, "admin", "wrong"), "user": account(t, "nobody", "secret")} {
 		_, err := opened(t, New(s.host(nil), cred)).Status(soon(t))
-		if e := trouble(t, err); e.Trouble != WrongPassword || strings.Contains(e.Error(), "secret") {
+		if e := trouble(t, err); e.Trouble != bmcstate.WrongPassword || strings.Contains(e.Error(), "secret") {
 			t.Errorf("wrong %s: %+v", name, e)
 		}
 	}
 	viewer := account(t, "viewer", "secret")
 	c := opened(t, New(s.host(func(b *fleet.BMC) { b.Privilege = "user" }), viewer))
 	status(t, c)
-	if e := trouble(t, c.Switch(soon(t), ForceOff)); e.Trouble != WrongPassword || !strings.Contains(e.Why, "lacks permission") {
+	if e := trouble(t, c.Switch(soon(t), bmcstate.ForceOff)); e.Trouble != bmcstate.WrongPassword || !strings.Contains(e.Why, "lacks permission") {
 		t.Errorf("a user who switches power: %+v", e)
 	}
 	_, err := s.controller(func(b *fleet.BMC) { b.CipherSuite = 17 }).Status(soon(t))
-	if e := trouble(t, err); e.Trouble != Unsupported {
+	if e := trouble(t, err); e.Trouble != bmcstate.Unsupported {
 		t.Errorf("suite 17: %+v", e)
 	}
 }
@@ -141,7 +142,7 @@ func TestLiveSilent(t *testing.T) {
 	sessionWaits(c, brief)
 	waits(c, brief)
 	_, err := c.Status(soon(t))
-	if e := trouble(t, err); e.Trouble != Silent {
+	if e := trouble(t, err); e.Trouble != bmcstate.Silent {
 		t.Errorf("%+v", e)
 	}
 	waits(c, patience)
@@ -159,13 +160,13 @@ func TestLiveRestart(t *testing.T) {
 	s := sim(t, 5)
 	c := s.controller(nil)
 	w, _ := watched(t, c)
-	until(t, "it is watched", func() bool { return w.power() == On })
+	until(t, "it is watched", func() bool { return w.power() == bmcstate.On })
 	s.kill()
 	c.Refresh()
-	until(t, "the closed port is told", func() bool { var e *fleet.Error; return errors.As(w.last().Err, &e) && e.Trouble == Refused })
+	until(t, "the closed port is told", func() bool { var e *fleet.Error; return errors.As(w.last().Err, &e) && e.Trouble == bmcstate.Refused })
 	s.start()
 	c.Refresh()
-	until(t, "it is back", func() bool { c.Refresh(); return w.power() == On })
+	until(t, "it is back", func() bool { c.Refresh(); return w.power() == bmcstate.On })
 }
 
 // sims returns the fleet of all simulators.
@@ -182,8 +183,8 @@ func TestLiveSweep(t *testing.T) {
 	defer s.Close()
 	for range 3 {
 		answers := 0
-		s.Sweep(soon(t), nil, 16, func(host string, f *Facts, err error) {
-			if err != nil || f.Power == Unknown {
+		s.Sweep(soon(t), nil, 16, func(host string, f *bmcstate.Facts, err error) {
+			if err != nil || f.Power == bmcstate.Unknown {
 				t.Errorf("%s: %+v %v", host, f, err)
 			}
 			answers++

@@ -12,6 +12,7 @@ import (
 	"ringside/backends/base/records"
 	"ringside/backends/base/retry"
 	masking "ringside/backends/base/secrets"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet/advice"
 )
 
@@ -98,7 +99,7 @@ func (g *loginGate) admit(mark string, now time.Time) error {
 		return &r
 	case g.known.Refused == mark && isWithin(g.known.At, rest, now):
 		return &reason{
-			Trouble: WrongPassword,
+			Trouble: bmcstate.WrongPassword,
 			Why:     tidy(g.known.Why) + next + g.known.At.Add(rest).Local().Format(time.TimeOnly),
 			Hint:    tidy(g.known.Hint) + ", or try now: " + advice.Command("power status", g.c.host.Name).WithFlag("retry-login").String(),
 		}
@@ -111,7 +112,7 @@ func (g *loginGate) owesSecondTry() bool { return g.known.Refused == g.mark && g
 // trySecondTime runs attempt, which logs in. It does so again if a login that has worked is refused for the first time.
 func (g *loginGate) trySecondTime(ctx context.Context, attempt func() error) error {
 	err := attempt()
-	if troubleOf(err) != WrongPassword || g.mark == "" || !g.owesSecondTry() {
+	if troubleOf(err) != bmcstate.WrongPassword || g.mark == "" || !g.owesSecondTry() {
 		return err
 	}
 	if retry.Sleep(ctx, secondTryAfter) != nil { // the next call makes it
@@ -131,11 +132,11 @@ func (g *loginGate) noteFailure(err error, now time.Time) error {
 	r, isExplained := errors.AsType[*reason](err)
 	switch {
 	case !isExplained:
-	case r.Trouble == SessionsFull:
+	case r.Trouble == bmcstate.SessionsFull:
 		g.retry.Store(false)
 		g.full = r
 		g.fullUntil = now.Add(fullRest)
-	case r.Trouble == WrongPassword:
+	case r.Trouble == bmcstate.WrongPassword:
 		count := g.countRefusals() + 1
 		if mayBeStray := g.known.Worked == shortenMark(g.mark) && g.known.Refused != g.mark; mayBeStray {
 			count = 0
@@ -201,7 +202,7 @@ func (c *Controller) RetryLogin() {
 func (c *Controller) hurryPartsIfRefused() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.condition != nil && c.condition.Gap == GapLogin {
+	if c.condition != nil && c.condition.Gap == bmcstate.GapLogin {
 		c.partsDue = time.Now()
 	}
 }

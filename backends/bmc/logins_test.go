@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
 )
 
@@ -36,7 +37,7 @@ func TestARefusedPasswordIsSentOnceForEachAttempt(t *testing.T) {
 				c.RetryLogin()
 			}
 			for range 2 {
-				if _, err := c.Status(soon(t)); troubleOf(err) != WrongPassword {
+				if _, err := c.Status(soon(t)); troubleOf(err) != bmcstate.WrongPassword {
 					t.Errorf("%s, step %d: got %v, want a refusal", method, i, err)
 				}
 			}

@@ -12,6 +12,7 @@ import (
 	generic "github.com/bmc-toolbox/bmclib/v2/providers/redfish"
 
 	"ringside/backends/base/sanitize"
+	"ringside/backends/bmc/bmcstate"
 )
 
 // mediaSlot is a virtual CD or DVD drive.
@@ -57,7 +58,7 @@ func (d *redfish) findSlots(ctx context.Context) (slots []*mediaSlot, err error)
 			return chooseSlots(s, slots), nil
 		}
 	}
-	return nil, &reason{Trouble: Unsupported, Why: "this BMC has no virtual CD drive"}
+	return nil, &reason{Trouble: bmcstate.Unsupported, Why: "this BMC has no virtual CD drive"}
 }
 
 // chooseSlots leaves out the drives that a vendor cannot boot a URL from.

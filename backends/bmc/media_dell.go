@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"ringside/backends/base/retry"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
 )
 
@@ -36,7 +37,7 @@ func (d *redfish) findDellSetting(ctx context.Context, m manager) (bootSetting, 
 	id := path.Base(m.path)
 	for _, below := range []string{"Attributes", "Oem/Dell/DellAttributes/" + id} {
 		setting := dellAttributes{d, path.Join(m.path, below)}
-		if _, err := setting.boot(ctx); troubleOf(err) != Unsupported {
+		if _, err := setting.boot(ctx); troubleOf(err) != bmcstate.Unsupported {
 			return setting, err
 		}
 	}
@@ -62,7 +63,7 @@ func (s dellAttributes) boot(ctx context.Context) (Boot, error) {
 	}
 	name, _ := all.Attributes[dellFirstDevice].(string)
 	if name = tidy(name); name == "" {
-		return Boot{}, &reason{Trouble: Unsupported, Why: "this BMC does not report its first boot device"}
+		return Boot{}, &reason{Trouble: bmcstate.Unsupported, Why: "this BMC does not report its first boot device"}
 	}
 
 	b := Boot{Device: Device(strings.ToLower(name)), Native: name, Persistent: all.Attributes[dellBootOnce] == "Disabled", PersistentKnown: true}
@@ -110,7 +111,7 @@ func (s dellImport) awaitJob(ctx context.Context, at string) error {
 			Messages              []message
 		}
 		if _, err := s.d.get(ctx, at, &task); err != nil {
-			return &reason{Trouble: Other, Why: "cannot follow the BMC's job: " + fleet.Reason(err)}
+			return &reason{Trouble: bmcstate.Other, Why: "cannot follow the BMC's job: " + fleet.Reason(err)}
 		}
 
 		said := &httpError{messages: append(task.Messages, message{Text: task.TaskState})}
@@ -118,7 +119,7 @@ func (s dellImport) awaitJob(ctx context.Context, at string) error {
 		case strings.HasPrefix(said.text(), "No changes"): // the values were set already
 			return nil
 		case task.TaskStatus == "Critical", slices.Contains([]string{"Exception", "Killed", "Cancelled"}, task.TaskState):
-			return &reason{Trouble: Rejected, Why: "the BMC's job failed: " + said.text()}
+			return &reason{Trouble: bmcstate.Rejected, Why: "the BMC's job failed: " + said.text()}
 		case task.TaskState == "Completed":
 			return nil
 		}

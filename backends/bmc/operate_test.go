@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 
+	"ringside/backends/bmc/bmcstate"
 	lab "ringside/backends/lab/bmc"
 )
 
@@ -13,13 +14,13 @@ const fast = 50
 func TestPower(t *testing.T) {
 	t.Parallel()
 	each(t, fast, func(t *testing.T, c *Controller, b *lab.BMC) {
-		becomes(t, c, On)
+		becomes(t, c, bmcstate.On)
 		for _, row := range []struct {
-			verb Verb
-			then Power
-		}{{SoftOff, Off}, {TurnOn, On}, {ForceOff, Off}, {ForceOff, Off}, {TurnOn, On}, {TurnOn, On}, {Reset, On}, {Cycle, On}} {
+			verb bmcstate.Verb
+			then bmcstate.Power
+		}{{bmcstate.SoftOff, bmcstate.Off}, {bmcstate.TurnOn, bmcstate.On}, {bmcstate.ForceOff, bmcstate.Off}, {bmcstate.ForceOff, bmcstate.Off}, {bmcstate.TurnOn, bmcstate.On}, {bmcstate.TurnOn, bmcstate.On}, {bmcstate.Reset, bmcstate.On}, {bmcstate.Cycle, bmcstate.On}} {
 			if err := c.Switch(soon(t), row.verb); err != nil {
-				if row.verb == Cycle && b.Name() == "redfish1" && trouble(t, err).Trouble == Unsupported {
+				if row.verb == bmcstate.Cycle && b.Name() == "redfish1" && trouble(t, err).Trouble == bmcstate.Unsupported {
 					continue // not supported
 				}
 				t.Fatal(err)
@@ -32,15 +33,15 @@ func TestPower(t *testing.T) {
 // BMCs differ in how they handle these verbs on a host that is off, so we reject the verbs.
 func TestResetOfAHostThatIsOff(t *testing.T) {
 	each(t, fast, func(t *testing.T, c *Controller, b *lab.BMC) {
-		must(t, c.Switch(soon(t), ForceOff))
-		becomes(t, c, Off)
-		for _, v := range []Verb{Reset, Cycle} {
+		must(t, c.Switch(soon(t), bmcstate.ForceOff))
+		becomes(t, c, bmcstate.Off)
+		for _, v := range []bmcstate.Verb{bmcstate.Reset, bmcstate.Cycle} {
 			e := trouble(t, c.Switch(soon(t), v))
-			if e.Trouble != Rejected || e.Why != "the host is off" {
+			if e.Trouble != bmcstate.Rejected || e.Why != "the host is off" {
 				t.Errorf("%s: %+v", v, e)
 			}
 		}
-		if _, boots := b.Booted(); boots != 0 || status(t, c).Power != Off {
+		if _, boots := b.Booted(); boots != 0 || status(t, c).Power != bmcstate.Off {
 			t.Error("the host was started")
 		}
 	})
@@ -66,7 +67,7 @@ func TestBoot(t *testing.T) {
 				t.Errorf("asked for %+v, told %+v, then %+v", want, kept, again)
 			}
 		}
-		must(t, c.Switch(soon(t), Reset))
+		must(t, c.Switch(soon(t), bmcstate.Reset))
 		until(t, "it boots", func() bool { from, n := b.Booted(); return n == 1 && from == "pxe" })
 		if got, err = c.Boot(soon(t)); err != nil || got.Device != NoDevice {
 			t.Errorf("after one boot: %+v %v", got, err)
@@ -130,7 +131,7 @@ func TestEvents(t *testing.T) {
 				t.Errorf("%+v", e)
 			}
 		}
-		if all[0].Severity != Critical {
+		if all[0].Severity != bmcstate.Critical {
 			t.Errorf("the newest is the fan: %+v", all[0])
 		}
 		few, err := c.Events(soon(t), 2)
@@ -187,16 +188,16 @@ func TestFacts(t *testing.T) {
 	each(t, fast, func(t *testing.T, c *Controller, b *lab.BMC) {
 		f := status(t, c)
 		suite := map[string]int{"ipmi17": 17, "ipmi3": 3}[b.Name()]
-		if f.Host != b.Name() || f.Driver != c.host.BMC.Driver || f.Suite != suite || f.Power != On || f.Health != "" || f.Insecure != "" || !f.Changed.IsZero() || f.Was != "" {
+		if f.Host != b.Name() || f.Driver != c.host.BMC.Driver || f.Suite != suite || f.Power != bmcstate.On || f.Health != "" || f.Insecure != "" || !f.Changed.IsZero() || f.Was != "" {
 			t.Errorf("%+v", f)
 		}
 		b.Set(lab.FanFault, true)
-		if f = status(t, c); f.Health == OK || f.Health == "" {
+		if f = status(t, c); f.Health == bmcstate.OK || f.Health == "" {
 			t.Errorf("with a dead fan: %+v", f)
 		}
 		b.Cut()
-		becomes(t, c, Off)
-		if f = status(t, c); f.Was != On || f.Changed.IsZero() {
+		becomes(t, c, bmcstate.Off)
+		if f = status(t, c); f.Was != bmcstate.On || f.Changed.IsZero() {
 			t.Errorf("after the power was cut: %+v", f)
 		}
 		first := f.Changed

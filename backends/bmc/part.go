@@ -7,21 +7,22 @@ import (
 	"time"
 
 	"ringside/backends/base/lazyregexp"
+	"ringside/backends/bmc/bmcstate"
 )
 
 // Part is a piece of a host's hardware, or a sensor that watches one.
 type Part struct {
-	Kind     string `json:"kind"` // "drive", "memory", "supply"
-	Name     string `json:"name"`
-	Model    string `json:"model"`
-	Serial   string `json:"serial"`
-	Firmware string `json:"firmware"`
-	Health   Health `json:"health"`
-	Detail   string `json:"detail"` // what is wrong, if the BMC says more than Health
+	Kind     string          `json:"kind"` // "drive", "memory", "supply"
+	Name     string          `json:"name"`
+	Model    string          `json:"model"`
+	Serial   string          `json:"serial"`
+	Firmware string          `json:"firmware"`
+	Health   bmcstate.Health `json:"health"`
+	Detail   string          `json:"detail"` // what is wrong, if the BMC says more than Health
 
-	State  PartState `json:"state,omitempty"`
-	Source string    `json:"source,omitempty"` // "redfish" or "ipmi"
-	ReadAt time.Time `json:"read_at,omitzero"` // when Health was read
+	State  bmcstate.PartState `json:"state,omitempty"`
+	Source string             `json:"source,omitempty"` // "redfish" or "ipmi"
+	ReadAt time.Time          `json:"read_at,omitzero"` // when Health was read
 
 	slot         slot
 	id, listedAs string // the BMC's own ID and name for it
@@ -29,15 +30,6 @@ type Part struct {
 	assertsNone  bool   // a discrete sensor with no active state: its part is healthy, or has gone
 	offline      bool   // a drive that is out of service, whatever its health
 }
-
-// PartState says why a part's health is an earlier one.
-type PartState string
-
-// Part states; "" if the BMC has reported the part.
-const (
-	Missing PartState = "missing" // the running host no longer has it
-	Unread  PartState = "unread"
-)
 
 // slot is where a BMC lists a part. Names alone repeat: each controller may have a "Bay 1".
 type slot struct {
@@ -67,18 +59,6 @@ var physicalKinds = []string{kindDrive, kindSupply, "fan", "memory", "processor"
 
 func (p Part) isPhysical() bool { return p.slot.Occupied || slices.Contains(physicalKinds, p.Kind) }
 
-// Faulty reports whether h is Warning or Critical.
-func (h Health) Faulty() bool { return h == Warning || h == Critical }
-
-func (h Health) rank() int { return slices.Index([]Health{OK, Warning, Critical}, h) }
-
-func worse(a, b Health) Health {
-	if b.rank() > a.rank() {
-		return b
-	}
-	return a
-}
-
 func isFaulty(p Part) bool { return p.Health.Faulty() }
 
 // Label names the part in a fault.
@@ -102,8 +82,8 @@ func (p Part) listedLabel() string {
 
 // DescribeHealth leaves out readings, so that the text stays the same while the fault does.
 func (p Part) DescribeHealth() string {
-	if p.State == Missing {
-		return string(Missing)
+	if p.State == bmcstate.Missing {
+		return string(bmcstate.Missing)
 	}
 	return cmp.Or(p.Detail, string(p.Health))
 }
@@ -138,7 +118,7 @@ func (p Part) sumsUp(inner Part) bool {
 		return false
 	}
 
-	asBad := inner.Health.rank() >= p.Health.rank()
+	asBad := inner.Health.Rank() >= p.Health.Rank()
 	switch p.Kind {
 	case kindSubsystem:
 		return subsystemCovers(p.Name, inner.Kind) && inner.State == ""
@@ -151,7 +131,7 @@ func (p Part) sumsUp(inner Part) bool {
 // foldParts lists each part and each fault once, the worst first.
 func foldParts(parts []Part) (folded []Part) {
 	for i, p := range parts {
-		saysTheSame := func(earlier Part) bool { return earlier.Health.rank() >= p.Health.rank() && p.repeats(earlier) }
+		saysTheSame := func(earlier Part) bool { return earlier.Health.Rank() >= p.Health.Rank() && p.repeats(earlier) }
 		if p.Source != "" && slices.ContainsFunc(parts[:i], saysTheSame) {
 			continue
 		}
@@ -161,7 +141,7 @@ func foldParts(parts []Part) (folded []Part) {
 		folded = append(folded, p)
 	}
 
-	slices.SortStableFunc(folded, func(a, b Part) int { return max(0, b.Health.rank()) - max(0, a.Health.rank()) })
+	slices.SortStableFunc(folded, func(a, b Part) int { return max(0, b.Health.Rank()) - max(0, a.Health.Rank()) })
 	return folded
 }
 

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"ringside/backends/base/records"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
 )
 
@@ -58,7 +59,7 @@ func (c *Controller) Pinned() (string, error) {
 
 	var pin pinRecord
 	if err := records.Load(c.pinFile(), &pin); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return "", c.fail("read its pin", &reason{Trouble: BadTLS, Why: "cannot read the pin: " + tidy(err.Error()), Hint: "remove " + c.pinFile() + ", and pin the certificate again"})
+		return "", c.fail("read its pin", &reason{Trouble: bmcstate.BadTLS, Why: "cannot read the pin: " + tidy(err.Error()), Hint: "remove " + c.pinFile() + ", and pin the certificate again"})
 	}
 	return tidy(pin.Fingerprint), nil
 }
@@ -66,14 +67,14 @@ func (c *Controller) Pinned() (string, error) {
 // Pin trusts the certificate with a fingerprint from now on; "" trusts none.
 func (c *Controller) Pin(fingerprint string) error {
 	if c.stateDir == "" {
-		return c.fail("pin", &reason{Trouble: Unsupported, Why: "there is no state directory"})
+		return c.fail("pin", &reason{Trouble: bmcstate.Unsupported, Why: "there is no state directory"})
 	}
 	if err := records.Save(c.pinFile(), pinRecord{fingerprint}); err != nil {
 		return c.fail("pin", err)
 	}
-	if gap := c.loadRecord().Gap; gap == GapUnpinned || gap == GapChanged {
+	if gap := c.loadRecord().Gap; gap == bmcstate.GapUnpinned || gap == bmcstate.GapChanged {
 		_ = c.changeRecord(func(r record) record { // otherwise the next reading does it
-			r.Gap = GapOld
+			r.Gap = bmcstate.GapOld
 			r.Unread = "not read since its certificate was pinned"
 			return r
 		})
@@ -95,7 +96,7 @@ func (c *Controller) verifyCertificate(s tls.ConnectionState) error {
 	leaf := s.PeerCertificates[0]
 	pin, err := c.Pinned()
 	if err != nil {
-		return &reason{Trouble: BadTLS, Why: fleet.Reason(err)}
+		return &reason{Trouble: bmcstate.BadTLS, Why: fleet.Reason(err)}
 	}
 	if pin == fingerprint(leaf) {
 		return nil
@@ -129,7 +130,7 @@ func (c *Controller) Certificate(ctx context.Context) (Certificate, error) {
 	state, err := r.shakeHands(ctx, c.serverName())
 	if err != nil {
 		err = r.words(ctx, err, http.MethodGet)
-		if c.auto() && troubleOf(err) == Refused {
+		if c.auto() && troubleOf(err) == bmcstate.Refused {
 			return Certificate{}, nil
 		}
 		return Certificate{}, c.fail("read its certificate", err)

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"ringside/backends/bmc/bmcstate"
 )
 
 // record is what is known of each of a host's parts. A fault in it ends only when its source reads the
@@ -17,12 +19,12 @@ type record struct {
 	OffAt    time.Time           `json:"off_at,omitzero"` // when the host was last seen without power
 
 	// These describe the latest reading.
-	At       time.Time `json:"at"`
-	Power    Power     `json:"power"`
-	Settled  bool      `json:"settled"`
-	Expected []string  `json:"expected"` // the sections that the BMC has
-	Gap      Gap       `json:"gap,omitempty"`
-	Unread   string    `json:"unread,omitempty"`
+	At       time.Time      `json:"at"`
+	Power    bmcstate.Power `json:"power"`
+	Settled  bool           `json:"settled"`
+	Expected []string       `json:"expected"` // the sections that the BMC has
+	Gap      bmcstate.Gap   `json:"gap,omitempty"`
+	Unread   string         `json:"unread,omitempty"`
 }
 
 const (
@@ -35,20 +37,20 @@ const (
 // reading is what both protocols have said about a host's parts at one time.
 type reading struct {
 	at       time.Time // when it began
-	power    Power
+	power    bmcstate.Power
 	starting bool
 	parts    []Part
 	pieces   []piece
 	holes    []string // paths that are listed, but gave nothing
 	passed   []string // paths that were left to an earlier reading
-	gap      Gap
+	gap      bmcstate.Gap
 	unread   string
 }
 
-func (n *reading) lacksPower() bool { return n.power != On && n.power != Unknown }
+func (n *reading) lacksPower() bool { return n.power != bmcstate.On && n.power != bmcstate.Unknown }
 
 // explainAbsence returns the state of a part that the reading lacks, or "" if it did not look there.
-func (n *reading) explainAbsence(p Part) PartState {
+func (n *reading) explainAbsence(p Part) bmcstate.PartState {
 	i := slices.IndexFunc(n.pieces, func(x piece) bool { return x.section == p.slot.Section })
 	hides := func(hole string) bool { return isAtOrBelow(p.slot.Place, hole) || isAtOrBelow(p.slot.Holder, hole) }
 
@@ -56,13 +58,13 @@ func (n *reading) explainAbsence(p Part) PartState {
 	case i < 0, slices.Contains(n.passed, p.slot.Place):
 		return ""
 	case slices.ContainsFunc(n.holes, hides):
-		return Unread
+		return bmcstate.Unread
 	case !n.pieces[i].finished:
 		return ""
 	case n.pieces[i].flawed:
-		return Unread
+		return bmcstate.Unread
 	}
-	return Missing
+	return bmcstate.Missing
 }
 
 func isAtOrBelow(path, top string) bool {
@@ -75,7 +77,7 @@ func (r record) merge(n *reading) record {
 	if n.lacksPower() {
 		r.OffAt = n.at
 	}
-	settled := n.power == On && !n.starting && !isWithin(r.OffAt, startsFor, n.at)
+	settled := n.power == bmcstate.On && !n.starting && !isWithin(r.OffAt, startsFor, n.at)
 	successors, added := pairParts(r.Parts, n)
 
 	var parts, repaired []Part
@@ -154,30 +156,30 @@ func (n *reading) follow(was Part, now *Part, settled bool) (_ Part, stays bool)
 	case now == nil:
 		return was.lose(n.explainAbsence(was), settled)
 	case now.assertsNone && was.slot.Occupied:
-		return was.lose(Missing, settled)
+		return was.lose(bmcstate.Missing, settled)
 	}
 
 	next := *now
 	if next.assertsNone && (settled || next.slot.Watches == "") {
-		next.Health = OK
+		next.Health = bmcstate.OK
 	}
 	if isFaulty(next) { // a dead part may no longer say which it is, or that it is there
 		next.Serial = cmp.Or(next.Serial, was.Serial)
 		next.slot.Occupied = next.slot.Occupied || was.slot.Occupied
 	}
 
-	hasReturned := was.State == Missing && was.Detail == string(Missing) && next.Kind != kindSensor
+	hasReturned := was.State == bmcstate.Missing && was.Detail == string(bmcstate.Missing) && next.Kind != kindSensor
 	isReplaced := next.Serial != "" && next.Serial != was.Serial
-	isOnlySetAside := isFaulty(was) && next.offline && next.Health == OK && !isReplaced
+	isOnlySetAside := isFaulty(was) && next.offline && next.Health == bmcstate.OK && !isReplaced
 	if isOnlySetAside && !hasReturned {
-		return was.lose(Unread, settled)
+		return was.lose(bmcstate.Unread, settled)
 	}
 
 	isExcused := next.needsPower && n.lacksPower() && !isFaulty(was)
 	if next.Health != "" || was.Health == "" || hasReturned || isExcused {
 		return next, true
 	}
-	return was.lose(Unread, settled)
+	return was.lose(bmcstate.Unread, settled)
 }
 
 // findTwin returns the reading's part with p's serial number, which the BMC lists in another place, or nil.
@@ -200,35 +202,35 @@ func (r record) findTwin(p Part, n *reading) *Part {
 
 // yieldTo drops a view of a part that the reading lacks, if another view can speak for it. A fault
 // needs its own view to be gone, and not just unread.
-func (p Part) yieldTo(twin Part, state PartState) (_ Part, stays bool) {
-	if p.Detail == string(Missing) {
-		p.Health, p.Detail = OK, ""
+func (p Part) yieldTo(twin Part, state bmcstate.PartState) (_ Part, stays bool) {
+	if p.Detail == string(bmcstate.Missing) {
+		p.Health, p.Detail = bmcstate.OK, ""
 	}
 
 	isJudged := twin.Health != "" && !twin.offline
-	if p.Health == "" || isJudged && (!isFaulty(p) || state == Missing) {
+	if p.Health == "" || isJudged && (!isFaulty(p) || state == bmcstate.Missing) {
 		return twin, false
 	}
-	p.State = Unread
+	p.State = bmcstate.Unread
 	return p, true
 }
 
 // lose marks a part whose health the reading lacks. Only a settled host shows that a part has gone.
-func (p Part) lose(state PartState, settled bool) (_ Part, stays bool) {
+func (p Part) lose(state bmcstate.PartState, settled bool) (_ Part, stays bool) {
 	switch {
-	case state == "", p.State == Missing:
+	case state == "", p.State == bmcstate.Missing:
 	case !isFaulty(p) && !p.isPhysical():
 		return p, false
-	case state == Unread, !settled:
-		p.State = Unread
+	case state == bmcstate.Unread, !settled:
+		p.State = bmcstate.Unread
 	case p.Health == "" && p.Serial == "": // it may have been an empty slot
 		return p, false
 	case isFaulty(p):
-		p.State = Missing
+		p.State = bmcstate.Missing
 	default:
-		p.State = Missing
-		p.Health = Warning
-		p.Detail = string(Missing)
+		p.State = bmcstate.Missing
+		p.Health = bmcstate.Warning
+		p.Detail = string(bmcstate.Missing)
 	}
 	return p, true
 }
@@ -236,7 +238,7 @@ func (p Part) lose(state PartState, settled bool) (_ Part, stays bool) {
 // pairParts finds each recorded part in a reading, and returns the reading's other parts too. A
 // replacement or new firmware may change a slot's name or its path.
 func pairParts(recorded []Part, n *reading) (successors []*Part, added []Part) {
-	hasLeft := func(p Part) bool { return n.explainAbsence(p) == Missing }
+	hasLeft := func(p Part) bool { return n.explainAbsence(p) == bmcstate.Missing }
 	tests := []func(was, now Part) bool{
 		func(was, now Part) bool {
 			return was.slot.Place == now.slot.Place && was.Name == now.Name && was.Serial == now.Serial
@@ -287,7 +289,7 @@ func (r record) listUnconfirmed() (parts []Part) {
 		if !r.isUnconfirmed(p) {
 			continue
 		}
-		p.State = cmp.Or(p.State, Unread)
+		p.State = cmp.Or(p.State, bmcstate.Unread)
 		p.Firmware = ""
 		if !isFaulty(p) {
 			p.Health = ""
@@ -299,7 +301,7 @@ func (r record) listUnconfirmed() (parts []Part) {
 
 func (r record) countMissing() (count int) {
 	for _, p := range r.Parts {
-		if p.State == Missing {
+		if p.State == bmcstate.Missing {
 			count++
 		}
 	}

@@ -16,13 +16,14 @@ import (
 	"ringside/backends/base/ownfile"
 	"ringside/backends/base/records"
 	masking "ringside/backends/base/secrets"
+	"ringside/backends/bmc/bmcstate"
 )
 
 // A record's file has two JSON values. A poll needs only the first, which is short.
 type (
 	storedHead struct {
-		Condition *Condition `json:"condition"`
-		Judged    string     `json:"judged"`
+		Condition *bmcstate.Condition `json:"condition"`
+		Judged    string              `json:"judged"`
 	}
 	storedRecord struct {
 		record
@@ -83,7 +84,7 @@ func (c *Controller) loadRecord() record {
 	return r
 }
 
-func saveRecord(path string, r record, summary *Condition) error {
+func saveRecord(path string, r record, summary *bmcstate.Condition) error {
 	if path == "" {
 		return errors.New("there is no state directory")
 	}
@@ -94,7 +95,7 @@ func saveRecord(path string, r record, summary *Condition) error {
 
 	var text bytes.Buffer
 	encoder := json.NewEncoder(&text)
-	if err := errors.Join(encoder.Encode(storedHead{summary, summary.judged.Value()}), encoder.Encode(stored)); err != nil {
+	if err := errors.Join(encoder.Encode(storedHead{summary, summary.Judged.Value()}), encoder.Encode(stored)); err != nil {
 		return err
 	}
 	return records.Save(path, records.Text(text.String()))
@@ -154,13 +155,13 @@ func (c *Controller) recallCondition(now time.Time) {
 		return
 	}
 	c.recalled = stamp
-	head.Condition.sanitise()
-	head.Condition.judged = unique.Make(head.Judged)
+	sanitiseCondition(head.Condition)
+	head.Condition.Judged = unique.Make(head.Judged)
 
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.condition == nil || !head.Condition.Updated.Before(c.condition.Updated) {
-		c.condition = head.Condition.expire(now)
+		c.condition = expireCondition(head.Condition, now)
 	}
 }
 

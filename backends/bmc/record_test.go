@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"ringside/backends/base/records"
+	"ringside/backends/bmc/bmcstate"
 )
 
 // The model knows only the last thing that each source has said about each part.
@@ -23,7 +24,7 @@ func TestNoFaultEndsUnseenOrOutlivesItsRepair(t *testing.T) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		var machine []Part
 		for i := range 15 {
-			p := Part{Kind: physicalKinds[i%3], Name: fmt.Sprint("slot ", i), Serial: fmt.Sprint(i), Health: OK, Source: "redfish"}
+			p := Part{Kind: physicalKinds[i%3], Name: fmt.Sprint("slot ", i), Serial: fmt.Sprint(i), Health: bmcstate.OK, Source: "redfish"}
 			p.slot = slot{Section: allSections[i%5], Place: fmt.Sprint("/parts/", i)}
 			if p.slot.Section == sectionIPMI {
 				p.Source = sectionIPMI
@@ -32,7 +33,7 @@ func TestNoFaultEndsUnseenOrOutlivesItsRepair(t *testing.T) {
 		}
 
 		var r record
-		lastSaid, wasPulled := map[string]Health{}, map[string]bool{}
+		lastSaid, wasPulled := map[string]bmcstate.Health{}, map[string]bool{}
 		now := time.Unix(1e9, 0)
 		for step := range 60 {
 			now = now.Add(time.Duration(1+random.IntN(900)) * time.Second)
@@ -41,7 +42,7 @@ func TestNoFaultEndsUnseenOrOutlivesItsRepair(t *testing.T) {
 			r = r.merge(n)
 
 			for _, p := range machine {
-				wasPulled[p.Label()] = wasPulled[p.Label()] || p.State == Missing && n.power == On
+				wasPulled[p.Label()] = wasPulled[p.Label()] || p.State == bmcstate.Missing && n.power == bmcstate.On
 			}
 			for _, p := range n.parts {
 				if p.Health != "" {
@@ -50,13 +51,13 @@ func TestNoFaultEndsUnseenOrOutlivesItsRepair(t *testing.T) {
 				}
 			}
 
-			got := map[string]Fault{}
+			got := map[string]bmcstate.Fault{}
 			for _, f := range r.summarise().Failed {
 				got[f.Label] = f
 			}
 			for _, p := range machine {
 				fault, said := got[p.Label()], lastSaid[p.Label()]
-				mayBeMissing := fault.State == Missing && wasPulled[p.Label()]
+				mayBeMissing := fault.State == bmcstate.Missing && wasPulled[p.Label()]
 				if said.Faulty() && fault.Health != said || !said.Faulty() && fault.Health != "" && !mayBeMissing {
 					t.Fatalf("seed %d, step %d: %s was last read as %q; got %+v", seed, step, p.Label(), said, fault)
 				}
@@ -69,22 +70,22 @@ func changeOnePart(random *rand.Rand, machine []Part) {
 	p := &machine[random.IntN(len(machine))]
 	switch random.IntN(5) {
 	case 0:
-		p.Health = Warning
+		p.Health = bmcstate.Warning
 	case 1:
-		p.Health = Critical
+		p.Health = bmcstate.Critical
 	case 2:
-		p.State = Missing
+		p.State = bmcstate.Missing
 	case 3:
-		p.Health = OK
+		p.Health = bmcstate.OK
 	default:
 		p.State = ""
-		p.Health = OK
+		p.Health = bmcstate.OK
 		p.Serial += "+"
 	}
 }
 
 func readAtRandom(random *rand.Rand, machine []Part, now time.Time) *reading {
-	n := &reading{at: now, power: []Power{On, On, On, On, Off, TurningOn}[random.IntN(6)]}
+	n := &reading{at: now, power: []bmcstate.Power{bmcstate.On, bmcstate.On, bmcstate.On, bmcstate.On, bmcstate.Off, bmcstate.TurningOn}[random.IntN(6)]}
 	for _, section := range allSections {
 		if random.IntN(6) == 0 {
 			continue
@@ -92,11 +93,11 @@ func readAtRandom(random *rand.Rand, machine []Part, now time.Time) *reading {
 		x := piece{section: section, pass: pass{Began: now}, finished: random.IntN(4) > 0, flawed: random.IntN(6) == 0}
 		n.pieces = append(n.pieces, x)
 
-		isPartial := !x.finished || x.flawed || n.power != On
+		isPartial := !x.finished || x.flawed || n.power != bmcstate.On
 		for _, p := range machine {
 			p.ReadAt = now
 			switch accident := random.IntN(12); {
-			case p.slot.Section != section, p.State == Missing, isPartial && accident > 6:
+			case p.slot.Section != section, p.State == bmcstate.Missing, isPartial && accident > 6:
 			case accident == 0:
 				n.holes = append(n.holes, p.slot.Place)
 			case accident == 1:
@@ -119,7 +120,7 @@ func (f *fake) command(t testing.TB, dir string) *Controller {
 	return c
 }
 
-func describeHealth(f *Facts) string {
+func describeHealth(f *bmcstate.Facts) string {
 	return strings.TrimSpace(fmt.Sprintf("%s %v %s", f.Health, f.Faults, f.Parts.Gap))
 }
 
@@ -258,7 +259,7 @@ func TestOnlyUnconfirmedPartsAreForgotten(t *testing.T) {
 	})
 	parts, err := c.Inventory(soon(t))
 	must(t, err)
-	if p := parts[1]; p.State != Missing || p.Serial != "S3" {
+	if p := parts[1]; p.State != bmcstate.Missing || p.Serial != "S3" {
 		t.Errorf("got %+v, want the missing drive with its serial number", p)
 	}
 
@@ -269,12 +270,12 @@ func TestOnlyUnconfirmedPartsAreForgotten(t *testing.T) {
 }
 
 func TestSensorsThatFallSilent(t *testing.T) {
-	failed := Sensor{Health: Critical, State: "Presence detected, Failure"}
+	failed := Sensor{Health: bmcstate.Critical, State: "Presence detected, Failure"}
 	for name, c := range map[string]struct {
 		before, after Sensor
 		want          string
 	}{
-		"a fault is deasserted": {Sensor{Health: Critical, State: "Failure"}, Sensor{}, "[]"},
+		"a fault is deasserted": {Sensor{Health: bmcstate.Critical, State: "Failure"}, Sensor{}, "[]"},
 		"a supply is pulled":    {failed, Sensor{}, "[PS2: missing]"},
 		"it has no reading":     {failed, Sensor{Absent: true}, "[PS2: Failure]"},
 		"an empty bay":          {Sensor{}, Sensor{}, "[]"},
@@ -282,7 +283,7 @@ func TestSensorsThatFallSilent(t *testing.T) {
 		var r record
 		for _, s := range []Sensor{c.before, c.after} {
 			s.Name = "PS2"
-			r = r.merge(&reading{at: time.Now(), power: On, parts: []Part{sensorRecord{class: 0x6f, typ: 0x08}.part(s)}})
+			r = r.merge(&reading{at: time.Now(), power: bmcstate.On, parts: []Part{sensorRecord{class: 0x6f, typ: 0x08}.part(s)}})
 		}
 		if got := fmt.Sprint(r.summarise().Faults); got != c.want {
 			t.Errorf("%s: got %s, want %s", name, got, c.want)
@@ -295,15 +296,15 @@ func TestOnlyANewerReadingOfTheSameSourceEndsAFault(t *testing.T) {
 	for _, c := range []struct {
 		second       int64
 		source       string
-		health, want Health
-	}{{10, "ipmi", Critical, Critical}, {20, "redfish", OK, Critical}, {5, "ipmi", OK, Critical}, {30, "ipmi", OK, OK}} {
+		health, want bmcstate.Health
+	}{{10, "ipmi", bmcstate.Critical, bmcstate.Critical}, {20, "redfish", bmcstate.OK, bmcstate.Critical}, {5, "ipmi", bmcstate.OK, bmcstate.Critical}, {30, "ipmi", bmcstate.OK, bmcstate.OK}} {
 		at := time.Unix(c.second, 0)
-		r = r.merge(&reading{at: at, power: On, parts: []Part{{Kind: kindSensor, Name: "PS2", Source: c.source, Health: c.health, ReadAt: at}}})
+		r = r.merge(&reading{at: at, power: bmcstate.On, parts: []Part{{Kind: kindSensor, Name: "PS2", Source: c.source, Health: c.health, ReadAt: at}}})
 		if got := r.summarise().Health; got != c.want {
 			t.Errorf("after %+v: got %q", c, got)
 		}
 	}
-	if old := r.summarise().expire(r.At.Add(healthLasts)); old != nil {
+	if old := expireCondition(r.summarise(), r.At.Add(healthLasts)); old != nil {
 		t.Errorf("got %+v, want old health not to count", old)
 	}
 }
@@ -318,13 +319,13 @@ func TestDeadDriveOutOfServiceIsListedOnce(t *testing.T) {
 		parts, err := c.Inventory(soon(t))
 		must(t, err)
 
-		var got []Health
+		var got []bmcstate.Health
 		for _, p := range parts {
 			if p.Kind == kindDrive {
 				got = append(got, p.Health)
 			}
 		}
-		if len(got) != 1 || got[0] != Critical {
+		if len(got) != 1 || got[0] != bmcstate.Critical {
 			t.Errorf("%v: got %v, want one critical drive", drive, got)
 		}
 	}
@@ -335,7 +336,7 @@ func TestNoPartIsMissingJustAfterAReset(t *testing.T) {
 	f, dir := newServer(t), t.TempDir()
 	c := f.command(t, dir)
 	c.AddParts(soon(t), status(t, c), Whole)
-	must(t, c.Switch(soon(t), Reset))
+	must(t, c.Switch(soon(t), bmcstate.Reset))
 	f.with(func() { f.tree["/redfish/drive"] = partWith("Bay 3", "Absent", "") })
 
 	c = f.command(t, dir)
@@ -359,8 +360,8 @@ func TestASupplyIsNotNamedByItsIndex(t *testing.T) {
 		p := c.part(kindSupply)
 		p.slot.Place = "/Power#PowerSupplies"
 
-		stored := record{Parts: []Part{{Kind: kindSupply, Name: "Supply 1", Health: Critical, slot: slot{Place: p.slot.Place}}}}
-		r := stored.merge(&reading{at: time.Now(), power: On, parts: []Part{p}})
+		stored := record{Parts: []Part{{Kind: kindSupply, Name: "Supply 1", Health: bmcstate.Critical, slot: slot{Place: p.slot.Place}}}}
+		r := stored.merge(&reading{at: time.Now(), power: bmcstate.On, parts: []Part{p}})
 		if got := r.summarise().Failed; len(got) != 1 || got[0].Label != want || cmp.Or(got[0].Key, want) != "Supply 1" {
 			t.Errorf("%s: got %+v, want only %q, with its stored key", fields, got, want)
 		}

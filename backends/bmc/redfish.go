@@ -19,6 +19,7 @@ import (
 	"ringside/backends/base/network"
 	"ringside/backends/base/ownfile"
 	"ringside/backends/base/sanitize"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
 )
 
@@ -127,9 +128,9 @@ func tlsFor(t *fleet.TLS) (conf *tls.Config, insecure string, err error) {
 	roots, err := ownfile.ReadCA(t.CA)
 	switch {
 	case errors.Is(err, ownfile.ErrNoCertificate):
-		return conf, insecure, &reason{Trouble: BadTLS, Why: "no certificate found in " + sanitize.Line(t.CA), Hint: "tls.ca must be a PEM file"}
+		return conf, insecure, &reason{Trouble: bmcstate.BadTLS, Why: "no certificate found in " + sanitize.Line(t.CA), Hint: "tls.ca must be a PEM file"}
 	case err != nil:
-		return conf, insecure, &reason{Trouble: BadTLS, Why: "cannot read the CA file: " + sanitize.Line(err.Error()), Hint: "check tls.ca", Err: err}
+		return conf, insecure, &reason{Trouble: bmcstate.BadTLS, Why: "cannot read the CA file: " + sanitize.Line(err.Error()), Hint: "check tls.ca", Err: err}
 	}
 	conf.RootCAs = roots
 	return conf, insecure, nil
@@ -144,7 +145,7 @@ func pinned(fingerprints []string) func(tls.ConnectionState) error {
 				return nil
 			}
 		}
-		return &reason{Trouble: BadTLS, Why: "the BMC's certificate does not match the pinned one; its fingerprint is " + got,
+		return &reason{Trouble: bmcstate.BadTLS, Why: "the BMC's certificate does not match the pinned one; its fingerprint is " + got,
 			Hint: "if the BMC has a new certificate, update tls.fingerprint"}
 	}
 }
@@ -182,7 +183,7 @@ func (d *redfish) service(ctx context.Context) (*serviceRoot, error) {
 	}
 	switch {
 	case errors.As(err, &answer) && answer.status < 500, err == nil && !r.valid():
-		return nil, &reason{Trouble: Unsupported, Why: "the server at " + d.address + " is not a Redfish service", Hint: "check the address, or set driver: ipmi", Err: err}
+		return nil, &reason{Trouble: bmcstate.Unsupported, Why: "the server at " + d.address + " is not a Redfish service", Hint: "check the address, or set driver: ipmi", Err: err}
 	case err != nil:
 		return nil, d.words(ctx, err, http.MethodGet)
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"ringside/backends/base/sanitize"
+	"ringside/backends/bmc/bmcstate"
 )
 
 // redfishDevices lists the BootSourceOverrideTarget values for each device: the standard
@@ -52,7 +53,7 @@ func (d *redfish) boot(ctx context.Context) (Boot, error) {
 		o = next
 	}
 	if o.Target == "" && o.Enabled == "" {
-		return Boot{}, &reason{Trouble: Unsupported, Why: "this BMC does not report the boot device"}
+		return Boot{}, &reason{Trouble: bmcstate.Unsupported, Why: "this BMC does not report the boot device"}
 	}
 	b := Boot{Device: NoDevice, EFI: o.Mode == "UEFI", EFIKnown: o.Mode != "",
 		Persistent: o.Enabled == "Continuous", PersistentKnown: o.Enabled != ""}
@@ -96,7 +97,7 @@ func (d *redfish) setBoot(ctx context.Context, b Boot) error {
 		return err
 	}
 	if next.Target == "" {
-		if err = d.patchBoot(ctx, now, b); troubleOf(err) == Rejected && next.path != "" {
+		if err = d.patchBoot(ctx, now, b); troubleOf(err) == bmcstate.Rejected && next.path != "" {
 			next.bootOverride = now.bootOverride
 			if d.patchBoot(ctx, next, b) == nil {
 				d.onlyPending.Store(true)
@@ -108,7 +109,7 @@ func (d *redfish) setBoot(ctx context.Context, b Boot) error {
 	if err = d.patchBoot(ctx, next, b); err != nil || b.Device != NoDevice || !now.set() {
 		return err
 	}
-	if err = d.patchBoot(ctx, now, b); err != nil && (troubleOf(err) == Rejected || troubleOf(err) == Unsupported) {
+	if err = d.patchBoot(ctx, now, b); err != nil && (troubleOf(err) == bmcstate.Rejected || troubleOf(err) == bmcstate.Unsupported) {
 		d.onlyPending.Store(true)
 		return nil
 	}
@@ -125,7 +126,7 @@ func (d *redfish) patchBoot(ctx context.Context, now bootPlace, b Boot) error {
 	}
 	target := now.nameOf(b)
 	if target == "" && b.Device != NoDevice {
-		return &reason{Trouble: Unsupported, Why: "this BMC cannot boot its host from " + string(b.Device),
+		return &reason{Trouble: bmcstate.Unsupported, Why: "this BMC cannot boot its host from " + string(b.Device),
 			Hint: "it supports " + sanitize.Line(strings.Join(now.Allowed, ", "))}
 	}
 	if target != "" {
@@ -145,7 +146,7 @@ func (d *redfish) patchBoot(ctx context.Context, now bootPlace, b Boot) error {
 		optional = append(optional, "BootSourceOverrideTarget")
 	}
 	for _, key := range optional {
-		if _, sent := boot[key]; sent && troubleOf(err) == Rejected {
+		if _, sent := boot[key]; sent && troubleOf(err) == bmcstate.Rejected {
 			delete(boot, key)
 			err = d.change(ctx, now.path, now.etag, map[string]any{"Boot": boot})
 		}

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"net/http"
 	"slices"
+
+	"ringside/backends/bmc/bmcstate"
 )
 
 func (d *redfish) restartBMC(ctx context.Context) error {
@@ -44,7 +46,7 @@ func (d *redfish) restartBMC(ctx context.Context) error {
 		}
 		return err
 	}
-	return &reason{Trouble: Unsupported, Why: "this BMC cannot be restarted over Redfish"}
+	return &reason{Trouble: bmcstate.Unsupported, Why: "this BMC cannot be restarted over Redfish"}
 }
 
 // redfishPolicies maps policies to values of PowerRestorePolicy and of HPE's PowerAutoOn.
@@ -61,7 +63,7 @@ func (d *redfish) policy(ctx context.Context) (Policy, error) {
 	return NotTold, errNoPolicy
 }
 
-var errNoPolicy = &reason{Trouble: Unsupported, Why: "this BMC has no power restore policy", Hint: "some vendors provide it as a BIOS setting"}
+var errNoPolicy = &reason{Trouble: bmcstate.Unsupported, Why: "this BMC has no power restore policy", Hint: "some vendors provide it as a BIOS setting"}
 
 func policyOf(s *computerSystem) Policy {
 	for p, names := range redfishPolicies {

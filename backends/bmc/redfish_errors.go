@@ -14,6 +14,7 @@ import (
 
 	"ringside/backends/base/bound"
 	"ringside/backends/base/sanitize"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet/advice"
 )
 
@@ -104,24 +105,24 @@ func (e *httpError) needsLicence() bool {
 func refusal(e *httpError) error {
 	switch {
 	case e != nil && e.full():
-		return &reason{Trouble: SessionsFull, Why: "all BMC sessions are in use", Hint: "close other consoles, or wait for their sessions to expire", Err: e}
+		return &reason{Trouble: bmcstate.SessionsFull, Why: "all BMC sessions are in use", Hint: "close other consoles, or wait for their sessions to expire", Err: e}
 	case e != nil && e.status == http.StatusForbidden:
-		return &reason{Trouble: WrongPassword, Why: "the account is not allowed to log in: " + e.text(), Hint: "check the credential and its role", Err: e}
+		return &reason{Trouble: bmcstate.WrongPassword, Why: "the account is not allowed to log in: " + e.text(), Hint: "check the credential and its role", Err: e}
 	}
-	return &reason{Trouble: WrongPassword, Why: "the BMC rejected the user name or password", Hint: "check the credential"}
+	return &reason{Trouble: bmcstate.WrongPassword, Why: "the BMC rejected the user name or password", Hint: "check the credential"}
 }
 
 // statuses explains the HTTP statuses that mean the same for every request.
 var statuses = map[int]reason{
-	http.StatusUnauthorized:       {Trouble: WrongPassword, Why: "the BMC rejected the session it just created", Hint: "check the credential"},
-	http.StatusForbidden:          {Trouble: WrongPassword, Why: "the account lacks permission", Hint: "use a more privileged account"},
-	http.StatusNotFound:           {Trouble: Unsupported, Why: "not found on this BMC"},
-	http.StatusMethodNotAllowed:   {Trouble: Unsupported, Why: "read-only on this BMC"},
-	http.StatusNotImplemented:     {Trouble: Unsupported, Why: "not supported by this BMC"},
-	http.StatusTooManyRequests:    {Trouble: Booting, Why: "the BMC is rate limiting requests"},
-	http.StatusServiceUnavailable: {Trouble: Booting, Why: "the BMC is temporarily unavailable"},
-	http.StatusBadGateway:         {Trouble: Booting, Why: "the BMC's services are starting"},
-	http.StatusGatewayTimeout:     {Trouble: Booting, Why: "the BMC's services are starting"},
+	http.StatusUnauthorized:       {Trouble: bmcstate.WrongPassword, Why: "the BMC rejected the session it just created", Hint: "check the credential"},
+	http.StatusForbidden:          {Trouble: bmcstate.WrongPassword, Why: "the account lacks permission", Hint: "use a more privileged account"},
+	http.StatusNotFound:           {Trouble: bmcstate.Unsupported, Why: "not found on this BMC"},
+	http.StatusMethodNotAllowed:   {Trouble: bmcstate.Unsupported, Why: "read-only on this BMC"},
+	http.StatusNotImplemented:     {Trouble: bmcstate.Unsupported, Why: "not supported by this BMC"},
+	http.StatusTooManyRequests:    {Trouble: bmcstate.Booting, Why: "the BMC is rate limiting requests"},
+	http.StatusServiceUnavailable: {Trouble: bmcstate.Booting, Why: "the BMC is temporarily unavailable"},
+	http.StatusBadGateway:         {Trouble: bmcstate.Booting, Why: "the BMC's services are starting"},
+	http.StatusGatewayTimeout:     {Trouble: bmcstate.Booting, Why: "the BMC's services are starting"},
 }
 
 // words explains a failed request. method matters because a write may have taken effect even
@@ -148,21 +149,21 @@ func (d *redfish) words(ctx context.Context, err error, method string) error {
 			}
 			return &row
 		}
-		return &reason{Trouble: Rejected, Why: "the BMC refused: " + e.text(), Err: err}
+		return &reason{Trouble: bmcstate.Rejected, Why: "the BMC refused: " + e.text(), Err: err}
 	case ctx.Err() != nil && changes(method):
 		return interrupted(ctx)
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case bound.Of(err) != nil && !changes(method):
-		return &reason{Trouble: Rejected, Why: bound.Of(err).Error(), Hint: "check that it is a BMC", Err: err}
+		return &reason{Trouble: bmcstate.Rejected, Why: bound.Of(err).Error(), Hint: "check that it is a BMC", Err: err}
 	case errors.As(err, &shown):
 		return d.mistrust(shown)
 	case errors.As(err, &record), strings.Contains(err.Error(), "server gave HTTP response to HTTPS client"):
-		return &reason{Trouble: BadTLS, Why: d.address + " does not speak TLS", Hint: "check the port, or set plain: true", Err: err}
+		return &reason{Trouble: bmcstate.BadTLS, Why: d.address + " does not speak TLS", Hint: "check the port, or set plain: true", Err: err}
 	case strings.Contains(err.Error(), "protocol version"):
-		return &reason{Trouble: BadTLS, Why: d.address + " supports only TLS 1.1 or older, which is insecure", Hint: "update the BMC's firmware, or set driver: ipmi", Err: err}
+		return &reason{Trouble: bmcstate.BadTLS, Why: d.address + " supports only TLS 1.1 or older, which is insecure", Hint: "update the BMC's firmware, or set driver: ipmi", Err: err}
 	case strings.Contains(err.Error(), "tls:"):
-		return &reason{Trouble: BadTLS, Why: "TLS error with " + d.address + ": " + lastWords(err), Hint: "update the BMC's firmware, or set driver: ipmi", Err: err}
+		return &reason{Trouble: bmcstate.BadTLS, Why: "TLS error with " + d.address + ": " + lastWords(err), Hint: "update the BMC's firmware, or set driver: ipmi", Err: err}
 	}
 	if r := badName(d.address, err); r != nil {
 		return r
@@ -175,7 +176,7 @@ func (d *redfish) words(ctx context.Context, err error, method string) error {
 func (d *redfish) mistrust(err *tls.CertificateVerificationError) error {
 	var name x509.HostnameError
 	var invalid x509.CertificateInvalidError
-	r := &reason{Trouble: BadTLS, Err: err}
+	r := &reason{Trouble: bmcstate.BadTLS, Err: err}
 	of, pin := "the certificate of "+d.address, ""
 	if len(err.UnverifiedCertificates) > 0 {
 		pin = "pin this certificate with tls.fingerprint: " + fingerprint(err.UnverifiedCertificates[0])
@@ -205,10 +206,10 @@ func changes(method string) bool { return method == http.MethodPost || method ==
 
 // lost explains a failed or broken connection.
 func (d *redfish) lost(err error, method string) error {
-	silent := &reason{Trouble: Silent, Why: "no answer from " + d.address, Hint: "check the BMC and the network", Err: err}
+	silent := &reason{Trouble: bmcstate.Silent, Why: "no answer from " + d.address, Hint: "check the BMC and the network", Err: err}
 	switch {
 	case refused(err):
-		return &reason{Trouble: Refused, Why: "TCP port " + d.address + " is closed", Hint: "check that Redfish is enabled on the BMC", Err: err}
+		return &reason{Trouble: bmcstate.Refused, Why: "TCP port " + d.address + " is closed", Hint: "check that Redfish is enabled on the BMC", Err: err}
 	case errors.Is(err, syscall.ENETUNREACH), errors.Is(err, syscall.EHOSTUNREACH):
 		silent.Why, silent.Hint = "no route to "+d.address, "check the network"
 	case changes(method) && !strings.Contains(err.Error(), "dial "):

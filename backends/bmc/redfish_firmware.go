@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"ringside/backends/base/lazyregexp"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
 )
 
@@ -46,7 +47,7 @@ func (w *walk) listFirmware(ctx context.Context) ([]Part, error) {
 	own.expansion = w.expansion
 	own.follow(ctx, own.fetch(ctx, root.Updates.ID), slot{}, []branch{{"FirmwareInventory", kindFirmware, nil}})
 	if err = cmp.Or(own.failed, own.unread); err != nil {
-		err = &reason{Trouble: Unsupported, Why: "the list of firmware was not read: " + fleet.Reason(err), Err: &SkippedError{GapFirmware}}
+		err = &reason{Trouble: bmcstate.Unsupported, Why: "the list of firmware was not read: " + fleet.Reason(err), Err: &SkippedError{bmcstate.GapFirmware}}
 	}
 	return nameFirmware(own.parts), err
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"ringside/backends/base/sanitize"
+	"ringside/backends/bmc/bmcstate"
 )
 
 func (d *redfish) info(ctx context.Context) (Info, error) {
@@ -68,7 +69,7 @@ func (d *redfish) members(ctx context.Context, links []link, all link) ([]string
 // entries per page.
 const maxPages = 400
 
-var errEndless = &reason{Trouble: Other, Why: "the list is incomplete: the BMC keeps returning more pages"}
+var errEndless = &reason{Trouble: bmcstate.Other, Why: "the list is incomplete: the BMC keeps returning more pages"}
 
 // rest adds the members on a collection's remaining pages.
 func (d *redfish) rest(ctx context.Context, c *collection) error {
@@ -123,7 +124,7 @@ func (d *redfish) identify(ctx context.Context, on bool) error {
 			return d.setLight(ctx, p, c.ETag, c.Location != nil, on)
 		}
 	}
-	return &reason{Trouble: Unsupported, Why: "this BMC has no identify light"}
+	return &reason{Trouble: bmcstate.Unsupported, Why: "this BMC has no identify light"}
 }
 
 func (d *redfish) setLight(ctx context.Context, path, etag string, location, on bool) error {
@@ -132,7 +133,7 @@ func (d *redfish) setLight(ctx context.Context, path, etag string, location, on 
 		body = map[string]any{"LocationIndicatorActive": on}
 	}
 	err := d.change(ctx, path, etag, body)
-	if !location && on && troubleOf(err) == Rejected {
+	if !location && on && troubleOf(err) == bmcstate.Rejected {
 		err = d.change(ctx, path, etag, map[string]any{"IndicatorLED": "Lit"})
 	}
 	return err

@@ -12,6 +12,7 @@ import (
 
 	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/sanitize"
+	"ringside/backends/bmc/bmcstate"
 )
 
 // hardwareLogs lists the names of hardware event logs, best first: Dell, Lenovo, Cisco and
@@ -68,7 +69,7 @@ func (d *redfish) events(ctx context.Context, most int) (out []Event, err error)
 	return out, err
 }
 
-var errNoLog = &reason{Trouble: Unsupported, Why: "this BMC has no event log"}
+var errNoLog = &reason{Trouble: bmcstate.Unsupported, Why: "this BMC has no event log"}
 
 // logService is a Redfish LogService resource.
 type logService struct {
@@ -159,7 +160,7 @@ func (d *redfish) logs(ctx context.Context, services []link) ([]string, error) {
 	return out, nil
 }
 
-var errLostEntry = &reason{Trouble: Other, Why: "the BMC lists an event that cannot be read"}
+var errLostEntry = &reason{Trouble: bmcstate.Other, Why: "the BMC lists an event that cannot be read"}
 
 // entries pages through a log and returns the inline entries, plus links to the rest. It
 // stops early if the log is ordered newest first.

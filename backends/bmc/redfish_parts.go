@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"ringside/backends/base/sanitize"
+	"ringside/backends/bmc/bmcstate"
 )
 
 // component is any Redfish resource that describes hardware. Its fields are named as in DSP2046.
@@ -79,7 +80,7 @@ func isHealthyLoneDrive(storage json.RawMessage) bool {
 	}
 
 	controller := s.StorageControllers[0].part("controller")
-	return s.judge("storage") == OK && controller.Health == OK && isSerial(controller.Serial)
+	return s.judge("storage") == bmcstate.OK && controller.Health == bmcstate.OK && isSerial(controller.Serial)
 }
 
 var chassisBranches = []branch{
@@ -109,7 +110,7 @@ func (c component) hasOwnPath() bool { return c.Path != "" && !strings.Contains(
 func (c component) isFitted() bool { return c.Status.State != "Absent" && c.Present != "No" }
 
 // judge returns "" for what is not in use, such as the sensor of an empty slot.
-func (c component) judge(kind string) Health {
+func (c component) judge(kind string) bmcstate.Health {
 	isDisabled := c.Status.State == "Disabled"
 	hasReading := cmp.Or(c.Reading, c.ReadingCelsius, c.ReadingVolts) != nil
 
@@ -117,9 +118,9 @@ func (c component) judge(kind string) Health {
 	case kind == kindSensor && (isDisabled || !hasReading), kind == "redundancy" && isDisabled:
 		return ""
 	case kind == "storage":
-		return worse(healthOf(c.Status.Health), healthOf(c.Status.Rollup))
+		return bmcstate.Worse(healthOf(c.Status.Health), healthOf(c.Status.Rollup))
 	case kind == "battery" && c.Condition != "":
-		return map[string]Health{"Ok": OK, "Degraded": Warning, "Failed": Critical}[c.Condition]
+		return map[string]bmcstate.Health{"Ok": bmcstate.OK, "Degraded": bmcstate.Warning, "Failed": bmcstate.Critical}[c.Condition]
 	}
 	return healthOf(c.Status.Health)
 }
@@ -172,9 +173,9 @@ func (c component) part(kind string) Part {
 
 	switch {
 	case c.FailurePredicted:
-		p.Health, p.Detail = worse(p.Health, Warning), "failure predicted"
-	case kind == kindDrive && p.Health == Warning && c.isRebuilding():
-		p.Detail = rebuilding
+		p.Health, p.Detail = bmcstate.Worse(p.Health, bmcstate.Warning), "failure predicted"
+	case kind == kindDrive && p.Health == bmcstate.Warning && c.isRebuilding():
+		p.Detail = bmcstate.Rebuilding
 	case c.PhysicalSecurity.IntrusionSensor == "HardwareIntrusion" && isFaulty(p):
 		p.Detail = "intrusion"
 	case isFaulty(p) && len(c.Status.Conditions) > 0:
@@ -247,10 +248,10 @@ func listSubsystems(system json.RawMessage) (parts []Part) {
 		return nil
 	}
 
-	health := map[string]Health{}
+	health := map[string]bmcstate.Health{}
 	for key, value := range s.OEM.Dell.DellSystem {
 		if name, isRollup := strings.CutSuffix(key, "RollupStatus"); isRollup && name != "SystemHealth" && name != "Licensing" {
-			health[name] = map[string]Health{"OK": OK, "Degraded": Warning, "Error": Critical}[fmt.Sprint(value)]
+			health[name] = map[string]bmcstate.Health{"OK": bmcstate.OK, "Degraded": bmcstate.Warning, "Error": bmcstate.Critical}[fmt.Sprint(value)]
 		}
 	}
 	for name, of := range s.OEM.HPE.AggregateHealthStatus {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"ringside/backends/base/sanitize"
+	"ringside/backends/bmc/bmcstate"
 )
 
 // system reads the host's system resource, locating it on the first call.
@@ -21,7 +22,7 @@ func (d *redfish) system(ctx context.Context) (*computerSystem, error) {
 	var s computerSystem
 	a, err := d.get(ctx, path, &s)
 	if err != nil {
-		if troubleOf(err) == Unsupported { // the system's path has changed
+		if troubleOf(err) == bmcstate.Unsupported { // the system's path has changed
 			d.known.Lock()
 			d.self = ""
 			d.known.Unlock()
@@ -66,7 +67,7 @@ func (d *redfish) systemPath(ctx context.Context) (string, error) {
 		return "", err
 	}
 	if root.Systems.ID == "" {
-		return "", &reason{Trouble: Unsupported, Why: "this service has no systems: it is not a host's BMC"}
+		return "", &reason{Trouble: bmcstate.Unsupported, Why: "this service has no systems: it is not a host's BMC"}
 	}
 	if _, err := d.get(ctx, root.Systems.ID, &systems); err != nil {
 		return "", err
@@ -105,13 +106,13 @@ func (d *redfish) pickSystem(ctx context.Context, paths []string) ([]string, err
 	}
 	switch {
 	case len(ids) == 0:
-		return nil, &reason{Trouble: Booting, Why: "the BMC lists no systems", Hint: "common while a BMC is starting"}
+		return nil, &reason{Trouble: bmcstate.Booting, Why: "the BMC lists no systems", Hint: "common while a BMC is starting"}
 	case d.wanted != "":
-		return nil, &reason{Trouble: Other, Why: "the BMC has no system " + d.wanted, Hint: "set bmc.system to one of: " + strings.Join(ids, ", ")}
+		return nil, &reason{Trouble: bmcstate.Other, Why: "the BMC has no system " + d.wanted, Hint: "set bmc.system to one of: " + strings.Join(ids, ", ")}
 	case len(physical) == 1:
 		return physical, nil
 	}
-	return nil, &reason{Trouble: Other, Why: "the BMC manages several systems", Hint: "set bmc.system to one of: " + strings.Join(ids, ", ")}
+	return nil, &reason{Trouble: bmcstate.Other, Why: "the BMC manages several systems", Hint: "set bmc.system to one of: " + strings.Join(ids, ", ")}
 }
 
 func (d *redfish) rootOf(ctx context.Context) (*serviceRoot, error) {
@@ -124,25 +125,25 @@ func (d *redfish) rootOf(ctx context.Context) (*serviceRoot, error) {
 
 // powerStates maps PowerState values. Anything else is Unknown: "Paused", for example, is
 // neither on nor off.
-var powerStates = map[string]Power{"On": On, "Off": Off, "PoweringOn": TurningOn, "PoweringOff": TurningOff}
+var powerStates = map[string]bmcstate.Power{"On": bmcstate.On, "Off": bmcstate.Off, "PoweringOn": bmcstate.TurningOn, "PoweringOff": bmcstate.TurningOff}
 
-func powerOf(state string) Power {
+func powerOf(state string) bmcstate.Power {
 	if p, ok := powerStates[state]; ok {
 		return p
 	}
-	return Unknown
+	return bmcstate.Unknown
 }
 
-func healthOf(s string) Health {
-	return map[string]Health{"OK": OK, "Warning": Warning, "Critical": Critical}[s]
+func healthOf(s string) bmcstate.Health {
+	return map[string]bmcstate.Health{"OK": bmcstate.OK, "Warning": bmcstate.Warning, "Critical": bmcstate.Critical}[s]
 }
 
-func (d *redfish) status(ctx context.Context) (*Facts, error) {
+func (d *redfish) status(ctx context.Context) (*bmcstate.Facts, error) {
 	s, err := d.system(ctx)
 	if err != nil {
 		return nil, err
 	}
-	f := &Facts{Driver: d.name(), Insecure: d.insecure, Power: powerOf(s.PowerState), Health: healthOf(s.Status.Rollup)}
+	f := &bmcstate.Facts{Driver: d.name(), Insecure: d.insecure, Power: powerOf(s.PowerState), Health: healthOf(s.Status.Rollup)}
 	if f.Health == "" {
 		f.Health = healthOf(s.Status.Health)
 	}
@@ -155,11 +156,11 @@ func (d *redfish) status(ctx context.Context) (*Facts, error) {
 		of    statusOf
 		words string
 	}{{s.Processors.Status, "processor"}, {s.Memory.Status, "memory"}} {
-		if h := healthOf(part.of.Health); h == Warning || h == Critical {
+		if h := healthOf(part.of.Health); h == bmcstate.Warning || h == bmcstate.Critical {
 			f.Faults = append(f.Faults, part.words+" "+string(h))
 		}
 	}
-	f.inSelfTest = s.isInSelfTest()
+	f.InSelfTest = s.isInSelfTest()
 	f.Lights = s.Location != nil || s.Indicator != "" && s.Indicator != "Unknown"
 	f.Identify = s.Location != nil && *s.Location || s.Indicator == "Lit" || s.Indicator == "Blinking"
 	return f, nil
@@ -168,49 +169,49 @@ func (d *redfish) status(ctx context.Context) (*Facts, error) {
 // resetTypes lists the reset types for each verb, best first (DSP2046, Resource.ResetType).
 // Vendors support different ones. Only exact equivalents are listed: FullPowerCycle, for
 // example, also takes down the BMC.
-var resetTypes = map[Verb][]string{
-	TurnOn:   {"On", "ForceOn"},
-	SoftOff:  {"GracefulShutdown", "PushPowerButton"}, // HPE iLO 4 and old Dell BMCs support only the power button
-	ForceOff: {"ForceOff"},
-	Cycle:    {"PowerCycle", "ForcePowerCycle"}, // Huawei uses the second
-	Reset:    {"ForceRestart"},
-	Restart:  {"GracefulRestart"},
+var resetTypes = map[bmcstate.Verb][]string{
+	bmcstate.TurnOn:   {"On", "ForceOn"},
+	bmcstate.SoftOff:  {"GracefulShutdown", "PushPowerButton"}, // HPE iLO 4 and old Dell BMCs support only the power button
+	bmcstate.ForceOff: {"ForceOff"},
+	bmcstate.Cycle:    {"PowerCycle", "ForcePowerCycle"}, // Huawei uses the second
+	bmcstate.Reset:    {"ForceRestart"},
+	bmcstate.Restart:  {"GracefulRestart"},
 }
 
 // resetType picks one of the allowed types; nil means that the BMC does not list them. It
 // uses the power button only if the host is known to be on, since otherwise the button
 // would turn the host on.
-func resetType(v Verb, allowed []string, now Power) (string, error) {
+func resetType(v bmcstate.Verb, allowed []string, now bmcstate.Power) (string, error) {
 	if allowed == nil {
 		return resetTypes[v][0], nil
 	}
 	for _, t := range resetTypes[v] {
-		if slices.Contains(allowed, t) && (t != "PushPowerButton" || now == On) {
+		if slices.Contains(allowed, t) && (t != "PushPowerButton" || now == bmcstate.On) {
 			return t, nil
 		}
 	}
-	return "", &reason{Trouble: Unsupported, Why: "this BMC does not support " + string(v), Hint: "it supports " + sanitize.Line(strings.Join(allowed, ", "))}
+	return "", &reason{Trouble: bmcstate.Unsupported, Why: "this BMC does not support " + string(v), Hint: "it supports " + sanitize.Line(strings.Join(allowed, ", "))}
 }
 
-func (d *redfish) offers(ctx context.Context) (offer func(Verb) bool, told bool, err error) {
+func (d *redfish) offers(ctx context.Context) (offer func(bmcstate.Verb) bool, told bool, err error) {
 	s, err := d.lately(ctx)
 	if err != nil {
 		return nil, false, err
 	}
 	allowed, err := d.allowed(ctx, s)
-	return func(v Verb) bool {
-		_, err := resetType(v, allowed, On)
+	return func(v bmcstate.Verb) bool {
+		_, err := resetType(v, allowed, bmcstate.On)
 		return err == nil
 	}, allowed != nil, err
 }
 
-func (d *redfish) power(ctx context.Context, v Verb) error {
+func (d *redfish) power(ctx context.Context, v bmcstate.Verb) error {
 	s, err := d.system(ctx) // also verifies the session and connection
 	if err != nil {
 		return err
 	}
 	now := powerOf(s.PowerState)
-	if now == Off && needsPower[v] {
+	if now == bmcstate.Off && needsPower[v] {
 		return errHostOff
 	}
 	allowed, err := d.allowed(ctx, s)
@@ -224,7 +225,7 @@ func (d *redfish) power(ctx context.Context, v Verb) error {
 	_, err = d.ask(ctx, request{method: http.MethodPost, path: s.Actions.Reset.Target, body: map[string]string{"ResetType": t}}, nil)
 	var refused *httpError
 	if allowed == nil && errors.As(err, &refused) && refused.status == http.StatusBadRequest {
-		return &reason{Trouble: Unsupported, Why: "this BMC does not support " + string(v) + ": " + refused.text(), Err: err}
+		return &reason{Trouble: bmcstate.Unsupported, Why: "this BMC does not support " + string(v) + ": " + refused.text(), Err: err}
 	}
 	return err
 }
@@ -236,7 +237,7 @@ func (d *redfish) allowed(ctx context.Context, s *computerSystem) ([]string, err
 	reset := s.Actions.Reset
 	switch {
 	case reset.Target == "":
-		return nil, &reason{Trouble: Unsupported, Why: "this BMC cannot switch power"}
+		return nil, &reason{Trouble: bmcstate.Unsupported, Why: "this BMC cannot switch power"}
 	case reset.Allowed != nil || reset.Info == "":
 		return reset.Allowed, nil
 	}

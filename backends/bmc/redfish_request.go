@@ -15,6 +15,7 @@ import (
 
 	"ringside/backends/base/bound"
 	"ringside/backends/base/sanitize"
+	"ringside/backends/bmc/bmcstate"
 )
 
 // maxBody limits response size, well above the largest useful response.
@@ -67,7 +68,7 @@ func (d *redfish) part(ctx context.Context, path string, out any) (found bool, e
 // spoilt reports whether err affects only the requested resource.
 func spoilt(err error) bool {
 	var refused *httpError
-	return errors.As(err, &refused) && refused.status != http.StatusUnauthorized && troubleOf(err) != Booting || troubleOf(err) == Rejected
+	return errors.As(err, &refused) && refused.status != http.StatusUnauthorized && troubleOf(err) != bmcstate.Booting || troubleOf(err) == bmcstate.Rejected
 }
 
 // ask sends one request under d.turn, logging in if needed, and decodes the response into
@@ -237,11 +238,11 @@ func (d *redfish) send(ctx context.Context, r request, out any) (answer, error) 
 			return a, nil
 		}
 		if err := decode(text, out); err != nil {
-			return a, &reason{Trouble: Rejected, Why: "the BMC's response to " + sanitize.Line(to) + " is not valid Redfish", Err: err}
+			return a, &reason{Trouble: bmcstate.Rejected, Why: "the BMC's response to " + sanitize.Line(to) + " is not valid Redfish", Err: err}
 		}
 		return a, nil
 	}
-	return answer{}, &reason{Trouble: Rejected, Why: "too many redirects from the BMC for " + sanitize.Line(r.path)}
+	return answer{}, &reason{Trouble: bmcstate.Rejected, Why: "too many redirects from the BMC for " + sanitize.Line(r.path)}
 }
 
 // moved returns the path of a redirect. The host is ignored, because the request carries the
@@ -256,7 +257,7 @@ func (d *redfish) moved(from, to string) (string, error) {
 		next, err = local(u.String())
 	}
 	if err != nil || next == from {
-		return "", &reason{Trouble: Rejected, Why: "the BMC redirects to " + sanitize.Line(to) + ", which is not the configured address",
+		return "", &reason{Trouble: bmcstate.Rejected, Why: "the BMC redirects to " + sanitize.Line(to) + ", which is not the configured address",
 			Hint: "if that is the BMC, set bmc.address to it"}
 	}
 	return next, nil
@@ -355,14 +356,14 @@ func precondition(err error) bool {
 func local(link string) (string, error) {
 	u, err := url.Parse(link)
 	if err != nil {
-		return "", &reason{Trouble: Rejected, Why: "the BMC returned an invalid link"}
+		return "", &reason{Trouble: bmcstate.Rejected, Why: "the BMC returned an invalid link"}
 	}
 	u.Scheme, u.Host, u.User, u.Fragment = "", "", nil, ""
 	if link == "" {
 		return "", nil
 	}
 	if !strings.HasPrefix(u.Path, "/") || path.Clean(u.Path) != strings.TrimSuffix(u.Path, "/") && u.Path != "/" {
-		return "", &reason{Trouble: Rejected, Why: "the BMC returned a broken link: " + sanitize.Line(link)}
+		return "", &reason{Trouble: bmcstate.Rejected, Why: "the BMC returned a broken link: " + sanitize.Line(link)}
 	}
 	return u.RequestURI(), nil
 }

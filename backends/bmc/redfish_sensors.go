@@ -10,6 +10,7 @@ import (
 
 	"ringside/backends/base/human"
 	"ringside/backends/base/sanitize"
+	"ringside/backends/bmc/bmcstate"
 )
 
 // maxSensors limits how many sensors are fetched individually.
@@ -55,11 +56,11 @@ func (d *redfish) sensors(ctx context.Context) (out []Sensor, err error) {
 	})
 	switch {
 	case err == nil && !offered:
-		return nil, &reason{Trouble: Unsupported, Why: "this BMC reports no sensors"}
+		return nil, &reason{Trouble: bmcstate.Unsupported, Why: "this BMC reports no sensors"}
 	case err == nil && len(out) == 0:
-		return nil, &reason{Trouble: Unsupported, Why: "this BMC lists sensors but returns none of them"}
+		return nil, &reason{Trouble: bmcstate.Unsupported, Why: "this BMC lists sensors but returns none of them"}
 	case err != nil && len(out) > 0 && errors.Is(ctx.Err(), context.DeadlineExceeded):
-		err = &reason{Trouble: Other, Why: fmt.Sprintf("the BMC is slow: timed out after reading %s", human.Count(len(out), "sensor")), Err: err}
+		err = &reason{Trouble: bmcstate.Other, Why: fmt.Sprintf("the BMC is slow: timed out after reading %s", human.Count(len(out), "sensor")), Err: err}
 	}
 	return out, err
 }
@@ -157,7 +158,7 @@ func (r redfishReading) sensor(kind, unit string, value *float64) Sensor {
 		s.Absent = true
 		return s
 	}
-	s.Value, s.Health = *value, Health(s.State)
+	s.Value, s.Health = *value, bmcstate.Health(s.State)
 	return s
 }
 
@@ -220,7 +221,7 @@ func (d *redfish) sensorCollection(ctx context.Context, path string, out []Senso
 		}
 	}
 	if len(c.Members) > maxSensors {
-		return out, &reason{Trouble: Other, Why: fmt.Sprintf("the list is incomplete: only %d of a chassis's %d sensors were read", maxSensors, len(c.Members))}
+		return out, &reason{Trouble: bmcstate.Other, Why: fmt.Sprintf("the list is incomplete: only %d of a chassis's %d sensors were read", maxSensors, len(c.Members))}
 	}
 	return out, nil
 }

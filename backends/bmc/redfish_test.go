@@ -10,19 +10,20 @@ import (
 	"time"
 
 	"ringside/backends/base/sanitize"
+	"ringside/backends/bmc/bmcstate"
 )
 
 func TestRedfishPowerState(t *testing.T) {
 	f := newFake(t, false)
 	c := f.controller(t)
-	for state, want := range map[any]Power{"On": On, "Off": Off, "PoweringOn": TurningOn, "PoweringOff": TurningOff, "Paused": Unknown, nil: Unknown, "": Unknown} {
+	for state, want := range map[any]bmcstate.Power{"On": bmcstate.On, "Off": bmcstate.Off, "PoweringOn": bmcstate.TurningOn, "PoweringOff": bmcstate.TurningOff, "Paused": bmcstate.Unknown, nil: bmcstate.Unknown, "": bmcstate.Unknown} {
 		f.system(object{"PowerState": state})
 		if got := status(t, c).Power; got != want {
 			t.Errorf("%v: %s", state, got)
 		}
 	}
 	f.with(func() { delete(f.tree[fakeSystem].(object), "PowerState") })
-	if got := status(t, c).Power; got != Unknown {
+	if got := status(t, c).Power; got != bmcstate.Unknown {
 		t.Errorf("no state: %s", got)
 	}
 	// An unknown state does not count as a change.
@@ -41,27 +42,27 @@ func TestRedfishPowerState(t *testing.T) {
 func TestResetTypes(t *testing.T) {
 	for make, row := range map[string]struct {
 		offers string
-		want   map[Verb]string
+		want   map[bmcstate.Verb]string
 	}{
-		"Dell iDRAC 9":   {"On ForceOff ForceRestart GracefulRestart GracefulShutdown PushPowerButton Nmi PowerCycle", map[Verb]string{TurnOn: "On", SoftOff: "GracefulShutdown", ForceOff: "ForceOff", Cycle: "PowerCycle", Reset: "ForceRestart"}},
-		"Dell iDRAC 8":   {"On ForceOff GracefulRestart GracefulShutdown PushPowerButton Nmi", map[Verb]string{TurnOn: "On", SoftOff: "GracefulShutdown", ForceOff: "ForceOff", Cycle: "", Reset: ""}},
-		"HPE iLO 4":      {"On ForceOff ForceRestart Nmi PushPowerButton", map[Verb]string{TurnOn: "On", SoftOff: "PushPowerButton", ForceOff: "ForceOff", Cycle: "", Reset: "ForceRestart"}},
-		"HPE iLO 5":      {"On ForceOff GracefulShutdown ForceRestart Nmi PushPowerButton GracefulRestart", map[Verb]string{TurnOn: "On", SoftOff: "GracefulShutdown", ForceOff: "ForceOff", Cycle: "", Reset: "ForceRestart"}},
-		"Supermicro X11": {"On ForceOff GracefulShutdown GracefulRestart ForceRestart Nmi ForceOn", map[Verb]string{TurnOn: "On", SoftOff: "GracefulShutdown", ForceOff: "ForceOff", Cycle: "", Reset: "ForceRestart"}},
-		"OpenBMC":        {"ForceOff ForceOn ForceRestart GracefulRestart GracefulShutdown PowerCycle Nmi", map[Verb]string{TurnOn: "ForceOn", SoftOff: "GracefulShutdown", ForceOff: "ForceOff", Cycle: "PowerCycle", Reset: "ForceRestart"}},
-		"chassis power":  {"On ForceOff FullPowerCycle", map[Verb]string{TurnOn: "On", SoftOff: "", ForceOff: "ForceOff", Cycle: "", Reset: ""}},
+		"Dell iDRAC 9":   {"On ForceOff ForceRestart GracefulRestart GracefulShutdown PushPowerButton Nmi PowerCycle", map[bmcstate.Verb]string{bmcstate.TurnOn: "On", bmcstate.SoftOff: "GracefulShutdown", bmcstate.ForceOff: "ForceOff", bmcstate.Cycle: "PowerCycle", bmcstate.Reset: "ForceRestart"}},
+		"Dell iDRAC 8":   {"On ForceOff GracefulRestart GracefulShutdown PushPowerButton Nmi", map[bmcstate.Verb]string{bmcstate.TurnOn: "On", bmcstate.SoftOff: "GracefulShutdown", bmcstate.ForceOff: "ForceOff", bmcstate.Cycle: "", bmcstate.Reset: ""}},
+		"HPE iLO 4":      {"On ForceOff ForceRestart Nmi PushPowerButton", map[bmcstate.Verb]string{bmcstate.TurnOn: "On", bmcstate.SoftOff: "PushPowerButton", bmcstate.ForceOff: "ForceOff", bmcstate.Cycle: "", bmcstate.Reset: "ForceRestart"}},
+		"HPE iLO 5":      {"On ForceOff GracefulShutdown ForceRestart Nmi PushPowerButton GracefulRestart", map[bmcstate.Verb]string{bmcstate.TurnOn: "On", bmcstate.SoftOff: "GracefulShutdown", bmcstate.ForceOff: "ForceOff", bmcstate.Cycle: "", bmcstate.Reset: "ForceRestart"}},
+		"Supermicro X11": {"On ForceOff GracefulShutdown GracefulRestart ForceRestart Nmi ForceOn", map[bmcstate.Verb]string{bmcstate.TurnOn: "On", bmcstate.SoftOff: "GracefulShutdown", bmcstate.ForceOff: "ForceOff", bmcstate.Cycle: "", bmcstate.Reset: "ForceRestart"}},
+		"OpenBMC":        {"ForceOff ForceOn ForceRestart GracefulRestart GracefulShutdown PowerCycle Nmi", map[bmcstate.Verb]string{bmcstate.TurnOn: "ForceOn", bmcstate.SoftOff: "GracefulShutdown", bmcstate.ForceOff: "ForceOff", bmcstate.Cycle: "PowerCycle", bmcstate.Reset: "ForceRestart"}},
+		"chassis power":  {"On ForceOff FullPowerCycle", map[bmcstate.Verb]string{bmcstate.TurnOn: "On", bmcstate.SoftOff: "", bmcstate.ForceOff: "ForceOff", bmcstate.Cycle: "", bmcstate.Reset: ""}},
 	} {
 		for v, want := range row.want {
-			got, err := resetType(v, strings.Fields(row.offers), On)
-			if got != want || (err != nil) != (want == "") || err != nil && troubleOf(err) != Unsupported {
+			got, err := resetType(v, strings.Fields(row.offers), bmcstate.On)
+			if got != want || (err != nil) != (want == "") || err != nil && troubleOf(err) != bmcstate.Unsupported {
 				t.Errorf("%s, %s: %q %v", make, v, got, err)
 			}
 		}
 	}
-	if got, err := resetType(SoftOff, []string{"PushPowerButton"}, Unknown); err == nil {
+	if got, err := resetType(bmcstate.SoftOff, []string{"PushPowerButton"}, bmcstate.Unknown); err == nil {
 		t.Errorf("the button of a host that may be off is pressed: %q", got)
 	}
-	if got, err := resetType(Cycle, nil, On); got != "PowerCycle" || err != nil {
+	if got, err := resetType(bmcstate.Cycle, nil, bmcstate.On); got != "PowerCycle" || err != nil {
 		t.Errorf("a BMC that does not say what it offers: %q %v", got, err)
 	}
 }
@@ -77,11 +78,11 @@ func TestRedfishSystems(t *testing.T) {
 	}
 	two("Physical", "Physical")
 	_, err := f.controller(t).Status(soon(t))
-	if e := trouble(t, err); e.Trouble != Other || e.Hint != "set bmc.system to one of: 1, Node2" {
+	if e := trouble(t, err); e.Trouble != bmcstate.Other || e.Hint != "set bmc.system to one of: 1, Node2" {
 		t.Errorf("%+v", e)
 	}
 	f.host.BMC.System = "Node2"
-	if got := status(t, f.controller(t)).Power; got != Off {
+	if got := status(t, f.controller(t)).Power; got != bmcstate.Off {
 		t.Errorf("Node2 is %s", got)
 	}
 	f.host.BMC.System = "Node3"
@@ -91,12 +92,12 @@ func TestRedfishSystems(t *testing.T) {
 	}
 	f.host.BMC.System = ""
 	two("Virtual", "Physical")
-	if got := status(t, f.controller(t)).Power; got != Off {
+	if got := status(t, f.controller(t)).Power; got != bmcstate.Off {
 		t.Errorf("the only physical one is %s", got)
 	}
 	f.with(func() { f.tree["/redfish/v1/Systems"] = object{"Members": []any{}} })
 	_, err = f.controller(t).Status(soon(t))
-	if e := trouble(t, err); e.Trouble != Booting {
+	if e := trouble(t, err); e.Trouble != bmcstate.Booting {
 		t.Errorf("%+v", e)
 	}
 }
@@ -115,7 +116,7 @@ func TestNoPasswordForStrangers(t *testing.T) {
 			}
 		})
 		_, err := f.controller(t).Status(soon(t))
-		if e := trouble(t, err); e.Trouble != Unsupported && e.Trouble != Rejected {
+		if e := trouble(t, err); e.Trouble != bmcstate.Unsupported && e.Trouble != bmcstate.Rejected {
 			t.Errorf("%s: %+v", name, e)
 		}
 		if got := f.seen(""); len(got) > 2 || strings.Contains(strings.Join(got, ""), "secret") { // with and without a slash
@@ -131,7 +132,7 @@ func TestRedfishSessions(t *testing.T) {
 	f.expire()
 	status(t, c) // logs in again
 	f.expire()
-	must(t, c.Switch(soon(t), ForceOff))
+	must(t, c.Switch(soon(t), bmcstate.ForceOff))
 	if n := len(f.seen("POST " + fakeSystem + "/Reset")); n != 1 {
 		t.Errorf("the reset was sent %d times", n)
 	}
@@ -158,12 +159,12 @@ func TestRedfishWithoutSessions(t *testing.T) {
 		}
 	})
 	c := f.controller(t)
-	if got := status(t, c); got.Power != On || got.Insecure != "plain HTTP: neither encrypted nor authenticated" {
+	if got := status(t, c); got.Power != bmcstate.On || got.Insecure != "plain HTTP: neither encrypted nor authenticated" {
 		t.Errorf("%+v", got)
 	}
 	wrong := opened(t, New(f.host, account(t, "admin", "other")))
 	_, err := wrong.Status(soon(t))
-	if e := trouble(t, err); e.Trouble != WrongPassword {
+	if e := trouble(t, err); e.Trouble != bmcstate.WrongPassword {
 		t.Errorf("%+v", e)
 	}
 }
@@ -181,8 +182,8 @@ func TestRedfishLostAnswer(t *testing.T) {
 	})
 	c := f.controller(t)
 	status(t, c)
-	e := trouble(t, c.Switch(soon(t), Reset))
-	if e.Trouble != Silent || !strings.Contains(e.Why, "the command may still have run") {
+	e := trouble(t, c.Switch(soon(t), bmcstate.Reset))
+	if e.Trouble != bmcstate.Silent || !strings.Contains(e.Why, "the command may still have run") {
 		t.Errorf("%+v", e)
 	}
 	if got := f.seen("POST " + fakeSystem); len(got) != 1 || !strings.HasSuffix(got[0], `{"ResetType":"ForceRestart"}`) {
@@ -247,7 +248,7 @@ func TestRedfishBadAnswers(t *testing.T) {
 	} {
 		f.with(func() { f.tree[fakeSystem] = body })
 		_, err := c.Status(soon(t))
-		if e := trouble(t, err); e.Trouble != Rejected {
+		if e := trouble(t, err); e.Trouble != bmcstate.Rejected {
 			t.Errorf("%s: %+v", name, e)
 		}
 	}
@@ -258,7 +259,7 @@ func TestRedfishBadAnswers(t *testing.T) {
 		}
 	})
 	_, err := c.Status(soon(t))
-	if e := trouble(t, err); e.Trouble != Rejected || e.Why != "the BMC refused: bad thing" {
+	if e := trouble(t, err); e.Trouble != bmcstate.Rejected || e.Why != "the BMC refused: bad thing" {
 		t.Errorf("%+v", e)
 	}
 }
@@ -381,7 +382,7 @@ func TestRedfishLogs(t *testing.T) {
 	}
 	f := newFake(t, false)
 	_, err := f.controller(t).Events(soon(t), 10)
-	if e := trouble(t, err); e.Trouble != Unsupported {
+	if e := trouble(t, err); e.Trouble != bmcstate.Unsupported {
 		t.Errorf("no log: %+v", e)
 	}
 }
@@ -398,7 +399,7 @@ func TestRedfishSensorsThatAreAbsent(t *testing.T) {
 	got, err := f.controller(t).Sensors(soon(t))
 	must(t, err)
 	want := []Sensor{
-		{Name: "CPU 2", Kind: "temperature", Unit: "C", Absent: true}, {Name: "CPU 1", Kind: "temperature", Value: 41.5, Unit: "C", State: "warning", Health: Warning},
+		{Name: "CPU 2", Kind: "temperature", Unit: "C", Absent: true}, {Name: "CPU 1", Kind: "temperature", Value: 41.5, Unit: "C", State: "warning", Health: bmcstate.Warning},
 		{Name: "Fan 1", Kind: "fan", Value: 45, Unit: "%"}, {Name: "Fan 2", Kind: "fan", Unit: "RPM", Absent: true}, {Name: "draw", Kind: "power", Value: 312, Unit: "W"},
 	}
 	if !slices.Equal(got, want) {

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"ringside/backends/bmc/bmcstate"
 )
 
 // maxResources stops the walk of a tree that never ends.
@@ -147,7 +149,7 @@ func (w *walk) fetch(ctx context.Context, path string) (text json.RawMessage) {
 	}
 
 	_, err := w.d.get(ctx, path, &text)
-	if troubleOf(err) != Unsupported { // many BMCs link to what they do not have
+	if troubleOf(err) != bmcstate.Unsupported { // many BMCs link to what they do not have
 		w.noteError(err)
 	}
 	if text == nil && w.failed == nil {

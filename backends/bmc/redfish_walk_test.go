@@ -9,6 +9,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"ringside/backends/bmc/bmcstate"
 )
 
 // shape has the numbers of a server's parts.
@@ -234,7 +236,7 @@ func BenchmarkHealth(b *testing.B) {
 				c, began := f.command(b, b.TempDir()), time.Now()
 				facts := status(b, c)
 				untilPower += time.Since(began)
-				if facts = c.AddParts(soon(b), facts, Whole); facts.Health != OK {
+				if facts = c.AddParts(soon(b), facts, Whole); facts.Health != bmcstate.OK {
 					b.Fatalf("got %s, want ok", describeHealth(facts))
 				}
 				must(b, c.Close(soon(b)))

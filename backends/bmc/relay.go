@@ -11,6 +11,7 @@ import (
 
 	"ringside/backends/base/sanitize"
 	masking "ringside/backends/base/secrets"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
 )
 
@@ -19,9 +20,9 @@ const RelayLasts = 45 * time.Second
 
 // relayed is a reading on its way to other processes.
 type relayed struct {
-	Facts   *Facts  `json:"facts,omitempty"`
-	Trouble Trouble `json:"trouble,omitempty"`
-	Why     string  `json:"why,omitempty"`
+	Facts   *bmcstate.Facts  `json:"facts,omitempty"`
+	Trouble bmcstate.Trouble `json:"trouble,omitempty"`
+	Why     string           `json:"why,omitempty"`
 }
 
 // RelayName names the BMC's readings among processes, whose configurations may differ.
@@ -34,8 +35,8 @@ func (c *Controller) RelayName() string {
 func Pack(facts any, err error) (string, bool) {
 	var r relayed
 	if err == nil {
-		r.Facts, _ = facts.(*Facts)
-	} else if r.Trouble, r.Why = troubleOf(err), masking.Mask(fleet.Reason(err)); r.Trouble == NoSecret || r.Trouble == WrongPassword || r.Trouble == BadTLS {
+		r.Facts, _ = facts.(*bmcstate.Facts)
+	} else if r.Trouble, r.Why = troubleOf(err), masking.Mask(fleet.Reason(err)); r.Trouble == bmcstate.NoSecret || r.Trouble == bmcstate.WrongPassword || r.Trouble == bmcstate.BadTLS {
 		return "", false
 	}
 	text, bad := json.Marshal(r)
@@ -55,22 +56,22 @@ func (c *Controller) Relay(text string, at time.Time) error {
 	c.SparePolls(at.Add(RelayLasts))
 	f := r.Facts
 	if f == nil {
-		c.pass(fleet.Reading{Source: c.Name(), At: at, Err: &fleet.Error{Where: "bmc " + c.host.Name, Op: "read power", Trouble: Trouble(sanitize.Line(string(r.Trouble))), Why: sanitize.Line(r.Why)}})
+		c.pass(fleet.Reading{Source: c.Name(), At: at, Err: &fleet.Error{Where: "bmc " + c.host.Name, Op: "read power", Trouble: bmcstate.Trouble(sanitize.Line(string(r.Trouble))), Why: sanitize.Line(r.Why)}})
 		return nil
 	}
 	f.Host, f.Driver, f.Insecure = c.host.Name, sanitize.Line(f.Driver), sanitize.Line(f.Insecure)
-	f.Power, f.Was, f.Health = Power(sanitize.Line(string(f.Power))), Power(sanitize.Line(string(f.Was))), Health(sanitize.Line(string(f.Health)))
-	f.Summary = Health(sanitize.Line(string(f.Summary)))
+	f.Power, f.Was, f.Health = bmcstate.Power(sanitize.Line(string(f.Power))), bmcstate.Power(sanitize.Line(string(f.Was))), bmcstate.Health(sanitize.Line(string(f.Health)))
+	f.Summary = bmcstate.Health(sanitize.Line(string(f.Summary)))
 	for i, fault := range f.Faults {
 		f.Faults[i] = sanitize.Line(fault)
 	}
 	if f.Parts != nil {
-		f.Parts.sanitise()
+		sanitiseCondition(f.Parts)
 	}
 
 	c.mu.Lock()
 	c.condition = cmp.Or(f.Parts, c.condition)
-	if f.Power != Unknown && !at.Before(c.changed) { // so that our own polls continue its history
+	if f.Power != bmcstate.Unknown && !at.Before(c.changed) { // so that our own polls continue its history
 		c.known, c.was, c.changed, c.watts = f.Power, f.Was, f.Changed, f.Watts
 	}
 	c.mu.Unlock()

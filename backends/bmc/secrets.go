@@ -7,6 +7,7 @@ import (
 
 	"ringside/backends/base/safe"
 	"ringside/backends/base/sanitize"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
 )
 
@@ -36,7 +37,7 @@ func newSecrets() *secrets { return &secrets{held: map[string]*secret{}} }
 // callers.
 func (s *secrets) get(ctx context.Context, c fleet.Credential) (string, error) {
 	if c.Name == "" {
-		return "", &reason{Trouble: NoSecret, Why: "no credential configured for this BMC", Hint: "add credential: under the host's bmc:"}
+		return "", &reason{Trouble: bmcstate.NoSecret, Why: "no credential configured for this BMC", Hint: "add credential: under the host's bmc:"}
 	}
 	s.mu.Lock()
 	e := s.held[c.Name]
@@ -52,7 +53,7 @@ func (s *secrets) get(ctx context.Context, c fleet.Credential) (string, error) {
 		return "", ctx.Err()
 	}
 	if e.err != nil {
-		return "", &reason{Trouble: NoSecret, Why: sanitize.Line(e.err.Error()), Err: e.err}
+		return "", &reason{Trouble: bmcstate.NoSecret, Why: sanitize.Line(e.err.Error()), Err: e.err}
 	}
 	return e.value, nil
 }

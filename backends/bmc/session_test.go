@@ -11,6 +11,7 @@ import (
 
 	"github.com/bougou/go-ipmi/pkg/client"
 
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
 	lab "ringside/backends/lab/bmc"
 )
@@ -81,7 +82,7 @@ func TestTurns(t *testing.T) {
 				case 1:
 					_, err = c.Events(soon(t), 5)
 				case 2:
-					err = c.Switch(soon(t), TurnOn)
+					err = c.Switch(soon(t), bmcstate.TurnOn)
 				default:
 					_, err = c.Status(soon(t))
 				}
@@ -123,8 +124,8 @@ func TestLostDatagrams(t *testing.T) {
 	}
 	waits(c, ipmiWait)
 	began := time.Now()
-	e := trouble(t, c.Switch(soon(t), Reset))
-	if e.Trouble != Silent || !strings.Contains(e.Why, "the command may still have run") {
+	e := trouble(t, c.Switch(soon(t), bmcstate.Reset))
+	if e.Trouble != bmcstate.Silent || !strings.Contains(e.Why, "the command may still have run") {
 		t.Errorf("%+v", e)
 	}
 	r.set(nil, nil)
@@ -176,7 +177,7 @@ func TestForgottenSession(t *testing.T) {
 		b.Set(lab.SessionsFull, true) // ends our session
 		b.Set(lab.SessionsFull, false)
 		sessionWaits(c, brief)
-		must(t, c.Switch(soon(t), ForceOff))
+		must(t, c.Switch(soon(t), bmcstate.ForceOff))
 		until(t, "off", func() bool { return b.Power() == "Off" })
 		if n := b.Counters(); n.Open != 1 || n.Opened != 2 {
 			t.Errorf("%+v", n)
@@ -193,7 +194,7 @@ func TestUnreadableAnswer(t *testing.T) {
 		"error": func(context.Context, *client.Client) error { return errors.New("unpack failed") },
 		"panic": func(context.Context, *client.Client) error { var p []byte; _ = p[3]; return nil },
 	} {
-		if err := d.read(soon(t), f); troubleOf(err) != Rejected {
+		if err := d.read(soon(t), f); troubleOf(err) != bmcstate.Rejected {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"ringside/backends/base/bound"
 	"ringside/backends/base/safe"
 	"ringside/backends/base/sanitize"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
 )
 
@@ -84,13 +85,13 @@ const grace = 50 * time.Millisecond
 // number of concurrent reads. Sweep calls the "each" callback once per host, serially, as
 // responses arrive. Dead BMCs do not hold up the others. Sweep returns when all hosts have
 // been read or ctx is done; either way, the callback is called for every host.
-func (s *Set) Sweep(ctx context.Context, hosts []string, parallel int, each func(host string, f *Facts, err error)) {
+func (s *Set) Sweep(ctx context.Context, hosts []string, parallel int, each func(host string, f *bmcstate.Facts, err error)) {
 	var (
 		mu    sync.Mutex
 		wg    safe.Group
 		lanes = make(chan struct{}, max(parallel, 1))
 	)
-	tell := func(host string, f *Facts, err error) {
+	tell := func(host string, f *bmcstate.Facts, err error) {
 		mu.Lock()
 		defer mu.Unlock()
 		each(host, f, err)
@@ -112,7 +113,7 @@ func (s *Set) Sweep(ctx context.Context, hosts []string, parallel int, each func
 
 // pick returns the controllers of hosts in order, with recently silent ones last. It
 // reports hosts without a BMC through the tell callback.
-func (s *Set) pick(hosts []string, tell func(string, *Facts, error)) []*Controller {
+func (s *Set) pick(hosts []string, tell func(string, *bmcstate.Facts, error)) []*Controller {
 	all := s.controllers
 	if hosts != nil {
 		all = make([]*Controller, 0, len(hosts))
@@ -121,7 +122,7 @@ func (s *Set) pick(hosts []string, tell func(string, *Facts, error)) []*Controll
 				all = append(all, c)
 				continue
 			}
-			tell(h, nil, &fleet.Error{Where: "bmc " + sanitize.Line(h), Op: "read power", Trouble: Other, Why: "no BMC is configured for it", Hint: "add bmc: to the host"})
+			tell(h, nil, &fleet.Error{Where: "bmc " + sanitize.Line(h), Op: "read power", Trouble: bmcstate.Other, Why: "no BMC is configured for it", Hint: "add bmc: to the host"})
 		}
 	}
 	var answer, silent []*Controller

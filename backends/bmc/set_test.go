@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
 	lab "ringside/backends/lab/bmc"
 )
@@ -38,19 +39,19 @@ func TestSweep(t *testing.T) {
 	l := start(t, 1, hosts...)
 	l.Host("sw007").Cut()
 	l.Host("sw009").Set(lab.Refused, true)
-	seen := map[string]Power{}
-	l.Sweep(soon(t), nil, 8, func(host string, f *Facts, err error) { // one call at a time
+	seen := map[string]bmcstate.Power{}
+	l.Sweep(soon(t), nil, 8, func(host string, f *bmcstate.Facts, err error) { // one call at a time
 		if err != nil {
-			seen[host] = Power(trouble(t, err).Trouble)
+			seen[host] = bmcstate.Power(trouble(t, err).Trouble)
 			return
 		}
 		seen[host] = f.Power
 	})
-	if len(seen) != 20 || seen["sw007"] != Off || seen["sw009"] != "refused" || seen["sw001"] != On || seen["sw020"] != On {
+	if len(seen) != 20 || seen["sw007"] != bmcstate.Off || seen["sw009"] != "refused" || seen["sw001"] != bmcstate.On || seen["sw020"] != bmcstate.On {
 		t.Errorf("%v", seen)
 	}
 	var some []string
-	l.Sweep(soon(t), []string{"sw002", "nobody", "sw003"}, 0, func(host string, f *Facts, err error) { some = append(some, host) })
+	l.Sweep(soon(t), []string{"sw002", "nobody", "sw003"}, 0, func(host string, f *bmcstate.Facts, err error) { some = append(some, host) })
 	slices.Sort(some)
 	if !slices.Equal(some, []string{"nobody", "sw002", "sw003"}) {
 		t.Errorf("%v", some)
@@ -58,7 +59,7 @@ func TestSweep(t *testing.T) {
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
 	n := 0
-	l.Sweep(ctx, nil, 4, func(_ string, _ *Facts, err error) {
+	l.Sweep(ctx, nil, 4, func(_ string, _ *bmcstate.Facts, err error) {
 		if err != nil {
 			n++
 		}
@@ -75,20 +76,20 @@ func TestSilentOnesDoNotHoldUp(t *testing.T) {
 	for _, c := range l.Set.All() {
 		patient(c)
 	}
-	l.Sweep(soon(t), nil, 8, func(_ string, _ *Facts, err error) { must(t, err) })
+	l.Sweep(soon(t), nil, 8, func(_ string, _ *bmcstate.Facts, err error) { must(t, err) })
 	for i, b := range l.BMCs.All() {
 		b.Set(lab.Silent, i%3 == 0)
 	}
 	ctx, cancel := context.WithCancel(soon(t))
 	defer cancel()
 	answers, silent := 0, 0
-	l.Sweep(ctx, nil, 8, func(host string, f *Facts, err error) {
+	l.Sweep(ctx, nil, 8, func(host string, f *bmcstate.Facts, err error) {
 		switch {
 		case err != nil:
 			if silent++; answers < 40 {
 				t.Errorf("%s is given up after %d answers: %v", host, answers, err)
 			}
-		case f.Power != On:
+		case f.Power != bmcstate.On:
 			t.Errorf("%+v", f)
 		default:
 			if answers++; answers == 40 {
@@ -112,7 +113,7 @@ func TestSecretCommandRunsOnce(t *testing.T) {
 	cred.Password = fleet.Secret{Command: []string{"sh", "-c", fmt.Sprintf("echo run >>%s; sleep 0.1; cat %s", log, write(t, password))}}
 	s := NewSet(&fleet.Fleet{Hosts: l.Hosts(), Credentials: map[string]fleet.Credential{lab.Credential: cred}})
 	defer s.Close()
-	s.Sweep(soon(t), nil, 40, func(_ string, _ *Facts, err error) { must(t, err) })
+	s.Sweep(soon(t), nil, 40, func(_ string, _ *bmcstate.Facts, err error) { must(t, err) })
 	if b, _ := os.ReadFile(log); strings.Count(string(b), "run") != 1 {
 		t.Errorf("it ran %d times", strings.Count(string(b), "run"))
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/bougou/go-ipmi/pkg/types"
 
 	"ringside/backends/base/sanitize"
+	"ringside/backends/bmc/bmcstate"
 )
 
 // Start is what a BMC reports about its host's last boot. Comparing the values before and
@@ -68,7 +69,7 @@ func (d *ipmi) start(ctx context.Context) (Start, error) {
 	const initiated, most = types.SensorType(0x1d), 8
 	last, _, err := d.entry(ctx, lastEntry)
 	if err != nil {
-		if t := troubleOf(err); t == Silent || t == Refused {
+		if t := troubleOf(err); t == bmcstate.Silent || t == bmcstate.Refused {
 			return Start{}, err
 		}
 		return Start{}, nil // the log is missing or empty

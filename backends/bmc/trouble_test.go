@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
 	lab "ringside/backends/lab/bmc"
 )
@@ -17,14 +18,14 @@ func TestTroubles(t *testing.T) {
 	t.Parallel()
 	for _, row := range []struct {
 		fault      lab.Fault
-		ipmi, http Trouble
+		ipmi, http bmcstate.Trouble
 	}{
-		{lab.Silent, Silent, Silent},
-		{lab.Refused, Refused, Refused},
-		{lab.WrongPassword, WrongPassword, WrongPassword},
-		{lab.SessionsFull, SessionsFull, SessionsFull},
-		{lab.Starting, Booting, Booting},
-		{lab.UnknownCA, "", BadTLS},
+		{lab.Silent, bmcstate.Silent, bmcstate.Silent},
+		{lab.Refused, bmcstate.Refused, bmcstate.Refused},
+		{lab.WrongPassword, bmcstate.WrongPassword, bmcstate.WrongPassword},
+		{lab.SessionsFull, bmcstate.SessionsFull, bmcstate.SessionsFull},
+		{lab.Starting, bmcstate.Booting, bmcstate.Booting},
+		{lab.UnknownCA, "", bmcstate.BadTLS},
 	} {
 		for _, k := range []lab.Spec{{Name: "ipmi", Protocol: lab.IPMI}, {Name: "redfish", Protocol: lab.Redfish}} {
 			want := row.ipmi
@@ -46,13 +47,13 @@ func TestTroubles(t *testing.T) {
 						status(t, c)
 					}
 					b.Set(row.fault, true)
-					if want != Booting { // a booting BMC keeps the session and responds
+					if want != bmcstate.Booting { // a booting BMC keeps the session and responds
 						sessionWaits(c, brief)
 					}
-					if want == Silent {
+					if want == bmcstate.Silent {
 						waits(c, brief)
 					}
-					var f *Facts
+					var f *bmcstate.Facts
 					var err error
 					until(t, "the trouble is "+string(want), func() bool { f, err = c.Status(soon(t)); return troubleOf(err) == want })
 					e := trouble(t, err)
@@ -123,7 +124,7 @@ func TestSlots(t *testing.T) {
 			others = append(others, o)
 		}
 		_, err := c.Status(soon(t))
-		if e := trouble(t, err); e.Trouble != SessionsFull {
+		if e := trouble(t, err); e.Trouble != bmcstate.SessionsFull {
 			t.Fatalf("%+v", e)
 		}
 		for _, o := range others {
@@ -145,7 +146,7 @@ func TestSecretThatCannotBeRead(t *testing.T) {
 		} {
 			c := opened(t, New(h, cred))
 			_, err := c.Status(soon(t))
-			if e := trouble(t, err); e.Trouble != NoSecret || !strings.Contains(e.Why, why) {
+			if e := trouble(t, err); e.Trouble != bmcstate.NoSecret || !strings.Contains(e.Why, why) {
 				t.Errorf("%+v", e)
 			}
 		}
@@ -156,14 +157,14 @@ func TestPasswordTooLongForIPMI(t *testing.T) {
 	c, b := one(t, fast, lab.Spec{})
 	*c.cred = account(t, "oncall", "123456789012345678901")
 	_, err := c.Status(soon(t))
-	if e := trouble(t, err); e.Trouble != NoSecret || !strings.Contains(e.Why, "limit of 20 bytes") || b.Counters().Datagrams != 0 {
+	if e := trouble(t, err); e.Trouble != bmcstate.NoSecret || !strings.Contains(e.Why, "limit of 20 bytes") || b.Counters().Datagrams != 0 {
 		t.Errorf("%+v", e)
 	}
 }
 
 func TestCertificates(t *testing.T) {
 	c, _ := one(t, fast, lab.Spec{Protocol: lab.Redfish})
-	with := func(tls *fleet.TLS) (*Facts, error) {
+	with := func(tls *fleet.TLS) (*bmcstate.Facts, error) {
 		h := *c.host
 		m := *h.BMC
 		m.TLS = tls
@@ -180,7 +181,7 @@ func TestCertificates(t *testing.T) {
 		"no PEM":             {&fleet.TLS{CA: write(t, "nothing")}, "no certificate found in"},
 	} {
 		_, err := with(row.tls)
-		if e := trouble(t, err); e.Trouble != BadTLS || !strings.Contains(e.Why, row.why) {
+		if e := trouble(t, err); e.Trouble != bmcstate.BadTLS || !strings.Contains(e.Why, row.why) {
 			t.Errorf("%s: %+v", name, e)
 		}
 	}
@@ -210,12 +211,12 @@ func TestPrivilege(t *testing.T) {
 	if c.host.BMC.Privilege != "operator" {
 		t.Fatalf("%+v", c.host.BMC)
 	}
-	must(t, c.Switch(soon(t), ForceOff))
+	must(t, c.Switch(soon(t), bmcstate.ForceOff))
 	until(t, "off", func() bool { return b.Power() == "Off" })
 	h, m := *c.host, *c.host.BMC
 	m.Privilege, h.BMC = "administrator", &m
 	_, err := opened(t, New(h, *c.cred)).Status(soon(t))
-	if e := trouble(t, err); e.Trouble != WrongPassword || !strings.Contains(e.Hint, "bmc.privilege") {
+	if e := trouble(t, err); e.Trouble != bmcstate.WrongPassword || !strings.Contains(e.Hint, "bmc.privilege") {
 		t.Errorf("%+v", e)
 	}
 }
@@ -243,7 +244,7 @@ func TestCipherSuites(t *testing.T) {
 			c = opened(t, New(h, *c.cred))
 			f, err := c.Status(soon(t))
 			if row.want == 0 {
-				if e := trouble(t, err); e.Trouble != Unsupported || !strings.Contains(e.Why, "cipher suite 17") {
+				if e := trouble(t, err); e.Trouble != bmcstate.Unsupported || !strings.Contains(e.Why, "cipher suite 17") {
 					t.Errorf("%+v", e)
 				}
 				return
@@ -279,11 +280,11 @@ func TestAuto(t *testing.T) {
 			}
 			b.Set(lab.Refused, true)
 			_, err := c.Status(soon(t))
-			if e := trouble(t, err); e.Trouble != Refused {
+			if e := trouble(t, err); e.Trouble != bmcstate.Refused {
 				t.Errorf("%+v", e)
 			}
 			_, err = c.Status(soon(t))
-			if e := trouble(t, err); e.Trouble != Refused || !strings.Contains(e.Why, "neither IPMI nor Redfish") {
+			if e := trouble(t, err); e.Trouble != bmcstate.Refused || !strings.Contains(e.Why, "neither IPMI nor Redfish") {
 				t.Errorf("%+v", e)
 			}
 			b.Set(lab.Refused, false)
@@ -297,7 +298,7 @@ func TestCancel(t *testing.T) {
 	t.Parallel()
 	calls := map[string]func(context.Context, *Controller) error{
 		"status": func(ctx context.Context, c *Controller) error { _, err := c.Status(ctx); return err },
-		"switch": func(ctx context.Context, c *Controller) error { return c.Switch(ctx, Reset) },
+		"switch": func(ctx context.Context, c *Controller) error { return c.Switch(ctx, bmcstate.Reset) },
 		"boot": func(ctx context.Context, c *Controller) error {
 			_, err := c.SetBoot(ctx, Boot{Device: PXE})
 			return err

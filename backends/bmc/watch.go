@@ -9,6 +9,7 @@ import (
 	"ringside/backends/base/bound"
 	"ringside/backends/base/retry"
 	"ringside/backends/base/safe"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
 )
 
@@ -25,17 +26,17 @@ const (
 )
 
 // backoffs holds the retry delays for each kind of failure.
-var backoffs = map[Trouble]retry.Backoff{
-	Silent:        {Min: 10 * time.Second, Max: 3 * time.Minute},
-	Refused:       {Min: 10 * time.Second, Max: 2 * time.Minute},
-	WrongPassword: {Min: 30 * time.Second, Max: 2 * time.Minute}, // only looks for a new secret; see loginGate
-	SessionsFull:  {Min: time.Minute, Max: 5 * time.Minute},      // sessions take a minute or more to expire
-	NoSecret:      {Min: 30 * time.Second, Max: 5 * time.Minute},
-	BadTLS:        {Min: time.Minute, Max: 10 * time.Minute},
-	Booting:       {Min: 5 * time.Second, Max: 30 * time.Second},
-	Unsupported:   {Min: time.Minute, Max: 10 * time.Minute},
-	Rejected:      {Min: 10 * time.Second, Max: 2 * time.Minute},
-	Other:         {Min: 10 * time.Second, Max: 2 * time.Minute},
+var backoffs = map[bmcstate.Trouble]retry.Backoff{
+	bmcstate.Silent:        {Min: 10 * time.Second, Max: 3 * time.Minute},
+	bmcstate.Refused:       {Min: 10 * time.Second, Max: 2 * time.Minute},
+	bmcstate.WrongPassword: {Min: 30 * time.Second, Max: 2 * time.Minute}, // only looks for a new secret; see loginGate
+	bmcstate.SessionsFull:  {Min: time.Minute, Max: 5 * time.Minute},      // sessions take a minute or more to expire
+	bmcstate.NoSecret:      {Min: 30 * time.Second, Max: 5 * time.Minute},
+	bmcstate.BadTLS:        {Min: time.Minute, Max: 10 * time.Minute},
+	bmcstate.Booting:       {Min: 5 * time.Second, Max: 30 * time.Second},
+	bmcstate.Unsupported:   {Min: time.Minute, Max: 10 * time.Minute},
+	bmcstate.Rejected:      {Min: 10 * time.Second, Max: 2 * time.Minute},
+	bmcstate.Other:         {Min: 10 * time.Second, Max: 2 * time.Minute},
 }
 
 // Watch polls the BMC at a rate it can sustain, and reports *Facts or errors under Name
@@ -199,7 +200,7 @@ func (c *Controller) changing() bool {
 
 // pace computes the delay between polls.
 type pace struct {
-	after Trouble // Trouble from the last poll; "" if it succeeded
+	after bmcstate.Trouble // Trouble from the last poll; "" if it succeeded
 	back  retry.Backoff
 }
 

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
 	lab "ringside/backends/lab/bmc"
 )
@@ -32,8 +33,8 @@ func (s *sink) last() (r fleet.Reading) {
 	return r
 }
 
-func (s *sink) power() Power {
-	if f, ok := s.last().Facts.(*Facts); ok {
+func (s *sink) power() bmcstate.Power {
+	if f, ok := s.last().Facts.(*bmcstate.Facts); ok {
 		return f.Power
 	}
 	return ""
@@ -61,13 +62,13 @@ func TestWatch(t *testing.T) {
 	t.Parallel()
 	each(t, fast, func(t *testing.T, c *Controller, b *lab.BMC) {
 		s, stop := watched(t, c)
-		until(t, "the first reading", func() bool { return s.power() == On })
+		until(t, "the first reading", func() bool { return s.power() == bmcstate.On })
 		if r := s.last(); r.Source != "bmc/"+b.Name() || r.At.IsZero() || r.Took <= 0 || r.Err != nil {
 			t.Errorf("%+v", r)
 		}
 		// A requested change shows up quickly, without the caller polling.
-		must(t, c.Switch(soon(t), ForceOff))
-		until(t, "off is reported", func() bool { return s.power() == Off })
+		must(t, c.Switch(soon(t), bmcstate.ForceOff))
+		until(t, "off is reported", func() bool { return s.power() == bmcstate.Off })
 		// Reads by other callers are reported too.
 		n := s.count()
 		status(t, c)
@@ -76,13 +77,13 @@ func TestWatch(t *testing.T) {
 		}
 		b.Set(lab.Starting, true)
 		c.Refresh()
-		until(t, "trouble is reported", func() bool { var e *fleet.Error; return errors.As(s.last().Err, &e) && e.Trouble == Booting })
+		until(t, "trouble is reported", func() bool { var e *fleet.Error; return errors.As(s.last().Err, &e) && e.Trouble == bmcstate.Booting })
 		if s.last().Facts != nil {
 			t.Error("facts beside an error")
 		}
 		b.Set(lab.Starting, false)
 		c.Refresh()
-		until(t, "it is well again", func() bool { return s.power() == Off })
+		until(t, "it is well again", func() bool { return s.power() == bmcstate.Off })
 		stop()
 		n = s.count()
 		status(t, c)
@@ -105,7 +106,7 @@ func TestWatchEndsAtOnce(t *testing.T) {
 // The backoff depends on the kind of failure and resets on success.
 func TestPace(t *testing.T) {
 	var p pace
-	fail := func(kind Trouble) time.Duration { return p.rest(&fleet.Error{Trouble: kind}) }
+	fail := func(kind bmcstate.Trouble) time.Duration { return p.rest(&fleet.Error{Trouble: kind}) }
 	for range 100 {
 		if d := p.rest(nil); d < restMin || d >= restMax {
 			t.Fatalf("well: %v", d)
@@ -124,12 +125,12 @@ func TestPace(t *testing.T) {
 		}
 	}
 	for range 5 {
-		fail(Silent)
+		fail(bmcstate.Silent)
 	}
-	if d := fail(Booting); d > backoffs[Booting].Min {
+	if d := fail(bmcstate.Booting); d > backoffs[bmcstate.Booting].Min {
 		t.Errorf("another trouble begins anew: %v", d)
 	}
-	for _, kind := range []Trouble{Silent, Refused, WrongPassword, SessionsFull, BadTLS, Booting, Unsupported, NoSecret, Rejected, Other} {
+	for _, kind := range []bmcstate.Trouble{bmcstate.Silent, bmcstate.Refused, bmcstate.WrongPassword, bmcstate.SessionsFull, bmcstate.BadTLS, bmcstate.Booting, bmcstate.Unsupported, bmcstate.NoSecret, bmcstate.Rejected, bmcstate.Other} {
 		if backoffs[kind].Min == 0 {
 			t.Errorf("%s has no pace", kind)
 		}

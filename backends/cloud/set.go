@@ -89,7 +89,7 @@ func (s *Set) Close() error {
 }
 
 // Source returns the name of the cloud's source.
-func (c *Client) Source() string { return fleet.KindCloud + "/" + c.Spec.Name }
+func (c *Client) Source() string { return SourceOf(c.Spec.Name) }
 
 // Every returns the interval between instance listings.
 func (c *Client) Every() time.Duration { return cmp.Or(c.Spec.Every, time.Minute) }

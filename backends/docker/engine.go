@@ -61,7 +61,7 @@ func New(spec fleet.Engine) *Engine {
 func (e *Engine) Spec() fleet.Engine { return e.spec }
 
 // Name returns the source name: "docker/tokyo-1".
-func (e *Engine) Name() string { return "docker/" + e.spec.Name }
+func (e *Engine) Name() string { return SourceOf(e.spec.Name) }
 
 // Refresh requests an immediate full listing, or a reconnect if the engine is unreachable.
 func (e *Engine) Refresh() {

@@ -71,7 +71,7 @@ func (e *Engine) pollStats(ctx context.Context, h histories, report func(fleet.R
 	if ctx.Err() != nil {
 		return statsEvery
 	}
-	r := fleet.Reading{Source: e.Name() + "/stats", At: began, Took: time.Since(began)}
+	r := fleet.Reading{Source: e.Name() + statsSuffix, At: began, Took: time.Since(began)}
 	if len(samples) == 0 && err != nil {
 		r.Err = err
 		report(r)

@@ -45,12 +45,12 @@ const (
 
 // ImageSource returns the source "images/NAME", which reports *Images.
 func (e *Engine) ImageSource() *Stock {
-	return e.source("images/", time.Second, func(ctx context.Context, shown bool) (any, error) { return e.Images(ctx, shown) })
+	return e.source(imagesPrefix, time.Second, func(ctx context.Context, shown bool) (any, error) { return e.Images(ctx, shown) })
 }
 
 // VolumeSource returns the source "volumes/NAME", which reports *Volumes.
 func (e *Engine) VolumeSource() *Stock {
-	return e.source("volumes/", 5*time.Second, func(ctx context.Context, shown bool) (any, error) {
+	return e.source(volumesPrefix, 5*time.Second, func(ctx context.Context, shown bool) (any, error) {
 		if shown {
 			return e.Volumes(ctx)
 		}

@@ -18,6 +18,7 @@ import (
 	"ringside/backends/base/redact"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
+	"ringside/backends/watch"
 )
 
 // Spec is a plugin in the configuration file.
@@ -100,4 +101,9 @@ func (s Spec) run(ctx context.Context) (any, error) {
 		f.Says = strings.TrimSpace(says)
 	}
 	return f, nil
+}
+
+// Latest returns a plugin's last result, or nil, and how its reading went.
+func Latest(s *watch.State, plugin Spec) (*Facts, watch.Entry) {
+	return watch.Get[*Facts](s, plugin.Source())
 }

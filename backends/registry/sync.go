@@ -52,7 +52,7 @@ func (s *Sync) From() *Registry { return s.from }
 func (s *Sync) To() *Registry { return s.to }
 
 // Name returns the watch source name, such as "registry/tyo-sha".
-func (s *Sync) Name() string { return "registry/" + s.spec.Name }
+func (s *Sync) Name() string { return SourceOf(s.spec.Name) }
 
 // Refresh requests an immediate full sweep.
 func (s *Sync) Refresh() { poke(s.refresh) }

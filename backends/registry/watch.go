@@ -25,7 +25,7 @@ const (
 // *Activity under Name + "/activity", until ctx is done.
 func (s *Sync) Watch(ctx context.Context, report func(fleet.Reading)) {
 	var wg safe.Group
-	wg.Go("activity "+s.Name(), func() { s.activity.watch(ctx, s.Name()+"/activity", report) })
+	wg.Go("activity "+s.Name(), func() { s.activity.watch(ctx, s.Name()+activitySuffix, report) })
 	defer wg.Wait()
 
 	w := &watcher{Sync: s, report: report, byName: map[string]*Repository{}}

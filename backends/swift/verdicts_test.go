@@ -4,16 +4,19 @@ import (
 	"strings"
 
 	"ringside/actions/planning/impact"
+	"ringside/actions/reading/ringpush"
 	"ringside/backends/swift"
 )
 
 // The trials of a move judge the answers that users get. Only an external test can import their package.
 func init() {
-	say := func(p impact.Push) string { return strings.Join(append([]string{string(p.Safe)}, p.Because...), ": ") }
+	say := func(p ringpush.Push) string {
+		return strings.Join(append([]string{string(p.Safe)}, p.Because...), ": ")
+	}
 
-	swift.Verdicts.Diff = func(l *swift.Outlook, ring string) string { return say(impact.JudgeProposal(l, ring)) }
+	swift.Verdicts.Diff = func(l *swift.Outlook, ring string) string { return say(ringpush.JudgeProposal(l, ring)) }
 	swift.Verdicts.Settled = func(o *swift.Overview, ring string) string {
-		for _, p := range impact.Pushes(o) {
+		for _, p := range ringpush.Pushes(o) {
 			if p.Policy.Ring.Name == ring {
 				return say(p)
 			}

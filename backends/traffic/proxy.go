@@ -115,7 +115,7 @@ func (p *Proxy) userHost() string {
 func (p *Proxy) Spec() fleet.Traffic { return p.spec }
 
 // Name returns the source name, such as "traffic/web/haproxy".
-func (p *Proxy) Name() string { return "traffic/" + p.service + "/" + p.spec.Name }
+func (p *Proxy) Name() string { return SourceOf(p.service, p.spec.Name) }
 
 // Target returns the target that identifies the proxy in actions.
 func (p *Proxy) Target(environment string) fleet.Target {

@@ -25,6 +25,7 @@ type Entry struct {
 	Took   time.Duration // how long that poll took
 	Err    error         // error of the latest poll; nil if it succeeded
 	Since  time.Time     // when the current series of failures began; zero if Err is nil
+	Heard  bool          // the source has delivered a reading, even a failed one
 	Polled time.Time     // when the latest poll was made, whether or not it succeeded
 }
 
@@ -98,6 +99,14 @@ func (s *State) With(newer *State) *State {
 	return merged
 }
 
+// Get returns a source's last good facts, which are zero if there are none, and its entry. Each backend
+// wraps it in a function Latest, so that only the backend knows its sources' names and types.
+func Get[T any](s *State, source string) (T, Entry) {
+	e, _ := s.Entry(source)
+	facts, _ := e.Facts.(T)
+	return facts, e
+}
+
 // Latest yields the entries whose facts have type T, with those facts.
 func Latest[T any](s *State) iter.Seq2[Entry, T] {
 	return func(yield func(Entry, T) bool) {
@@ -143,6 +152,7 @@ func (s *Store) Put(r fleet.Reading) {
 		e.Facts, e.At, e.Took, e.Err, e.Since = r.Facts, r.At, r.Took, nil, time.Time{}
 	}
 	e.Source = r.Source
+	e.Heard = true
 	e.Polled = r.At
 	s.entries[r.Source] = e
 	if !known {

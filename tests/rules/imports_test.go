@@ -30,15 +30,15 @@ var layers = []layer{
 	{"backends/base/poll", []string{"backends/base", "backends/fleet"}}, // it makes readings
 	{"backends/base", []string{"."}},
 	{"backends/fleet", []string{".", "backends/base"}},
-	{"backends/watch", []string{".", "backends"}},
+	{"backends/watch", []string{".", "backends/base", "backends/fleet"}},
 	{"backends/lab", []string{".", "backends/base", "backends/fleet"}},
-	{"backends/build", []string{".", "backends/base", "backends/fleet", "backends/docker"}},
-	{"backends/sandbox", []string{".", "backends/base", "backends/fleet", "backends/docker", "backends/cloud", "backends/build"}},
-	{"backends/docker", []string{".", "backends/base", "backends/fleet", "backends/ssh"}},
-	{"backends/answers", []string{".", "backends/base", "backends/fleet", "backends/ssh"}},
-	{"backends/traffic", []string{".", "backends/base", "backends/fleet", "backends/ssh"}},
-	{"backends/swift", []string{".", "backends/base", "backends/fleet", "backends/ssh"}},
-	{"backends", []string{".", "backends/base", "backends/fleet"}},
+	{"backends/build", []string{".", "backends/base", "backends/fleet", "backends/watch", "backends/docker"}},
+	{"backends/sandbox", []string{".", "backends/base", "backends/fleet", "backends/watch", "backends/docker", "backends/cloud", "backends/build"}},
+	{"backends/docker", []string{".", "backends/base", "backends/fleet", "backends/watch", "backends/ssh"}},
+	{"backends/answers", []string{".", "backends/base", "backends/fleet", "backends/watch", "backends/ssh"}},
+	{"backends/traffic", []string{".", "backends/base", "backends/fleet", "backends/watch", "backends/ssh"}},
+	{"backends/swift", []string{".", "backends/base", "backends/fleet", "backends/watch", "backends/ssh"}},
+	{"backends", []string{".", "backends/base", "backends/fleet", "backends/watch"}},
 	{"", []string{"backends/base/heap", "backends/lab", "views/cli", "views/command", "views/console", "views/demo"}}, // main.go
 }
 
@@ -129,7 +129,8 @@ func TestBreach(t *testing.T) {
 		{"actions", "ringside/backends/fleet", true},
 		{"views/command", "ringside/views/demo", false},
 		{"backends/docker", "ringside/backends/base/safe", true},
-		{"backends/docker", "ringside/backends/watch", false},
+		{"backends/docker", "ringside/backends/watch", true},
+		{"backends/watch", "ringside/backends/docker", false},
 		{"backends/docker/wire", "ringside/backends/docker", true},
 		{"backends/fleet", "ringside/backends/docker", false},
 		{"backends/base/retry", "ringside/backends/fleet", false},

@@ -36,7 +36,7 @@ func TestProblemsAreDefinedInActions(t *testing.T) {
 			return
 		}
 		ast.Inspect(file, func(n ast.Node) bool {
-			if lit, ok := n.(*ast.CompositeLit); ok && len(lit.Elts) > 0 && lit.Type != nil && types.ExprString(lit.Type) == "impact.Problem" {
+			if lit, ok := n.(*ast.CompositeLit); ok && len(lit.Elts) > 0 && lit.Type != nil && types.ExprString(lit.Type) == "problem.Problem" {
 				t.Errorf("%s defines a problem; do that in actions", name)
 			}
 			return true
@@ -46,16 +46,16 @@ func TestProblemsAreDefinedInActions(t *testing.T) {
 
 // readsWords lists the files that may look for words in a message, and whose words they are.
 var readsWords = map[string]string{
-	"actions/store/ledger/released.go":        "those that earlier releases stored",
-	"actions/changes/units_effect.go":         "systemctl's",
-	"actions/services/deploy/steps.go":        "the engine's",
-	"actions/containers/proxies/programs.go":  "nginx's",
-	"actions/containers/proxies/examine.go":   "those of a proxy's test",
-	"actions/containers/update_listeners.go":  "the kernel's",
-	"actions/planning/impact/failed_parts.go": "that of a stored problem, which has its parts nowhere else",
-	"views/command/command.go":                "cobra's",
-	"views/console/evidence.go":               "those of a program on a host",
-	"views/console/find.go":                   "any: it is a search for people",
+	"actions/store/ledger/released.go":       "those that earlier releases stored",
+	"actions/changes/units_effect.go":        "systemctl's",
+	"actions/services/deploy/steps.go":       "the engine's",
+	"actions/containers/proxies/programs.go": "nginx's",
+	"actions/containers/proxies/examine.go":  "those of a proxy's test",
+	"actions/containers/update_listeners.go": "the kernel's",
+	"actions/problem/failed_parts.go":        "that of a stored problem, which has its parts nowhere else",
+	"views/command/command.go":               "cobra's",
+	"views/console/evidence.go":              "those of a program on a host",
+	"views/console/find.go":                  "any: it is a search for people",
 }
 
 var (

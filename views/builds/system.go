@@ -11,7 +11,7 @@ import (
 
 	"ringside/actions"
 	plans "ringside/actions/builds"
-	"ringside/actions/planning/impact"
+	"ringside/actions/problem"
 	"ringside/actions/services"
 	"ringside/backends/base/human"
 	"ringside/backends/build"
@@ -26,10 +26,10 @@ func System(store *build.Store) screen.System {
 	y := screen.System{
 		Name: "builds", Room: "containers", Kinds: []string{fleet.KindBuild},
 		Screen:   func(func()) screen.Screen { return New() },
-		Problems: func(s *screen.Snapshot) []impact.Problem { return plans.Problems(s.Fleet, s.State) },
+		Problems: func(s *screen.Snapshot) []problem.Problem { return plans.Problems(s.Fleet, s.State) },
 		Line:     homeLine,
 		Read: func(s *screen.Snapshot, scope func(string)) {
-			if e, _ := s.State.Entry(build.Source); e.Facts != nil {
+			if _, e := build.Latest(s.State); e.Facts != nil {
 				scope(build.Source)
 			}
 		},
@@ -66,8 +66,7 @@ func (it *Item) Key() string { return it.Spec.Target().Key() }
 
 // Items returns the builds in fleet order.
 func Items(s *screen.Snapshot) (out []*Item) {
-	e, _ := s.State.Entry(build.Source)
-	facts, _ := e.Facts.(*build.Facts)
+	facts, e := build.Latest(s.State)
 	for _, spec := range fleet.Builds.Of(s.Fleet) {
 		it := &Item{Spec: spec, Record: build.Record{Build: spec.Name, State: unknown, Environment: spec.Environment}}
 		out = append(out, it)

@@ -51,7 +51,7 @@ func (s *Screen) View() string {
 	}
 	p := lists.Page{Theme: s.theme, Width: s.w, Names: 9, Lines: kit.Lines(s.list.ViewBelow(), s.w, s.rows())}
 	p.Head(it.Build + ": " + cmp.Or(it.Spec.Packer, it.Spec.Dockerfile, it.Spec.Compose))
-	if e, _ := s.snap.State.Entry(build.Source); e.Err != nil {
+	if _, e := build.Latest(s.snap.State); e.Err != nil {
 		p.Dim("Cannot read its records: " + fleet.Short(e.Err))
 	}
 	for _, fact := range it.Facts(s.snap.Now) {

@@ -10,7 +10,6 @@ import (
 
 	"ringside/actions"
 	plans "ringside/actions/changes"
-	"ringside/actions/planning/impact"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh/change"
@@ -85,7 +84,7 @@ func (s *Screen) Selection() (out []fleet.Target) {
 		return []fleet.Target{r.store.Target()}
 	}
 	for _, h := range hostsOf(r, s.groups.Items()) {
-		out = append(out, impact.HostTarget(h))
+		out = append(out, h.Target())
 	}
 	return out
 }
@@ -210,7 +209,7 @@ func (s *Screen) Refresh(snap screen.Snapshot) tea.Cmd {
 	s.snap = snap
 	basis := []any{snap.Now.Truncate(10 * time.Second), snap.Holds}
 	for _, b := range s.set.Stores {
-		e, _ := snap.State.Entry(b.Name())
+		_, e := change.Latest(snap.State, b)
 		basis = append(basis, e.Facts, fmt.Sprint(e.Err), plans.Situation(snap.Fleet, b, nil, snap.Runs, snap.Now).Alive)
 	}
 	if reflect.DeepEqual(basis, s.basis) {

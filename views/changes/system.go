@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"ringside/actions/changes"
-	"ringside/actions/planning/impact"
+	"ringside/actions/problem"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh/change"
 	"ringside/views/screen"
@@ -22,7 +22,7 @@ func System(set *changes.Set, readOnly bool) screen.System {
 	y := screen.System{
 		Name: "changes", Room: "machines", Kinds: []string{fleet.KindChange},
 		Screen: func(func()) screen.Screen { return New(set, readOnly) },
-		Problems: func(s *screen.Snapshot) []impact.Problem {
+		Problems: func(s *screen.Snapshot) []problem.Problem {
 			return set.Problems(s.Fleet, s.State, s.Runs, s.Quiet, s.Now)
 		},
 		Line: func(s *screen.Snapshot) (summary.Row, summary.Census, bool) { return homeLine(set, s) },
@@ -48,8 +48,8 @@ func System(set *changes.Set, readOnly bool) screen.System {
 
 // facts returns a change's facts, or nil if its last reading did not succeed.
 func facts(b *change.Store, s *screen.Snapshot) *change.Facts {
-	e, _ := s.State.Entry(b.Name())
-	if f, _ := e.Facts.(*change.Facts); e.Err == nil {
+	f, e := change.Latest(s.State, b)
+	if e.Err == nil {
 		return f
 	}
 	return nil
@@ -74,7 +74,7 @@ type Summary struct {
 // count returns a summary that only counts the hosts in each state.
 func count(b *change.Store, s *screen.Snapshot) Summary {
 	sum := Summary{Name: b.Change.Name, Environment: b.Change.Environment, Hosts: len(b.Hosts)}
-	if e, _ := s.State.Entry(b.Name()); e.Err != nil {
+	if _, e := change.Latest(s.State, b); e.Err != nil {
 		sum.Error = fleet.Short(e.Err)
 	} else if f := facts(b, s); f != nil {
 		sum.States = b.Count(f, changes.Situation(s.Fleet, b, s.Holds, s.Runs, s.Now))

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/problem"
 	"ringside/backends/watch"
 	"ringside/views/screen"
 )
@@ -15,7 +15,7 @@ import (
 func (w *Output) ShowsAnswers() bool { return w.flags.Output == "table" && w.IsTerminal(w.Out) }
 
 // SnapshotOf joins what a command has read with the runs and holds, for an answer.
-func (a *App) SnapshotOf(ctx context.Context, state *watch.State, problems []impact.Problem) *screen.Snapshot {
+func (a *App) SnapshotOf(ctx context.Context, state *watch.State, problems []problem.Problem) *screen.Snapshot {
 	return &screen.Snapshot{
 		Fleet:    a.Fleet,
 		State:    state,

@@ -8,7 +8,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"ringside/actions/planning/impact"
 	"ringside/actions/reading/present"
 	"ringside/backends/base/selector"
 	"ringside/backends/fleet"
@@ -86,7 +85,7 @@ func (c *HostChoice) Targets(ctx context.Context, a *App, args []string) ([]flee
 	}
 	var out []fleet.Target
 	for _, h := range picked {
-		out = append(out, impact.HostTarget(h))
+		out = append(out, h.Target())
 	}
 	state, err := a.ReadAround(ctx, out)
 	return out, state, err

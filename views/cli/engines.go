@@ -5,7 +5,7 @@ import (
 	"context"
 	"time"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/problem"
 	"ringside/actions/reading/present"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/docker"
@@ -40,7 +40,7 @@ func (l *Loader) ReadEngines(ctx context.Context, names []string) (*Engines, err
 		}
 	}
 	if len(f.Engines) == 0 {
-		return nil, Usagef("no engine found: no Docker context, no DOCKER_HOST and no local socket%s\n%s", notices(f),
+		return nil, Usagef("no engine found: no Docker context, no DOCKER_HOST and no local socket%s\n%s", describeDiscovery(f),
 			"add engines to ringside.yaml (ringside init writes a starter file), or try ringside demo")
 	}
 
@@ -52,7 +52,7 @@ func (l *Loader) ReadEngines(ctx context.Context, names []string) (*Engines, err
 // TellFailed counts the engines that did not answer and prints their errors.
 func (w *Engines) TellFailed(out *Output) {
 	for _, spec := range w.List {
-		if e, _ := w.State.Entry("docker/" + spec.Name); e.Err != nil {
+		if _, e := docker.Latest(w.State, spec.Name); e.Err != nil {
 			w.Failed++
 			out.Complain("%v", e.Err)
 		}
@@ -92,7 +92,7 @@ func EngineNames(f *fleet.Fleet) string {
 	return cmp.Or(SomeNames(names), "none")
 }
 
-func notices(f *fleet.Fleet) string {
+func describeDiscovery(f *fleet.Fleet) string {
 	out := ""
 	for _, n := range f.Notices {
 		out += "\n" + n
@@ -126,15 +126,15 @@ type EngineRow struct {
 }
 
 // EngineRows returns a row for each engine that was read.
-func (w *Engines) EngineRows(problems []impact.Problem) (out []EngineRow) {
+func (w *Engines) EngineRows(problems []problem.Problem) (out []EngineRow) {
 	for _, e := range w.List {
 		out = append(out, w.engineRow(e, problems))
 	}
 	return out
 }
 
-func (w *Engines) engineRow(e fleet.Engine, problems []impact.Problem) EngineRow {
-	entry, _ := w.State.Entry("docker/" + e.Name)
+func (w *Engines) engineRow(e fleet.Engine, problems []problem.Problem) EngineRow {
+	_, entry := docker.Latest(w.State, e.Name)
 	r := EngineRow{Kind: "engine", Engine: e.Name, Site: e.Site, Environment: e.Environment, Answer: entry.Took.Seconds()}
 	if entry.Err != nil {
 		r.Error = sanitize.Line(entry.Err.Error())
@@ -143,7 +143,7 @@ func (w *Engines) engineRow(e fleet.Engine, problems []impact.Problem) EngineRow
 		if p.Subject.Engine() != e.Name && !(p.Subject.Kind == fleet.KindEngine && p.Subject.Name == e.Name) {
 			continue
 		}
-		if p.Severity == impact.Critical {
+		if p.Severity == problem.Critical {
 			r.Critical++
 		} else {
 			r.Warnings++

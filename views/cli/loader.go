@@ -5,7 +5,7 @@ import (
 	"os"
 	"strings"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/monitoring/rules/hostrules"
 	"ringside/actions/reading/clients"
 	"ringside/actions/reading/present"
 	"ringside/backends/fleet"
@@ -42,7 +42,7 @@ func (l *Loader) Load() (*fleet.Fleet, error) {
 
 	f = l.HostList.AddTo(l.shutdown.signalled, f, l.config.StateDir())
 	if listed := l.HostList.InUse; listed != nil && listed.Warning != "" {
-		l.out.Complain("%s (%s)", listed.Warning, impact.ListInUse(listed))
+		l.out.Complain("%s (%s)", listed.Warning, hostrules.ListInUse(listed))
 	}
 
 	if err := l.adopt(f); err != nil {

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/monitoring/notices"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
 	"ringside/views/screen"
@@ -14,21 +14,21 @@ import (
 
 // noticeRow is one quiet line in status output.
 type noticeRow struct {
-	Kind    impact.NoticeKind `json:"kind"`
-	Subject string            `json:"subject"`
-	Members []string          `json:"members"`
-	Count   int               `json:"count"`
-	Text    string            `json:"text"`
-	Why     string            `json:"why"`
-	Do      string            `json:"do"`
-	Since   *time.Time        `json:"since"`
-	Advice  adviceList        `json:"advice"`
+	Kind    notices.Kind `json:"kind"`
+	Subject string       `json:"subject"`
+	Members []string     `json:"members"`
+	Count   int          `json:"count"`
+	Text    string       `json:"text"`
+	Why     string       `json:"why"`
+	Do      string       `json:"do"`
+	Since   *time.Time   `json:"since"`
+	Advice  adviceList   `json:"advice"`
 }
 
 // NoticeSection has the quiet lines that follow the problems.
-func (w *Output) NoticeSection(notices []impact.Notice) Section {
-	s := Section{Print: func() error { w.printNotices(notices); return nil }}
-	for _, n := range notices {
+func (w *Output) NoticeSection(list []notices.Notice) Section {
+	s := Section{Print: func() error { w.printNotices(list); return nil }}
+	for _, n := range list {
 		row := noticeRow{Kind: n.Kind, Subject: n.Subject, Count: n.Count, Text: n.Text, Why: n.Why, Do: n.Do, Advice: advice.List(n.Advice)}
 		for _, t := range n.Targets {
 			row.Members = append(row.Members, t.String())
@@ -42,12 +42,12 @@ func (w *Output) NoticeSection(notices []impact.Notice) Section {
 }
 
 // printNotices gives people the newest stops, and the advice once for each kind of target.
-func (w *Output) printNotices(notices []impact.Notice) {
+func (w *Output) printNotices(list []notices.Notice) {
 	const mostForPeople = 8
 	isAdvised := map[string]bool{}
-	for i, n := range notices {
-		if w.IsBrief() && i >= mostForPeople && n.Kind == impact.Stopped {
-			w.Sayf("  %d more are stopped; --verbose lists them.\n", len(notices)-i)
+	for i, n := range list {
+		if w.IsBrief() && i >= mostForPeople && n.Kind == notices.Stopped {
+			w.Sayf("  %d more are stopped; --verbose lists them.\n", len(list)-i)
 			return
 		}
 
@@ -78,7 +78,7 @@ func MentionHolds[T any](ctx context.Context, a *App, items []T, targetOf func(T
 	holds, now := a.Stores.Holds(ctx), time.Now()
 	held := map[string][]string{}
 	for _, item := range items {
-		if hold := impact.DescribeHoldOn(a.Fleet, holds, targetOf(item), now); hold != "" {
+		if hold := notices.DescribeHoldOn(a.Fleet, holds, targetOf(item), now); hold != "" {
 			held[hold] = append(held[hold], targetOf(item).String())
 		}
 	}

@@ -4,7 +4,8 @@ import (
 	"strings"
 	"time"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/monitoring/causes"
+	"ringside/actions/problem"
 	"ringside/backends/fleet/advice"
 	"ringside/views/screen"
 )
@@ -31,8 +32,8 @@ type problemRow struct {
 
 // ProblemSection includes every problem in structured output. Its table shows only root
 // causes, like the Attention pane.
-func (w *Output) ProblemSection(problems []impact.Problem) Section {
-	s := Section{Print: func() error { return Emit(w, impact.Causes(problems), w.ProblemColumns()) }}
+func (w *Output) ProblemSection(problems []problem.Problem) Section {
+	s := Section{Print: func() error { return Emit(w, causes.ListRoots(problems), w.ProblemColumns()) }}
 	subjects := map[string]string{}
 	for _, p := range problems {
 		subjects[p.ID] = p.Subject.String()
@@ -51,20 +52,20 @@ func (w *Output) ProblemSection(problems []impact.Problem) Section {
 	return s
 }
 
-func (w *Output) ProblemColumns() []Column[impact.Problem] {
+func (w *Output) ProblemColumns() []Column[problem.Problem] {
 	now, g := time.Now(), w.Glyphs()
-	return []Column[impact.Problem]{
-		{Title: "PROBLEM", Cell: func(p impact.Problem) Cell {
+	return []Column[problem.Problem]{
+		{Title: "PROBLEM", Cell: func(p problem.Problem) Cell {
 			if p.Planned != "" {
 				return Cell{g.Busy + " planned", DimStyle}
 			}
-			if p.Severity == impact.Critical {
+			if p.Severity == problem.Critical {
 				return Cell{g.Bad + " critical", BadStyle}
 			}
 			return Cell{g.Warn + " warning", WarnStyle}
 		}},
-		{Title: "SUBJECT", Cell: TextCell(func(p impact.Problem) string { return p.Subject.String() })},
-		{Title: "WHAT", Flex: true, Wrap: true, Cell: TextCell(func(p impact.Problem) string { return strings.TrimSuffix(p.Line()+"; "+p.Before, "; ") })},
-		{Title: "SINCE", Right: true, Cell: func(p impact.Problem) Cell { return Cell{screen.Since(p.Since, now), DimStyle} }},
+		{Title: "SUBJECT", Cell: TextCell(func(p problem.Problem) string { return p.Subject.String() })},
+		{Title: "WHAT", Flex: true, Wrap: true, Cell: TextCell(func(p problem.Problem) string { return strings.TrimSuffix(p.Line()+"; "+p.Before, "; ") })},
+		{Title: "SINCE", Right: true, Cell: func(p problem.Problem) Cell { return Cell{screen.Since(p.Since, now), DimStyle} }},
 	}
 }

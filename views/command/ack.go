@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/problem"
 	"ringside/actions/reading/present"
 	"ringside/actions/store/ledger"
 	"ringside/backends/base/sanitize"
@@ -119,15 +119,15 @@ again after --for, if it spreads, or if a warning turns critical.`,
 func chooseProblems(snap *screen.Snapshot, names []string) (found []actions.Ack, unknown []string) {
 	var visible, stored []actions.Ack
 	for _, p := range snap.Problems {
-		visible = append(visible, impact.AckOf(p, snap.Problems))
+		visible = append(visible, problem.AckOf(p, snap.Problems))
 		for _, member := range p.Members {
 			if len(p.Members) > 1 {
-				visible = append(visible, impact.AckOf(member, nil))
+				visible = append(visible, problem.AckOf(member, nil))
 			}
 		}
 	}
 	for _, p := range snap.Memory.Open() {
-		stored = append(stored, impact.AckOf(p, nil))
+		stored = append(stored, problem.AckOf(p, nil))
 	}
 
 	found, unknown = acksNamed(visible, names)

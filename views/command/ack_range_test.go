@@ -4,19 +4,19 @@ import (
 	"slices"
 	"testing"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/problem"
 	"ringside/backends/fleet"
 	"ringside/views/screen"
 )
 
 func TestAckPicksARangeOutOfAGroup(t *testing.T) {
-	group := impact.Problem{ID: "stopped", Subject: fleet.Target{Kind: impact.KindHosts, Name: "h[1-3]"}}
+	group := problem.Problem{ID: "stopped", Subject: fleet.Target{Kind: problem.KindHosts, Name: "h[1-3]"}}
 	for _, name := range []string{"h1", "h2", "h3"} {
-		group.Members = append(group.Members, impact.Problem{ID: "stopped/" + name, Subject: fleet.Target{Kind: impact.KindHosts, Name: name}})
+		group.Members = append(group.Members, problem.Problem{ID: "stopped/" + name, Subject: fleet.Target{Kind: problem.KindHosts, Name: name}})
 	}
 
 	for name, want := range map[string][]string{"h[1-3]": {"stopped"}, "h[2-5]": {"stopped/h2", "stopped/h3"}, "h[4-5]": nil, "h[1-": nil} {
-		found, unknown := chooseProblems(&screen.Snapshot{Problems: []impact.Problem{group}}, []string{name})
+		found, unknown := chooseProblems(&screen.Snapshot{Problems: []problem.Problem{group}}, []string{name})
 		var got []string
 		for _, k := range found {
 			got = append(got, k.Problem)

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/problem"
 	"ringside/backends/base/retry"
 	"ringside/backends/fleet"
 	"ringside/backends/lab"
@@ -72,7 +72,7 @@ func TestCureOfAHungHost(t *testing.T) {
 	hasRebooted := func() bool { return countBoots() > before && b.lab.BMC("sw001").Running() }
 	once(t, hasRebooted, func() { farm.SetDown("sw001", false) })
 
-	followCure(t, b.patient, impact.HungProblem, "hosts.recover")
+	followCure(t, b.patient, problem.HungProblem, "hosts.recover")
 	b.wantContainers(t, "web running")
 }
 

@@ -11,7 +11,8 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/monitoring/causes"
+	"ringside/actions/problem"
 	"ringside/actions/running/runner"
 	"ringside/actions/store/team/teamtest"
 	"ringside/backends/fleet"
@@ -57,14 +58,14 @@ func (start patientFleet) examine(t *testing.T, use func(*cli.App, *screen.Snaps
 
 // followCure presses J on the problem whose ID has the given start, once for each cure, and expects that
 // no such problem is left. A cure is the ID of an action, or the start of a command.
-func followCure(t *testing.T, start patientFleet, problem string, cures ...string) {
+func followCure(t *testing.T, start patientFleet, id string, cures ...string) {
 	t.Helper()
-	isMeant := func(p impact.Problem) bool { return strings.HasPrefix(p.ID, problem) }
+	isMeant := func(p problem.Problem) bool { return strings.HasPrefix(p.ID, id) }
 
 	for _, cure := range cures {
-		sshtest.Until(t, "the problem "+problem, func() (isShown bool) {
+		sshtest.Until(t, "the problem "+id, func() (isShown bool) {
 			start.examine(t, func(a *cli.App, snap *screen.Snapshot) {
-				shown := impact.Causes(snap.Problems)
+				shown := causes.ListRoots(snap.Problems)
 				if i := slices.IndexFunc(shown, isMeant); i >= 0 {
 					isShown = true
 					start.takeNextStep(t, a, snap, shown[i], cure)
@@ -81,7 +82,7 @@ func followCure(t *testing.T, start patientFleet, problem string, cures ...strin
 	})
 }
 
-func (start patientFleet) takeNextStep(t *testing.T, a *cli.App, snap *screen.Snapshot, p impact.Problem, want string) {
+func (start patientFleet) takeNextStep(t *testing.T, a *cli.App, snap *screen.Snapshot, p problem.Problem, want string) {
 	switch next := a.Systems().NextStep(a.Fleet, p).Msg.(type) {
 	case screen.Act:
 		if next.Action != want {

@@ -8,7 +8,6 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/custom"
-	"ringside/actions/planning/impact"
 	"ringside/actions/reading/present"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/proc"
@@ -75,7 +74,7 @@ func chooseOwnTargets(ctx context.Context, a *cli.App, action actions.Action, ar
 	chosen, _, err := cli.FindHosts(a.Fleet, args)
 	for _, h := range a.Fleet.Hosts {
 		if chosen[h.Name] {
-			targets = append(targets, impact.HostTarget(h))
+			targets = append(targets, h.Target())
 		}
 	}
 	return targets, &watch.State{}, err

@@ -11,7 +11,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/monitoring/causes"
+	"ringside/actions/monitoring/notices"
 	"ringside/actions/reading/present"
 	"ringside/actions/store/timeline"
 	"ringside/backends/base/human"
@@ -146,7 +147,7 @@ func readShift(ctx context.Context, a *cli.App, snap *screen.Snapshot, since tim
 // problemNotes lists the problems. A problem's Since is omitted unless it is before start,
 // because a later time shows only when this command noticed the problem.
 func problemNotes(snap *screen.Snapshot, start time.Time) (out []handoverRow) {
-	for _, p := range impact.Causes(snap.Problems) {
+	for _, p := range causes.ListRoots(snap.Problems) {
 		r := handoverRow{Section: "problems", Kind: "problem", Subject: p.Subject.String(), Text: p.Text, Status: p.Severity.String(), Note: strings.Trim(cmp.Or(p.Planned, p.Acked)+"; "+p.Before, "; ")}
 		r.isPlanned = p.Planned != ""
 		if p.Since.Before(start) {
@@ -157,7 +158,7 @@ func problemNotes(snap *screen.Snapshot, start time.Time) (out []handoverRow) {
 	return out
 }
 
-func quietNotes(notices []impact.Notice) (rows []handoverRow) {
+func quietNotes(notices []notices.Notice) (rows []handoverRow) {
 	for _, n := range notices {
 		rows = append(rows, handoverRow{Section: "quiet", Kind: string(n.Kind), Subject: n.Subject, Text: n.Text, Note: n.Why, Since: timeOrNil(n.Since)})
 	}

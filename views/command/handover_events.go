@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/problem"
 	"ringside/actions/store/timeline"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet/advice"
@@ -51,7 +51,7 @@ const maxEventNotes = 100
 
 // eventNotes lists what the other sections leave out: problems that have cleared, outside changes,
 // holds, acknowledgements, approvals, and gaps in the watch.
-func eventNotes(past timeline.Answer, open []impact.Problem) (out []handoverRow) {
+func eventNotes(past timeline.Answer, open []problem.Problem) (out []handoverRow) {
 	listed := map[string]bool{}
 	for _, p := range open {
 		for _, single := range p.Singles() {

@@ -7,7 +7,8 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/problem"
+	"ringside/actions/reading/deployed"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/views/cli"
@@ -21,16 +22,16 @@ func TestHandoverMarkdown(t *testing.T) {
 	host := func(name string) fleet.Target { return fleet.Target{Kind: fleet.KindHost, Name: name} }
 	old := &docker.Container{ID: "old", Image: "team/web", Tag: "1.9.1"}
 	snap := &screen.Snapshot{Now: now,
-		Problems: []impact.Problem{
-			{ID: "a", Severity: impact.Critical, Subject: host("sw042"), Text: "![x](http://evil) <b>", Since: at(-20)},
-			{ID: "b", Severity: impact.Warning, Subject: host("sw089"), Text: "BMC silent", Since: now.Add(time.Second), Acked: "acknowledged by mika"},
+		Problems: []problem.Problem{
+			{ID: "a", Severity: problem.Critical, Subject: host("sw042"), Text: "![x](http://evil) <b>", Since: at(-20)},
+			{ID: "b", Severity: problem.Warning, Subject: host("sw089"), Text: "BMC silent", Since: now.Add(time.Second), Acked: "acknowledged by mika"},
 		},
 		Runs: []actions.RunRecord{
 			{ID: "r1", Title: "swap web", Status: actions.Succeeded, Actor: actions.Actor{User: "aoi"}, Created: at(-2), Reason: "release"},
 			{ID: "r2", Title: "turn on sw017", Status: actions.Running, Actor: actions.Actor{User: "ken"}, Created: at(-1)},
 		},
-		Services: []impact.Service{{Service: fleet.Service{Name: "web"}, Live: fleet.Green,
-			Blue: impact.ColourState{Colour: fleet.Blue, Engines: []impact.EngineColour{{Known: true, Container: old}}}}},
+		Services: []deployed.Service{{Service: fleet.Service{Name: "web"}, Live: fleet.Green,
+			Blue: deployed.ColourState{Colour: fleet.Blue, Engines: []deployed.EngineColour{{Known: true, Container: old}}}}},
 		Holds: []actions.Hold{
 			{Target: host("sw017"), By: "ken", Why: "mainboard"},
 			{Target: host("sw018"), By: "ken", Why: "burn-in", Until: at(48)},

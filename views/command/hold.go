@@ -11,7 +11,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
 	"ringside/actions/reading/present"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
@@ -277,7 +276,7 @@ func inFleet(f *fleet.Fleet, arg string) ([]fleet.Target, error) {
 		if !ok {
 			return nil, cli.Usagef("unknown engine %q; the fleet has %s", name, cli.EngineNames(f))
 		}
-		return []fleet.Target{impact.EngineTarget(e)}, nil
+		return []fleet.Target{e.Target()}, nil
 	}
 	e, isEngine := f.Engine(arg)
 	known := make(map[string]fleet.Host, len(f.Hosts))
@@ -290,7 +289,7 @@ func inFleet(f *fleet.Fleet, arg string) ([]fleet.Target, error) {
 	case isEngine && isHost:
 		return nil, cli.Usagef("%q is both an engine and a host; use engine:%[1]s or host:%[1]s", arg)
 	case isEngine:
-		return []fleet.Target{impact.EngineTarget(e)}, nil
+		return []fleet.Target{e.Target()}, nil
 	case isHost, what == "host", what == "tag", strings.Contains(arg, "["):
 	default:
 		return nil, nil
@@ -299,7 +298,7 @@ func inFleet(f *fleet.Fleet, arg string) ([]fleet.Target, error) {
 	var out []fleet.Target
 	for _, h := range f.Hosts {
 		if found[h.Name] {
-			out = append(out, impact.HostTarget(h))
+			out = append(out, h.Target())
 		}
 	}
 	return out, err

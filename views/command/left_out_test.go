@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
 	"ringside/backends/fleet"
 	"ringside/views/cli"
 )
@@ -38,7 +37,7 @@ func TestHandoverAndHistoryHaveTheRunningRunsOfOtherAccounts(t *testing.T) {
 	theirs := followFiles(t)
 	env := theirs.latest().options.Env
 	run := actions.RunRecord{ID: actions.NewID(time.Now()), Kind: "hosts.run", Title: "a long upgrade", Status: actions.Running, Created: time.Now(), Actor: env.Actor,
-		Targets: []fleet.Target{impact.HostTarget(env.Fleet.Hosts[0])}}
+		Targets: []fleet.Target{env.Fleet.Hosts[0].Target()}}
 	if err := env.Ledger.Begin(t.Context(), run); err != nil {
 		t.Fatal(err)
 	}

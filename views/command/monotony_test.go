@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
 	"ringside/actions/power"
 	"ringside/backends/cloud"
 	"ringside/backends/fleet"
@@ -202,7 +201,7 @@ func (w *demoWorld) read(t *testing.T) {
 			w.targets = append(w.targets, t)
 		}
 	}
-	w.targets = append(w.targets, impact.TagTarget(w.Fleet.Registries[0], "team/web", "1.9.1"),
+	w.targets = append(w.targets, w.Fleet.Registries[0].TagTarget("team/web", "1.9.1"),
 		fleet.Target{Kind: fleet.KindDevice, Scope: "objects", Name: "sw003/d1"}, fleet.Target{Kind: fleet.KindTemplate, Name: "eval"})
 }
 

@@ -9,8 +9,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions"
+	"ringside/actions/monitoring/notices"
+	"ringside/actions/monitoring/rules/hostrules"
 	"ringside/actions/monitoring/watcher"
-	"ringside/actions/planning/impact"
 	"ringside/actions/reading/present"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
@@ -69,7 +70,7 @@ func listLeftOut(a *cli.App, snap *screen.Snapshot) []string {
 	lines := listUnwatched(a.Fleet)
 
 	var units []string
-	for _, r := range impact.HostReports(a.Survey.Watched(), snap.State, snap.Quiet, snap.Now) {
+	for _, r := range hostrules.Reports(a.Survey.Watched(), snap.State, snap.Quiet, snap.Now) {
 		for _, unit := range r.FailedEarlier() {
 			units = append(units, unit.String())
 		}
@@ -82,23 +83,23 @@ func listLeftOut(a *cli.App, snap *screen.Snapshot) []string {
 
 // printStatus gives people the problems, and then only the systems that were not read completely.
 func printStatus(a *cli.App, snap *screen.Snapshot, sections []cli.Section) error {
-	problems, notices := a.ProblemSection(snap.Problems), a.NoticeSection(snap.Notices)
+	problems, quietLines := a.ProblemSection(snap.Problems), a.NoticeSection(snap.Notices)
 	readSomething := slices.ContainsFunc(sections, func(s cli.Section) bool { return len(s.Rows) > 0 })
 	if !a.IsBrief() || !readSomething {
-		return printSections(a, append(sections, problems, notices))
+		return printSections(a, append(sections, problems, quietLines))
 	}
 
 	partial := slices.DeleteFunc(slices.Clone(sections), func(s cli.Section) bool { return !s.Partial })
 	isCalm := len(problems.Rows)+len(partial) == 0
 	if isCalm && len(snap.Notices) > 0 {
-		a.Printf("No problems, but %s:\n", strings.Join(impact.CountNotices(snap.Notices), ", "))
-		return notices.Print()
+		a.Printf("No problems, but %s:\n", strings.Join(notices.Count(snap.Notices), ", "))
+		return quietLines.Print()
 	}
 	if isCalm {
 		a.Printf("%s No problems. --verbose shows each system.\n", a.Glyphs().Good)
 		return nil
 	}
-	return printSections(a, append([]cli.Section{problems, notices}, partial...))
+	return printSections(a, append([]cli.Section{problems, quietLines}, partial...))
 }
 
 // printSections prints a table for each section that has rows, or all rows as one list.

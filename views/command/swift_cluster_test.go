@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"ringside/actions/planning/impact"
 	"ringside/backends/fleet"
 	"ringside/backends/lab"
 	"ringside/backends/lab/bmc"
@@ -219,7 +218,7 @@ func TestDemoHasSafeNodes(t *testing.T) {
 	if err := c.Sweep(t.Context(), store.Put); err != nil {
 		t.Fatal(err)
 	}
-	o := impact.Cluster(f, f.Clusters[0], store.State(), time.Now(), nil)
+	o := clusters.Latest(f, f.Clusters[0], store.State(), time.Now(), nil)
 	safe, unsafe := 0, 0
 	for _, n := range o.Nodes {
 		effect, _ := o.WhatIf(clusters.Selection{Nodes: []string{n.Name}})

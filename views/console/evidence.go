@@ -8,7 +8,6 @@ import (
 	tea "charm.land/bubbletea/v2"
 
 	"ringside/actions/changes"
-	"ringside/actions/planning/impact"
 	"ringside/backends/fleet"
 	"ringside/keymap"
 	"ringside/views/screen"
@@ -37,7 +36,7 @@ func findSubjects(f *fleet.Fleet, words []string) (targets []fleet.Target) {
 		for _, name := range names {
 			hostName, unit, isUnit := strings.Cut(name, "/")
 			host, isKnown := f.Host(hostName)
-			target := impact.HostTarget(host)
+			target := host.Target()
 			if isUnit {
 				target = changes.UnitTarget(host, unit)
 			}

@@ -9,7 +9,8 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/changes"
-	"ringside/actions/planning/impact"
+	"ringside/actions/monitoring/causes"
+	"ringside/actions/problem"
 	"ringside/backends/fleet"
 	"ringside/views/screen"
 )
@@ -41,7 +42,7 @@ func (fd *finder) runEntries() (out []entry) {
 func (fd *finder) problemEntries() (out []entry) {
 	const word = "certificate"
 	tls := false
-	for _, p := range impact.Causes(fd.overview.snap.Problems) {
+	for _, p := range causes.ListRoots(fd.overview.snap.Problems) {
 		e := newEntry(p.Subject.String()+": "+p.Text, p.Severity.String(), func() tea.Cmd { return fd.request(fd.o.Systems.Inspect(p))() })
 		if text := p.Text + p.Why; strings.Contains(text, word) || strings.Contains(text, "TLS") {
 			e.lower, tls = e.lower+" certificates tls", true
@@ -160,7 +161,7 @@ func (fd *finder) targetsNamed(entries []entry, text string) (choices [][]fleet.
 	for _, i := range found {
 		if !entries[i].secondary || len(found) == 1 {
 			t := entries[i].target
-			if t.Kind == impact.KindHosts { // a host without a BMC
+			if t.Kind == problem.KindHosts { // a host without a BMC
 				t.Kind = fleet.KindHost
 			}
 			choices = append(choices, []fleet.Target{t})

@@ -8,9 +8,10 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/planning/guards"
-	"ringside/actions/planning/impact"
+	"ringside/actions/problem"
 	"ringside/actions/store/ledger"
 	"ringside/backends/bmc"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
@@ -160,7 +161,7 @@ func onCall(t *testing.T, readOnly bool) *rig {
 		o.Rooms = []*screen.Room{screen.NewRoom("home", home.New(o.Systems)), screen.NewRoom("runs", holds.New(o.Systems))}
 	})
 	r.now = time.Now() // the ledger uses the real clock to expire entries
-	r.o.Store.Put(fleet.Reading{Source: "bmc/sw002", At: r.now, Facts: &bmc.Facts{Host: "sw002", Power: bmc.Off, Was: bmc.On, Changed: r.now.Add(-time.Minute)}})
+	r.o.Store.Put(fleet.Reading{Source: "bmc/sw002", At: r.now, Facts: &bmcstate.Facts{Host: "sw002", Power: bmcstate.Off, Was: bmcstate.On, Changed: r.now.Add(-time.Minute)}})
 	r.tick()
 	return r
 }
@@ -212,7 +213,7 @@ func TestHoldable(t *testing.T) {
 		{Kind: fleet.KindUnit, Scope: "sw001", Name: "swiftd"}:       "unit/sw001/swiftd",
 		{Kind: fleet.KindVolume, Scope: "tokyo-1", Name: "data"}:     "volume/tokyo-1/data",
 		{Kind: fleet.KindDevice, Scope: "objects", Name: "sw002/d1"}: "host//sw002",
-		{Kind: impact.KindHosts, Name: "sw[001-002]"}:                "host//sw001 host//sw002",
+		{Kind: problem.KindHosts, Name: "sw[001-002]"}:               "host//sw001 host//sw002",
 		{Kind: fleet.KindSite, Name: "sw[001-002]"}:                  "",
 		{Kind: fleet.KindService, Name: "web"}:                       "service//web",
 	} {

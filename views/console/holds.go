@@ -9,7 +9,7 @@ import (
 	tea "charm.land/bubbletea/v2"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/problem"
 	"ringside/backends/base/human"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
@@ -67,13 +67,13 @@ func (f *noteForms) holdable(t fleet.Target) (out []fleet.Target) {
 	if f.o.Systems.CanHold(t.Kind) {
 		return []fleet.Target{t}
 	}
-	names := []string{impact.HostOf(f.o.Fleet, t)}
-	if t.Kind == impact.KindHosts {
+	names := []string{f.o.Fleet.HostOf(t)}
+	if t.Kind == problem.KindHosts {
 		names, _ = fleet.Expand(t.Name)
 	}
 	for _, name := range names {
 		if h, ok := f.o.Fleet.Host(name); ok {
-			out = append(out, impact.HostTarget(h))
+			out = append(out, h.Target())
 		}
 	}
 	return out
@@ -164,14 +164,14 @@ func (f *noteForms) askAck(targets []fleet.Target) tea.Cmd {
 // acknowledgeOne acknowledges only the problem with the given ID, not others with the same
 // subject.
 func (f *noteForms) acknowledgeOne(id string) tea.Cmd {
-	i := slices.IndexFunc(f.overview.snap.Problems, func(p impact.Problem) bool { return p.ID == id })
+	i := slices.IndexFunc(f.overview.snap.Problems, func(p problem.Problem) bool { return p.ID == id })
 	if i < 0 {
 		return f.toasts.show(screen.Toast{Text: "this problem has cleared"})
 	}
 	return f.acknowledge(f.overview.snap.Problems[i : i+1])
 }
 
-func (f *noteForms) acknowledge(problems []impact.Problem) tea.Cmd {
+func (f *noteForms) acknowledge(problems []problem.Problem) tea.Cmd {
 	if f.o.ReadOnly {
 		return f.toasts.show(screen.Toast{Bad: true, Text: "cannot acknowledge: this console is read-only"})
 	}
@@ -192,8 +192,8 @@ func (f *noteForms) acknowledge(problems []impact.Problem) tea.Cmd {
 		values, _ := result.(map[string]string)
 		d, _ := human.ParseSpan(values["for"])
 		by, now := f.o.Env.Actor.User, f.o.Env.Now()
-		return record(f, "acknowledged "+what+" for "+human.Span(d), problems, func(ctx context.Context, l actions.Ledger, p impact.Problem) error {
-			a := impact.AckOf(p, shown)
+		return record(f, "acknowledged "+what+" for "+human.Span(d), problems, func(ctx context.Context, l actions.Ledger, p problem.Problem) error {
+			a := problem.AckOf(p, shown)
 			a.By, a.Note = by, sanitize.Line(values["note"])
 			a.Since, a.Until = now, now.Add(d)
 			return l.Acknowledge(ctx, a)

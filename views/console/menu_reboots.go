@@ -24,7 +24,7 @@ func (ms *menus) rankReboots(hosts []fleet.Target) []string {
 	byForce := []string{string(keymap.ActCycle), string(keymap.ActReset)}
 	inWaves := string(keymap.ActMaintain)
 	isSilent := func(host fleet.Target) bool {
-		entry, _ := ms.overview.snap.State.Entry(survey.Name + "/" + host.Name)
+		_, entry := survey.Latest(ms.overview.snap.State, host.Name)
 		return entry.Err != nil
 	}
 

@@ -13,8 +13,9 @@ import (
 	"github.com/charmbracelet/colorprofile"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/problem"
 	"ringside/backends/bmc"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
 	"ringside/keymap"
 	"ringside/views/kit/kittest"
@@ -47,8 +48,8 @@ func (r *rig) misses(unwanted ...string) {
 func TestFrame(t *testing.T) {
 	r := newRig(t, func(o *Options) { o.Banner, o.ReadOnly = "demo", true })
 	snap := r.overview.snap
-	snap.Problems = make([]impact.Problem, 3)
-	snap.Problems[0].Severity = impact.Critical
+	snap.Problems = make([]problem.Problem, 3)
+	snap.Problems[0].Severity = problem.Critical
 	r.overview.take(snap)
 	for _, size := range [][2]int{{80, 24}, {140, 40}, {60, 15}} {
 		r.send(tea.WindowSizeMsg{Width: size[0], Height: size[1]})
@@ -288,7 +289,7 @@ func TestHosts(t *testing.T) {
 	if power.shown != "host//sw002" {
 		t.Errorf("the palette leads to %q", power.shown)
 	}
-	off := &bmc.Facts{Host: "sw002", Power: bmc.Off, Was: bmc.On, Changed: noon.Add(-time.Minute), Insecure: "tls: off"}
+	off := &bmcstate.Facts{Host: "sw002", Power: bmcstate.Off, Was: bmcstate.On, Changed: noon.Add(-time.Minute), Insecure: "tls: off"}
 	r.o.Store.Put(fleet.Reading{Source: "bmc/sw002", At: noon, Facts: off})
 	r.tick()
 	r.sees("1 critical", "insecure")

@@ -8,7 +8,7 @@ import (
 	tea "charm.land/bubbletea/v2"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/problem"
 	"ringside/actions/store/timeline"
 	"ringside/backends/fleet"
 	"ringside/keymap"
@@ -118,7 +118,7 @@ func (n *navigation) showHistory(targets []fleet.Target) tea.Cmd {
 	var subjects []string
 	for _, selected := range targets {
 		if selected.Kind == fleet.KindSite && selected.Site == "" { // hosts without a site, folded into one problem
-			selected.Kind = impact.KindHosts
+			selected.Kind = problem.KindHosts
 		}
 		for _, t := range timeline.Unfold(selected) {
 			subjects = append(subjects, timeline.Subject(t))

@@ -5,7 +5,8 @@ import (
 	"strings"
 
 	"ringside/actions/changes"
-	"ringside/actions/planning/impact"
+	"ringside/actions/monitoring/notices"
+	"ringside/actions/problem"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh/survey"
 	"ringside/views/screen"
@@ -41,7 +42,7 @@ func (v *overview) begin(snap screen.Snapshot) {
 // fast.
 func (v *overview) take(snap screen.Snapshot) {
 	v.snap, v.acked, v.planned = snap, 0, 0
-	v.notices = strings.Join(impact.CountNotices(snap.Notices), ", ")
+	v.notices = strings.Join(notices.Count(snap.Notices), ", ")
 	v.critical, v.warnings, v.running, v.heard = 0, 0, 0, 0
 	for _, s := range v.sources {
 		if snap.State.Heard(s) {
@@ -60,7 +61,7 @@ func (v *overview) take(snap screen.Snapshot) {
 			v.planned++
 		case p.Acked != "":
 			v.acked++
-		case p.Severity == impact.Critical:
+		case p.Severity == problem.Critical:
 			v.critical++
 		default:
 			v.warnings++
@@ -91,14 +92,14 @@ func (v *overview) heardAll(system string) bool {
 
 // problemsOf returns the problems of targets. It omits those caused by another problem,
 // since they are shown and acknowledged along with their cause.
-func (v *overview) problemsOf(targets []fleet.Target) (out []impact.Problem) {
+func (v *overview) problemsOf(targets []fleet.Target) (out []problem.Problem) {
 	selected := map[string]bool{}
 	for _, t := range targets {
 		selected[t.Key()] = true
 	}
-	isSelected := func(p impact.Problem) bool {
+	isSelected := func(p problem.Problem) bool {
 		asHost := fleet.Target{Kind: fleet.KindHost, Name: p.Subject.Name}
-		return selected[p.Subject.Key()] || p.Subject.Kind == impact.KindHosts && selected[asHost.Key()]
+		return selected[p.Subject.Key()] || p.Subject.Kind == problem.KindHosts && selected[asHost.Key()]
 	}
 
 	for _, p := range v.snap.Problems {
@@ -107,7 +108,7 @@ func (v *overview) problemsOf(targets []fleet.Target) (out []impact.Problem) {
 		case isSelected(p):
 			out = append(out, p)
 		default:
-			out = append(out, slices.DeleteFunc(slices.Clone(p.Members), func(member impact.Problem) bool { return !isSelected(member) })...)
+			out = append(out, slices.DeleteFunc(slices.Clone(p.Members), func(member problem.Problem) bool { return !isSelected(member) })...)
 		}
 	}
 	return out
@@ -131,11 +132,9 @@ func (v *overview) unitsOn(name string) (units []knownUnit) {
 		}
 	}
 
-	for e := range v.snap.State.All() {
-		if facts, ok := e.Facts.(*survey.Facts); ok && e.Err == nil && strings.HasSuffix(e.Source, "/"+name) {
-			for _, u := range facts.AllUnits() {
-				add(u.Name, u.State)
-			}
+	if facts, e := survey.Latest(v.snap.State, name); facts != nil && e.Err == nil {
+		for _, u := range facts.AllUnits() {
+			add(u.Name, u.State)
 		}
 	}
 	for _, u := range v.o.Fleet.UnitsByHost()[name] {

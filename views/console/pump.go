@@ -10,7 +10,6 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/monitoring/watcher"
-	"ringside/actions/planning/impact"
 	"ringside/backends/watch"
 	"ringside/views/screen"
 )
@@ -102,7 +101,7 @@ func aging(s screen.Snapshot) time.Duration {
 	for e := range s.State.All() {
 		slow := (strings.HasPrefix(e.Source, "swift/") || strings.HasPrefix(e.Source, "registry/")) && e.Err == nil // these are read only every few minutes
 		slow = slow || strings.HasPrefix(e.Source, "ssh")                                                           // its page shows ages in minutes
-		if impact.Stale(e, s.Now) && !slow {
+		if e.IsStale(s.Now) && !slow {
 			return paceAging
 		}
 	}

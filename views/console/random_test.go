@@ -12,6 +12,7 @@ import (
 
 	"ringside/actions"
 	"ringside/backends/bmc"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/keymap"
@@ -45,7 +46,7 @@ func TestRandomKeys(t *testing.T) {
 		for i := range 30 {
 			h := fleet.Host{Name: fmt.Sprintf("sw%03d", i), Site: "tokyo", BMC: &fleet.BMC{Address: "192.0.2.1"}}
 			f.Hosts = append(f.Hosts, h)
-			o.Store.Put(fleet.Reading{Source: "bmc/" + h.Name, At: noon, Facts: &bmc.Facts{Host: h.Name, Power: bmc.On, Health: bmc.Critical, Faults: []string{"fan"}}})
+			o.Store.Put(fleet.Reading{Source: "bmc/" + h.Name, At: noon, Facts: &bmcstate.Facts{Host: h.Name, Power: bmcstate.On, Health: bmcstate.Critical, Faults: []string{"fan"}}})
 		}
 		fill(o.Store, 50)
 		for _, b := range keymap.Table {

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/services"
 	"ringside/backends/fleet"
 	"ringside/views/kit"
@@ -24,8 +24,8 @@ func TestPlanDialogHasSides(t *testing.T) {
 	r.press("X")
 	d := r.topPlan()
 	hex := func(s string) string { return "sha256:" + strings.Repeat(s, 64/len(s)) }
-	d.plan.Sides = services.Sides(services.Side{Title: "users have", Colour: fleet.Blue, Release: impact.Release{Version: "1.9.1", Digest: hex("01234567"), By: "tanaka", At: noon}},
-		services.Side{Title: "users will have", Colour: fleet.Green, Release: impact.Release{Version: "1.9.2", Digest: hex("89abcdef")}})
+	d.plan.Sides = services.Sides(services.Side{Title: "users have", Colour: fleet.Blue, Release: deployed.Release{Version: "1.9.1", Digest: hex("01234567"), By: "tanaka", At: noon}},
+		services.Side{Title: "users will have", Colour: fleet.Green, Release: deployed.Release{Version: "1.9.2", Digest: hex("89abcdef")}})
 	d.plan.Findings = []actions.Finding{{Guard: "digest", Level: actions.Note, Subject: "web", Text: "users have blue 1.9.1"}, {Guard: "digest", Level: actions.Block, Subject: "web", Text: "the engines differ"}}
 	d.plan.Confirm = actions.Confirm{Kind: actions.TypeOut, Word: "web", Why: "production"}
 	d.form = newConfirmForm(d.plan, false, d.theme)

@@ -8,7 +8,8 @@ import (
 
 	tea "charm.land/bubbletea/v2"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/monitoring/rules/containerrules"
+	"ringside/actions/reading/deployed"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/views/screen"
@@ -24,8 +25,8 @@ func onOneEngine(t *testing.T, e engine, list ...*docker.Container) *robot {
 	r.screen.later = func(time.Duration, tea.Msg) tea.Cmd { return nil }
 	r.Start(t, r, r.screen, func() screen.Snapshot {
 		snap := w.snapshot()
-		snap.Problems = new(impact.DockerMemo).Problems(w.fleet, snap.State, w.now)
-		snap.Services = []impact.Service{{Service: fleet.Service{Name: "shop"}, Live: fleet.Green}}
+		snap.Problems = new(containerrules.Memo).Problems(w.fleet, snap.State, w.now)
+		snap.Services = []deployed.Service{{Service: fleet.Service{Name: "shop"}, Live: fleet.Green}}
 		return snap
 	}, 80, 21)
 	return r

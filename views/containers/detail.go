@@ -233,7 +233,7 @@ func (d *detail) back() bool {
 func (d *detail) items() []*item { return []*item{d.item} }
 
 func (d *detail) looking() map[string][]string {
-	return map[string][]string{sourceName(d.item.src.spec.Name): {d.item.c.ID}}
+	return map[string][]string{docker.SourceOf(d.item.src.spec.Name): {d.item.c.ID}}
 }
 
 func (d *detail) restyle() {

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"time"
 
-	"ringside/actions/planning/impact"
 	"ringside/backends/base/human"
 	"ringside/backends/docker"
 	"ringside/backends/watch"
@@ -47,7 +46,7 @@ func engineCensus(s screen.Snapshot, n census) summary.Census {
 		c.Counted = fmt.Sprintf("%s on %s", human.Count(n.all, "container"), human.Count(c.All, "engine"))
 	}
 	for _, e := range s.Fleet.Engines {
-		entry, _ := s.State.Entry("docker/" + e.Name)
+		_, entry := docker.Latest(s.State, e.Name)
 		c.Add(entry, s.Now)
 	}
 	return c
@@ -112,10 +111,9 @@ func engines(s screen.Snapshot) ([]summary.Row, census) {
 	troubled := troubles(s.Problems)
 	out := make([]summary.Row, 0, len(s.Fleet.Engines))
 	for _, e := range s.Fleet.Engines {
-		target := impact.EngineTarget(e)
+		target := e.Target()
 		r := summary.Row{Key: target.Key(), Target: target}
-		entry, read := s.State.Entry("docker/" + e.Name)
-		facts, _ := entry.Facts.(*docker.Facts)
+		facts, entry := docker.Latest(s.State, e.Name)
 		var n census
 		mine := troubled[e.Name]
 		version, size, up := "", "", ""
@@ -127,7 +125,7 @@ func engines(s screen.Snapshot) ([]summary.Row, census) {
 				}
 			}
 			up = fmt.Sprintf("%d/%d", n.up, n.all)
-			if impact.Stale(entry, s.Now) {
+			if entry.IsStale(s.Now) {
 				n = census{all: n.all, unknown: n.all, strip: strip{summary.Unknown: n.all}}
 				up = fmt.Sprintf("?/%d", n.all)
 			}
@@ -140,13 +138,13 @@ func engines(s screen.Snapshot) ([]summary.Row, census) {
 		}
 		trouble, age := "", ""
 		switch {
-		case !read:
+		case !entry.Heard:
 			r.Sign, trouble = summary.Unknown, "connecting"
 		case entry.Err != nil:
 			r.Sign, trouble, r.Dim = summary.Bad, "no answer", true
 			r.Why = strings.Join(strings.Fields(entry.Err.Error()), " ")
 			age = screen.Since(latest(entry), s.Now)
-		case impact.Stale(entry, s.Now):
+		case entry.IsStale(s.Now):
 			r.Sign, trouble, r.Dim = summary.Warn, "silent", true
 			age = screen.Since(entry.At, s.Now)
 		case len(mine) > 0:

@@ -9,6 +9,7 @@ import (
 
 	"ringside/backends/base/human"
 	"ringside/backends/base/selector"
+	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/keymap"
 	"ringside/views/kit"
@@ -127,7 +128,7 @@ func (l *list) looking() map[string][]string {
 			continue
 		}
 		n++
-		name := sourceName(it.src.spec.Name)
+		name := docker.SourceOf(it.src.spec.Name)
 		out[name] = append(out[name], it.c.ID)
 	}
 	return out

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/problem"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
@@ -38,12 +38,12 @@ type trouble struct {
 
 const looping = "crash loop"
 
-func troubleOf(p impact.Problem) trouble {
+func troubleOf(p problem.Problem) trouble {
 	return trouble{known: true, loop: strings.HasPrefix(p.ID, "docker/loop/"), sign: screen.SignOf(p)}
 }
 
 // troubles returns the containers' problems, by engine and ID.
-func troubles(problems []impact.Problem) map[string]map[string]trouble {
+func troubles(problems []problem.Problem) map[string]map[string]trouble {
 	out := map[string]map[string]trouble{}
 	for _, p := range problems {
 		if on := p.Subject; on.Kind == fleet.KindContainer {
@@ -79,7 +79,7 @@ type part struct {
 }
 
 // read loads a new snapshot. It rebuilds and sorts items only for engines with new facts.
-func (l *list) read(f *fleet.Fleet, state *watch.State, problems []impact.Problem) {
+func (l *list) read(f *fleet.Fleet, state *watch.State, problems []problem.Problem) {
 	troubled := troubles(problems)
 	old := map[string]*part{}
 	for _, p := range l.parts {

@@ -78,14 +78,11 @@ type source struct {
 	dependents dependents
 }
 
-func sourceName(engine string) string { return "docker/" + engine }
-
 func readSource(state *watch.State, e fleet.Engine) source {
 	s := source{spec: e}
-	s.entry, _ = state.Entry(sourceName(e.Name))
-	s.facts, _ = s.entry.Facts.(*docker.Facts)
-	if st, ok := state.Entry(sourceName(e.Name) + "/stats"); ok && st.Err == nil {
-		s.stats, _ = st.Facts.(*docker.StatsFacts)
+	s.facts, s.entry = docker.Latest(state, e.Name)
+	if stats, reading := docker.LatestStats(state, e.Name); reading.Heard && reading.Err == nil {
+		s.stats = stats
 	}
 	return s
 }

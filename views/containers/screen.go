@@ -7,7 +7,7 @@ import (
 
 	tea "charm.land/bubbletea/v2"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/keymap"
@@ -232,7 +232,7 @@ func (s *Screen) Show(subject string) tea.Cmd {
 	if subject == "" {
 		return nil
 	}
-	if slices.ContainsFunc(s.snap.Services, func(svc impact.Service) bool { return svc.Target().Key() == subject }) {
+	if slices.ContainsFunc(s.snap.Services, func(svc deployed.Service) bool { return svc.Target().Key() == subject }) {
 		return s.openServiceLogs(subject)
 	}
 	s.list().Unmark() // so that the next action applies to the subject

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/monitoring/rules/containerrules"
 	"ringside/backends/docker"
 	"ringside/views/kit/kittest"
 	"ringside/views/screen"
@@ -25,7 +25,7 @@ func TestACrashLoopIsNeverAHealthyRow(t *testing.T) {
 		w.now = w.now.Add(step.after)
 		w.fleet.Engines = w.fleet.Engines[:1]
 		w.put("tokyo-1", container("apple", "web", "1", nil), looper)
-		s.Refresh(screen.Snapshot{Fleet: w.fleet, State: w.store.State(), Now: w.now, Problems: impact.Docker(w.fleet, w.store.State(), w.now)})
+		s.Refresh(screen.Snapshot{Fleet: w.fleet, State: w.store.State(), Now: w.now, Problems: containerrules.Problems(w.fleet, w.store.State(), w.now)})
 		if first := strings.Split(kittest.Plain(s.View()), "\n")[2]; !strings.Contains(first, step.want) {
 			t.Errorf("after %v the first row is %q, want %q", step.after, first, step.want)
 		}

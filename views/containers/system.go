@@ -5,7 +5,8 @@ import (
 	"strings"
 
 	plans "ringside/actions/containers"
-	"ringside/actions/planning/impact"
+	"ringside/actions/monitoring/rules/containerrules"
+	"ringside/actions/problem"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
@@ -14,7 +15,7 @@ import (
 
 // System describes a fleet's Docker engines and containers to the console.
 func System(engines *docker.Set, readOnly bool) screen.System {
-	var memo impact.DockerMemo
+	var memo containerrules.Memo
 	return screen.System{
 		Sources: watch.Sources(engines.All()),
 		Name:    "containers", Room: "containers", Kinds: []string{fleet.KindEngine, fleet.KindContainer},
@@ -25,7 +26,7 @@ func System(engines *docker.Set, readOnly bool) screen.System {
 		},
 		Home:    atHome,
 		Details: []string{fleet.KindContainer},
-		Problems: func(s *screen.Snapshot) []impact.Problem {
+		Problems: func(s *screen.Snapshot) []problem.Problem {
 			all := slices.Concat(memo.Problems(s.Fleet, s.State, s.Now), plans.RejectedImages(s.Runs, s.State))
 			return plans.AllowForRaisedLimits(all, s.Runs, s.State)
 		},
@@ -49,12 +50,12 @@ func System(engines *docker.Set, readOnly bool) screen.System {
 
 func find(s *screen.Snapshot) (out []screen.Found) {
 	for _, e := range s.Fleet.Engines {
-		out = append(out, screen.Found{Name: e.Name, Note: strings.TrimSpace("engine " + e.Site), Target: impact.EngineTarget(e), Addresses: addresses(s.Fleet, e)})
+		out = append(out, screen.Found{Name: e.Name, Note: strings.TrimSpace("engine " + e.Site), Target: e.Target(), Addresses: addresses(s.Fleet, e)})
 	}
 	for _, f := range watch.Latest[*docker.Facts](s.State) {
 		for _, c := range f.Containers {
 			if !c.IsLease() {
-				out = append(out, screen.Found{Name: c.Name, Note: f.Engine, Target: impact.ContainerTarget(c)})
+				out = append(out, screen.Found{Name: c.Name, Note: f.Engine, Target: c.Target()})
 			}
 		}
 	}

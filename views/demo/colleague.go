@@ -9,7 +9,6 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/planning/approval"
-	"ringside/actions/planning/impact"
 	"ringside/actions/running/runner"
 	"ringside/actions/store/ledger"
 	"ringside/backends/base/safe"
@@ -97,7 +96,7 @@ func (c *colleague) ask(ctx context.Context) {
 	if c.runner != nil || !ok {
 		return
 	}
-	targets := []fleet.Target{impact.HostTarget(host)}
+	targets := []fleet.Target{host.Target()}
 	f.Team = &fleet.Team{Approvals: []fleet.ApprovalRule{{Actions: []string{requestAction}}}}
 	env := &actions.Env{Fleet: &f, Ledger: c.app.Stores.Ledger(), Team: c, Actor: ledger.SelfAs("console", ""), Now: time.Now}
 	env.Actor.User, env.Actor.Person, env.Actor.From = "mika", "", ""

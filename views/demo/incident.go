@@ -7,7 +7,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/changes"
-	"ringside/actions/planning/impact"
+	"ringside/actions/problem"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh/survey"
 	"ringside/views/console/tour"
@@ -27,7 +27,7 @@ func incident(p *player) {
 
 	var alert string
 	p.until("the alert", func(s tour.Sight) bool {
-		i := slices.IndexFunc(s.Problems, func(x impact.Problem) bool { return x.Advice != nil && slices.Contains(x.Advice.Targets, p.daemon()) })
+		i := slices.IndexFunc(s.Problems, func(x problem.Problem) bool { return x.Advice != nil && slices.Contains(x.Advice.Targets, p.daemon()) })
 		if i >= 0 {
 			alert = s.Problems[i].ID
 		}

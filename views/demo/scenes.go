@@ -8,8 +8,11 @@ import (
 	tea "charm.land/bubbletea/v2"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/problem"
+	"ringside/actions/reading/deployed"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
+	"ringside/backends/registry"
 	"ringside/backends/swift"
 	"ringside/views/console/tour"
 	"ringside/views/screen"
@@ -77,7 +80,7 @@ func powerLoss(p *player) {
 				cause = x.ID
 			}
 		}
-		return cause != "" && slices.ContainsFunc(s.Problems, func(x impact.Problem) bool { return x.Cause == cause })
+		return cause != "" && slices.ContainsFunc(s.Problems, func(x problem.Problem) bool { return x.Cause == cause })
 	})
 	p.Console.Point(cause)
 	p.say("", "One line names the cause. Its effects are listed underneath.")
@@ -90,7 +93,7 @@ func powerLoss(p *player) {
 
 func copyRelease(p *player) {
 	p.Faults.Unpush("shanghai", repository, newVersion)
-	p.Console.Refresh("registry/" + p.sync().Name)
+	p.Console.Refresh(registry.SourceOf(p.sync().Name))
 	p.send(screen.Go{Screen: "registries", Subject: p.sync().Key()})
 	p.say("y", "copies the missing tags over a slow link.")
 	p.send(screen.Act{Action: "sync.run", Targets: []fleet.Target{p.sync()}, Args: actions.Args{"only": repository + ":" + newVersion}})
@@ -140,10 +143,10 @@ func shutdown(p *player) {
 func resetWeb(p *player) {
 	p.idle(p.service())
 	for range 4 {
-		var svc impact.Service
+		var svc deployed.Service
 		p.wait("web to be read", func() bool {
-			all := impact.Services(p.Env.Fleet, p.Env.State())
-			svc = all[slices.IndexFunc(all, func(s impact.Service) bool { return s.Name == "web" })]
+			all := deployed.Services(p.Env.Fleet, p.Env.State())
+			svc = all[slices.IndexFunc(all, func(s deployed.Service) bool { return s.Name == "web" })]
 			return svc.Live != "" && svc.Blue.Engines[0].Known
 		})
 		if p.err != nil {
@@ -221,7 +224,7 @@ func resetShanghai(p *player) { p.idle(p.sync()) }
 // reread refreshes a host's BMC and Swift, so that the audience need not wait for the next
 // poll.
 func (p *player) reread(host string) {
-	sources := []string{"bmc/" + host}
+	sources := []string{bmcstate.SourceOf(host)}
 	for _, c := range p.Env.Fleet.Clusters {
 		sources = append(sources, "swift/"+c.Name)
 	}
@@ -230,7 +233,7 @@ func (p *player) reread(host string) {
 
 func (p *player) nodeUp(host string) bool {
 	f := p.Env.Fleet
-	nodes := impact.Cluster(f, f.Clusters[0], p.Env.State(), p.Env.Now(), nil).NodesOf(host)
+	nodes := swift.Latest(f, f.Clusters[0], p.Env.State(), p.Env.Now(), nil).NodesOf(host)
 	return len(nodes) > 0 && nodes[0].State == swift.Up
 }
 
@@ -239,7 +242,7 @@ func (p *player) service() fleet.Target {
 }
 
 func (p *player) host(name string) fleet.Target {
-	return target(p.Env.Fleet.Hosts, name, impact.HostTarget)
+	return target(p.Env.Fleet.Hosts, name, fleet.Host.Target)
 }
 
-func (p *player) sync() fleet.Target { return impact.SyncTarget(p.Env.Fleet, p.Env.Fleet.Syncs[0]) }
+func (p *player) sync() fleet.Target { return p.Env.Fleet.SyncTarget(p.Env.Fleet.Syncs[0]) }

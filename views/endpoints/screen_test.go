@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/monitoring/rules/endpointrules"
 	"ringside/backends/endpoint"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
@@ -95,7 +95,7 @@ func TestProblems(t *testing.T) {
 	t.Parallel()
 	targets, snap := world()
 	var got []string
-	for _, p := range impact.Endpoints(targets, snap.State) {
+	for _, p := range endpointrules.Problems(targets, snap.State) {
 		got = append(got, p.ID+": "+p.Text)
 	}
 	if want := "endpoint/web.example/h3-fails: HTTP/3 fails on IPv6, endpoint/docs.example/unread: cannot be probed"; strings.Join(got, ", ") != want {

@@ -8,7 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/monitoring/rules/endpointrules"
+	"ringside/actions/problem"
 	"ringside/backends/base/human"
 	"ringside/backends/endpoint"
 	"ringside/backends/fleet"
@@ -25,7 +26,7 @@ func System(targets []endpoint.Target) screen.System {
 		Name: name, Room: "services", Kinds: []string{fleet.KindEndpoint},
 		Sources:  watch.Sources(endpoint.Sources(targets)),
 		Screen:   func(func()) screen.Screen { return New(targets) },
-		Problems: func(s *screen.Snapshot) []impact.Problem { return impact.Endpoints(targets, s.State) },
+		Problems: func(s *screen.Snapshot) []problem.Problem { return endpointrules.Problems(targets, s.State) },
 		Line: func(s *screen.Snapshot) (summary.Row, summary.Census, bool) {
 			return homeLine(States(targets, s.State))
 		},
@@ -71,8 +72,7 @@ type Endpoint struct {
 func States(targets []endpoint.Target, state *watch.State) []Endpoint {
 	out := make([]Endpoint, len(targets))
 	for i, t := range targets {
-		e, _ := state.Entry(t.Source())
-		r, _ := e.Facts.(*endpoint.Report)
+		r, e := endpoint.Latest(state, t)
 		out[i] = Endpoint{t, r, e.Err}
 	}
 	return out

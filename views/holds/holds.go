@@ -12,7 +12,7 @@ import (
 	tea "charm.land/bubbletea/v2"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/problem"
 	"ringside/backends/base/human"
 	"ringside/backends/base/selector"
 	"ringside/backends/fleet"
@@ -129,19 +129,19 @@ func (s *Screen) Refresh(snap screen.Snapshot) tea.Cmd {
 }
 
 // describeAck says what has become of an acknowledged problem.
-func describeAck(a actions.Ack, problems []impact.Problem) string {
-	saw := map[impact.Component]bool{}
+func describeAck(a actions.Ack, problems []problem.Problem) string {
+	saw := map[problem.Component]bool{}
 	for id, critical := range a.Members {
-		saw[impact.FaultOf(id, critical).Component] = true
+		saw[problem.FaultOf(id, critical).Component] = true
 	}
-	isMember := func(single impact.Problem) bool { return saw[single.Component()] }
+	isMember := func(single problem.Problem) bool { return saw[single.Component()] }
 
 	for _, p := range problems {
 		switch {
 		case !p.Is(a.Problem) && !slices.ContainsFunc(p.Singles(), isMember):
 		case p.Acked != "":
 			return "still open: " + p.Text
-		case p.Severity == impact.Critical && !a.Critical:
+		case p.Severity == problem.Critical && !a.Critical:
 			return "now critical, so reported again: " + p.Text
 		default:
 			return "still shown, since it affects other targets too: " + p.Text

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/problem"
 	"ringside/backends/fleet"
 	"ringside/views/screen"
 	"ringside/views/screen/screentest"
@@ -22,7 +22,7 @@ func start(t *testing.T, w, h int) *robot {
 			{Target: host("sw042"), By: "ken", Account: "ken", Why: "ディスク交換", Since: now.Add(-time.Hour), Until: now.Add(5 * time.Hour)},
 		},
 		Acks:     []actions.Ack{{Problem: "silent", Subject: host("sw089"), Text: "BMC silent", By: "mika", Note: "ticket 4711", Since: now.Add(-time.Hour), Until: now.Add(30 * time.Minute)}},
-		Problems: []impact.Problem{{ID: "silent", Text: "BMC silent", Acked: "acknowledged by mika"}},
+		Problems: []problem.Problem{{ID: "silent", Text: "BMC silent", Acked: "acknowledged by mika"}},
 	}
 	r := &robot{}
 	r.Start(t, r, New(screen.Systems{{Name: "power", Kinds: []string{fleet.KindHost}}}), func() screen.Snapshot { return snap }, w, h)

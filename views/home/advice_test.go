@@ -6,20 +6,19 @@ import (
 	"testing"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/problem"
+	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 	"ringside/keymap"
 	"ringside/views/kit"
 	"ringside/views/screen"
-
-	"ringside/backends/fleet"
-	"ringside/backends/fleet/advice"
 )
 
 func TestAKeyPlansTheAdviceOfAProblem(t *testing.T) {
 	unit := fleet.Target{Kind: fleet.KindUnit, Scope: "sw021", Name: "swiftd"}
 	show := func(a *advice.Advice) *Screen {
 		snap := picture(false)
-		snap.Problems = []impact.Problem{{ID: "stopped", Severity: impact.Critical, Subject: fleet.Target{Kind: impact.KindHosts, Name: "sw021"}, Advice: a}}
+		snap.Problems = []problem.Problem{{ID: "stopped", Severity: problem.Critical, Subject: fleet.Target{Kind: problem.KindHosts, Name: "sw021"}, Advice: a}}
 		return home(snap, 80, 24, screen.Look{Theme: kit.NewTheme(true, false)})
 	}
 

@@ -5,7 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/monitoring/notices"
+	"ringside/actions/problem"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
 	"ringside/keymap"
@@ -21,7 +22,7 @@ var attentionPane = screen.HomePane{
 	Read: func(s screen.Snapshot) summary.Content {
 		problems := attention(s)
 		c := summary.Content{Rows: append(problems, listNotices(s)...)}
-		counts := impact.CountNotices(s.Notices)
+		counts := notices.Count(s.Notices)
 		if len(problems) > 0 {
 			counts = slices.Insert(counts, 0, human.Count(len(problems), "problem"))
 		}
@@ -35,7 +36,7 @@ var attentionPane = screen.HomePane{
 // attention lists the root-cause problems with their subject, description and age. Their
 // effects are nested under them.
 func attention(s screen.Snapshot) (out []summary.Row) {
-	follow := map[string][]impact.Problem{}
+	follow := map[string][]problem.Problem{}
 	for _, p := range s.Problems {
 		follow[p.Cause] = append(follow[p.Cause], p)
 	}
@@ -56,7 +57,7 @@ func attention(s screen.Snapshot) (out []summary.Row) {
 		if p.Acked != "" {
 			r.Why = p.Acked + "; " + r.Why
 		}
-		if r.Targets = screen.HostsNamed(s.Fleet, p.Dark()); r.Targets == nil {
+		if r.Targets = screen.HostsNamed(s.Fleet, p.DarkHosts); r.Targets == nil {
 			r.Targets = screen.Concerned(s.Fleet, p)
 		}
 		if next := (screen.Systems{}).NextStep(s.Fleet, p); next.Does != screen.Looks && r.Run == "" {
@@ -94,7 +95,7 @@ func listNotices(s screen.Snapshot) (rows []summary.Row) {
 			Advice:  n.Advice,
 		}
 		if r.Target.Kind == fleet.KindUnit { // it has no page of its own
-			r.Target = fleet.Target{Kind: impact.KindHosts, Name: r.Target.Scope}
+			r.Target = fleet.Target{Kind: problem.KindHosts, Name: r.Target.Scope}
 		}
 		if !n.Since.IsZero() {
 			r.Cells[2] = screen.Since(n.Since, s.Now)
@@ -126,7 +127,7 @@ var readLogs = summary.Remedy{Key: keymap.ShowLogs, Does: "logs"}
 
 // effects describes the consequences of a cause. Services come first, because they affect
 // users.
-func effects(cause impact.Problem, follow []impact.Problem) (out []string) {
+func effects(cause problem.Problem, follow []problem.Problem) (out []string) {
 	for _, p := range follow {
 		text, _, _ := strings.Cut(p.Text, "; ")
 		switch {

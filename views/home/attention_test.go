@@ -7,8 +7,13 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
-	"ringside/backends/bmc"
+	"ringside/actions/monitoring/causes"
+	"ringside/actions/monitoring/notices"
+	"ringside/actions/monitoring/rules/hostrules"
+	"ringside/actions/monitoring/rules/powerrules"
+	"ringside/actions/problem"
+	"ringside/actions/reading/deployed"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
 	"ringside/backends/ssh/survey"
@@ -23,13 +28,13 @@ import (
 func outage() screen.Snapshot {
 	f := &fleet.Fleet{Hosts: []fleet.Host{{Name: "sw054", BMC: &fleet.BMC{Address: "192.0.2.1"}}}, Engines: []fleet.Engine{{Name: "tokyo-1", Host: "sw054"}}}
 	store := watch.NewStore()
-	store.Put(fleet.Reading{Source: "bmc/sw054", At: noon, Facts: &bmc.Facts{Power: bmc.Off, Was: bmc.On, Changed: noon.Add(-2 * time.Minute)}})
+	store.Put(fleet.Reading{Source: "bmc/sw054", At: noon, Facts: &bmcstate.Facts{Power: bmcstate.Off, Was: bmcstate.On, Changed: noon.Add(-2 * time.Minute)}})
 	s := screen.Snapshot{Fleet: f, State: store.State(), Now: noon}
-	s.Problems = append(impact.Power(f, s.State, nil, nil, noon),
-		impact.Problem{ID: "docker/unreachable/tokyo-1", Severity: impact.Critical, Subject: fleet.Target{Kind: fleet.KindEngine, Name: "tokyo-1"}, Text: "does not answer"},
-		impact.Problem{ID: "other", Severity: impact.Warning, Subject: fleet.Target{Kind: fleet.KindSync, Name: "tyo-sha"}, Text: "is behind"})
-	impact.Explain(f, s.Problems)
-	s.Problems = impact.Fallout(f, s.Problems, nil, []impact.Service{{Service: fleet.Service{Name: "web", Engines: []string{"tokyo-1", "tokyo-2"}}}})
+	s.Problems = append(powerrules.Problems(f, s.State, nil, nil, noon),
+		problem.Problem{ID: "docker/unreachable/tokyo-1", Severity: problem.Critical, Subject: fleet.Target{Kind: fleet.KindEngine, Name: "tokyo-1"}, Text: "does not answer"},
+		problem.Problem{ID: "other", Severity: problem.Warning, Subject: fleet.Target{Kind: fleet.KindSync, Name: "tyo-sha"}, Text: "is behind"})
+	causes.Explain(f, s.Problems)
+	s.Problems = causes.GroupUnderPowerLoss(f, s.Problems, nil, []deployed.Service{{Service: fleet.Service{Name: "web", Engines: []string{"tokyo-1", "tokyo-2"}}}})
 	return s
 }
 
@@ -86,13 +91,13 @@ func TestPointFocusesAPane(t *testing.T) {
 func TestRebootDueOffersWaves(t *testing.T) {
 	t.Parallel()
 	snap := screen.Snapshot{Fleet: &fleet.Fleet{}, State: watch.NewStore().State(), Now: noon}
-	var reports []*impact.HostReport
+	var reports []*hostrules.Report
 	for _, name := range []string{"db", "sw1", "sw2"} {
 		snap.Fleet.Hosts = append(snap.Fleet.Hosts, fleet.Host{Name: name})
-		reports = append(reports, &impact.HostReport{Host: fleet.Host{Name: name},
+		reports = append(reports, &hostrules.Report{Host: fleet.Host{Name: name},
 			Findings: []survey.Finding{{Kind: survey.KindKernel, Key: "asked", Level: survey.Warning, Text: "reboot due"}}})
 	}
-	snap.Problems = impact.HostProblems(reports, nil)
+	snap.Problems = hostrules.Problems(reports, nil)
 	keys, _ := keymap.New(keymap.Table, nil)
 	s := home(snap, 80, 21, screen.Look{Theme: kit.NewTheme(true, false), Keys: keys})
 	if text := kittest.Plain(s.View()); !strings.Contains(text, "W reboot in waves") {
@@ -110,9 +115,9 @@ func TestAProblemHasOneSign(t *testing.T) {
 	for held, want := range map[string]string{"": "✗ sw054", "new fan": "! sw054"} {
 		f := &fleet.Fleet{Hosts: []fleet.Host{{Name: "sw054", BMC: &fleet.BMC{Address: "192.0.2.1"}}}}
 		store := watch.NewStore()
-		store.Put(fleet.Reading{Source: "bmc/sw054", At: noon, Facts: &bmc.Facts{Power: bmc.On, Health: bmc.Critical}})
+		store.Put(fleet.Reading{Source: "bmc/sw054", At: noon, Facts: &bmcstate.Facts{Power: bmcstate.On, Health: bmcstate.Critical}})
 		s := screen.Snapshot{Fleet: f, State: store.State(), Now: noon}
-		s.Problems = impact.Power(f, s.State, nil, map[string]string{"sw054": held}, noon)
+		s.Problems = powerrules.Problems(f, s.State, nil, map[string]string{"sw054": held}, noon)
 		if view := kittest.Plain(home(s, 140, 37, screen.Look{Theme: kit.NewTheme(true, false)}).View()); strings.Count(view, want) != 2 {
 			t.Errorf("want %q in Attention and Machines:\n%s", want, view)
 		}
@@ -140,7 +145,7 @@ func TestAStopIsAQuietLineWithItsKey(t *testing.T) {
 	nginx := fleet.Target{Kind: fleet.KindUnit, Scope: "sw054", Name: "nginx"}
 	snap := outage()
 	snap.Problems = nil
-	snap.Notices = impact.DescribeStops([]impact.Stop{{Target: nginx, State: "stopped", Advice: advice.Action("units.start", nginx)}}, nil)
+	snap.Notices = notices.DescribeStops([]notices.Stop{{Target: nginx, State: "stopped", Advice: advice.Action("units.start", nginx)}}, nil)
 
 	s := home(snap, 80, 21, screen.Look{Theme: kit.NewTheme(true, false), Keys: keys})
 	for _, want := range []string{"1 stopped", "sw054/nginx", "J start", "to be paged"} {

@@ -9,8 +9,12 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/monitoring/rules/containerrules"
+	"ringside/actions/monitoring/rules/powerrules"
+	"ringside/actions/problem"
+	"ringside/actions/reading/powerlog"
 	"ringside/backends/bmc"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/registry"
@@ -59,7 +63,7 @@ func picture(trouble bool) screen.Snapshot {
 		}
 	}
 	s := screen.Snapshot{Fleet: f, State: store.State(), Now: noon}
-	s.Problems = impact.Docker(f, s.State, noon)
+	s.Problems = containerrules.Problems(f, s.State, noon)
 	if trouble {
 		s.Runs = []actions.RunRecord{
 			{ID: "r3", Title: "restart tokyo-2/web-3", Status: actions.Running, Alive: true, Actor: actions.Actor{User: "aoi"}, Created: noon.Add(-3 * time.Second), Steps: make([]actions.StepRecord, 2)},
@@ -83,24 +87,24 @@ func powered(s screen.Snapshot) screen.Snapshot {
 		h := fleet.Host{Name: fmt.Sprintf("sw%03d", i+1), Site: []string{"tokyo", "tokyo", "shanghai"}[i/40], Rack: fmt.Sprintf("r%02d", i/20+1), BMC: &fleet.BMC{Address: "192.0.2.1"}}
 		s.Fleet.Hosts = append(s.Fleet.Hosts, h)
 		r := fleet.Reading{Source: "bmc/" + h.Name, At: noon.Add(-time.Second)}
-		f := &bmc.Facts{Host: h.Name, Driver: "ipmi", Power: bmc.On, Health: bmc.OK}
+		f := &bmcstate.Facts{Host: h.Name, Driver: "ipmi", Power: bmcstate.On, Health: bmcstate.OK}
 		r.Facts = f
 		switch i + 1 {
 		case 17:
-			f.Power = bmc.Off
+			f.Power = bmcstate.Off
 		case 33:
-			r.Facts, r.Err = nil, &fleet.Error{Where: "bmc " + h.Name, Op: "read power", Trouble: bmc.Silent, Why: "no answer from 192.0.2.1:623"}
+			r.Facts, r.Err = nil, &fleet.Error{Where: "bmc " + h.Name, Op: "read power", Trouble: bmcstate.Silent, Why: "no answer from 192.0.2.1:623"}
 		case 58:
-			r.Facts, r.Err = nil, &fleet.Error{Where: "bmc " + h.Name, Op: "read power", Trouble: bmc.WrongPassword, Why: "user oncall is refused"}
+			r.Facts, r.Err = nil, &fleet.Error{Where: "bmc " + h.Name, Op: "read power", Trouble: bmcstate.WrongPassword, Why: "user oncall is refused"}
 		case 91:
-			f.Health, f.Faults = bmc.Critical, []string{"cooling fault"}
+			f.Health, f.Faults = bmcstate.Critical, []string{"cooling fault"}
 		}
 		store.Put(r)
 	}
-	s.Asked = []impact.Asked{{Host: "sw100", Want: bmc.Off, Verb: bmc.SoftOff, By: "aoi", Run: "r9", At: noon.Add(-12 * time.Second)}}
+	s.Asked = []powerlog.Request{{Host: "sw100", Want: bmcstate.Off, Verb: bmcstate.SoftOff, By: "aoi", Run: "r9", At: noon.Add(-12 * time.Second)}}
 	s.State = store.State()
-	s.Problems = append(s.Problems, impact.Power(s.Fleet, s.State, s.Asked, nil, noon)...)
-	impact.Sort(s.Problems)
+	s.Problems = append(s.Problems, powerrules.Problems(s.Fleet, s.State, s.Asked, nil, noon)...)
+	problem.Sort(s.Problems)
 	return s
 }
 
@@ -285,7 +289,7 @@ func TestActsOnThings(t *testing.T) {
 	for kind, want := range map[string]bool{"queue": true, "plugin": false} {
 		s := New(append(systems[:len(systems):len(systems)], queues))
 		s.Resize(80, 21)
-		s.Refresh(screen.Snapshot{Fleet: &fleet.Fleet{}, Problems: []impact.Problem{{ID: "a", Subject: fleet.Target{Kind: kind, Name: "in"}}}})
+		s.Refresh(screen.Snapshot{Fleet: &fleet.Fleet{}, Problems: []problem.Problem{{ID: "a", Subject: fleet.Target{Kind: kind, Name: "in"}}}})
 		if got := slices.Contains(s.Scopes(), keymap.HomeActs); got != want {
 			t.Errorf("%s: %v", kind, got)
 		}
@@ -382,7 +386,7 @@ func TestCursorStays(t *testing.T) {
 	s := home(snap, 80, 21, screen.Look{Theme: kit.NewTheme(true, false)})
 	s.Do(keymap.Down)
 	before := s.focused().selected().Key
-	snap.Problems = append([]impact.Problem{{ID: "new", Severity: impact.Critical, Text: "worse"}}, snap.Problems...)
+	snap.Problems = append([]problem.Problem{{ID: "new", Severity: problem.Critical, Text: "worse"}}, snap.Problems...)
 	s.Refresh(snap)
 	if got := s.focused().selected().Key; got != before {
 		t.Errorf("cursor on %s, was on %s", got, before)
@@ -418,7 +422,7 @@ func TestProblemsThatScrolledAwayAreCounted(t *testing.T) {
 func BenchmarkRefreshAndView(b *testing.B) {
 	snap := powered(picture(true))
 	for i := range 10_000 {
-		snap.Problems = append(snap.Problems, impact.Problem{ID: fmt.Sprint(i), Severity: impact.Warning, Text: "x"})
+		snap.Problems = append(snap.Problems, problem.Problem{ID: fmt.Sprint(i), Severity: problem.Warning, Text: "x"})
 	}
 	s := home(snap, 80, 21, screen.Look{Theme: kit.NewTheme(true, false)})
 	b.Run("key", func(b *testing.B) {

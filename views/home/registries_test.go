@@ -7,7 +7,8 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/monitoring/rules/registryrules"
+	"ringside/actions/problem"
 	"ringside/backends/fleet"
 	"ringside/backends/registry"
 	"ringside/backends/watch"
@@ -44,8 +45,8 @@ func synced(s screen.Snapshot, trouble bool) screen.Snapshot {
 	facts.LastMatch = noon.Add(-14 * time.Minute)
 	store.Put(fleet.Reading{Source: "registry/tyo-sha", At: noon.Add(-2 * time.Second), Facts: facts})
 	s.State = store.State()
-	s.Problems = append(s.Problems, impact.Registries(s.Fleet, s.State, noon)...)
-	impact.Sort(s.Problems)
+	s.Problems = append(s.Problems, registryrules.Problems(s.Fleet, s.State, noon)...)
+	problem.Sort(s.Problems)
 	return s
 }
 
@@ -59,7 +60,7 @@ func moving(s screen.Snapshot) screen.Snapshot {
 		Transfers: []registry.Transfer{{Repository: "team/web", Tag: "1.9.2", Size: 18e6, Done: 9e6, State: registry.Sending}}}})
 	s.State = store.State()
 	s.Runs = append([]actions.RunRecord{{ID: "r4", Kind: "sync.run", Title: "sync tyo-sha: copy 2 tags", Status: actions.Running, Alive: true, Actor: actions.Actor{User: "aoi"}, Created: noon.Add(-5 * time.Second),
-		Targets: []fleet.Target{impact.SyncTarget(s.Fleet, s.Fleet.Syncs[0])},
+		Targets: []fleet.Target{s.Fleet.SyncTarget(s.Fleet.Syncs[0])},
 		Steps:   []actions.StepRecord{{Target: fleet.Target{Kind: fleet.KindTag, Scope: "shanghai"}, Status: actions.Running, Done: 30e6, Total: 60e6, Unit: "bytes"}, {Target: fleet.Target{Kind: fleet.KindTag, Scope: "shanghai"}}}}}, s.Runs...)
 	return s
 }
@@ -126,7 +127,7 @@ func TestRegistryLines(t *testing.T) {
 	for s.focused().Name != "Registries" {
 		s.Do(keymap.NextPane)
 	}
-	sync := impact.SyncTarget(s.snap.Fleet, s.snap.Fleet.Syncs[0])
+	sync := s.snap.Fleet.SyncTarget(s.snap.Fleet.Syncs[0])
 	if got := s.Do(keymap.Open)(); got != (screen.Go{Screen: "registries", Subject: "sync//tyo-sha"}) {
 		t.Errorf("a sync leads to %+v", got)
 	}

@@ -7,7 +7,9 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/monitoring/rules/servicerules"
+	"ringside/actions/problem"
+	"ringside/actions/reading/deployed"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/traffic"
@@ -23,20 +25,20 @@ import (
 func served(s screen.Snapshot, trouble bool) screen.Snapshot {
 	f := *s.Fleet
 	s.Fleet = &f
-	add := func(name string, live fleet.Colour, rps float64, versions ...string) *impact.Service {
+	add := func(name string, live fleet.Colour, rps float64, versions ...string) *deployed.Service {
 		spec := fleet.Service{Name: name, Environment: "production", Engines: []string{"tokyo-1"}, Traffic: []fleet.Traffic{{Name: "haproxy"}}}
 		f.Services = append(f.Services, spec)
-		svc := impact.Service{Service: spec, Live: live, Blue: impact.ColourState{Colour: fleet.Blue}, Green: impact.ColourState{Colour: fleet.Green}}
+		svc := deployed.Service{Service: spec, Live: live, Blue: deployed.ColourState{Colour: fleet.Blue}, Green: deployed.ColourState{Colour: fleet.Green}}
 		for i, v := range versions {
 			c := svc.Colour(fleet.Colours[i])
-			p := impact.EngineColour{Engine: "tokyo-1", Known: true}
+			p := deployed.EngineColour{Engine: "tokyo-1", Known: true}
 			if v != "" {
 				p.Container = &docker.Container{ID: name + v, Name: name + "-" + string(fleet.Colours[i]), State: docker.Running, Health: docker.Healthy, Labels: map[string]string{fleet.LabelImage: "team/" + name + ":" + v, fleet.LabelRun: "run-" + v}}
 			}
-			c.Engines = []impact.EngineColour{p}
+			c.Engines = []deployed.EngineColour{p}
 		}
 		svc.Colour(live).Rate = traffic.Rate{Known: true, Requests: rps}
-		svc.Proxies = []impact.ProxyState{{Name: "haproxy", View: &traffic.View{Live: live, Kept: live, Keeps: true}, At: noon.Add(-time.Second)}}
+		svc.Proxies = []deployed.ProxyState{{Name: "haproxy", View: &traffic.View{Live: live, Kept: live, Keeps: true}, At: noon.Add(-time.Second)}}
 		s.Services = append(s.Services, svc)
 		return &s.Services[len(s.Services)-1]
 	}
@@ -50,10 +52,10 @@ func served(s screen.Snapshot, trouble bool) screen.Snapshot {
 		torn := add("search", fleet.Blue, 0, "1.4.0", "1.4.1")
 		torn.Live, torn.Why, torn.Proxies = "", "east has green live, and west has blue", nil
 		for name, c := range map[string]fleet.Colour{"east": fleet.Green, "west": fleet.Blue} {
-			torn.Proxies = append(torn.Proxies, impact.ProxyState{Name: name, View: &traffic.View{Live: c, Kept: c, Keeps: true}, At: noon.Add(-time.Second)})
+			torn.Proxies = append(torn.Proxies, deployed.ProxyState{Name: name, View: &traffic.View{Live: c, Kept: c, Keeps: true}, At: noon.Add(-time.Second)})
 		}
-		s.Problems = append(s.Problems, impact.ServiceProblems(s.Services)...)
-		impact.Sort(s.Problems)
+		s.Problems = append(s.Problems, servicerules.Problems(s.Services)...)
+		problem.Sort(s.Problems)
 	}
 	return s
 }

@@ -7,7 +7,6 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/planning/identity"
-	"ringside/actions/planning/impact"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh"
 	"ringside/backends/ssh/survey"
@@ -28,7 +27,7 @@ func paintHost(r fleet.Reading, l screen.Ledger) screen.Snapshot {
 }
 
 func TestWhatAHoldHidesIsCounted(t *testing.T) {
-	host := impact.HostTarget(oneHost.Hosts[0])
+	host := oneHost.Hosts[0].Target()
 	facts := &survey.Facts{Findings: []survey.Finding{
 		{Kind: survey.KindDisk, Key: "full/", Level: survey.Critical, Text: "disk / is full"},
 		{Kind: survey.KindUnit, Key: "app/failed", Unit: "app", Level: survey.Critical, Text: "app is stopped"},
@@ -58,7 +57,7 @@ func TestWhatAHoldHidesIsCounted(t *testing.T) {
 }
 
 func TestAColleaguesRebootIsPlannedWhileItsRunLives(t *testing.T) {
-	keys := identity.KeysOf(&actions.Env{Fleet: oneHost}, impact.HostTarget(oneHost.Hosts[0]))
+	keys := identity.KeysOf(&actions.Env{Fleet: oneHost}, oneHost.Hosts[0].Target())
 	silence := fleet.Reading{Err: &fleet.Error{Trouble: ssh.Unreachable, Why: "no answer"}}
 	for _, c := range []struct {
 		run  actions.RunRecord

@@ -8,8 +8,8 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/hosts"
-	"ringside/actions/planning/impact"
 	"ringside/backends/bmc"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
 	"ringside/backends/lab"
 	"ringside/backends/ssh"
@@ -54,9 +54,9 @@ func TestDemo(t *testing.T) {
 		store.Put(r)
 	})
 	for _, h := range f.Hosts {
-		store.Put(fleet.Reading{Source: "bmc/" + h.Name, At: now, Facts: &bmc.Facts{Power: bmc.On, Driver: "ipmi"}})
+		store.Put(fleet.Reading{Source: "bmc/" + h.Name, At: now, Facts: &bmcstate.Facts{Power: bmcstate.On, Driver: "ipmi"}})
 	}
-	store.Put(fleet.Reading{Source: "bmc/sw017", At: now, Facts: &bmc.Facts{Power: bmc.Off}})
+	store.Put(fleet.Reading{Source: "bmc/sw017", At: now, Facts: &bmcstate.Facts{Power: bmcstate.Off}})
 	system, runs := System(source, false), []actions.RunRecord(nil)
 	snapshot := func() screen.Snapshot {
 		return screen.NewPainter(f, screen.Systems{system}).Paint(store.State(), screen.Ledger{Runs: runs}, now)
@@ -145,7 +145,7 @@ sw[101-114]: 14 hosts in rack t06 lost the same link: check its switch`; strings
 		}
 		r.See("FINDING")
 		runs = []actions.RunRecord{{Kind: hosts.RunID, Params: []byte(`{"command":"reboot"}`), Created: now.Add(time.Second),
-			Steps: []actions.StepRecord{{Target: impact.HostTarget(f.Hosts[4]), Status: actions.Succeeded, Output: []string{"going down"}}}}}
+			Steps: []actions.StepRecord{{Target: f.Hosts[4].Target(), Status: actions.Succeeded, Output: []string{"going down"}}}}}
 		r.Await("its run", "$ reboot", "going down")
 	})
 	t.Run("ssh", func(t *testing.T) {

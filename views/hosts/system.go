@@ -6,7 +6,8 @@ import (
 	"fmt"
 
 	"ringside/actions/monitoring/alerts"
-	"ringside/actions/planning/impact"
+	"ringside/actions/monitoring/rules/hostrules"
+	"ringside/actions/problem"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh/survey"
@@ -20,12 +21,12 @@ import (
 func System(source *survey.Source, readOnly bool) screen.System {
 	watched := source.Watched()
 	y := screen.System{
-		Name: "hosts", Room: "machines", Kinds: []string{impact.KindHosts},
+		Name: "hosts", Room: "machines", Kinds: []string{problem.KindHosts},
 		Line:   func(s *screen.Snapshot) (summary.Row, summary.Census, bool) { return homeLine(watched, s) },
 		Joins:  "power",
 		Extend: func(page screen.Screen, touch func()) screen.Screen { return New(page, source.Hosts, readOnly, touch) },
-		Problems: func(s *screen.Snapshot) []impact.Problem {
-			return impact.HostProblems(reportsOf(watched, s), s.Quiet)
+		Problems: func(s *screen.Snapshot) []problem.Problem {
+			return hostrules.Problems(reportsOf(watched, s), s.Quiet)
 		},
 		Read: func(s *screen.Snapshot, scope func(string)) {
 			for _, h := range watched {
@@ -38,7 +39,7 @@ func System(source *survey.Source, readOnly bool) screen.System {
 			for _, h := range source.Hosts {
 				if spec := h.Spec(); spec.BMC == nil { // the power system lists the others
 					out = append(out, screen.Found{Name: spec.Name, Note: "host " + spec.Site, Addresses: append([]string{spec.SSH.Address}, spec.IPs...),
-						Target: fleet.Target{Kind: impact.KindHosts, Name: spec.Name, Site: spec.Site, Environment: spec.Environment}})
+						Target: fleet.Target{Kind: problem.KindHosts, Name: spec.Name, Site: spec.Site, Environment: spec.Environment}})
 				}
 			}
 			return out
@@ -50,8 +51,8 @@ func System(source *survey.Source, readOnly bool) screen.System {
 	return y
 }
 
-func reportsOf(of []*survey.Host, s *screen.Snapshot) []*impact.HostReport {
-	return impact.StartedOnHold(impact.HostReports(of, s.State, s.Quiet, s.Now), alerts.UnitsHeldSince(s.Holds, s.Now))
+func reportsOf(of []*survey.Host, s *screen.Snapshot) []*hostrules.Report {
+	return hostrules.StartedOnHold(hostrules.Reports(of, s.State, s.Quiet, s.Now), alerts.UnitsHeldSince(s.Holds, s.Now))
 }
 
 // Brief, BriefOf, Says and Sheet let the commands show a host as the page does.
@@ -74,7 +75,7 @@ func homeLine(watched []*survey.Host, s *screen.Snapshot) (r summary.Row, c summ
 			worst = summary.Bad
 		}
 	}
-	r = summary.Row{Key: "hosts", Target: fleet.Target{Kind: impact.KindHosts}, Cells: []string{"ssh"}, Line: "ssh  " + human.Count(c.All, "host") + " ok"}
+	r = summary.Row{Key: "hosts", Target: fleet.Target{Kind: problem.KindHosts}, Cells: []string{"ssh"}, Line: "ssh  " + human.Count(c.All, "host") + " ok"}
 	switch {
 	case troubled > 0:
 		r.Sign, r.Line = worst, fmt.Sprintf("ssh  problems on %d of %d hosts", troubled, c.All)

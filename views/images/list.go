@@ -128,7 +128,7 @@ func (s *Screen) freshness() string {
 		return t.Dim.Paint(fmt.Sprintf("%d of %d read", s.read(), len(s.facts)))
 	}
 	for _, e := range s.snap.Fleet.Engines {
-		entry, _ := s.snap.State.Entry(s.Name() + "/" + e.Name)
+		entry, _ := s.findReading(e.Name)
 		if age, _ := entry.Age(s.snap.Now); age > 2*docker.StockEvery {
 			return t.Warn.Paint("read " + kit.Age(age) + " ago")
 		}

@@ -231,9 +231,9 @@ func (s *Screen) Refresh(snap screen.Snapshot) tea.Cmd {
 	s.snap = snap
 	facts, failed, held := make([]any, len(snap.Fleet.Engines)), map[string]error{}, plans.Held(snap.Holds, snap.Now)
 	for i, e := range snap.Fleet.Engines {
-		entry, _ := snap.State.Entry(s.Name() + "/" + e.Name)
-		engine, _ := snap.State.Entry("docker/" + e.Name)
-		if images, ok := entry.Facts.(*docker.Images); !ok || images.Sized {
+		entry, isWhole := s.findReading(e.Name)
+		_, engine := docker.Latest(snap.State, e.Name)
+		if isWhole {
 			facts[i] = entry.Facts
 		}
 		if err := cmp.Or(engine.Err, entry.Err); err != nil {
@@ -302,4 +302,16 @@ func (s *Screen) Restyle(l screen.Look) {
 	s.list.Restyle(l.Theme, l.GlyphCursor)
 	s.text.Restyle(l.Theme)
 	s.fillTrace()
+}
+
+// findReading returns the reading of an engine's images or volumes, whichever this page lists. Images
+// are whole once their sizes are known.
+func (s *Screen) findReading(engine string) (_ watch.Entry, isWhole bool) {
+	if s.Name() == "volumes" {
+		_, entry := docker.LatestVolumes(s.snap.State, engine)
+		return entry, true
+	}
+
+	images, entry := docker.LatestImages(s.snap.State, engine)
+	return entry, images != nil && images.Sized
 }

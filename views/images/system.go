@@ -4,8 +4,8 @@ package images
 
 import (
 	"ringside/actions/builds"
-	"ringside/actions/planning/impact"
 	"ringside/actions/planning/impact/trace"
+	"ringside/actions/problem"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/registry"
@@ -16,7 +16,7 @@ import (
 func system(kind string) screen.System {
 	return screen.System{Name: kind + "s", Room: "containers", Kinds: []string{kind},
 		Screen:   func(func()) screen.Screen { return New(kind) },
-		Problems: func(*screen.Snapshot) []impact.Problem { return nil }, // a full disk is reported as a host problem
+		Problems: func(*screen.Snapshot) []problem.Problem { return nil }, // a full disk is reported as a host problem
 		Read:     func(*screen.Snapshot, func(string)) {},
 		Line:     func(*screen.Snapshot) (r summary.Row, c summary.Census, ok bool) { return r, c, false },
 	}
@@ -45,7 +45,7 @@ func System(f *fleet.Fleet, engines *docker.Set, registries []*registry.Registry
 			y.Sources = append(y.Sources, source)
 		}
 	}
-	y.Problems = func(s *screen.Snapshot) []impact.Problem { return world(s).Problems(rebuildable(s.Fleet)) }
+	y.Problems = func(s *screen.Snapshot) []problem.Problem { return world(s).Problems(rebuildable(s.Fleet)) }
 	y.Find = func(*screen.Snapshot) (out []screen.Found) {
 		for _, b := range bases {
 			out = append(out, screen.Found{Name: b.Name, Note: "flawed base " + docker.ShortImage(b.Image), Target: trace.Target(b)})

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	plans "ringside/actions/installs"
-	"ringside/actions/planning/impact"
+	"ringside/actions/problem"
 	"ringside/backends/base/human"
 	"ringside/backends/bmc"
 	"ringside/backends/fleet"
@@ -24,7 +24,7 @@ func System(store *install.Store, bmcs *bmc.Set, readOnly bool) screen.System {
 	y := screen.System{
 		Name: "installs", Room: "machines", Kinds: []string{fleet.KindInstall},
 		Screen:   func(func()) screen.Screen { return New(store, bmcs, readOnly) },
-		Problems: func(s *screen.Snapshot) []impact.Problem { return plans.Problems(s.Fleet, s.State, s.Runs, s.Quiet) },
+		Problems: func(s *screen.Snapshot) []problem.Problem { return plans.Problems(s.Fleet, s.State, s.Runs, s.Quiet) },
 		Line:     homeLine,
 		Read: func(s *screen.Snapshot, scope func(string)) {
 			if facts(s) != nil {
@@ -39,8 +39,7 @@ func System(store *install.Store, bmcs *bmc.Set, readOnly bool) screen.System {
 }
 
 func facts(s *screen.Snapshot) *install.Facts {
-	e, _ := s.State.Entry(install.Source)
-	f, _ := e.Facts.(*install.Facts)
+	f, _ := install.Latest(s.State)
 	return f
 }
 

@@ -92,7 +92,7 @@ func (s *Screen) View() string {
 }
 
 func (s *Screen) empty() string {
-	switch e, _ := s.snap.State.Entry(install.Source); {
+	switch _, e := install.Latest(s.snap.State); {
 	case len(s.store.Profiles) == 0:
 		return "No install profiles. Add one under installs: in ringside.yaml."
 	case e.Err != nil:

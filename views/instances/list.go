@@ -8,7 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/monitoring/rules/instancerules"
+	"ringside/actions/reading/vms"
 	"ringside/backends/base/human"
 	"ringside/backends/base/selector"
 	"ringside/backends/cloud"
@@ -28,7 +29,7 @@ func (m *Machine) Sign(now time.Time) summary.Sign {
 		return summary.Bad
 	case m.Requested != "":
 		return summary.Busy
-	case m.Trouble() != "", m.Unowned(), impact.Overdue(m.Instance, now):
+	case m.Trouble() != "", m.Unowned(), instancerules.Overdue(m.Instance, now):
 		return summary.Warn
 	case m.State == cloud.Running:
 		return summary.Good
@@ -41,7 +42,7 @@ func (m *Machine) Trouble() string {
 	if m.Kind != cloud.EC2 {
 		return ""
 	}
-	return impact.NameEC2Trouble(m.Instance)
+	return instancerules.NameEC2Trouble(m.Instance)
 }
 
 var underWay = map[cloud.State]string{cloud.Running: "starting", cloud.Stopped: "stopping", cloud.Deleted: "deleting", cloud.Rebooted: "rebooting"}
@@ -130,7 +131,7 @@ func (s *Screen) kind() *lists.Kind[*Screen, *Machine] {
 			dim(kit.Column{Key: "address", Title: "ADDRESS", Min: 13, Want: 15, Priority: 4}, (*Machine).Address),
 			{Column: kit.Column{Key: "owner", Title: "OWNER", Min: 7, Want: 10}, Cell: func(_ *Screen, m *Machine) kit.Cell { return warnIf(ownerOf(m), m.Unowned()) }},
 			{Column: kit.Column{Key: "ends", Title: "ENDS", Min: 7, Want: 7, Priority: 1}, Cell: func(_ *Screen, m *Machine) kit.Cell {
-				return warnIf(m.Ends(s.snap.Now), impact.Overdue(m.Instance, s.snap.Now))
+				return warnIf(m.Ends(s.snap.Now), instancerules.Overdue(m.Instance, s.snap.Now))
 			}},
 			plain(kit.Column{Key: "cost", Title: "A DAY", Min: 9, Want: 10, Right: true, Priority: 1}, (*Machine).Cost),
 			plain(kit.Column{Key: "runs", Title: "CARRIES", Min: 16, Want: 30, Priority: 5}, func(m *Machine) string { return strings.Join(m.Runs, ", ") }),
@@ -143,7 +144,7 @@ func (s *Screen) kind() *lists.Kind[*Screen, *Machine] {
 					return 0
 				case m.State == cloud.Failed, m.Trouble() != "":
 					return 3
-				case m.Unowned(), impact.Overdue(m.Instance, s.snap.Now):
+				case m.Unowned(), instancerules.Overdue(m.Instance, s.snap.Now):
 					return 2
 				}
 				return 1
@@ -235,7 +236,7 @@ func (s *Screen) ago(t time.Time) string {
 // warnings lists the clouds that do not answer, with the age of their data.
 func (s *Screen) warnings() (out []string) {
 	for _, c := range s.clouds.All() {
-		if list, e := impact.Instances(s.snap.State, c.Spec.Name); e.Err != nil && e.At.IsZero() {
+		if list, e := vms.Instances(s.snap.State, c.Spec.Name); e.Err != nil && e.At.IsZero() {
 			out = append(out, c.Spec.Name+" has never been read: "+fleet.Reason(e.Err))
 		} else if e.Err != nil {
 			out = append(out, c.Spec.Name+" was last read "+s.ago(e.At)+": "+fleet.Reason(e.Err))

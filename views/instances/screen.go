@@ -7,7 +7,7 @@ import (
 
 	tea "charm.land/bubbletea/v2"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/problem"
 	"ringside/backends/base/human"
 	"ringside/backends/base/selector"
 	"ringside/backends/cloud"
@@ -69,7 +69,7 @@ func (s *Screen) Scopes() []keymap.Scope {
 func (s *Screen) Strip() screen.Strip {
 	all, read, every := len(s.clouds.All()), 0, time.Duration(0)
 	for _, c := range s.clouds.All() {
-		if e, _ := s.snap.State.Entry(c.Source()); e.Facts != nil && !stale(e) {
+		if facts, e := cloud.Latest(s.snap.State, c.Spec.Name); facts != nil && !stale(e) {
 			read++
 		}
 		every = max(every, c.Every())
@@ -117,7 +117,7 @@ func (s *Screen) Do(id keymap.ID) tea.Cmd {
 		return s.list.AskOrder()
 	case ok && id == keymap.Open && m.Kind == Metal:
 		if h, _ := s.snap.Fleet.Host(m.Name); h.BMC == nil {
-			return screen.Send(screen.Go{Screen: "hosts", Subject: impact.KindHosts + "//" + m.Name})
+			return screen.Send(screen.Go{Screen: "hosts", Subject: problem.KindHosts + "//" + m.Name})
 		}
 		return screen.Send(screen.Go{Screen: "power", Subject: m.Key(), Open: "detail"})
 	case ok && id == keymap.ConsoleLog && m.Kind == Metal:

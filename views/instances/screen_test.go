@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/backends/bmc"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/cloud"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh/survey"
@@ -43,7 +43,7 @@ func world(extra int) (*cloud.Set, screen.Snapshot) {
 	store.Put(fleet.Reading{Source: "cloud/private", At: now, Facts: &cloud.Facts{Instances: cloud.List{Items: list}}})
 	store.Put(fleet.Reading{Source: "cloud/aws", At: now.Add(-4 * time.Minute), Facts: &cloud.Facts{Instances: cloud.List{Items: []cloud.Instance{vm("bastion", "sato", cloud.Running)}}}})
 	store.Put(fleet.Reading{Source: "cloud/aws", At: now, Err: &fleet.Error{Why: "Request has expired.", Hint: "log in to AWS again"}})
-	store.Put(fleet.Reading{Source: "bmc/sw001", At: now, Facts: &bmc.Facts{Power: bmc.On}})
+	store.Put(fleet.Reading{Source: "bmc/sw001", At: now, Facts: &bmcstate.Facts{Power: bmcstate.On}})
 	run := actions.RunRecord{ID: "r1", Title: "start private/app", Status: actions.Succeeded, Created: now.Add(-time.Hour), Actor: actions.Actor{User: "ops"}, Targets: []fleet.Target{{Kind: fleet.KindInstance, ID: "id-app"}}}
 	return cloud.NewSet(f, cloud.Options{Getenv: func(string) string { return "" }}), screen.Snapshot{Fleet: f, State: store.State(), Now: now, Runs: []actions.RunRecord{run}}
 }

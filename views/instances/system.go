@@ -10,9 +10,11 @@ import (
 	"slices"
 	"strings"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/monitoring/rules/instancerules"
+	"ringside/actions/problem"
+	"ringside/actions/reading/vms"
 	"ringside/backends/base/human"
-	"ringside/backends/bmc"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/cloud"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -28,18 +30,18 @@ func System(clouds *cloud.Set) screen.System {
 		Name: "instances", Room: "machines", Kinds: []string{fleet.KindInstance, fleet.KindCloud},
 		Screen:   func(func()) screen.Screen { return New(clouds) },
 		Sources:  watch.Sources(clouds.Sources()),
-		Problems: func(s *screen.Snapshot) []impact.Problem { return impact.CloudProblems(s.Fleet, s.State, s.Now) },
+		Problems: func(s *screen.Snapshot) []problem.Problem { return instancerules.Problems(s.Fleet, s.State, s.Now) },
 		Line:     func(s *screen.Snapshot) (summary.Row, summary.Census, bool) { return homeLine(clouds, s) },
 		Read: func(s *screen.Snapshot, scope func(string)) {
 			for _, c := range clouds.All() {
-				if list, e := impact.Instances(s.State, c.Spec.Name); e.Facts != nil && !stale(e) && list.Missing == "" {
+				if list, e := vms.Instances(s.State, c.Spec.Name); e.Facts != nil && !stale(e) && list.Missing == "" {
 					scope(e.Source)
 				}
 			}
 		},
 		Find: func(s *screen.Snapshot) (out []screen.Found) {
 			for _, c := range clouds.All() {
-				list, _ := impact.Instances(s.State, c.Spec.Name)
+				list, _ := vms.Instances(s.State, c.Spec.Name)
 				for _, in := range list.Items {
 					out = append(out, screen.Found{Name: in.Name, Note: strings.TrimSpace("instance " + c.Spec.Name + " " + in.Owner), Target: c.Target(in), Addresses: in.Addresses, Secondary: true})
 				}
@@ -93,7 +95,9 @@ func stale(e watch.Entry) bool {
 }
 
 // Unowned reports whether the machine is an instance with no owner.
-func (m *Machine) Unowned() bool { return impact.Unowned(m.Instance) && m.Kind != Metal && !m.Foreign }
+func (m *Machine) Unowned() bool {
+	return instancerules.Unowned(m.Instance) && m.Kind != Metal && !m.Foreign
+}
 
 // Cost returns the daily cost, or "" if the machine has no price.
 func (m *Machine) Cost() string {
@@ -106,13 +110,13 @@ func (m *Machine) Cost() string {
 // Amount formats a cost.
 func Amount(n float64, unit string) string { return strings.TrimSpace(fmt.Sprintf("%.2f %s", n, unit)) }
 
-var powerStates = map[bmc.Power][2]cloud.State{bmc.On: {cloud.Running}, bmc.Off: {cloud.Stopped},
-	bmc.TurningOn: {cloud.Stopped, cloud.Running}, bmc.TurningOff: {cloud.Running, cloud.Stopped}}
+var powerStates = map[bmcstate.Power][2]cloud.State{bmcstate.On: {cloud.Running}, bmcstate.Off: {cloud.Stopped},
+	bmcstate.TurningOn: {cloud.Stopped, cloud.Running}, bmcstate.TurningOff: {cloud.Running, cloud.Stopped}}
 
 // Machines returns the instances of all clouds and, if metal is set, the physical hosts. A
 // host without a BMC counts as physical once every cloud has been read and none has it.
 func Machines(clouds *cloud.Set, s *screen.Snapshot, metal bool) (out []*Machine) {
-	places, runs := impact.IndexAddresses(s.Fleet), running(s)
+	places, runs := vms.IndexAddresses(s.Fleet), running(s)
 	add := func(m *Machine, keys ...string) {
 		for _, key := range keys {
 			m.Runs = append(m.Runs, runs[key]...)
@@ -124,11 +128,11 @@ func Machines(clouds *cloud.Set, s *screen.Snapshot, metal bool) (out []*Machine
 		}
 		out = append(out, m)
 	}
-	placeGuest := impact.PlaceGuests(s.Fleet, func(string) bool { return true })
+	placeGuest := vms.PlaceGuests(s.Fleet, func(string) bool { return true })
 	seenByOperator := indexOtherProjects(s)
 	virtual, unread := map[string]bool{}, false
 	for _, c := range clouds.All() {
-		list, e := impact.Instances(s.State, c.Spec.Name)
+		list, e := vms.Instances(s.State, c.Spec.Name)
 		unread = unread || e.Facts == nil || list.Missing != ""
 		for _, in := range list.Items {
 			if seen := seenByOperator[in.ID]; seen != nil { // a member's login sees no hosts, dead or alive
@@ -149,16 +153,16 @@ func Machines(clouds *cloud.Set, s *screen.Snapshot, metal bool) (out []*Machine
 		}
 	}
 	for _, h := range s.Fleet.Hosts {
-		if !metal || h.BMC == nil && (unread || virtual[impact.HostTarget(h).Key()]) {
+		if !metal || h.BMC == nil && (unread || virtual[h.Target().Key()]) {
 			continue
 		}
-		m := &Machine{Instance: cloud.Instance{Name: h.Name, State: cloud.Unknown, Size: Metal, Zone: h.Rack, Addresses: h.IPs}, Target: impact.HostTarget(h), Kind: Metal, Cloud: Metal}
-		if m.Entry, _ = s.State.Entry("bmc/" + h.Name); h.BMC == nil {
-			if m.Entry, _ = s.State.Entry(survey.Name + "/" + h.Name); m.Entry.Facts != nil {
+		m := &Machine{Instance: cloud.Instance{Name: h.Name, State: cloud.Unknown, Size: Metal, Zone: h.Rack, Addresses: h.IPs}, Target: h.Target(), Kind: Metal, Cloud: Metal}
+		if _, m.Entry = bmcstate.Latest(s.State, h.Name); h.BMC == nil {
+			if _, m.Entry = survey.Latest(s.State, h.Name); m.Entry.Facts != nil {
 				m.State = cloud.Running
 			}
 		}
-		if f, ok := m.Entry.Facts.(*bmc.Facts); ok && powerStates[f.Power][0] != "" {
+		if f, _ := bmcstate.Latest(s.State, h.Name); f != nil && powerStates[f.Power][0] != "" {
 			m.State, m.Requested = powerStates[f.Power][0], powerStates[f.Power][1]
 		}
 		for _, tag := range h.Tags {
@@ -177,7 +181,7 @@ func Machines(clouds *cloud.Set, s *screen.Snapshot, metal bool) (out []*Machine
 func indexOtherProjects(s *screen.Snapshot) map[string]*cloud.Instance {
 	byID := map[string]*cloud.Instance{}
 	for _, c := range fleet.Clouds.Of(s.Fleet) {
-		if p := impact.PlacementOf(s.State, c.Name); p.Whole {
+		if p := vms.PlacementOf(s.State, c.Name); p.Whole {
 			for i := range p.Others {
 				byID[p.Others[i].ID] = &p.Others[i]
 			}
@@ -193,10 +197,10 @@ func WithOtherProjects(own []*Machine, s *screen.Snapshot) []*Machine {
 		listed[m.ID] = true
 	}
 
-	placeGuest := impact.PlaceGuests(s.Fleet, func(string) bool { return true })
+	placeGuest := vms.PlaceGuests(s.Fleet, func(string) bool { return true })
 	for _, c := range fleet.Clouds.Of(s.Fleet) {
-		_, e := impact.Instances(s.State, c.Name)
-		for _, in := range impact.PlacementOf(s.State, c.Name).Others {
+		_, e := vms.Instances(s.State, c.Name)
+		for _, in := range vms.PlacementOf(s.State, c.Name).Others {
 			if !listed[in.ID] {
 				all = append(all, &Machine{Instance: in, Target: cloud.TargetOf(c, in), Kind: cloud.OpenStack, Cloud: c.Name, Entry: e, Foreign: true, on: placeGuest(c, in.Host)})
 			}
@@ -214,15 +218,15 @@ func running(s *screen.Snapshot) map[string][]string {
 	for _, e := range s.Fleet.Engines {
 		key, text := host(e.Host), "engine "+e.Name
 		if e.Host == "" {
-			key = impact.EngineTarget(e).Key()
+			key = e.Target().Key()
 		}
 		for _, svc := range s.Services {
 			if svc.Live != "" && slices.Contains(svc.Colour(svc.Live).Serving(), e.Name) {
 				out[key] = append(out[key], svc.Name+" "+strings.ToUpper(string(svc.Live))+" live")
 			}
 		}
-		entry, _ := s.State.Entry("docker/" + e.Name)
-		if f, ok := entry.Facts.(*docker.Facts); ok && entry.Err == nil {
+		f, entry := docker.Latest(s.State, e.Name)
+		if f != nil && entry.Err == nil {
 			text += " (" + human.Count(len(f.Containers), "container") + ")"
 		}
 		out[key] = append(out[key], text)
@@ -261,7 +265,7 @@ func homeLine(clouds *cloud.Set, s *screen.Snapshot) (r summary.Row, c summary.C
 	var all, on, unowned, silent, partial, impaired, interrupted int
 	c = summary.Census{Source: "cloud", All: len(clouds.All())}
 	for _, client := range clouds.All() {
-		list, e := impact.Instances(s.State, client.Spec.Name)
+		list, e := vms.Instances(s.State, client.Spec.Name)
 		if c.Add(e, s.Now); e.Err != nil {
 			silent++
 		} else if list.Missing != "" {
@@ -271,7 +275,7 @@ func homeLine(clouds *cloud.Set, s *screen.Snapshot) (r summary.Row, c summary.C
 			if all++; in.State == cloud.Running {
 				on++
 			}
-			if impact.Unowned(in) {
+			if instancerules.Unowned(in) {
 				unowned++
 			}
 			if in.Impaired != "" {

@@ -25,10 +25,9 @@ var signs = map[plugin.State]summary.Sign{plugin.OK: summary.Good, plugin.Warnin
 
 func all(s *screen.Snapshot) (out []screen.Item) {
 	for _, p := range plugin.Of(s.Fleet) {
-		e, _ := s.State.Entry(p.Source())
+		f, e := plugin.Latest(s.State, p)
 		target := fleet.Target{Kind: plugin.Kind, Name: p.Name, Site: p.Site, Environment: p.Environment}
 		out = append(out, screen.ItemOf(target, e, func(t *screen.Item) {
-			f := e.Facts.(*plugin.Facts)
 			t.Sign, t.Says, t.More = signs[f.State], f.Says, f.More
 		}))
 	}

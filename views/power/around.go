@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"ringside/actions/planning/impact"
+	"ringside/actions/reading/vms"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/views/kit"
@@ -31,9 +32,9 @@ func (d *detail) around(int) []string {
 
 func (d *detail) listGuests(s *kit.Sheet) {
 	snap, host := d.s.snap, d.item.Spec.Name
-	guests, unseen := impact.GuestsOf(snap.Fleet, snap.State, host), impact.UnseenGuests(snap.Fleet, snap.State, host)
+	guests, unseen := vms.GuestsOf(snap.Fleet, snap.State, host), impact.UnseenGuests(snap.Fleet, snap.State, host)
 	if guests != nil {
-		_, entry := impact.Instances(snap.State, guests[0].Cloud.Name)
+		_, entry := vms.Instances(snap.State, guests[0].Cloud.Name)
 		s.Head(fmt.Sprintf("Guests: %d, read %s ago", len(guests), screen.Since(entry.At, snap.Now)))
 	} else if unseen != nil {
 		s.Head("Guests")
@@ -48,8 +49,7 @@ func (d *detail) listGuests(s *kit.Sheet) {
 }
 
 func (d *detail) engine(s *kit.Sheet, e fleet.Engine) {
-	entry, _ := d.s.snap.State.Entry("docker/" + e.Name)
-	facts, _ := entry.Facts.(*docker.Facts)
+	facts, entry := docker.Latest(d.s.snap.State, e.Name)
 	if facts == nil {
 		s.Head("Engine " + e.Name)
 		s.Dim("not read yet")

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"ringside/backends/bmc"
+	"ringside/backends/bmc/bmcstate"
 )
 
 // One cursor key press and the resulting frame, with 1,000 hosts. Budget: 0.3 ms.
@@ -51,9 +51,9 @@ func BenchmarkRefresh(b *testing.B) {
 	for i := 0; b.Loop(); i++ {
 		b.StopTimer()
 		for n := range 100 {
-			w.put(w.fleet.Hosts[n*10+i%10].Name, func(f *bmc.Facts) {
+			w.put(w.fleet.Hosts[n*10+i%10].Name, func(f *bmcstate.Facts) {
 				if i%2 == 0 {
-					f.Power = bmc.Off
+					f.Power = bmcstate.Off
 				}
 			})
 		}

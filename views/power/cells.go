@@ -4,7 +4,7 @@ import (
 	"strings"
 	"time"
 
-	"ringside/backends/bmc"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/views/kit"
 	"ringside/views/screen"
 	"ringside/views/screen/hosts"
@@ -72,11 +72,11 @@ func healthCell(s *Screen, it *item) kit.Cell {
 	return kit.Cell{Text: word, Style: healthStyle(s.look.Theme, it.Status.Health)}
 }
 
-func healthStyle(t *kit.Theme, h bmc.Health) kit.Style {
+func healthStyle(t *kit.Theme, h bmcstate.Health) kit.Style {
 	switch h {
-	case bmc.Critical:
+	case bmcstate.Critical:
 		return t.Bad
-	case bmc.Warning:
+	case bmcstate.Warning:
 		return t.Warn
 	}
 	return t.Good

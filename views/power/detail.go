@@ -7,6 +7,7 @@ import (
 	tea "charm.land/bubbletea/v2"
 
 	"ringside/backends/bmc"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/keymap"
 	"ringside/views/kit"
 	"ringside/views/screen"
@@ -215,7 +216,7 @@ func (d *detail) foot(open int) string {
 	for _, p := range d.pages[open].parts {
 		r := d.reads[p]
 		switch {
-		case r.err != nil && trouble(r.err) != bmc.Unsupported:
+		case r.err != nil && trouble(r.err) != bmcstate.Unsupported:
 			left, style = " "+next(r.err)+why(r.err), t.Warn
 		case r.busy && r.at.IsZero():
 			left = " loading"

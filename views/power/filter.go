@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"ringside/backends/base/selector"
-	"ringside/backends/bmc"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
 	"ringside/views/screen/hosts"
 )
@@ -54,7 +54,7 @@ func spellState(it *item) []string {
 	if it.Status.Health != "" {
 		states = append(states, "faulty")
 	}
-	if it.Status.Health == bmc.Critical {
+	if it.Status.Health == bmcstate.Critical {
 		states = append(states, "critical")
 	}
 	return states

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/powerlog"
 	"ringside/backends/base/human"
-	"ringside/backends/bmc"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/views/kit"
 	"ringside/views/screen"
 	"ringside/views/screen/hosts"
@@ -41,7 +41,7 @@ type hostMap struct {
 	heat *kit.HeatMap
 }
 
-func newHostMap(list []hosts.Host, asked map[string]impact.Asked) hostMap {
+func newHostMap(list []hosts.Host, asked map[string]powerlog.Request) hostMap {
 	m := &kit.HeatMap{Cursor: -1}
 	m.Sign = func(i int) kit.HeatSign {
 		if _, changing := asked[list[i].Spec.Name]; changing {
@@ -66,8 +66,8 @@ func (m hostMap) Draw(t *kit.Theme, w, most int) []string {
 const notableMost = 6
 
 // askedNow returns the requests in progress, by host.
-func askedNow(all []impact.Asked) map[string]impact.Asked {
-	out := map[string]impact.Asked{}
+func askedNow(all []powerlog.Request) map[string]powerlog.Request {
+	out := map[string]powerlog.Request{}
 	for _, a := range all {
 		if a.Until.IsZero() {
 			out[a.Host] = a
@@ -79,7 +79,7 @@ func askedNow(all []impact.Asked) map[string]impact.Asked {
 // notable lists the hosts that need a row, starting with those changing state. Hosts that
 // are off are omitted, because they are either meant to be off or already reported as a
 // problem.
-func notable(list []hosts.Host, asked map[string]impact.Asked, now time.Time) []summary.Row {
+func notable(list []hosts.Host, asked map[string]powerlog.Request, now time.Time) []summary.Row {
 	var out []summary.Row
 	ranks := map[string]int{}
 	for _, h := range list {
@@ -93,7 +93,7 @@ func notable(list []hosts.Host, asked map[string]impact.Asked, now time.Time) []
 		if what == "" {
 			continue
 		}
-		r := summary.Row{Key: "host/" + h.Spec.Name, Target: impact.HostTarget(*h.Spec), Sign: look, Why: whyOf(h)}
+		r := summary.Row{Key: "host/" + h.Spec.Name, Target: h.Spec.Target(), Sign: look, Why: whyOf(h)}
 		r.Cells = []string{h.Spec.Name, what, strings.TrimSpace(h.Spec.Site + " " + h.Spec.Rack), screen.Since(since, now)}
 		ranks[r.Key] = rank
 		out = append(out, r)
@@ -109,7 +109,7 @@ func judge(h hosts.Host) (look summary.Sign, rank int, what string) {
 		return summary.Warn, 2, h.Status.Word
 	case h.Status.Kind == hosts.Silent:
 		return summary.Unknown, 3, h.Status.Word
-	case h.Status.Health == bmc.Critical:
+	case h.Status.Health == bmcstate.Critical:
 		return summary.Bad, 1, "health critical"
 	case h.Status.Health != "":
 		return summary.Warn, 1, "health " + string(h.Status.Health)

@@ -8,9 +8,9 @@ import (
 
 	tea "charm.land/bubbletea/v2"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/monitoring/rules/hostrules"
 	"ringside/backends/base/selector"
-	"ringside/backends/bmc"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh/survey"
 	"ringside/keymap"
@@ -143,7 +143,7 @@ func (l *list) show(subject string) bool {
 // refresh loads a new snapshot.
 func (l *list) refresh() {
 	snap := l.s.snap
-	reports := make(map[string]*impact.HostReport, len(snap.Reports))
+	reports := make(map[string]*hostrules.Report, len(snap.Reports))
 	for _, r := range snap.Reports {
 		reports[r.Name] = r
 	}
@@ -238,7 +238,7 @@ func foot(s *Screen, it *item) (string, kit.Style) {
 	if it.Entry.Err != nil {
 		return it.Spec.Name + ": " + why(it.Entry.Err), s.look.Theme.Warn
 	}
-	if it.level() >= survey.Warning && it.Status.Health != bmc.Critical {
+	if it.level() >= survey.Warning && it.Status.Health != bmcstate.Critical {
 		_, style := hosts.Sign(s.look.Theme, it.finding.Finding)
 		return it.advice(s.w), style
 	}

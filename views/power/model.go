@@ -4,8 +4,9 @@ import (
 	"strings"
 	"time"
 
-	"ringside/actions/planning/impact"
-	"ringside/backends/bmc"
+	"ringside/actions/monitoring/rules/hostrules"
+	"ringside/actions/reading/powerlog"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
 	"ringside/views/kit"
 	"ringside/views/screen/hosts"
@@ -19,13 +20,13 @@ type item struct {
 	text  string // the text that plain filter words are matched against
 	tags  string
 
-	asked   impact.Asked // the request in progress
+	asked   powerlog.Request // the request in progress
 	asking  bool
 	last    change // the last power change
 	changed bool   // whether last is set
 
-	report  *impact.HostReport // nil without an SSH address
-	finding *impact.HostGroup  // the worst in report, or nil
+	report  *hostrules.Report // nil without an SSH address
+	finding *hostrules.Group  // the worst in report, or nil
 
 	shown bool // matches the filter; used by list.paint
 }
@@ -34,7 +35,7 @@ type item struct {
 func (it *item) Key() string { return it.Spec.Name }
 
 // target returns the host as an action target.
-func (it *item) target() fleet.Target { return impact.HostTarget(*it.Spec) }
+func (it *item) target() fleet.Target { return it.Spec.Target() }
 
 // bmcAddress returns "" for a host without a BMC.
 func (it *item) bmcAddress() string {
@@ -48,7 +49,7 @@ func (it *item) bmcAddress() string {
 func (it *item) unasked() bool { return it.changed && !it.last.failed && it.last.by == "" }
 
 // load updates the item from the host's current state.
-func (it *item) load(h *hosts.Host, asked []impact.Asked, report *impact.HostReport, finding *impact.HostGroup) {
+func (it *item) load(h *hosts.Host, asked []powerlog.Request, report *hostrules.Report, finding *hostrules.Group) {
 	same := it.name != "" && it.finding == nil && finding == nil && it.Status == h.Status && it.Facts == h.Facts
 	it.Host, it.report, it.finding = *h, report, finding
 	it.asked, it.asking = underWay(asked)
@@ -79,7 +80,7 @@ func (it *item) powerNow(arrow string, now time.Time) string {
 }
 
 // verbs labels requests in the list. Only the run shows whether a power-off was forced.
-var verbs = map[bmc.Verb]string{bmc.TurnOn: "on", bmc.SoftOff: "off", bmc.ForceOff: "off", bmc.Cycle: "cycle", bmc.Reset: "reset"}
+var verbs = map[bmcstate.Verb]string{bmcstate.TurnOn: "on", bmcstate.SoftOff: "off", bmcstate.ForceOff: "off", bmcstate.Cycle: "cycle", bmcstate.Reset: "reset"}
 
 // whose returns the user who requested a change, or "unexpected".
 func whose(c change) string {

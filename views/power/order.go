@@ -4,7 +4,7 @@ import (
 	"math"
 	"strings"
 
-	"ringside/backends/bmc"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/ssh/survey"
 	"ringside/views/screen/hosts"
 	"ringside/views/screen/lists"
@@ -46,7 +46,7 @@ var orders = []lists.Order[*item]{
 	}},
 }
 
-var healthRank = map[bmc.Health]float64{bmc.Critical: 0, bmc.Warning: 1, "": 2}
+var healthRank = map[bmcstate.Health]float64{bmcstate.Critical: 0, bmcstate.Warning: 1, "": 2}
 
 var levelRank = map[survey.Level]float64{survey.Critical: 0, survey.Warning: 1, survey.Note: 2, 0: 2}
 
@@ -57,11 +57,11 @@ func attention(it *item) int {
 		return 0
 	case it.unasked():
 		return 1
-	case it.Status.Health == bmc.Critical, it.level() == survey.Critical:
+	case it.Status.Health == bmcstate.Critical, it.level() == survey.Critical:
 		return 2
 	}
 	rank := [...]int{hosts.On: 9, hosts.Off: 8, hosts.Turning: 6, hosts.Unknown: 5, hosts.Silent: 3, hosts.Unreadable: 4, hosts.Unread: 7, hosts.NoBMC: 9}[it.Status.Kind]
-	if it.Status.Health == bmc.Warning || it.level() == survey.Warning {
+	if it.Status.Health == bmcstate.Warning || it.level() == survey.Warning {
 		rank = min(rank, 5)
 	}
 	return rank

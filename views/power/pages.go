@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"ringside/backends/bmc"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/views/kit"
 	"ringside/views/screen"
 )
@@ -46,7 +47,7 @@ func (d *detail) waiting(p part, what string) (text string, style kit.Style) {
 	switch refused := d.item.Entry.Err; {
 	case !r.at.IsZero():
 		return "", ""
-	case trouble(r.err) == bmc.Unsupported:
+	case trouble(r.err) == bmcstate.Unsupported:
 		return "this BMC does not support " + what, t.Dim
 	case r.err != nil:
 		return why(r.err), t.Warn
@@ -263,12 +264,12 @@ func (d *detail) sensor(x bmc.Sensor, w int) string {
 		value = kit.Fit(number(x), sensorValue, true, t.Glyph.Ellipsis)
 	}
 	state, style := x.State, t.Dim
-	switch bmc.Health(x.State) {
-	case bmc.OK:
+	switch bmcstate.Health(x.State) {
+	case bmcstate.OK:
 		style = t.Good
-	case bmc.Warning:
+	case bmcstate.Warning:
 		state, style = t.Glyph.Warn+" warning", t.Warn
-	case bmc.Critical:
+	case bmcstate.Critical:
 		state, style = t.Glyph.Bad+" critical", t.Bad
 	}
 	line := name + value + "  " + style.Paint(kit.Fit(state, sensorState, false, t.Glyph.Ellipsis))
@@ -329,9 +330,9 @@ func (d *detail) eventList(w int) []string {
 func event(t *kit.Theme, e bmc.Event) string {
 	glyph, style := " ", t.Text
 	switch e.Severity {
-	case bmc.Warning:
+	case bmcstate.Warning:
 		glyph, style = t.Glyph.Warn, t.Warn
-	case bmc.Critical:
+	case bmcstate.Critical:
 		glyph, style = t.Glyph.Bad, t.Bad
 	}
 	when := "clock not set"

@@ -7,9 +7,10 @@ import (
 	"strings"
 	"time"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/monitoring/rules/powerrules"
 	"ringside/backends/base/human"
 	"ringside/backends/bmc"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/views/kit"
 	"ringside/views/screen"
 )
@@ -40,10 +41,10 @@ func (d *detail) partList(w int) []string {
 		return text
 	}
 
-	signs := map[bmc.Health]string{bmc.OK: t.Glyph.Good, bmc.Warning: t.Glyph.Warn, bmc.Critical: t.Glyph.Bad}
+	signs := map[bmcstate.Health]string{bmcstate.OK: t.Glyph.Good, bmcstate.Warning: t.Glyph.Warn, bmcstate.Critical: t.Glyph.Bad}
 	lines := []string{t.Dim.Paint(" " + row(heading))}
 	if skipped, ok := errors.AsType[*bmc.SkippedError](d.reads[inventoryPart].err); ok {
-		words := impact.DescribeGap(skipped.Gap)
+		words := powerrules.DescribeGap(skipped.Gap)
 		lines = slices.Insert(lines, 0, t.Warn.Paint("not fully read: "+words.Why), t.Dim.Paint(words.Do))
 	}
 	for _, p := range d.inventory {
@@ -58,7 +59,7 @@ func (d *detail) partList(w int) []string {
 }
 
 // describeReading says what a host's health rests on.
-func describeReading(s *kit.Sheet, c *bmc.Condition, now time.Time) {
+func describeReading(s *kit.Sheet, c *bmcstate.Condition, now time.Time) {
 	if c.Sources != nil {
 		s.Paint("parts read", screen.Since(c.At, now)+" ago, over "+strings.Join(c.Sources, " and "), s.Theme.Dim)
 	}
@@ -68,7 +69,7 @@ func describeReading(s *kit.Sheet, c *bmc.Condition, now time.Time) {
 		}
 	}
 	if c.Unread != "" {
-		words := impact.DescribeGap(c.Gap)
+		words := powerrules.DescribeGap(c.Gap)
 		s.Paint("not read", words.Why, s.Theme.Warn)
 		s.Paint("", words.Do, s.Theme.Dim)
 	}

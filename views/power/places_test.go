@@ -11,6 +11,7 @@ import (
 	tea "charm.land/bubbletea/v2"
 
 	"ringside/backends/bmc"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
 	"ringside/keymap"
 	"ringside/views/kit"
@@ -84,7 +85,7 @@ func TestMarksAndActs(t *testing.T) {
 func TestWattsPerRack(t *testing.T) {
 	w := ring(16, 8)
 	for i := range 12 {
-		w.put(fmt.Sprintf("sw%03d", i+1), func(f *bmc.Facts) { f.Watts = 300 })
+		w.put(fmt.Sprintf("sw%03d", i+1), func(f *bmcstate.Facts) { f.Watts = 300 })
 	}
 	r := newRobot(t, w, 120, 30)
 	r.Press("z", "z")
@@ -155,8 +156,8 @@ func TestCopy(t *testing.T) {
 
 func TestTheBMCTabTellsWhatItDoesNotKnow(t *testing.T) {
 	r := newRobot(t, newWorld(), 80, 40)
-	r.bmcs.errs[bootPart] = &fleet.Error{Where: "bmc sw010", Trouble: bmc.Unsupported, Why: "no boot options"}
-	r.bmcs.errs[infoPart] = &fleet.Error{Where: "bmc sw010", Trouble: bmc.Silent, Why: "no answer from sw010.bmc.example:623", Hint: "is it plugged in?"}
+	r.bmcs.errs[bootPart] = &fleet.Error{Where: "bmc sw010", Trouble: bmcstate.Unsupported, Why: "no boot options"}
+	r.bmcs.errs[infoPart] = &fleet.Error{Where: "bmc sw010", Trouble: bmcstate.Silent, Why: "no answer from sw010.bmc.example:623", Hint: "is it plugged in?"}
 	openBMC(r, "sw010")
 	r.See("? silent", "last known    on", "this BMC does not support boot override", "hardware      no answer from sw010.bmc.example:623 (is it plugged in?)", "retrying: no answer")
 	// Unsupported requests are not retried; failed ones are.
@@ -177,7 +178,7 @@ func TestTheBMCTabTellsWhatItDoesNotKnow(t *testing.T) {
 	if n := r.bmcs.reads[bootPart]; n != 1 {
 		t.Errorf("%d reads of a BMC that refuses us", n-1)
 	}
-	r.bmcs.errs[bootPart] = &fleet.Error{Where: "bmc sw011", Trouble: bmc.WrongPassword, Why: "user oncall is refused"}
+	r.bmcs.errs[bootPart] = &fleet.Error{Where: "bmc sw011", Trouble: bmcstate.WrongPassword, Why: "user oncall is refused"}
 	r.beats = nil
 	r.Run(r.screen.Do(keymap.Refresh))
 	r.See("press r to retry: user oncall is refused", "Supermicro")
@@ -204,7 +205,7 @@ func TestEmptyAndNotOffered(t *testing.T) {
 	r.See("the event log is empty")
 	r.Press("shift+tab").See("the BMC lists no sensors")
 	r.Press("esc")
-	r.bmcs.errs[sensorsPart] = &fleet.Error{Where: "bmc sw001", Trouble: bmc.Unsupported}
+	r.bmcs.errs[sensorsPart] = &fleet.Error{Where: "bmc sw001", Trouble: bmcstate.Unsupported}
 	open(r, "sw001")
 	toTab(r, "Sensors")
 	r.See("this BMC does not support sensors")

@@ -10,6 +10,7 @@ import (
 	tea "charm.land/bubbletea/v2"
 
 	"ringside/backends/bmc"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
 )
 
@@ -47,7 +48,7 @@ const afterError = 15 * time.Second
 
 // untouched lists the errors for which retrying is harmful, because it can lock the account
 // or keep the BMC out of free sessions. Only the user can trigger a retry.
-var untouched = map[bmc.Trouble]bool{bmc.WrongPassword: true, bmc.SessionsFull: true, bmc.Unsupported: true}
+var untouched = map[bmcstate.Trouble]bool{bmcstate.WrongPassword: true, bmcstate.SessionsFull: true, bmcstate.Unsupported: true}
 
 // reading is the load state of a part.
 type reading struct {
@@ -169,11 +170,11 @@ func (d *detail) beat(m beat) tea.Cmd {
 }
 
 // trouble classifies err. It returns "" for nil.
-func trouble(err error) bmc.Trouble {
+func trouble(err error) bmcstate.Trouble {
 	if err == nil {
 		return ""
 	}
-	return cmp.Or(fleet.TroubleOf(err), bmc.Other)
+	return cmp.Or(fleet.TroubleOf(err), bmcstate.Other)
 }
 
 // next describes what happens after a failure.

@@ -9,9 +9,10 @@ import (
 	"strings"
 	"time"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/monitoring/rules/powerrules"
+	"ringside/actions/reading/powerlog"
 	"ringside/backends/base/sanitize"
-	"ringside/backends/bmc"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
 	"ringside/views/screen/hosts"
@@ -36,11 +37,11 @@ type Row struct {
 	Driver     string   `json:"driver"`     // ipmi, redfish; "" until the first response
 	Unverified string   `json:"unverified"` // why the connection is not verified; "" if it is
 
-	HealthFrom   []string `json:"health_from,omitempty"`   // the protocols that reported parts
-	HealthGap    bmc.Gap  `json:"health_gap,omitempty"`    // the kind of HealthUnread
-	HealthUnread string   `json:"health_unread,omitempty"` // why some parts were not read
-	HealthAge    *float64 `json:"health_age_seconds,omitempty"`
-	Unconfirmed  string   `json:"unconfirmed,omitempty"` // which faults rest on an earlier reading
+	HealthFrom   []string     `json:"health_from,omitempty"`   // the protocols that reported parts
+	HealthGap    bmcstate.Gap `json:"health_gap,omitempty"`    // the kind of HealthUnread
+	HealthUnread string       `json:"health_unread,omitempty"` // why some parts were not read
+	HealthAge    *float64     `json:"health_age_seconds,omitempty"`
+	Unconfirmed  string       `json:"unconfirmed,omitempty"` // which faults rest on an earlier reading
 
 	Was       string     `json:"was"`        // the power state before Changed
 	Changed   *time.Time `json:"changed"`    // null if no change was seen
@@ -52,7 +53,7 @@ type Row struct {
 }
 
 // Rows returns every host that has a BMC, in fleet order.
-func Rows(state *watch.State, f *fleet.Fleet, asked []impact.Asked, now time.Time) []Row {
+func Rows(state *watch.State, f *fleet.Fleet, asked []powerlog.Request, now time.Time) []Row {
 	list, by := hosts.Read(f, state, now), byHost(asked)
 	out := make([]Row, len(list))
 	for i := range list {
@@ -61,9 +62,9 @@ func Rows(state *watch.State, f *fleet.Fleet, asked []impact.Asked, now time.Tim
 	return out
 }
 
-func rowOf(h *hosts.Host, asked []impact.Asked, now time.Time) Row {
+func rowOf(h *hosts.Host, asked []powerlog.Request, now time.Time) Row {
 	r := Row{Host: h.Spec.Name, Site: h.Spec.Site, Rack: h.Spec.Rack, Environment: h.Spec.Environment,
-		Tags: append([]string{}, h.Spec.Tags...), Faults: []string{}, Power: string(bmc.Unknown)}
+		Tags: append([]string{}, h.Spec.Tags...), Faults: []string{}, Power: string(bmcstate.Unknown)}
 	if f := h.Facts; f != nil {
 		last := string(f.Power)
 		if h.Status.Readable() {
@@ -75,7 +76,7 @@ func rowOf(h *hosts.Host, asked []impact.Asked, now time.Time) Row {
 		r.Faults = append(r.Faults, f.Faults...)
 		if p := f.Parts; p != nil {
 			r.HealthFrom, r.HealthGap, r.HealthUnread = p.Sources, p.Gap, p.Unread
-			r.Unconfirmed = impact.DescribeUnconfirmed(p.Failed)
+			r.Unconfirmed = powerrules.DescribeUnconfirmed(p.Failed)
 			if !p.At.IsZero() {
 				r.HealthAge = new(max(0, now.Sub(p.At)).Seconds())
 			}
@@ -108,13 +109,13 @@ func (r Row) JSON() string {
 }
 
 // byHost groups requests by host, newest first.
-func byHost(asked []impact.Asked) map[string][]impact.Asked {
-	out := map[string][]impact.Asked{}
+func byHost(asked []powerlog.Request) map[string][]powerlog.Request {
+	out := map[string][]powerlog.Request{}
 	for _, a := range asked {
 		out[a.Host] = append(out[a.Host], a)
 	}
 	for _, list := range out {
-		slices.SortStableFunc(list, func(a, b impact.Asked) int {
+		slices.SortStableFunc(list, func(a, b powerlog.Request) int {
 			return cmp.Or(b.At.Compare(a.At), strings.Compare(b.Run, a.Run))
 		})
 	}
@@ -122,10 +123,10 @@ func byHost(asked []impact.Asked) map[string][]impact.Asked {
 }
 
 // underWay returns the request in progress, if any.
-func underWay(asked []impact.Asked) (impact.Asked, bool) {
-	i := slices.IndexFunc(asked, func(a impact.Asked) bool { return a.Until.IsZero() })
+func underWay(asked []powerlog.Request) (powerlog.Request, bool) {
+	i := slices.IndexFunc(asked, func(a powerlog.Request) bool { return a.Until.IsZero() })
 	if i < 0 {
-		return impact.Asked{}, false
+		return powerlog.Request{}, false
 	}
 	return asked[i], true
 }
@@ -140,19 +141,19 @@ type change struct {
 }
 
 // changeOf returns the last observed change and who requested it.
-func changeOf(f *bmc.Facts, asked []impact.Asked) (change, bool) {
+func changeOf(f *bmcstate.Facts, asked []powerlog.Request) (change, bool) {
 	if f.Changed.IsZero() {
 		return change{}, false
 	}
-	a, _ := impact.Behind(f, asked)
+	a, _ := powerlog.FindBehind(f, asked)
 	return change{to: known(f.Power), at: f.Changed, by: a.By, run: a.Run}, true
 }
 
 // known formats a power state for display.
-func known(p bmc.Power) string { return strings.ReplaceAll(string(p), "_", " ") }
+func known(p bmcstate.Power) string { return strings.ReplaceAll(string(p), "_", " ") }
 
 // latest returns the last change, or a failed request that followed it.
-func latest(f *bmc.Facts, asked []impact.Asked) (change, bool) {
+func latest(f *bmcstate.Facts, asked []powerlog.Request) (change, bool) {
 	var c change
 	ok := false
 	if f != nil {

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"ringside/actions/planning/impact"
-	"ringside/backends/bmc"
+	"ringside/actions/reading/powerlog"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/keymap"
 )
 
@@ -43,8 +43,8 @@ func TestRowsSayWhatIsKnown(t *testing.T) {
 		t.Errorf("sw002 was switched by %v, want nobody", by)
 	}
 	// An unreadable power state is never shown as off, whatever it was before.
-	w.put("sw020", func(f *bmc.Facts) { f.Power = bmc.Off })
-	w.fail("sw020", bmc.Silent, "no answer", "")
+	w.put("sw020", func(f *bmcstate.Facts) { f.Power = bmcstate.Off })
+	w.fail("sw020", bmcstate.Silent, "no answer", "")
 	for _, r := range Rows(w.store.State(), w.fleet, nil, w.now) {
 		if r.Host == "sw020" && (r.Power != "unknown" || *r.LastPower != "off") {
 			t.Errorf("a silent host is %q, was %q", r.Power, *r.LastPower)
@@ -55,19 +55,19 @@ func TestRowsSayWhatIsKnown(t *testing.T) {
 // A change is attributed to the run that requested that state at that time.
 func TestWhoAsked(t *testing.T) {
 	at := func(minutes int) time.Time { return noon.Add(time.Duration(minutes) * time.Minute) }
-	off := func(from, to int) impact.Asked {
-		a := impact.Asked{Host: "h", Want: bmc.Off, Verb: bmc.SoftOff, By: "aoi", Run: "r", At: at(from)}
+	off := func(from, to int) powerlog.Request {
+		a := powerlog.Request{Host: "h", Want: bmcstate.Off, Verb: bmcstate.SoftOff, By: "aoi", Run: "r", At: at(from)}
 		if to > from {
 			a.Until = at(to)
 		}
 		return a
 	}
 	cycle := off(0, 5)
-	cycle.Verb, cycle.Want = bmc.Cycle, bmc.On
+	cycle.Verb, cycle.Want = bmcstate.Cycle, bmcstate.On
 	on := off(0, 5)
-	on.Verb, on.Want = bmc.TurnOn, bmc.On
+	on.Verb, on.Want = bmcstate.TurnOn, bmcstate.On
 	for name, c := range map[string]struct {
-		asked   impact.Asked
+		asked   powerlog.Request
 		changed int
 		want    string
 	}{
@@ -79,20 +79,20 @@ func TestWhoAsked(t *testing.T) {
 		"on was asked for":    {on, 3, ""},
 		"a cycle goes by off": {cycle, 3, "aoi"},
 	} {
-		got, ok := changeOf(&bmc.Facts{Power: bmc.Off, Was: bmc.On, Changed: at(c.changed)}, []impact.Asked{c.asked})
+		got, ok := changeOf(&bmcstate.Facts{Power: bmcstate.Off, Was: bmcstate.On, Changed: at(c.changed)}, []powerlog.Request{c.asked})
 		if !ok || got.by != c.want {
 			t.Errorf("%s: %+v, want by %q", name, got, c.want)
 		}
 	}
-	if _, ok := changeOf(&bmc.Facts{Power: bmc.Off}, nil); ok {
+	if _, ok := changeOf(&bmcstate.Facts{Power: bmcstate.Off}, nil); ok {
 		t.Error("a host found off has changed")
 	}
 	failed := off(0, 5)
 	failed.Failed = true
-	if c, ok := latest(&bmc.Facts{Power: bmc.On}, []impact.Asked{failed}); !ok || !c.failed || c.to != "off" {
+	if c, ok := latest(&bmcstate.Facts{Power: bmcstate.On}, []powerlog.Request{failed}); !ok || !c.failed || c.to != "off" {
 		t.Errorf("a failure is told as %+v", c)
 	}
-	if c, _ := latest(&bmc.Facts{Power: bmc.Off, Changed: at(9)}, []impact.Asked{failed}); c.failed {
+	if c, _ := latest(&bmcstate.Facts{Power: bmcstate.Off, Changed: at(9)}, []powerlog.Request{failed}); c.failed {
 		t.Error("a failure hides the change after it")
 	}
 }
@@ -190,7 +190,9 @@ func TestModelGrowsAsItIsBuilt(t *testing.T) {
 		switch rnd.IntN(4) {
 		case 0, 1:
 			name := w.fleet.Hosts[rnd.IntN(40)].Name
-			w.put(name, func(f *bmc.Facts) { f.Power = []bmc.Power{bmc.On, bmc.Off, bmc.Unknown}[rnd.IntN(3)] })
+			w.put(name, func(f *bmcstate.Facts) {
+				f.Power = []bmcstate.Power{bmcstate.On, bmcstate.Off, bmcstate.Unknown}[rnd.IntN(3)]
+			})
 		case 2:
 			query = []string{"", "s", "sw", "sw0", "!sw01", "state:on", "state:of", "sw[001-0", "sw[001-010]"}[rnd.IntN(9)]
 			l.SetQuery(query)

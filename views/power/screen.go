@@ -7,7 +7,7 @@ import (
 
 	tea "charm.land/bubbletea/v2"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/problem"
 	"ringside/backends/bmc"
 	"ringside/backends/fleet"
 	"ringside/keymap"
@@ -257,7 +257,7 @@ func (s *Screen) Show(subject string) tea.Cmd {
 		return nil
 	}
 	s.list.Unmark() // so that the next action applies to the subject
-	if pattern, ok := strings.CutPrefix(subject, impact.KindHosts+"//"); ok {
+	if pattern, ok := strings.CutPrefix(subject, problem.KindHosts+"//"); ok {
 		return s.showReport(pattern)
 	}
 	if !s.list.show(subject) {

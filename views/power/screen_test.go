@@ -11,13 +11,13 @@ import (
 	tea "charm.land/bubbletea/v2"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/powerlog"
 	"ringside/backends/bmc"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
 	"ringside/views/screen"
-	"ringside/views/screen/hosts"
 	"ringside/views/screen/screentest"
 )
 
@@ -29,7 +29,7 @@ type world struct {
 	fleet *fleet.Fleet
 	store *watch.Store
 	runs  []actions.RunRecord
-	asked []impact.Asked
+	asked []powerlog.Request
 	now   time.Time
 }
 
@@ -53,25 +53,29 @@ func newWorld() *world {
 	w.fleet.Hosts[1].Tags = []string{"swift", "proxy"}
 	w.fleet.Hosts = append(w.fleet.Hosts, fleet.Host{Name: "bastion", Site: "tokyo", Tags: []string{"admin"}}, // no BMC
 		fleet.Host{Name: "東京-踏み台-with-a-long-name", Site: "tokyo", Rack: "r11", BMC: &fleet.BMC{Address: "192.0.2.7"}})
-	w.put("sw002", func(f *bmc.Facts) { f.Power, f.Was, f.Changed = bmc.Off, bmc.On, noon.Add(-12*time.Minute) })
-	w.put("sw003", func(f *bmc.Facts) { f.Power, f.Was, f.Changed = bmc.Off, bmc.On, noon.Add(-40*time.Minute) })
-	w.put("sw004", func(f *bmc.Facts) { f.Power = bmc.TurningOff })
-	w.put("sw005", func(f *bmc.Facts) { f.Power = bmc.Unknown })
-	w.put("sw006", func(f *bmc.Facts) {
-		f.Health, f.Faults = bmc.Critical, []string{"main power fault", "cooling fault"}
+	w.put("sw002", func(f *bmcstate.Facts) {
+		f.Power, f.Was, f.Changed = bmcstate.Off, bmcstate.On, noon.Add(-12*time.Minute)
 	})
-	w.put("sw007", func(f *bmc.Facts) { f.Health = bmc.Warning })
-	w.put("sw008", func(f *bmc.Facts) {
+	w.put("sw003", func(f *bmcstate.Facts) {
+		f.Power, f.Was, f.Changed = bmcstate.Off, bmcstate.On, noon.Add(-40*time.Minute)
+	})
+	w.put("sw004", func(f *bmcstate.Facts) { f.Power = bmcstate.TurningOff })
+	w.put("sw005", func(f *bmcstate.Facts) { f.Power = bmcstate.Unknown })
+	w.put("sw006", func(f *bmcstate.Facts) {
+		f.Health, f.Faults = bmcstate.Critical, []string{"main power fault", "cooling fault"}
+	})
+	w.put("sw007", func(f *bmcstate.Facts) { f.Health = bmcstate.Warning })
+	w.put("sw008", func(f *bmcstate.Facts) {
 		f.Driver, f.Suite, f.Insecure, f.Identify = "redfish", 0, "tls: {skip_verify: true}", true
 	})
-	w.fail("sw010", bmc.Silent, "no answer from sw010.bmc.example:623 in 3 tries", "is the BMC plugged in?")
-	w.fail("sw011", bmc.WrongPassword, "user oncall is refused", "check credentials.bmc")
-	w.fail("sw012", bmc.SessionsFull, "all 4 session slots are taken", "")
-	w.asked = []impact.Asked{
-		{Host: "sw003", Want: bmc.Off, Verb: bmc.SoftOff, By: "tanaka", Run: "r1", At: noon.Add(-41 * time.Minute), Until: noon.Add(-39 * time.Minute)},
-		{Host: "sw013", Want: bmc.Off, Verb: bmc.SoftOff, By: "aoi", Run: "r3", At: noon},
-		{Host: "sw014", Want: bmc.On, Verb: bmc.Cycle, By: "aoi", Run: "r3", At: noon},
-		{Host: "sw015", Want: bmc.Off, Verb: bmc.SoftOff, By: "ren", Run: "r2", At: noon.Add(-9 * time.Minute), Until: noon.Add(-4 * time.Minute), Failed: true},
+	w.fail("sw010", bmcstate.Silent, "no answer from sw010.bmc.example:623 in 3 tries", "is the BMC plugged in?")
+	w.fail("sw011", bmcstate.WrongPassword, "user oncall is refused", "check credentials.bmc")
+	w.fail("sw012", bmcstate.SessionsFull, "all 4 session slots are taken", "")
+	w.asked = []powerlog.Request{
+		{Host: "sw003", Want: bmcstate.Off, Verb: bmcstate.SoftOff, By: "tanaka", Run: "r1", At: noon.Add(-41 * time.Minute), Until: noon.Add(-39 * time.Minute)},
+		{Host: "sw013", Want: bmcstate.Off, Verb: bmcstate.SoftOff, By: "aoi", Run: "r3", At: noon},
+		{Host: "sw014", Want: bmcstate.On, Verb: bmcstate.Cycle, By: "aoi", Run: "r3", At: noon},
+		{Host: "sw015", Want: bmcstate.Off, Verb: bmcstate.SoftOff, By: "ren", Run: "r2", At: noon.Add(-9 * time.Minute), Until: noon.Add(-4 * time.Minute), Failed: true},
 	}
 	w.runs = []actions.RunRecord{{ID: "r1", Title: "power off sw003", Status: actions.Succeeded, Actor: actions.Actor{User: "tanaka"}, Created: noon.Add(-41 * time.Minute),
 		Targets: []fleet.Target{{Kind: fleet.KindHost, Name: "sw003", Site: "tokyo", Environment: "production"}}}}
@@ -82,16 +86,16 @@ func newWorld() *world {
 	return w
 }
 
-func (w *world) put(name string, change func(*bmc.Facts)) {
-	f := &bmc.Facts{Host: name, Driver: "ipmi", Suite: 17, Power: bmc.On, Health: bmc.OK}
+func (w *world) put(name string, change func(*bmcstate.Facts)) {
+	f := &bmcstate.Facts{Host: name, Driver: "ipmi", Suite: 17, Power: bmcstate.On, Health: bmcstate.OK}
 	if change != nil {
 		change(f)
 	}
-	w.store.Put(fleet.Reading{Source: hosts.Source(name), At: w.now, Took: 3 * time.Millisecond, Facts: f})
+	w.store.Put(fleet.Reading{Source: bmcstate.SourceOf(name), At: w.now, Took: 3 * time.Millisecond, Facts: f})
 }
 
-func (w *world) fail(name string, trouble bmc.Trouble, why, hint string) {
-	w.store.Put(fleet.Reading{Source: hosts.Source(name), At: w.now, Err: &fleet.Error{Where: "bmc " + name, Op: "read power", Trouble: trouble, Why: why, Hint: hint}})
+func (w *world) fail(name string, trouble bmcstate.Trouble, why, hint string) {
+	w.store.Put(fleet.Reading{Source: bmcstate.SourceOf(name), At: w.now, Err: &fleet.Error{Where: "bmc " + name, Op: "read power", Trouble: trouble, Why: why, Hint: hint}})
 }
 
 func (w *world) snapshot() screen.Snapshot {
@@ -147,8 +151,8 @@ func newFakeBMCs() *fakeBMCs {
 		sensors: []bmc.Sensor{{Name: "CPU1 Temp", Kind: "temperature", Value: 61, Unit: "C", State: "ok"}, {Name: "Inlet Temp", Kind: "temperature", Value: 41.5, Unit: "C", State: "warning"},
 			{Name: "FAN3", Kind: "fan", Value: 0, Unit: "RPM", State: "critical"}, {Name: "12V", Kind: "voltage", Value: 12.06, Unit: "V", State: "ok"},
 			{Name: "DIMM B2 Temp", Kind: "temperature", Unit: "C", Absent: true}, {Name: "Chassis", Kind: "intrusion", State: "closed"}, {Name: "PSU1 in", Kind: "power", Value: 342, Unit: "W", State: "ok"}},
-		events: []bmc.Event{{ID: "3", At: noon.Add(-time.Hour), Sensor: "FAN3", Text: "Lower Critical going low", Severity: bmc.Critical},
-			{ID: "2", At: noon.Add(-3 * time.Hour), Sensor: "PSU2", Text: "Power Supply AC lost", Severity: bmc.Warning}, {ID: "1", Text: "Log area cleared"}},
+		events: []bmc.Event{{ID: "3", At: noon.Add(-time.Hour), Sensor: "FAN3", Text: "Lower Critical going low", Severity: bmcstate.Critical},
+			{ID: "2", At: noon.Add(-3 * time.Hour), Sensor: "PSU2", Text: "Power Supply AC lost", Severity: bmcstate.Warning}, {ID: "1", Text: "Log area cleared"}},
 	}
 	return f
 }
@@ -201,8 +205,8 @@ func (f *fakeBMCs) RetryLogin() {}
 
 func (f *fakeBMCs) Inventory(ctx context.Context) ([]bmc.Part, error) {
 	return []bmc.Part{
-		{Kind: "drive", Name: "Bay 3", Model: "HD-18T", Serial: "ZR51K2QX", Firmware: "SN04", Health: bmc.Warning, Detail: "failure predicted"},
+		{Kind: "drive", Name: "Bay 3", Model: "HD-18T", Serial: "ZR51K2QX", Firmware: "SN04", Health: bmcstate.Warning, Detail: "failure predicted"},
 		{Kind: "bios", Name: "BIOS", Firmware: "2.19.1"},
-		{Kind: "memory", Name: "DIMM A1", Serial: "35F0A1C2", Health: bmc.OK},
+		{Kind: "memory", Name: "DIMM A1", Serial: "35F0A1C2", Health: bmcstate.OK},
 	}, f.read(ctx, inventoryPart)
 }

@@ -6,8 +6,9 @@ import (
 
 	tea "charm.land/bubbletea/v2"
 
+	"ringside/actions/monitoring/rules/hostrules"
 	"ringside/actions/planning/impact"
-	"ringside/backends/bmc"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh/survey"
 	"ringside/keymap"
@@ -55,9 +56,9 @@ func (s *Screen) showReport(pattern string) tea.Cmd {
 }
 
 // worstFindings returns the group of each host's worst finding.
-func worstFindings(reports []*impact.HostReport) map[string]*impact.HostGroup {
-	out := map[string]*impact.HostGroup{}
-	for _, g := range impact.HostGroups(reports) {
+func worstFindings(reports []*hostrules.Report) map[string]*hostrules.Group {
+	out := map[string]*hostrules.Group{}
+	for _, g := range hostrules.Groups(reports) {
 		for _, r := range g.Hosts {
 			if r.Findings[0].Text == g.Text {
 				out[r.Name] = g
@@ -105,7 +106,7 @@ func (it *item) findingName() string {
 
 // findingRank puts the worst groups first, by what the host or its BMC reports.
 func (it *item) findingRank() int {
-	ofBMC := map[bmc.Health]survey.Level{bmc.Warning: survey.Warning, bmc.Critical: survey.Critical}[it.Status.Health]
+	ofBMC := map[bmcstate.Health]survey.Level{bmcstate.Warning: survey.Warning, bmcstate.Critical: survey.Critical}[it.Status.Health]
 	return int(max(it.level(), ofBMC))
 }
 
@@ -134,7 +135,7 @@ func findingCell(s *Screen, it *item) kit.Cell {
 	switch hold := s.snap.HoldOn(it.target()); {
 	case hold != "" && health == "" && it.level() < survey.Warning:
 		return kit.Cell{Text: hold}
-	case health == bmc.Critical, health != "" && it.level() < survey.Critical:
+	case health == bmcstate.Critical, health != "" && it.level() < survey.Critical:
 		sign, text := it.Status.Look(t), "health "+string(health)
 		if len(it.Facts.Faults) > 0 {
 			text = strings.Join(it.Facts.Faults, ", ")
@@ -147,7 +148,7 @@ func findingCell(s *Screen, it *item) kit.Cell {
 		return kit.Cell{Text: glyph + " " + hosts.Says(it.report), Style: style}
 	case it.report.Facts == nil && it.Status.Kind == hosts.Off:
 		return kit.Cell{Text: none, Style: t.Dim}
-	case it.report.Facts == nil && it.Status.Readable() && healthWord(it) == string(bmc.OK):
+	case it.report.Facts == nil && it.Status.Readable() && healthWord(it) == string(bmcstate.OK):
 		return kit.Cell{Text: "hardware ok"}
 	case it.report.Facts == nil:
 		return kit.Cell{Text: "not read over SSH", Style: t.Dim}

@@ -5,8 +5,10 @@ import (
 	"strconv"
 	"strings"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/monitoring/rules/powerrules"
+	"ringside/actions/problem"
 	"ringside/backends/bmc"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
 	"ringside/views/screen"
@@ -20,16 +22,16 @@ func System(bmcs *bmc.Set) screen.System {
 		Screen:  func(func()) screen.Screen { return New(bmcs) },
 		Home:    atHome,
 		Details: []string{fleet.KindHost},
-		Problems: func(s *screen.Snapshot) []impact.Problem {
-			return impact.Power(s.Fleet, s.State, s.Asked, s.Quiet, s.Now)
+		Problems: func(s *screen.Snapshot) []problem.Problem {
+			return powerrules.Problems(s.Fleet, s.State, s.Asked, s.Quiet, s.Now)
 		},
 		Read: func(s *screen.Snapshot, scope func(string)) {
-			for _, f := range watch.Latest[*bmc.Facts](s.State) {
+			for _, f := range watch.Latest[*bmcstate.Facts](s.State) {
 				scope(f.Host)
 			}
 		},
 		Insecure: func(s *screen.Snapshot) bool {
-			for _, f := range watch.Latest[*bmc.Facts](s.State) {
+			for _, f := range watch.Latest[*bmcstate.Facts](s.State) {
 				if f.Insecure != "" {
 					return true
 				}
@@ -40,7 +42,7 @@ func System(bmcs *bmc.Set) screen.System {
 		Find: func(s *screen.Snapshot) (out []screen.Found) {
 			for _, h := range s.Fleet.Hosts {
 				if h.BMC != nil { // the hosts system lists the others
-					out = append(out, screen.Found{Name: h.Name, Note: strings.TrimSpace("host " + h.Site + " " + h.Rack), Target: impact.HostTarget(h), Addresses: addresses(h)})
+					out = append(out, screen.Found{Name: h.Name, Note: strings.TrimSpace("host " + h.Site + " " + h.Rack), Target: h.Target(), Addresses: addresses(h)})
 				}
 			}
 			return out

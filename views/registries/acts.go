@@ -8,7 +8,6 @@ import (
 	tea "charm.land/bubbletea/v2"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
 	"ringside/backends/registry"
@@ -54,7 +53,7 @@ func (s *Screen) places(t *tag) (out []fleet.Target) {
 	for i, c := range t.Cells {
 		r, ok := s.snap.Fleet.Registry(s.images.Registries[i])
 		if ok && c.Digest != "" {
-			out = append(out, impact.TagTarget(r, t.nameAt(r.Name), t.Tag))
+			out = append(out, r.TagTarget(t.nameAt(r.Name), t.Tag))
 		}
 	}
 	return out

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/synced"
 )
 
 // One cursor key press and the resulting frame, with 5,000 tags in 200 repositories and
@@ -65,7 +65,7 @@ func BenchmarkRefresh(b *testing.B) {
 	b.Run("join", func(b *testing.B) {
 		s := w.store.State()
 		for b.Loop() {
-			var m impact.ImagesMemo
+			var m synced.ImagesMemo
 			m.Images(w.fleet, s)
 		}
 	})

@@ -6,6 +6,7 @@ import (
 	tea "charm.land/bubbletea/v2"
 
 	"ringside/actions"
+	"ringside/backends/docker"
 	"ringside/backends/registry"
 	"ringside/keymap"
 	"ringside/views/kit"
@@ -112,7 +113,7 @@ func (s *Screen) runFact(g *page, r registry.Run) {
 	}
 	says := map[registry.RunState]string{registry.Runs: "same as in " + r.Registry, registry.RunsMoved: r.Registry + " has a different image",
 		registry.RunsGone: r.Registry + " no longer has it", registry.RunsOther: "cannot be compared"}[r.State]
-	if e, _ := s.snap.State.Entry("docker/" + r.Engine); s.silent[r.Engine] {
+	if _, e := docker.Latest(s.snap.State, r.Engine); s.silent[r.Engine] {
 		says += "; engine last read " + screen.Since(e.At, s.snap.Now) + " ago"
 	}
 	glyph, style := look.Look(g.Theme)

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"ringside/actions/planning/impact"
 	"ringside/backends/base/human"
 	"ringside/backends/registry"
 	"ringside/views/kit"
@@ -136,7 +135,7 @@ func lacking(list []syncs.Sync, s screen.Snapshot) (out []summary.Row) {
 	}
 	for _, l := range newest {
 		from, _ := s.Fleet.Registry(l.of.From.Registry)
-		target := impact.TagTarget(from, l.repo.Name, l.tag.Name)
+		target := from.TagTarget(l.repo.Name, l.tag.Name)
 		since := screen.Since(l.tag.Since, s.Now)
 		if l.tag.Older {
 			since = ">" + since

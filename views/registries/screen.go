@@ -9,7 +9,7 @@ import (
 	tea "charm.land/bubbletea/v2"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/synced"
 	"ringside/backends/base/selector"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -25,7 +25,7 @@ import (
 type Screen struct {
 	look   screen.Look
 	snap   screen.Snapshot
-	images *impact.Images   // from the snapshot; never nil
+	images *synced.Images   // from the snapshot; never nil
 	old    map[string]bool  // syncs with stale data
 	silent map[string]bool  // engines with stale data
 	odds   map[string][]odd // tags that differ, by sync
@@ -54,7 +54,7 @@ var _ screen.Screen = (*Screen)(nil)
 
 // New returns a new registries screen.
 func New() *Screen {
-	s := &Screen{look: screen.Look{Theme: kit.NewTheme(true, false)}, snap: screen.Snapshot{Fleet: &fleet.Fleet{}}, images: &impact.Images{}}
+	s := &Screen{look: screen.Look{Theme: kit.NewTheme(true, false)}, snap: screen.Snapshot{Fleet: &fleet.Fleet{}}, images: &synced.Images{}}
 	s.pairs, s.tags = lists.New(s, &pairKind), lists.New(s, &tagKind)
 	s.restyle()
 	return s
@@ -257,7 +257,7 @@ func (s *Screen) judge() {
 	}
 	s.pairs.Load(list)
 	for e, f := range watch.Latest[*docker.Facts](s.snap.State) {
-		if e.Err != nil || impact.Stale(e, s.snap.Now) {
+		if e.Err != nil || e.IsStale(s.snap.Now) {
 			s.silent[f.Engine] = true
 		}
 	}

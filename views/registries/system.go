@@ -3,7 +3,9 @@ package registries
 import (
 	"slices"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/monitoring/rules/registryrules"
+	"ringside/actions/problem"
+	"ringside/actions/reading/synced"
 	"ringside/backends/fleet"
 	"ringside/backends/registry"
 	"ringside/backends/watch"
@@ -17,19 +19,19 @@ func System(registries *registry.Set) screen.System {
 		Name:    "registries", Room: "registries", Kinds: []string{fleet.KindRegistry, fleet.KindSync, fleet.KindTag},
 		Screen:   func(func()) screen.Screen { return New() },
 		Home:     atHome,
-		Problems: func(s *screen.Snapshot) []impact.Problem { return impact.Registries(s.Fleet, s.State, s.Now) },
+		Problems: func(s *screen.Snapshot) []problem.Problem { return registryrules.Problems(s.Fleet, s.State, s.Now) },
 		Read: func(s *screen.Snapshot, scope func(string)) {
-			for _, f := range impact.Syncs(s.State) {
+			for _, f := range synced.Syncs(s.State) {
 				scope(f.From.Registry)
 				scope(f.To.Registry)
 			}
 		},
 		Insecure: func(s *screen.Snapshot) bool {
-			return slices.ContainsFunc(impact.Syncs(s.State), func(f *registry.Facts) bool { return f.From.Insecure != "" || f.To.Insecure != "" })
+			return slices.ContainsFunc(synced.Syncs(s.State), func(f *registry.Facts) bool { return f.From.Insecure != "" || f.To.Insecure != "" })
 		},
 		Find: func(s *screen.Snapshot) (out []screen.Found) {
 			for _, y := range s.Fleet.Syncs {
-				out = append(out, screen.Found{Name: y.Name, Note: "sync from " + y.From + " to " + y.To, Target: impact.SyncTarget(s.Fleet, y)})
+				out = append(out, screen.Found{Name: y.Name, Note: "sync from " + y.From + " to " + y.To, Target: s.Fleet.SyncTarget(y)})
 			}
 			for _, r := range s.Fleet.Registries {
 				if slices.ContainsFunc(s.Fleet.Syncs, func(y fleet.Sync) bool { return y.From == r.Name || y.To == r.Name }) {

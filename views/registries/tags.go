@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/synced"
 	"ringside/backends/fleet"
 	"ringside/backends/registry"
 	"ringside/views/kit"
@@ -56,7 +56,7 @@ func (t *tag) sign() sign { return states[rank(t.state)].sign }
 func behind(s registry.State) bool { return s == registry.Gone || s == registry.Moved }
 
 // tagsOf builds the tag rows from a snapshot's images.
-func tagsOf(im *impact.Images) []*tag {
+func tagsOf(im *synced.Images) []*tag {
 	all, out := make([]tag, len(im.Rows)), make([]*tag, len(im.Rows))
 	for i := range im.Rows {
 		t := &all[i]

@@ -8,7 +8,8 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/monitoring/rules/registryrules"
+	"ringside/actions/reading/synced"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/registry"
@@ -25,7 +26,7 @@ var noon = time.Date(2026, 11, 23, 12, 0, 0, 0, time.UTC)
 type world struct {
 	fleet  *fleet.Fleet
 	store  *watch.Store
-	images impact.ImagesMemo
+	images synced.ImagesMemo
 	runs   []actions.RunRecord
 	now    time.Time
 }
@@ -122,12 +123,12 @@ func troubled() *world {
 	return w
 }
 
-func (w *world) sync(i int) fleet.Target { return impact.SyncTarget(w.fleet, w.fleet.Syncs[i]) }
+func (w *world) sync(i int) fleet.Target { return w.fleet.SyncTarget(w.fleet.Syncs[i]) }
 
 func (w *world) tag(at, name string) fleet.Target {
 	r, _ := w.fleet.Registry(at)
 	repository, tag, _ := strings.Cut(name, ":")
-	return impact.TagTarget(r, repository, tag)
+	return r.TagTarget(repository, tag)
 }
 
 // syncing adds an active run of the first sync, with one tag done, one in progress and one
@@ -249,7 +250,7 @@ func (r *robot) pick(title string) {
 
 // problems returns the subjects of the registry problems.
 func problems(w *world) (out []fleet.Target) {
-	for _, p := range impact.Registries(w.fleet, w.store.State(), w.now) {
+	for _, p := range registryrules.Problems(w.fleet, w.store.State(), w.now) {
 		out = append(out, p.Subject)
 	}
 	return out

@@ -151,8 +151,7 @@ func (s *Screen) Refresh(snap screen.Snapshot) tea.Cmd {
 	for i, r := range rows {
 		all[i] = r.Sandbox
 	}
-	e, _ := snap.State.Entry(sandbox.BillSource)
-	past, _ := e.Facts.([]sandbox.Charge)
+	past, _ := sandbox.LatestBill(snap.State)
 	s.accounts = sandbox.Accounts(snap.Fleet, all, sandbox.Bill(snap.Now.UTC().Format(sandbox.MonthLayout), all, past, snap.Now))
 	s.list.SetEmpty(s.empty())
 	s.list.Load(rows)

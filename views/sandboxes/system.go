@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/problem"
 	plans "ringside/actions/sandboxes"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
@@ -22,7 +22,7 @@ func System(set *sandbox.Set) screen.System {
 		Name: "sandboxes", Room: "containers", Kinds: []string{fleet.KindSandbox, fleet.KindTemplate},
 		Sources:  watch.Sources(set.Sources()),
 		Screen:   func(func()) screen.Screen { return New() },
-		Problems: func(s *screen.Snapshot) []impact.Problem { return plans.Problems(s.State, s.Now) },
+		Problems: func(s *screen.Snapshot) []problem.Problem { return plans.Problems(s.State, s.Now) },
 		Line:     homeLine,
 		Read: func(s *screen.Snapshot, scope func(string)) {
 			for e := range watch.Latest[*sandbox.Facts](s.State) {

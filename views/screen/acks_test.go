@@ -6,14 +6,14 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/problem"
 )
 
 func TestAcknowledge(t *testing.T) {
 	now := time.Now()
-	problems := []impact.Problem{
-		{ID: "known", Severity: impact.Critical}, {ID: "worse", Severity: impact.Critical},
-		{ID: "expired", Severity: impact.Warning}, {ID: "new", Severity: impact.Warning},
+	problems := []problem.Problem{
+		{ID: "known", Severity: problem.Critical}, {ID: "worse", Severity: problem.Critical},
+		{ID: "expired", Severity: problem.Warning}, {ID: "new", Severity: problem.Warning},
 	}
 	snap := Snapshot{Problems: problems, Now: now, Acks: []actions.Ack{
 		{Problem: "known", Critical: true, By: "mika", Until: now.Add(time.Hour)},

@@ -10,7 +10,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/monitoring/watcher"
-	"ringside/actions/planning/impact"
+	"ringside/actions/problem"
 	"ringside/backends/fleet"
 	"ringside/views/kit"
 	"ringside/views/screen/summary"
@@ -77,7 +77,7 @@ func isAbout(subject, t fleet.Target) bool {
 	switch {
 	case subject.Kind == t.Kind:
 		return subject.Name == t.Name && subject.Scope == t.Scope
-	case subject.Kind == impact.KindHosts, subject.Kind == fleet.KindNode:
+	case subject.Kind == problem.KindHosts, subject.Kind == fleet.KindNode:
 		return t.Kind == fleet.KindHost && subject.Name == t.Name
 	case subject.Kind == fleet.KindUnit:
 		return t.Kind == fleet.KindHost && subject.Scope == t.Name
@@ -86,9 +86,9 @@ func isAbout(subject, t fleet.Target) bool {
 }
 
 // PointOf words a problem. If another problem has caused it, the next step is that one's.
-func (s *Snapshot) PointOf(p impact.Problem) Point {
+func (s *Snapshot) PointOf(p problem.Problem) Point {
 	point := Point{Sign: SignOf(p), Text: p.Line(), Why: []string{p.Why, p.Before, p.Do, p.Acked}}
-	if i := slices.IndexFunc(s.Problems, func(c impact.Problem) bool { return p.Cause != "" && c.ID == p.Cause }); i >= 0 {
+	if i := slices.IndexFunc(s.Problems, func(c problem.Problem) bool { return p.Cause != "" && c.ID == p.Cause }); i >= 0 {
 		p = s.Problems[i]
 		point.Why = slices.Insert(point.Why, 0, "cause: "+p.Subject.String()+" "+p.Text)
 	}

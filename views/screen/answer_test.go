@@ -4,18 +4,18 @@ import (
 	"strings"
 	"testing"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/problem"
 	"ringside/backends/fleet"
 	"ringside/views/kit"
 )
 
 func TestAHostsAnswerHasOnlyItsOwnPartOfAProblem(t *testing.T) {
-	member := func(host string) impact.Problem {
-		return impact.Problem{ID: "ssh///unit/app/failed/" + host, Subject: fleet.Target{Kind: impact.KindHosts, Name: host}, Text: "app has failed", Why: "exit \x1b[2J1", Do: "start it"}
+	member := func(host string) problem.Problem {
+		return problem.Problem{ID: "ssh///unit/app/failed/" + host, Subject: fleet.Target{Kind: problem.KindHosts, Name: host}, Text: "app has failed", Why: "exit \x1b[2J1", Do: "start it"}
 	}
 	snap := &Snapshot{
 		Fleet:    &fleet.Fleet{Hosts: []fleet.Host{{Name: "h1"}, {Name: "h2"}}},
-		Problems: []impact.Problem{{Members: []impact.Problem{member("h1"), member("h2")}}},
+		Problems: []problem.Problem{{Members: []problem.Problem{member("h1"), member("h2")}}},
 	}
 	a := snap.AnswerFor(fleet.Target{Kind: fleet.KindHost, Name: "h2"})
 	a.AddFact("Runs", "app")

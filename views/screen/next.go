@@ -7,7 +7,7 @@ import (
 	tea "charm.land/bubbletea/v2"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/problem"
 	"ringside/actions/store/timeline"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
@@ -38,7 +38,7 @@ var cures = []struct{ problem, does, action string }{
 }
 
 // NextStep returns what one key does about a problem.
-func (all Systems) NextStep(f *fleet.Fleet, p impact.Problem) NextStep {
+func (all Systems) NextStep(f *fleet.Fleet, p problem.Problem) NextStep {
 	if p.Suspect != nil {
 		return all.NextStep(f, *p.Suspect)
 	}
@@ -92,7 +92,7 @@ func (all Systems) NextStep(f *fleet.Fleet, p impact.Problem) NextStep {
 var fullDisk = regexp.MustCompile(`^ssh///` + survey.KindDisk + `/(nearly-full|full|inodes)(/.*)/[^/]+$`)
 
 // evidenceFor returns what to look at, for a problem whose cure depends on an unknown cause.
-func (all Systems) evidenceFor(f *fleet.Fleet, p impact.Problem) (NextStep, bool) {
+func (all Systems) evidenceFor(f *fleet.Fleet, p problem.Problem) (NextStep, bool) {
 	id := membersOf(p)[0].ID
 	switch disk := fullDisk.FindStringSubmatch(id); {
 	case disk != nil:
@@ -112,7 +112,7 @@ func (all Systems) evidenceFor(f *fleet.Fleet, p impact.Problem) (NextStep, bool
 }
 
 // Inspect returns the request that shows more about a problem.
-func (all Systems) Inspect(p impact.Problem) tea.Msg {
+func (all Systems) Inspect(p problem.Problem) tea.Msg {
 	if p.Subject.Kind == fleet.KindRun {
 		return Go{Screen: "runs", Subject: p.Subject.ID, Open: "detail"}
 	}
@@ -123,8 +123,8 @@ func (all Systems) Inspect(p impact.Problem) tea.Msg {
 }
 
 // Concerned returns the daemons or hosts of a problem that hosts report over SSH, and nil for any other.
-func Concerned(f *fleet.Fleet, p impact.Problem) []fleet.Target {
-	if p.Subject.Kind != impact.KindHosts {
+func Concerned(f *fleet.Fleet, p problem.Problem) []fleet.Target {
+	if p.Subject.Kind != problem.KindHosts {
 		return nil
 	}
 	if a := p.Advice; a != nil && len(a.Targets) > 0 && a.Targets[0].Kind == fleet.KindUnit {
@@ -151,24 +151,24 @@ var (
 )
 
 // brokenUnit returns the daemon that a problem is about, and its state, or "".
-func brokenUnit(p impact.Problem) (unit, state string) {
+func brokenUnit(p problem.Problem) (unit, state string) {
 	if found := unitProblem.FindStringSubmatch(membersOf(p)[0].ID); found != nil {
 		return found[1], found[2]
 	}
 	return "", ""
 }
 
-func membersOf(p impact.Problem) []impact.Problem {
+func membersOf(p problem.Problem) []problem.Problem {
 	if len(p.Members) == 0 {
-		return []impact.Problem{p}
+		return []problem.Problem{p}
 	}
 	return p.Members
 }
 
 // poweredOff names the hosts that a problem reports as off.
-func poweredOff(p impact.Problem) (names []string) {
+func poweredOff(p problem.Problem) (names []string) {
 	if !strings.HasPrefix(p.ID, "bmc/off/") {
-		return p.Dark()
+		return p.DarkHosts
 	}
 	for _, member := range membersOf(p) {
 		names = append(names, member.Subject.Name)
@@ -188,7 +188,7 @@ func HostsNamed(f *fleet.Fleet, names []string) (hosts []fleet.Target) {
 	}
 	for i := range f.Hosts {
 		if wanted[f.Hosts[i].Name] {
-			hosts = append(hosts, impact.HostTarget(f.Hosts[i]))
+			hosts = append(hosts, f.Hosts[i].Target())
 		}
 	}
 	return hosts

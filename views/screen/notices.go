@@ -3,14 +3,16 @@ package screen
 import (
 	"slices"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/monitoring/notices"
+	"ringside/actions/problem"
+	"ringside/actions/reading/deployed"
 	"ringside/backends/fleet"
 )
 
 // findHidden takes a snapshot that has only the systems' own problems so far. It asks the systems again
 // without the holds, so that none can hide a problem uncounted.
-func (p *Painter) findHidden(s Snapshot, world impact.World) []impact.HiddenProblem {
-	var all []impact.Problem
+func (p *Painter) findHidden(s Snapshot, world deployed.Picture) []notices.HiddenProblem {
+	var all []problem.Problem
 	if len(s.Quiet) > 0 {
 		unheld := s
 		unheld.Quiet, unheld.Problems = nil, nil
@@ -18,10 +20,10 @@ func (p *Painter) findHidden(s Snapshot, world impact.World) []impact.HiddenProb
 			all = append(all, y.Problems(&unheld)...)
 		}
 	}
-	return impact.FindHidden(world, s.Quiet, s.Problems, all)
+	return notices.FindHidden(world, s.Quiet, s.Problems, all)
 }
 
-func (s *Snapshot) listNotices(world impact.World, hidden []impact.HiddenProblem) []impact.Notice {
+func (s *Snapshot) listNotices(world deployed.Picture, hidden []notices.HiddenProblem) []notices.Notice {
 	stops := slices.Clone(s.Stops)
 	for i, stop := range stops {
 		if hold := s.HoldOn(stop.Target); hold != "" {
@@ -29,12 +31,12 @@ func (s *Snapshot) listNotices(world impact.World, hidden []impact.HiddenProblem
 		}
 	}
 
-	return slices.Concat(impact.DescribeHidden(s.Fleet, s.Holds, hidden, s.Now), impact.DescribeUnread(world), impact.DescribeStops(stops, s.Services))
+	return slices.Concat(notices.DescribeHidden(s.Fleet, s.Holds, hidden, s.Now), notices.DescribeUnread(world), notices.DescribeStops(stops, s.Services))
 }
 
 // HoldOn describes a target's hold, or returns "".
 func (s *Snapshot) HoldOn(t fleet.Target) string {
-	return impact.DescribeHoldOn(s.Fleet, s.Holds, t, s.Now)
+	return notices.DescribeHoldOn(s.Fleet, s.Holds, t, s.Now)
 }
 
 // CountUnread counts the hosts, engines and the like of which there is no reading yet.

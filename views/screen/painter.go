@@ -7,11 +7,18 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/maintenance"
 	"ringside/actions/monitoring/alerts"
+	"ringside/actions/monitoring/causes"
+	"ringside/actions/monitoring/notices"
+	"ringside/actions/monitoring/rules/containerrules"
+	"ringside/actions/monitoring/rules/servicerules"
+	"ringside/actions/monitoring/rules/teamrules"
 	"ringside/actions/monitoring/watcher"
-	"ringside/actions/planning/impact"
-	"ringside/actions/power"
+	"ringside/actions/problem"
+	"ringside/actions/reading/deployed"
+	"ringside/actions/reading/powerlog"
+	"ringside/actions/reading/synced"
+	"ringside/actions/running/leftovers"
 	"ringside/actions/services"
 	"ringside/backends/fleet"
 	"ringside/backends/swift"
@@ -25,12 +32,12 @@ type Painter struct {
 	fleet   *fleet.Fleet
 	systems Systems
 
-	onset    impact.Onset
-	asks     power.AskCache
+	onset    problem.Onset
+	asks     powerlog.Cache
 	clusters []swift.Memo
-	images   impact.ImagesMemo
-	services impact.ServiceMemo
-	engines  impact.DockerMemo
+	images   synced.ImagesMemo
+	services deployed.Memo
+	engines  containerrules.Memo
 }
 
 // NewPainter returns a Painter with no history.
@@ -46,8 +53,8 @@ type Ledger struct {
 	Missed []actions.MissedSwitch // proxies that missed a switch
 	Team   actions.TeamState
 
-	Memory *watcher.Memory  // nil if the timeline has not been read
-	Own    []impact.Problem // of this process itself
+	Memory *watcher.Memory   // nil if the timeline has not been read
+	Own    []problem.Problem // of this process itself
 }
 
 // ReadRuns returns the recent runs and the older ones that may still be a problem, newest first.
@@ -86,7 +93,7 @@ func (p *Painter) Paint(state *watch.State, l Ledger, now time.Time) Snapshot {
 	s.State = state
 
 	for i, c := range p.fleet.Clusters {
-		s.Clusters = append(s.Clusters, impact.Cluster(p.fleet, c, state, now, &p.clusters[i]))
+		s.Clusters = append(s.Clusters, swift.Latest(p.fleet, c, state, now, &p.clusters[i]))
 	}
 	if len(p.fleet.Syncs) > 0 {
 		s.Images = p.images.Images(p.fleet, state)
@@ -94,9 +101,9 @@ func (p *Painter) Paint(state *watch.State, l Ledger, now time.Time) Snapshot {
 	s.Services = p.services.Services(p.fleet, state)
 	services.Mark(s.Services, l.Missed, l.Runs)
 	services.Linger(s.Services, l.Holds, l.Runs, now)
-	impact.ExcuseStoppedParts(p.fleet, state, s.Services, l.Holds, l.Runs, now)
-	world := impact.World{Fleet: p.fleet, State: state, Services: s.Services, Clusters: s.Clusters}
-	s.Stops = p.engines.FindStops(world, now)
+	deployed.ExcuseStoppedParts(p.fleet, state, s.Services, l.Holds, l.Runs, now)
+	world := deployed.Picture{Fleet: p.fleet, State: state, Services: s.Services, Clusters: s.Clusters}
+	s.Stops = notices.FindStops(&p.engines, world, now)
 
 	read := map[string]bool{}
 	for _, y := range p.systems {
@@ -106,25 +113,25 @@ func (p *Painter) Paint(state *watch.State, l Ledger, now time.Time) Snapshot {
 	hidden := p.findHidden(s, world)
 	s.Notices = s.listNotices(world, hidden)
 
-	s.Problems = slices.Concat(s.Problems, impact.TeamProblems(l.Team, now), ofRuns, maintenance.Overdue(l.Runs, now), l.Own)
-	s.Problems = impact.AddRestores(s.Problems, s.Services, state, l.Runs, now)
-	s.Problems = append(s.Problems, impact.LateBackups(s.Services, now)...)
+	s.Problems = slices.Concat(s.Problems, teamrules.Problems(l.Team, now), ofRuns, leftovers.OverdueMaintenance(l.Runs, now), l.Own)
+	s.Problems = servicerules.AddRestores(s.Problems, s.Services, state, l.Runs, now)
+	s.Problems = append(s.Problems, servicerules.LateBackups(s.Services, now)...)
 	p.onset.Fill(s.Problems, read, now)
 	s.Problems = l.Memory.Complete(s.Problems, state, s.Quiet)
-	impact.RateUnprobed(s.Problems, now)
+	causes.RateUnprobed(s.Problems, now)
 
-	impact.Sort(s.Problems)
-	impact.Explain(p.fleet, s.Problems)
-	s.Problems = impact.Fallout(p.fleet, s.Problems, s.Clusters, s.Services)
-	s.Problems = impact.Absent(p.fleet, state, s.Problems, now)
-	s.Problems = impact.Hung(p.fleet, state, s.Clusters, s.Problems, s.Asked, s.Quiet, now)
-	s.Problems = impact.CutOff(p.fleet, state, s.Problems)
-	s.Problems = impact.Unseen(p.fleet, state, s.Problems, s.Quiet, now)
-	impact.JoinSilences(p.fleet, state, s.Problems)
-	s.Problems = impact.RateLeftovers(world, s.Problems, s.Quiet)
+	problem.Sort(s.Problems)
+	causes.Explain(p.fleet, s.Problems)
+	s.Problems = causes.GroupUnderPowerLoss(p.fleet, s.Problems, s.Clusters, s.Services)
+	s.Problems = causes.GroupUnderAbsentHosts(p.fleet, state, s.Problems, now)
+	s.Problems = causes.GroupUnderHungHosts(p.fleet, state, s.Clusters, s.Problems, s.Asked, s.Quiet, now)
+	s.Problems = causes.GroupUnderJumpHosts(p.fleet, state, s.Problems)
+	s.Problems = causes.GroupIfFleetIsUnseen(p.fleet, state, s.Problems, s.Quiet, now)
+	causes.JoinSilences(p.fleet, state, s.Problems)
+	s.Problems = leftovers.Rate(world, s.Problems, s.Quiet)
 	s.acknowledge()
 	alerts.MarkPlanned(s.Moment())
-	impact.NameSuspects(world, s.Problems, slices.Concat(s.Stops, impact.AsStops(world, hidden)), now)
+	causes.NameSuspects(world, s.Problems, slices.Concat(s.Stops, causes.AsStops(world, hidden)), now)
 	l.Memory.SetBefore(s.Moment())
 	return s
 }

@@ -10,8 +10,13 @@ import (
 	tea "charm.land/bubbletea/v2"
 
 	"ringside/actions"
+	"ringside/actions/monitoring/notices"
+	"ringside/actions/monitoring/rules/hostrules"
 	"ringside/actions/monitoring/watcher"
-	"ringside/actions/planning/impact"
+	"ringside/actions/problem"
+	"ringside/actions/reading/deployed"
+	"ringside/actions/reading/powerlog"
+	"ringside/actions/reading/synced"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
 	"ringside/backends/swift"
@@ -26,21 +31,21 @@ type Snapshot struct {
 	Fleet    *fleet.Fleet
 	State    *watch.State
 	Clusters []*swift.Overview   // Swift clusters, in fleet order
-	Images   *impact.Images      // registry images; same pointer while unchanged, nil without syncs
-	Services []impact.Service    // in fleet order
+	Images   *synced.Images      // registry images; same pointer while unchanged, nil without syncs
+	Services []deployed.Service  // in fleet order
 	Holds    []actions.Hold      // from the ledger
 	Acks     []actions.Ack       // from the ledger
 	Quiet    map[string]string   // hosts on hold, with the reason
-	Problems []impact.Problem    // worst first
-	Notices  []impact.Notice     // the quiet lines below them
-	Stops    []impact.Stop       // what somebody has stopped, newest first
+	Problems []problem.Problem   // worst first
+	Notices  []notices.Notice    // the quiet lines below them
+	Stops    []notices.Stop      // what somebody has stopped, newest first
 	Runs     []actions.RunRecord // newest first: this process's runs, then the ledger's
-	Asked    []impact.Asked      // power changes requested by Runs
+	Asked    []powerlog.Request  // power changes requested by Runs
 	Team     actions.TeamState   // zero without a team
 	Memory   *watcher.Memory     // nil until the timeline has been read
 	Now      time.Time
 
-	Reports []*impact.HostReport // what hosts report over SSH; set only for the Hosts page
+	Reports []*hostrules.Report // what hosts report over SSH; set only for the Hosts page
 }
 
 // Look holds a screen's display settings.

@@ -1,16 +1,17 @@
 package screen
 
 import (
-	"ringside/actions/planning/impact"
+	"ringside/actions/monitoring/notices"
+	"ringside/actions/problem"
 	"ringside/views/screen/summary"
 )
 
 // SignOf returns the sign that every screen shows for a problem.
-func SignOf(p impact.Problem) summary.Sign {
+func SignOf(p problem.Problem) summary.Sign {
 	if p.Planned != "" {
 		return summary.Busy
 	}
-	if p.Severity == impact.Critical {
+	if p.Severity == problem.Critical {
 		return summary.Bad
 	}
 	return summary.Warn
@@ -28,11 +29,11 @@ func (s *Snapshot) Signs() map[string]summary.Sign {
 }
 
 // SignOfNotice returns the sign of a quiet line.
-func SignOfNotice(n impact.Notice) summary.Sign {
+func SignOfNotice(n notices.Notice) summary.Sign {
 	switch n.Kind {
-	case impact.Hidden:
+	case notices.Hidden:
 		return summary.Held
-	case impact.Unread:
+	case notices.Unread:
 		return summary.Unknown
 	}
 	return summary.Off

@@ -8,7 +8,8 @@ import (
 
 	tea "charm.land/bubbletea/v2"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/problem"
+	"ringside/actions/reading/deployed"
 	"ringside/backends/docker"
 	"ringside/backends/docker/sharing"
 	"ringside/backends/fleet"
@@ -21,7 +22,7 @@ import (
 // is nil if there is no suspect.
 func (all Systems) Suspect(s *Snapshot, t fleet.Target) NextStep {
 	if needed := findTroubledDependency(s, t); needed != nil {
-		targets := []fleet.Target{impact.ContainerTarget(needed)}
+		targets := []fleet.Target{needed.Target()}
 		switch needed.State {
 		case docker.Exited, docker.Created:
 			return NextStep{"start " + needed.Name, Act{Action: "container.start", Targets: targets}}
@@ -47,21 +48,21 @@ func (all Systems) Suspect(s *Snapshot, t fleet.Target) NextStep {
 	return NextStep{}
 }
 
-func isFullDisk(p impact.Problem) bool { return fullDisk.MatchString(membersOf(p)[0].ID) }
+func isFullDisk(p problem.Problem) bool { return fullDisk.MatchString(membersOf(p)[0].ID) }
 
 // problemsAround returns the causes of a target's problems, then the full disks of its host, and
 // then its own problems.
-func (s *Snapshot) problemsAround(t fleet.Target) []impact.Problem {
+func (s *Snapshot) problemsAround(t fleet.Target) []problem.Problem {
 	host := cmp.Or(t.Scope, t.Name)
 	if t.Kind == fleet.KindContainer {
 		engine, _ := s.Fleet.Engine(t.Scope)
 		host = engine.Host
 	}
 
-	var causes, disks, own []impact.Problem
+	var causes, disks, own []problem.Problem
 	for _, group := range s.Problems {
 		for _, p := range membersOf(group) {
-			isOnHost := p.Subject.Kind == impact.KindHosts && p.Subject.Name == host
+			isOnHost := p.Subject.Kind == problem.KindHosts && p.Subject.Name == host
 			isOfDaemon := isOnHost && strings.HasPrefix(p.ID, "ssh///"+survey.KindUnit+"/"+t.Name+"/")
 
 			switch {
@@ -69,7 +70,7 @@ func (s *Snapshot) problemsAround(t fleet.Target) []impact.Problem {
 				disks = append(disks, p)
 			case isOfDaemon, isOnHost && t.Kind == fleet.KindHost, p.Subject.Key() == t.Key():
 				own = append(own, p)
-				if i := slices.IndexFunc(s.Problems, func(c impact.Problem) bool { return c.ID == group.Cause }); i >= 0 {
+				if i := slices.IndexFunc(s.Problems, func(c problem.Problem) bool { return c.ID == group.Cause }); i >= 0 {
 					causes = append(causes, s.Problems[i])
 				}
 			}
@@ -81,9 +82,8 @@ func (s *Snapshot) problemsAround(t fleet.Target) []impact.Problem {
 // findTroubledDependency returns a container that is down or unwell, and that the target needs: by
 // depends_on, by naming it in its settings, or as another part of its project or service.
 func findTroubledDependency(s *Snapshot, t fleet.Target) (suspect *docker.Container) {
-	entry, _ := s.State.Entry("docker/" + t.Scope)
-	facts, isRead := entry.Facts.(*docker.Facts)
-	if !isRead || t.Kind != fleet.KindContainer {
+	facts, _ := docker.Latest(s.State, t.Scope)
+	if facts == nil || t.Kind != fleet.KindContainer {
 		return nil
 	}
 	at := slices.IndexFunc(facts.Containers, func(c *docker.Container) bool { return c.ID == t.ID })
@@ -102,7 +102,7 @@ func findTroubledDependency(s *Snapshot, t fleet.Target) (suspect *docker.Contai
 		}
 	}
 
-	hasTrouble := !isWell(own) || slices.ContainsFunc(s.Problems, func(p impact.Problem) bool { return p.Subject.Key() == t.Key() })
+	hasTrouble := !isWell(own) || slices.ContainsFunc(s.Problems, func(p problem.Problem) bool { return p.Subject.Key() == t.Key() })
 	caller := sharing.Of(facts).CallerOf(own)
 	for _, other := range facts.Containers {
 		if other == own || isWell(other) {
@@ -130,17 +130,17 @@ func findTroubledDependency(s *Snapshot, t fleet.Target) (suspect *docker.Contai
 }
 
 // findServiceOf returns the service that has deployed a container, or an empty one.
-func (s *Snapshot) findServiceOf(c *docker.Container) *impact.Service {
+func (s *Snapshot) findServiceOf(c *docker.Container) *deployed.Service {
 	for i := range s.Services {
 		if s.Services[i].Name == c.Labels[fleet.LabelService] {
 			return &s.Services[i]
 		}
 	}
-	return &impact.Service{}
+	return &deployed.Service{}
 }
 
 // isLongLivedPart goes by the service's record, since a colour's containers have no Compose labels.
-func isLongLivedPart(s *impact.Service, c *docker.Container) bool {
+func isLongLivedPart(s *deployed.Service, c *docker.Container) bool {
 	role, _ := s.Role(c.Service)
 	return role.Kind == fleet.LongLived && c.IsProjectMember() && c.Project == s.History.ComposeProject()
 }

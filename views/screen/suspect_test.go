@@ -4,7 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/monitoring/rules/containerrules"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/record"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -33,7 +34,7 @@ func TestSuspect(t *testing.T) {
 		store := watch.NewStore()
 		store.Put(fleet.Reading{Source: "docker/e", Facts: &docker.Facts{Containers: []*docker.Container{api, &c.other}}})
 
-		got := Systems{}.Suspect(&Snapshot{Fleet: &fleet.Fleet{}, State: store.State()}, impact.ContainerTarget(api))
+		got := Systems{}.Suspect(&Snapshot{Fleet: &fleet.Fleet{}, State: store.State()}, api.Target())
 		if got.Does != c.want {
 			t.Errorf("%s: got %q, want %q", name, got.Does, c.want)
 		}
@@ -58,22 +59,22 @@ func TestAColourSuspectsThePartsOfItsService(t *testing.T) {
 	} {
 		web := &docker.Container{Engine: "e", ID: "1", State: docker.Restarting, Labels: map[string]string{fleet.LabelService: "shop"}}
 		other := &docker.Container{Name: c.part, Project: c.project, Service: c.part, State: c.state, Policy: "always"}
-		service := impact.Service{Service: fleet.Service{Name: "shop", Roles: []fleet.Role{{Name: "db", Kind: fleet.LongLived}}}}
+		service := deployed.Service{Service: fleet.Service{Name: "shop", Roles: []fleet.Role{{Name: "db", Kind: fleet.LongLived}}}}
 		service.History.Releases = make([]record.Release, 1)
 		service.History.Releases[0].Project = "shop"
 		service.History.Restore.Unfinished = c.isRestoring
 
 		facts := &docker.Facts{Containers: []*docker.Container{web}}
 		if c.isElsewhere {
-			service.Stopped = []impact.StoppedPart{{Container: other}}
+			service.Stopped = []deployed.StoppedPart{{Container: other}}
 		} else {
 			facts.Containers = append(facts.Containers, other)
 		}
 		store := watch.NewStore()
 		store.Put(fleet.Reading{Source: "docker/e", Facts: facts})
 
-		snap := &Snapshot{Fleet: &fleet.Fleet{}, State: store.State(), Services: []impact.Service{service}}
-		if got := (Systems{}).Suspect(snap, impact.ContainerTarget(web)); got.Does != c.want {
+		snap := &Snapshot{Fleet: &fleet.Fleet{}, State: store.State(), Services: []deployed.Service{service}}
+		if got := (Systems{}).Suspect(snap, web.Target()); got.Does != c.want {
 			t.Errorf("%s: got %q, want %q", name, got.Does, c.want)
 		}
 	}
@@ -89,7 +90,7 @@ func TestTheNextStepNeverRunsAFailedJob(t *testing.T) {
 		store := watch.NewStore()
 		store.Put(fleet.Reading{Source: "docker/e", At: now, Facts: &docker.Facts{Containers: []*docker.Container{exited}}})
 
-		problem := new(impact.DockerMemo).Problems(f, store.State(), now)[0]
+		problem := new(containerrules.Memo).Problems(f, store.State(), now)[0]
 		if got := (Systems{}).NextStep(f, problem).Does; got != c.want {
 			t.Errorf("%+v: got %q", c, got)
 		}

@@ -8,7 +8,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/planning/guards"
-	"ringside/actions/planning/impact"
+	"ringside/actions/problem"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
 	"ringside/views/screen/summary"
@@ -33,7 +33,7 @@ type System struct {
 	Sources []watch.Source
 	// Problems returns the problems that need attention, for Home and the status and check
 	// commands.
-	Problems func(*Snapshot) []impact.Problem
+	Problems func(*Snapshot) []problem.Problem
 	// Read reports the scopes (engines, hosts, clusters) that have been read. If a problem
 	// later appears in one of them, its start time is known.
 	Read func(*Snapshot, func(scope string))

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/problem"
 	"ringside/backends/fleet"
 	"ringside/views/screen/summary"
 )
@@ -16,7 +16,7 @@ func TestSystemsAreComplete(t *testing.T) {
 	whole := System{Name: "power", Room: "machines", Kinds: []string{fleet.KindHost, fleet.KindRack}, Details: []string{fleet.KindHost},
 		Screen:   func(func()) Screen { return nil },
 		Home:     HomePane{Read: func(Snapshot) summary.Content { return summary.Content{} }},
-		Problems: func(*Snapshot) []impact.Problem { return nil },
+		Problems: func(*Snapshot) []problem.Problem { return nil },
 		Read:     func(*Snapshot, func(string)) {}}
 	if err := (Systems{whole}).Check(); err != nil {
 		t.Error(err)

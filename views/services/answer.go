@@ -5,7 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/monitoring/rules/endpointrules"
+	"ringside/actions/reading/deployed"
 	"ringside/backends/base/human"
 	"ringside/backends/endpoint"
 	"ringside/views/kit"
@@ -17,8 +18,8 @@ import (
 )
 
 // AnswerFor says how a service is.
-func AnswerFor(t *kit.Theme, snap screen.Snapshot, svc impact.Service) screen.Answer {
-	snap.Services = []impact.Service{svc}
+func AnswerFor(t *kit.Theme, snap screen.Snapshot, svc deployed.Service) screen.Answer {
+	snap.Services = []deployed.Service{svc}
 	return itemsOf(snap)[0].answer(t, &snap)
 }
 
@@ -50,7 +51,7 @@ func (it *item) answer(t *kit.Theme, snap *screen.Snapshot) screen.Answer {
 
 	var sites []string
 	for _, site := range endpoint.Of(snap.Fleet) {
-		if behind, ok := impact.ServiceBehind(snap.Fleet, site); ok && behind.Name == it.Service {
+		if behind, ok := endpointrules.ServiceBehind(snap.Fleet, site); ok && behind.Name == it.Service {
 			sites = append(sites, site.Name)
 		}
 	}

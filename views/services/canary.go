@@ -7,7 +7,7 @@ import (
 	tea "charm.land/bubbletea/v2"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/backends/fleet"
 	"ringside/views/kit"
 	"ringside/views/screen"
@@ -59,7 +59,7 @@ func (d *detail) split(w, side int) string {
 // shares adds a line with both shares, if there is a canary.
 func (d *detail) shares(s sides) {
 	if d.it.svc.Share().Percent > 0 {
-		s.both("share", func(c *impact.ColourState) string { return d.shareBar(c.Colour, s.w) }, &d.it.svc.Blue, &d.it.svc.Green)
+		s.both("share", func(c *deployed.ColourState) string { return d.shareBar(c.Colour, s.w) }, &d.it.svc.Blue, &d.it.svc.Green)
 	}
 }
 

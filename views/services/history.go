@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	releases "ringside/actions/reading/record"
 	"ringside/actions/services"
 	"ringside/actions/services/oneoff"
@@ -36,14 +36,14 @@ type Event struct {
 
 // recorded holds the parameters that all service plans record in the ledger.
 type recorded struct {
-	Service string         `json:"service"`
-	From    fleet.Colour   `json:"from"`
-	To      fleet.Colour   `json:"to"`
-	Was     impact.Release `json:"was"`
-	Will    impact.Release `json:"will"`
-	Colour  fleet.Colour   `json:"colour"`
-	Release impact.Release `json:"release"`
-	Swap    *recorded      `json:"swap"`
+	Service string           `json:"service"`
+	From    fleet.Colour     `json:"from"`
+	To      fleet.Colour     `json:"to"`
+	Was     deployed.Release `json:"was"`
+	Will    deployed.Release `json:"will"`
+	Colour  fleet.Colour     `json:"colour"`
+	Release deployed.Release `json:"release"`
+	Swap    *recorded        `json:"swap"`
 }
 
 // History converts service runs to events, newest first. It ignores other runs.

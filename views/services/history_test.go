@@ -5,13 +5,13 @@ import (
 	"testing"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/services/swap"
 	"ringside/backends/fleet"
 )
 
 func TestARollbackThatEndsAHoldShowsItsReleases(t *testing.T) {
-	params, _ := json.Marshal(swap.Params{Service: "web", From: fleet.Green, To: fleet.Blue, Will: impact.Release{Version: "1"}, Release: []actions.Hold{{Why: "kept"}}})
+	params, _ := json.Marshal(swap.Params{Service: "web", From: fleet.Green, To: fleet.Blue, Will: deployed.Release{Version: "1"}, Release: []actions.Hold{{Why: "kept"}}})
 	got := History([]actions.RunRecord{{Kind: "service.rollback", Params: params}})[0]
 	if got.From != "green" || got.To != "blue" || got.Version != "1" {
 		t.Errorf("got %+v, want from green to blue 1", got)

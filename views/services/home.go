@@ -7,9 +7,10 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
+	"ringside/backends/traffic"
 	"ringside/views/kit"
 	"ringside/views/screen"
 	"ringside/views/screen/releases"
@@ -30,7 +31,7 @@ var atHome = screen.HomePane{
 		for i := range s.Services {
 			svc := &s.Services[i]
 			c.Rows = append(c.Rows, of.row(svc))
-			if slices.ContainsFunc(svc.Proxies, func(p impact.ProxyState) bool { return p.At.IsZero() }) {
+			if slices.ContainsFunc(svc.Proxies, func(p deployed.ProxyState) bool { return p.At.IsZero() }) {
 				c.Census.Unread++
 				continue
 			}
@@ -59,7 +60,7 @@ type glimpse struct {
 }
 
 // row summarises a service in one line.
-func (s *glimpse) row(svc *impact.Service) summary.Row {
+func (s *glimpse) row(svc *deployed.Service) summary.Row {
 	t := svc.Target()
 	r := summary.Row{Key: t.Key(), Target: t}
 	seen := svc.LiveWhereRead()
@@ -113,7 +114,7 @@ func (s *glimpse) row(svc *impact.Service) summary.Row {
 }
 
 // other describes the idle colour: "green 1.9.2 ready".
-func (s *glimpse) other(svc *impact.Service, c fleet.Colour) string {
+func (s *glimpse) other(svc *deployed.Service, c fleet.Colour) string {
 	if svc.InPlace {
 		return "in place"
 	}
@@ -157,7 +158,7 @@ func proxies(f *fleet.Fleet) map[string][]string {
 	out := map[string][]string{}
 	for _, svc := range f.Services {
 		for _, t := range svc.Traffic {
-			out["traffic/"+svc.Name+"/"+t.Name] = []string{svc.Name}
+			out[traffic.SourceOf(svc.Name, t.Name)] = []string{svc.Name}
 		}
 	}
 	return out

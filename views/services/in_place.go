@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/views/kit"
@@ -15,7 +15,7 @@ import (
 )
 
 // memberParts lists the containers of a service in place, besides the web part.
-func memberParts(s *impact.Service) (out []Part) {
+func memberParts(s *deployed.Service) (out []Part) {
 	live := s.Colour(s.Live).Record()
 	for _, c := range s.Members {
 		m := live.Layout.Member(c.Service)
@@ -53,7 +53,7 @@ func memberParts(s *impact.Service) (out []Part) {
 }
 
 // DescribeStrategy says what the table of a service's containers does not show, or returns "".
-func DescribeStrategy(s *impact.Service) string {
+func DescribeStrategy(s *deployed.Service) string {
 	layout := s.Colour(s.Live).Record().Layout
 	switch {
 	case s.InPlace && s.History.Change.IsUnfinished():

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/backends/fleet"
 	"ringside/views/screen"
 	"ringside/views/screen/releases"
@@ -15,7 +15,7 @@ import (
 // item is one service in the list.
 type item struct {
 	Row
-	svc   *impact.Service
+	svc   *deployed.Service
 	place int                // index in the fleet
 	text  string             // lower-case text searched by the filter
 	going *actions.RunRecord // its active or unfinished run, or nil

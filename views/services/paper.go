@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/backends/fleet"
 	"ringside/backends/traffic"
 	"ringside/views/kit"
@@ -34,7 +34,7 @@ func (s second) requests() float64 { return s.by[0] + s.by[1] }
 const paperMost = 3600
 
 // take appends the proxies' samples since the last call.
-func (p *paper) take(proxies []impact.ProxyState) {
+func (p *paper) take(proxies []deployed.ProxyState) {
 	var first, last time.Time
 	for _, x := range proxies {
 		if x.Rates == nil || len(x.Rates.Samples) == 0 {

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/backends/fleet"
 	"ringside/backends/traffic"
 )
@@ -16,7 +16,7 @@ func TestTestRequestsAreNoFailuresOfUsers(t *testing.T) {
 		sample.Green = traffic.Rate{Known: true, Requests: 2, Errors: 2}
 
 		var p paper
-		p.take([]impact.ProxyState{{Rates: &traffic.Facts{Samples: []traffic.Sample{sample}}}})
+		p.take([]deployed.ProxyState{{Rates: &traffic.Facts{Samples: []traffic.Sample{sample}}}})
 		if _, failed := p.since(time.Time{}); failed != want {
 			t.Errorf("with %q idle: got %d failed requests, want %d", idle, failed, want)
 		}

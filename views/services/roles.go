@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/views/kit"
@@ -19,7 +19,7 @@ type RoleRow struct {
 }
 
 // roleRows returns the roles of a colour's release, in the order of the configuration.
-func roleRows(s *impact.Service, c *impact.ColourState) (out []RoleRow) {
+func roleRows(s *deployed.Service, c *deployed.ColourState) (out []RoleRow) {
 	worse := []string{"missing", "done", "running", "waiting", "stopped", "failing", "failed", "unknown"}
 	for _, role := range s.Roles {
 		if role.Kind == fleet.LongLived || s.InPlace {
@@ -55,7 +55,7 @@ func roleRows(s *impact.Service, c *impact.ColourState) (out []RoleRow) {
 	return out
 }
 
-func roleState(r impact.Role) string {
+func roleState(r deployed.Role) string {
 	switch job := r.Kind() == fleet.Job; {
 	case r.State == docker.Created:
 		return "waiting"
@@ -98,16 +98,16 @@ func (r RoleRow) paint(t *kit.Theme, live bool) string {
 func (d *detail) roles(s sides) {
 	svc := d.it.svc
 	for i, r := range roleRows(svc, &svc.Blue) {
-		s.both(r.Name, func(c *impact.ColourState) string {
+		s.both(r.Name, func(c *deployed.ColourState) string {
 			return roleRows(svc, c)[i].paint(s.Theme, c.Colour == svc.Live && !c.Empty()) + s.Theme.Dim.Paint(" ("+r.Kind+")")
 		}, &svc.Blue, &svc.Green)
 	}
 }
 
 // roleParts lists the role containers of a colour on one engine.
-func roleParts(s *impact.Service, c fleet.Colour, p impact.EngineColour) (out []Part) {
+func roleParts(s *deployed.Service, c fleet.Colour, p deployed.EngineColour) (out []Part) {
 	for _, x := range p.Roles {
-		rel, current := impact.ReleaseOf(x.Container), slices.Contains(p.Current(), x)
+		rel, current := deployed.ReleaseOf(x.Container), slices.Contains(p.Current(), x)
 		r := Part{Type: "role", Service: s.Name, Colour: string(c), Live: s.Live == c && current, Engine: p.Engine, Name: x.Name, ID: x.ID, State: string(x.State), Health: string(x.Health),
 			Image: rel.Image, Version: rel.Version, Digest: rel.Digest, Run: rel.Run, By: rel.By, Created: &x.Created, Replaced: !current, Role: x.Called(), Kind: string(x.Kind())}
 		if x.Known && x.State == docker.Exited {

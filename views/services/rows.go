@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/services/data"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -58,7 +58,7 @@ type Row struct {
 }
 
 // Rows returns a row for each service, in fleet order.
-func Rows(list []impact.Service, holds []actions.Hold, now time.Time) []Row {
+func Rows(list []deployed.Service, holds []actions.Hold, now time.Time) []Row {
 	out := make([]Row, len(list))
 	for i := range list {
 		out[i] = row(&list[i], holds, now)
@@ -66,7 +66,7 @@ func Rows(list []impact.Service, holds []actions.Hold, now time.Time) []Row {
 	return out
 }
 
-func row(s *impact.Service, holds []actions.Hold, now time.Time) Row {
+func row(s *deployed.Service, holds []actions.Hold, now time.Time) Row {
 	r := Row{Service: s.Name, Environment: s.Environment, Live: string(s.Live), Settled: s.Settled(), Engines: s.Engines, Error: trouble(s)}
 	if s.InPlace {
 		r.Strategy = fleet.InPlace
@@ -148,7 +148,7 @@ func known(n int) *int {
 }
 
 // trouble explains why part of a service's state is unknown.
-func trouble(s *impact.Service) string {
+func trouble(s *deployed.Service) string {
 	var out []string
 	if s.Live == "" {
 		out = append(out, s.Why)
@@ -170,7 +170,7 @@ func trouble(s *impact.Service) string {
 }
 
 // Health returns a colour's overall health, which is that of its worst container.
-func Health(c *impact.ColourState) string {
+func Health(c *deployed.ColourState) string {
 	worst := ""
 	order := []string{"", "healthy", "running", "starting", "stopped", "missing", "unhealthy", "unknown"}
 	for _, p := range c.Engines {
@@ -187,7 +187,7 @@ func Health(c *impact.ColourState) string {
 	return worst
 }
 
-func health(p impact.EngineColour) string {
+func health(p deployed.EngineColour) string {
 	c := cmp.Or(p.Lead(), p.Unadopted)
 	if i := slices.IndexFunc(p.More, func(x *docker.Container) bool { return x.State != docker.Running || x.Health == docker.Unhealthy }); i >= 0 {
 		c = p.More[i]
@@ -243,22 +243,22 @@ type Part struct {
 }
 
 // Parts lists the containers and proxies of a service.
-func Parts(s impact.Service, holds []actions.Hold, now time.Time) (out []Part) {
-	for _, c := range []*impact.ColourState{&s.Blue, &s.Green} {
+func Parts(s deployed.Service, holds []actions.Hold, now time.Time) (out []Part) {
+	for _, c := range []*deployed.ColourState{&s.Blue, &s.Green} {
 		for _, p := range c.Engines {
 			for i, x := range slices.Concat(p.Web(), p.Others) {
 				replaced := i > len(p.More)
 				r := Part{Type: "container", Service: s.Name, Colour: string(c.Colour), Live: s.Live == c.Colour && !replaced, Engine: p.Engine, Name: x.Name, ID: x.ID,
-					Address: s.Ports.On(p.Engine).Nth(impact.Replica(x)).Address(c.Colour), State: string(x.State), Health: string(x.Health), Created: &x.Created, Replaced: replaced}
+					Address: s.Ports.On(p.Engine).Nth(deployed.Replica(x)).Address(c.Colour), State: string(x.State), Health: string(x.Health), Created: &x.Created, Replaced: replaced}
 				if s.Ports.Blue == 0 {
 					r.Address = ""
 				}
 				if !replaced {
 					r.Failed = string(c.Failed)
 				}
-				rel := impact.ReleaseOf(x)
+				rel := deployed.ReleaseOf(x)
 				r.Image, r.Version, r.Digest, r.Run, r.By = rel.Image, rel.Version, rel.Digest, rel.Run, rel.By
-				one := impact.ColourState{Engines: []impact.EngineColour{{Container: x}}}
+				one := deployed.ColourState{Engines: []deployed.EngineColour{{Container: x}}}
 				if h, ok := releases.Held(&one, holds, now); ok && !h.Until.IsZero() {
 					r.HeldUntil = &h.Until
 				}
@@ -288,7 +288,7 @@ func Parts(s impact.Service, holds []actions.Hold, now time.Time) (out []Part) {
 }
 
 // DescribeLastBackup returns the age of a service's last backup, or "" if it is unknown to need one.
-func DescribeLastBackup(s impact.Service, now time.Time) string {
+func DescribeLastBackup(s deployed.Service, now time.Time) string {
 	switch {
 	case !s.History.LastBackup().Began.IsZero():
 	case !s.Has(fleet.LongLived) && !s.InPlace:

@@ -4,6 +4,7 @@ import (
 	tea "charm.land/bubbletea/v2"
 
 	"ringside/backends/fleet"
+	"ringside/backends/traffic"
 	"ringside/keymap"
 	"ringside/views/kit"
 	"ringside/views/screen"
@@ -156,7 +157,7 @@ func (s *Screen) lookAt() {
 	for _, svc := range s.snap.Fleet.Services {
 		if s.detail == nil || s.detail.it.Service == svc.Name {
 			for _, t := range svc.Traffic {
-				s.looking["traffic/"+svc.Name+"/"+t.Name] = []string{svc.Name}
+				s.looking[traffic.SourceOf(svc.Name, t.Name)] = []string{svc.Name}
 			}
 		}
 	}

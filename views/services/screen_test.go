@@ -10,7 +10,7 @@ import (
 	tea "charm.land/bubbletea/v2"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/traffic"
@@ -101,7 +101,7 @@ func (w *world) snapshot() screen.Snapshot {
 		w.store.Put(fleet.Reading{Source: "docker/" + name, At: w.now, Facts: f})
 	}
 	s := screen.Snapshot{Fleet: w.fleet, State: w.store.State(), Runs: w.runs, Holds: w.holds, Now: w.now}
-	s.Services = impact.Services(s.Fleet, s.State)
+	s.Services = deployed.Services(s.Fleet, s.State)
 	return s
 }
 
@@ -154,11 +154,11 @@ func newWorld() *world {
 	w.serve("new-service-with-a-long-name", "production", []string{"tokyo-3"})
 	w.runs = []actions.RunRecord{
 		record("01kb01hv3nq8d", "service.deploy", "web", "deploy web 1.9.2 in green", 22*time.Minute, actions.Succeeded,
-			map[string]any{"colour": "green", "release": impact.Release{Version: "1.9.2"}}, actions.StepRecord{Target: fleet.Target{Kind: fleet.KindService, Name: "web"}, Key: "gate", Name: "gate of green: 10 good previews in a row", Status: actions.Succeeded, Done: 10, Total: 10, Unit: "previews"}),
+			map[string]any{"colour": "green", "release": deployed.Release{Version: "1.9.2"}}, actions.StepRecord{Target: fleet.Target{Kind: fleet.KindService, Name: "web"}, Key: "gate", Name: "gate of green: 10 good previews in a row", Status: actions.Succeeded, Done: 10, Total: 10, Unit: "previews"}),
 		record("r3", "service.swap", "web", "swap web from green 1.9.0 to blue 1.9.1", 9*24*time.Hour, actions.Succeeded,
-			map[string]any{"from": "green", "to": "blue", "was": impact.Release{Version: "1.9.0"}, "will": impact.Release{Version: "1.9.1"}}),
+			map[string]any{"from": "green", "to": "blue", "was": deployed.Release{Version: "1.9.0"}, "will": deployed.Release{Version: "1.9.1"}}),
 		record("r1", "service.deploy", "web", "deploy web 1.9.0b in green", 10*24*time.Hour, actions.Failed,
-			map[string]any{"colour": "green", "release": impact.Release{Version: "1.9.0b"}}),
+			map[string]any{"colour": "green", "release": deployed.Release{Version: "1.9.0b"}}),
 	}
 	w.runs[2].Error, w.runs[2].Reason = "green is not healthy after 1 min: it is unhealthy", "ticket 4711"
 	return w
@@ -167,7 +167,7 @@ func newWorld() *world {
 // swapping adds a swap of web that is in its drain step.
 func swapping(w *world) {
 	r := record("r9", "service.swap", "web", "swap web from blue 1.9.1 to green 1.9.2", 25*time.Second, actions.Running,
-		map[string]any{"from": "blue", "to": "green", "drain": 30 * time.Second, "will": impact.Release{Version: "1.9.2", Run: "01kb01hv3nq8d"}},
+		map[string]any{"from": "blue", "to": "green", "drain": 30 * time.Second, "will": deployed.Release{Version: "1.9.2", Run: "01kb01hv3nq8d"}},
 		actions.StepRecord{Target: fleet.Target{Kind: fleet.KindService, Name: "web"}, Key: "gate", Name: "gate of green: 10 good previews in a row", Status: actions.Succeeded, Started: noon.Add(-25 * time.Second), Ended: noon.Add(-24 * time.Second), Done: 10},
 		actions.StepRecord{Key: "switch", Name: "switch edge-1 to green", Status: actions.Succeeded, Started: noon.Add(-24 * time.Second), Ended: noon.Add(-24 * time.Second)},
 		actions.StepRecord{Key: "watch", Name: "watch green for 10s", Status: actions.Succeeded, Started: noon.Add(-24 * time.Second), Ended: noon.Add(-14 * time.Second), Done: 10, Total: 10, Unit: "seconds", Output: []string{"green held for 10s: 812 answers, 0 errors"}},

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/running/verdict"
 	"ringside/actions/services"
 	"ringside/backends/base/human"
@@ -41,7 +41,7 @@ func (s sides) put(name string, blue, green string) {
 }
 
 // both adds a line with the value that the function of returns for each colour.
-func (s sides) both(name string, of func(*impact.ColourState) string, blue, green *impact.ColourState) {
+func (s sides) both(name string, of func(*deployed.ColourState) string, blue, green *deployed.ColourState) {
 	s.put(name, of(blue), of(green))
 }
 
@@ -57,8 +57,8 @@ func (d *detail) colours(sheet *kit.Sheet, w int) {
 	gates := releases.Gates(d.s.snap.Runs)
 	s.both("", d.role, blue, green)
 	d.shares(s)
-	release := func(name string, of func(impact.Release) string) {
-		s.both(name, func(c *impact.ColourState) string {
+	release := func(name string, of func(deployed.Release) string) {
+		s.both(name, func(c *deployed.ColourState) string {
 			r, same := c.Release()
 			switch {
 			case c.Empty():
@@ -69,16 +69,16 @@ func (d *detail) colours(sheet *kit.Sheet, w int) {
 			return orNone(of(r))
 		}, blue, green)
 	}
-	release("version", func(r impact.Release) string { return r.Version })
-	release("digest", func(r impact.Release) string {
+	release("version", func(r deployed.Release) string { return r.Version })
+	release("digest", func(r deployed.Release) string {
 		if r.Digest == "" {
 			return t.Unknown.Paint(t.Glyph.Unknown)
 		}
 		return "sha256 " + services.Short(r.Digest)
 	})
-	release("deployed", func(r impact.Release) string { return strings.TrimSpace(screen.Since(r.At, now) + " ago " + r.By) })
-	release("run", func(r impact.Release) string { return r.Run })
-	for _, c := range []*impact.ColourState{blue, green} {
+	release("deployed", func(r deployed.Release) string { return strings.TrimSpace(screen.Since(r.At, now) + " ago " + r.By) })
+	release("run", func(r deployed.Release) string { return r.Run })
+	for _, c := range []*deployed.ColourState{blue, green} {
 		r, _ := c.Release()
 		if o := it.svc.History.RolledBack(r.Run); o != nil {
 			told(sheet, w, "", t.Warn, t.Glyph.Warn+" "+string(c.Colour)+" "+services.DescribeRollback(*o))
@@ -88,18 +88,18 @@ func (d *detail) colours(sheet *kit.Sheet, w int) {
 		d.roles(s)
 		return
 	}
-	s.both("gate", func(c *impact.ColourState) string {
+	s.both("gate", func(c *deployed.ColourState) string {
 		r, _ := c.Release()
 		return d.gate(c, gates.Of(it.svc.Name, r))
 	}, blue, green)
-	s.both("health", func(c *impact.ColourState) string {
+	s.both("health", func(c *deployed.ColourState) string {
 		if word := Health(c); word != "missing" || it.Live == string(c.Colour) {
 			return healthText(t, word)
 		}
 		return t.Dim.Paint(none)
 	}, blue, green)
 	for _, e := range it.Engines {
-		s.both("  "+e, func(c *impact.ColourState) string {
+		s.both("  "+e, func(c *deployed.ColourState) string {
 			if p, ok := c.On(e); ok {
 				return d.place(p)
 			}
@@ -107,7 +107,7 @@ func (d *detail) colours(sheet *kit.Sheet, w int) {
 		}, blue, green)
 	}
 	d.roles(s)
-	s.both("open", func(c *impact.ColourState) string {
+	s.both("open", func(c *deployed.ColourState) string {
 		if c.Sessions < 0 {
 			return t.Unknown.Paint(t.Glyph.Unknown)
 		}
@@ -115,7 +115,7 @@ func (d *detail) colours(sheet *kit.Sheet, w int) {
 	}, blue, green)
 	d.rates(s, "requests", t.Text, func(r traffic.Rate) float64 { return r.Requests })
 	d.rates(s, "errors", t.Bad, func(r traffic.Rate) float64 { return r.Errors })
-	for _, c := range []*impact.ColourState{blue, green} {
+	for _, c := range []*deployed.ColourState{blue, green} {
 		if c.Migration() {
 			told(sheet, w, "", t.Warn, t.Glyph.Warn+" "+string(c.Colour)+" included a contract migration: older releases may no longer work")
 		}
@@ -123,7 +123,7 @@ func (d *detail) colours(sheet *kit.Sheet, w int) {
 }
 
 // role describes a colour's current role.
-func (d *detail) role(c *impact.ColourState) string {
+func (d *detail) role(c *deployed.ColourState) string {
 	t, it := d.s.look.Theme, d.it
 	name := string(c.Colour)
 	switch {
@@ -140,7 +140,7 @@ func (d *detail) role(c *impact.ColourState) string {
 }
 
 // gate describes a release's gate result, if it is in the recent runs.
-func (d *detail) gate(c *impact.ColourState, g releases.Gate) string {
+func (d *detail) gate(c *deployed.ColourState, g releases.Gate) string {
 	t := d.s.look.Theme
 	switch {
 	case c.Empty():
@@ -175,7 +175,7 @@ func healthText(t *kit.Theme, word string) string {
 }
 
 // place describes a colour on one engine.
-func (d *detail) place(p impact.EngineColour) string {
+func (d *detail) place(p deployed.EngineColour) string {
 	t := d.s.look.Theme
 	word := health(p)
 	switch {
@@ -213,7 +213,7 @@ func (d *detail) rates(s sides, name string, style kit.Style, of func(traffic.Ra
 			top = max(top, zeroNaN(n))
 		}
 	}
-	s.both(name, func(c *impact.ColourState) string {
+	s.both(name, func(c *deployed.ColourState) string {
 		if !c.Rate.Known {
 			return t.Unknown.Paint(t.Glyph.Unknown)
 		}
@@ -239,7 +239,7 @@ func zeroNaN(n float64) float64 {
 // series returns n steps of a rate, summed over all proxies and ending at the newest sample.
 // A step is NaN if any proxy has no value for it. Each sample covers the time since the
 // previous one.
-func series(proxies []impact.ProxyState, c fleet.Colour, n int, of func(traffic.Rate) float64) []float64 {
+func series(proxies []deployed.ProxyState, c fleet.Colour, n int, of func(traffic.Rate) float64) []float64 {
 	var end time.Time
 	for _, p := range proxies {
 		if p.Rates == nil || len(p.Rates.Samples) == 0 {

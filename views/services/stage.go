@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/running/verdict"
 	"ringside/actions/services"
 	"ringside/backends/base/human"
@@ -260,8 +260,8 @@ func (d *detail) sentence() string {
 }
 
 // servesNobody reports whether a colour is known to run on none of its engines.
-func servesNobody(c *impact.ColourState) bool {
-	mayServe := func(p impact.EngineColour) bool { return health(p) != "stopped" && health(p) != "missing" }
+func servesNobody(c *deployed.ColourState) bool {
+	mayServe := func(p deployed.EngineColour) bool { return health(p) != "stopped" && health(p) != "missing" }
 	return len(c.Serving()) == 0 && !slices.ContainsFunc(c.Engines, mayServe)
 }
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/services"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -18,7 +18,7 @@ import (
 
 // answered returns a proxy that sent n requests per second to blue and then, after the
 // swap, to green, where one request failed.
-func answered(n float64, seconds, swapped int) []impact.ProxyState {
+func answered(n float64, seconds, swapped int) []deployed.ProxyState {
 	f := &traffic.Facts{}
 	for i := range seconds {
 		s := traffic.Sample{At: noon.Add(time.Duration(i) * time.Second), Over: time.Second, Blue: traffic.Rate{Known: true, Requests: n}, Green: traffic.Rate{Known: true}}
@@ -30,7 +30,7 @@ func answered(n float64, seconds, swapped int) []impact.ProxyState {
 		}
 		f.Samples = append(f.Samples, s)
 	}
-	return []impact.ProxyState{{Rates: f}}
+	return []deployed.ProxyState{{Rates: f}}
 }
 
 // For a failed release, the screen shows what Ringside did about it and why.

@@ -3,7 +3,8 @@ package services
 import (
 	"strings"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/monitoring/rules/servicerules"
+	"ringside/actions/problem"
 	"ringside/actions/services/swap"
 	"ringside/backends/fleet"
 	"ringside/backends/traffic"
@@ -18,7 +19,7 @@ func System(proxies *traffic.Set) screen.System {
 		Home:     withGraphs(atHome),
 		Tend:     swap.Tend,
 		Details:  []string{fleet.KindService},
-		Problems: func(s *screen.Snapshot) []impact.Problem { return impact.ServiceProblems(s.Services) },
+		Problems: func(s *screen.Snapshot) []problem.Problem { return servicerules.Problems(s.Services) },
 		Read: func(s *screen.Snapshot, scope func(string)) {
 			for _, svc := range s.Services {
 				if svc.Live != "" {

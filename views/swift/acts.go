@@ -6,7 +6,6 @@ import (
 
 	tea "charm.land/bubbletea/v2"
 
-	"ringside/actions/planning/impact"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
 	"ringside/backends/swift"
@@ -58,7 +57,7 @@ func (s *Screen) hosts(nodes []*swift.NodeView) (out []fleet.Target) {
 		}
 		if !seen[n.Host] {
 			seen[n.Host] = true
-			out = append(out, impact.HostTarget(s.snap.Fleet.Hosts[i]))
+			out = append(out, s.snap.Fleet.Hosts[i].Target())
 		}
 	}
 	return out

@@ -8,7 +8,7 @@ import (
 
 	tea "charm.land/bubbletea/v2"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/ringpush"
 	"ringside/backends/base/human"
 	"ringside/backends/swift"
 	"ringside/keymap"
@@ -135,7 +135,7 @@ func (p *page) seen(name string, at time.Time, why string, now time.Time, text f
 }
 
 func late(last, now time.Time) sign {
-	if now.Sub(last) > impact.PassLimit {
+	if now.Sub(last) > ringpush.PassLimit {
 		return warn
 	}
 	return good
@@ -247,7 +247,7 @@ func (p *page) health(n *swift.NodeView, f *swift.Node, now time.Time) {
 			return "compared to this machine: " + drift(f.Clock.Value.Skew), good
 		}
 		look := good
-		if n.Drift.Abs() > impact.DriftLimit {
+		if n.Drift.Abs() > ringpush.DriftLimit {
 			look = warn
 		}
 		return drift(n.Drift) + " from most nodes", look

@@ -5,7 +5,7 @@ import (
 	"math"
 	"strings"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/ringpush"
 	"ringside/backends/base/selector"
 	"ringside/backends/fleet"
 	"ringside/backends/swift"
@@ -72,9 +72,9 @@ func diskSuspicion(d *disk) string {
 		return "drained, but still holds " + few(d.Remains, 3)
 	case d.Leftover():
 		return fmt.Sprintf("weight 0, but still %.0f%% full", 100*part)
-	case known && filling && in < impact.FullWithin && part > 0.5:
+	case known && filling && in < ringpush.FullWithin && part > 0.5:
 		return fmt.Sprintf("%.0f%% full, 100%% in %s at this rate", 100*part, kit.Age(in))
-	case known && part >= impact.FullLimit:
+	case known && part >= ringpush.FullLimit:
 		return fmt.Sprintf("%.0f%% full", 100*part)
 	case d.Data == swift.Down:
 		return d.Lacks()
@@ -146,7 +146,7 @@ func diskWord(d *disk) string {
 
 func full(d *disk) bool {
 	used, known := d.Fullness()
-	return known && used >= impact.FullLimit
+	return known && used >= ringpush.FullLimit
 }
 
 func diskSign(d *disk) sign {
@@ -266,7 +266,7 @@ var diskColumns = []lists.Column[*Screen, *disk]{
 			return s.unknown()
 		}
 		c := kit.Cell{Text: percent(part)}
-		if part >= impact.FullLimit {
+		if part >= ringpush.FullLimit {
 			c.Style = s.look.Theme.Warn
 		}
 		return c
@@ -287,7 +287,7 @@ var diskColumns = []lists.Column[*Screen, *disk]{
 			return none
 		}
 		c := kit.Cell{Text: kit.Age(in)}
-		if d.suspect != "" && in < impact.FullWithin {
+		if d.suspect != "" && in < ringpush.FullWithin {
 			c.Style = s.look.Theme.Warn
 		}
 		return c

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/ringpush"
 	"ringside/backends/base/human"
 	"ringside/backends/swift"
 	"ringside/views/screen"
@@ -45,12 +45,12 @@ func (p *page) factLines(o *swift.Overview) {
 	switch {
 	case c.Known == 0 || c.Worst == nil:
 		p.Fact(unsure, "clocks", "unknown")
-	case c.Worst.Drift.Abs() > impact.DriftLimit:
+	case c.Worst.Drift.Abs() > ringpush.DriftLimit:
 		p.Fact(warn, "clocks", fmt.Sprintf("%s is off by %s", c.Worst.Label(), drift(c.Worst.Drift)))
 	default:
 		p.Fact(good, "clocks", fmt.Sprintf("within %s of each other%s", strings.TrimLeft(drift(c.Worst.Drift.Abs()), "+"), of(c.Known, len(o.Nodes))))
 	}
-	if c.Ours.Abs() > impact.DriftLimit {
+	if c.Ours.Abs() > ringpush.DriftLimit {
 		p.Fact(warn, "our clock", "differs by "+drift(c.Ours)+" from most nodes")
 	}
 	p.versions(o)
@@ -99,7 +99,7 @@ func (p *page) nodeFacts(o *swift.Overview) {
 		p.Fact(warn, "servers", human.Few(dead, 4))
 	}
 	if o.Unmatched != nil {
-		p.Fact(warn, "hosts", impact.Unmatched(o.Unmatched))
+		p.Fact(warn, "hosts", ringpush.DescribeUnmatched(o.Unmatched))
 	}
 	if len(o.Proxies) == 0 {
 		return
@@ -285,7 +285,7 @@ func (p *page) replicationFacts(o *swift.Overview) {
 			continue
 		}
 		look, text := good, fmt.Sprintf("oldest pass %s ago (%s)", screen.Since(r.OldestAt, o.Now), r.Oldest.Label())
-		if o.Now.Sub(r.OldestAt) > impact.PassLimit || r.Never > 0 {
+		if o.Now.Sub(r.OldestAt) > ringpush.PassLimit || r.Never > 0 {
 			look = warn
 		}
 		if r.Failing > 0 {
@@ -346,7 +346,7 @@ func (p *page) asyncFact(o *swift.Overview) {
 	}
 	if !a.Oldest.IsZero() {
 		text += ", oldest count " + screen.Since(a.Oldest, o.Now) + " old"
-		if o.Now.Sub(a.Oldest) > impact.PassLimit {
+		if o.Now.Sub(a.Oldest) > ringpush.PassLimit {
 			look = warn
 		}
 	}

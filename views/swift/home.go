@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/ringpush"
 	"ringside/backends/base/human"
 	"ringside/backends/swift"
 	"ringside/views/kit"
@@ -115,7 +115,7 @@ func (f figures) sign(o *swift.Overview) summary.Sign {
 
 // clusterRow summarizes a cluster in one row.
 func clusterRow(o *swift.Overview) summary.Row {
-	t := impact.ClusterTarget(o.Cluster)
+	t := o.Cluster.Target()
 	r := summary.Row{Key: t.Key(), Target: t}
 	switch {
 	case o.Rings == nil && o.RingsErr != nil:
@@ -141,7 +141,7 @@ func clusterRow(o *swift.Overview) summary.Row {
 
 // partRows returns rows for a cluster's rings and for anything that is not up.
 func partRows(o *swift.Overview) (out []summary.Row) {
-	t := impact.ClusterTarget(o.Cluster)
+	t := o.Cluster.Target()
 	add := func(sign summary.Sign, name, text string) {
 		out = append(out, summary.Row{Key: t.Key() + "/" + name, Target: t, Sign: sign, Cells: []string{name, text}})
 	}
@@ -182,7 +182,7 @@ func partRows(o *swift.Overview) (out []summary.Row) {
 		add(proxySign(o), "proxies", upOf(c, ""))
 	}
 	if d := o.Capacity.Fullest; d != nil {
-		if part, _ := d.Fullness(); part >= impact.FullLimit {
+		if part, _ := d.Fullness(); part >= ringpush.FullLimit {
 			add(summary.Bad, "fullest", fmt.Sprintf("%s %.0f%%", d.Label(), 100*part))
 		}
 	}

@@ -6,7 +6,7 @@ import (
 	"math"
 	"strings"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/ringpush"
 	"ringside/backends/base/human"
 	"ringside/backends/base/selector"
 	"ringside/backends/fleet"
@@ -194,7 +194,7 @@ var nodeColumns = []lists.Column[*Screen, *node]{
 			return s.unknown()
 		}
 		c := kit.Cell{Text: screen.Since(n.pass, s.snap.Now)}
-		if s.snap.Now.Sub(n.pass) > impact.PassLimit {
+		if s.snap.Now.Sub(n.pass) > ringpush.PassLimit {
 			c.Style = s.look.Theme.Warn
 		}
 		return c
@@ -241,7 +241,7 @@ var nodeColumns = []lists.Column[*Screen, *node]{
 			return s.unknown()
 		}
 		c := kit.Cell{Text: drift(n.Drift)}
-		if n.Drift.Abs() > impact.DriftLimit {
+		if n.Drift.Abs() > ringpush.DriftLimit {
 			c.Style = s.look.Theme.Warn
 		}
 		return c

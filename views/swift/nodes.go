@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/ringpush"
 	"ringside/backends/base/human"
 	"ringside/backends/swift"
 	"ringside/views/kit"
@@ -173,9 +173,9 @@ func suspicion(n *node, now time.Time) string {
 	add(n.ok < len(n.Devices), "%s", badDisks(n))
 	add(n.files.missing > 0 || n.files.odd > 0, "%s", ringTrouble(n))
 	add(n.ConfDiffers && !(q.Known() && q.Value.New() > 0), "swift.conf differs")
-	add(n.passed && now.Sub(n.pass) > impact.PassLimit, "last replication pass ended %s ago", screen.Since(n.pass, now))
+	add(n.passed && now.Sub(n.pass) > ringpush.PassLimit, "last replication pass ended %s ago", screen.Since(n.pass, now))
 	add(q.Known() && q.Value.New() > 0 && !n.ConfDiffers, "%d newly quarantined", q.Value.New())
-	add(n.DriftKnown && n.Drift.Abs() > impact.DriftLimit, "clock is off by %s", drift(n.Drift))
+	add(n.DriftKnown && n.Drift.Abs() > ringpush.DriftLimit, "clock is off by %s", drift(n.Drift))
 	add(n.Accuser, "cannot replicate to most nodes: check its own disks")
 	return strings.Join(parts, "; ")
 }

@@ -7,7 +7,7 @@ import (
 
 	tea "charm.land/bubbletea/v2"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/problem"
 	"ringside/backends/swift"
 	"ringside/keymap"
 	"ringside/views/kit"
@@ -67,13 +67,13 @@ func (s *Screen) drawZones(w int) []string {
 }
 
 // listProblems returns those of the cluster, and the index of the selected one.
-func (s *Screen) listProblems() (problems []impact.Problem, at int) {
+func (s *Screen) listProblems() (problems []problem.Problem, at int) {
 	for _, p := range s.snap.Problems {
 		if s.o != nil && strings.HasPrefix(p.ID, "swift/"+s.o.Cluster.Name+"/") {
 			problems = append(problems, p)
 		}
 	}
-	return problems, max(0, slices.IndexFunc(problems, func(p impact.Problem) bool { return p.ID == s.problem }))
+	return problems, max(0, slices.IndexFunc(problems, func(p problem.Problem) bool { return p.ID == s.problem }))
 }
 
 // problemLines draws the problems around the selected one, in about so many rows.
@@ -162,7 +162,7 @@ func (s *Screen) doOverview(id keymap.ID) tea.Cmd {
 	return lists.DoText(s.panes[overviewPage], id)
 }
 
-func (s *Screen) openProblem(p impact.Problem) tea.Cmd {
+func (s *Screen) openProblem(p problem.Problem) tea.Cmd {
 	if n, isNode := s.o.Node(p.Subject.Name); isNode {
 		s.detail = newDetail(s, n)
 		return nil

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/ringpush"
 	"ringside/backends/base/human"
 	"ringside/backends/swift"
 	"ringside/views/kit"
@@ -127,7 +127,7 @@ func (p *page) fillLines(o *swift.Overview) {
 	var bars kit.Inked
 	for i, n := range disks {
 		style := t.Busy
-		if float64(i)/buckets >= impact.FullLimit {
+		if float64(i)/buckets >= ringpush.FullLimit {
 			style = t.Bad
 		}
 		if n == 0 {

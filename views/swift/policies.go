@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/ringpush"
 	"ringside/backends/base/human"
 	"ringside/backends/swift"
 	"ringside/backends/swift/ring"
@@ -85,8 +85,8 @@ func (p *page) policyLines(o *swift.Overview) {
 
 // rebalanceLines adds the progress of each ring whose data is on its way, and the drained nodes.
 func (p *page) rebalanceLines(o *swift.Overview) {
-	moving := slices.DeleteFunc(impact.Pushes(o), func(x impact.Push) bool { return x.Waiting == 0 })
-	drains := impact.Drains(o)
+	moving := slices.DeleteFunc(ringpush.Pushes(o), func(x ringpush.Push) bool { return x.Waiting == 0 })
+	drains := ringpush.Drains(o)
 	if len(moving)+len(drains) == 0 {
 		return
 	}
@@ -100,7 +100,7 @@ func (p *page) rebalanceLines(o *swift.Overview) {
 		p.Fact(look, x.Policy.Ring.Title(), x.Progress())
 	}
 	for _, d := range drains {
-		p.Fact(map[impact.Answer]sign{impact.Yes: good, impact.No: busy, impact.Uncertain: unsure}[d.Empty], "drained", d.String())
+		p.Fact(map[ringpush.Answer]sign{ringpush.Yes: good, ringpush.No: busy, ringpush.Uncertain: unsure}[d.Empty], "drained", d.String())
 	}
 }
 
@@ -160,10 +160,10 @@ func (p *page) capacityLines(o *swift.Overview) {
 		if d := k.Fullest; d != nil {
 			part, _ := d.Fullness()
 			text, look := fmt.Sprintf("%s, %s", d.Label(), percent(part)), good
-			if in, ok := d.Full(); ok && in < impact.FullWithin {
+			if in, ok := d.Full(); ok && in < ringpush.FullWithin {
 				text, look = text+", full in "+kit.Age(in)+" at this rate", warn
 			}
-			if part >= impact.FullLimit {
+			if part >= ringpush.FullLimit {
 				look = bad
 			}
 			p.Fact(look, "fullest disk", text)

@@ -6,7 +6,6 @@ import (
 	tea "charm.land/bubbletea/v2"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
 	plans "ringside/actions/swift"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
@@ -54,13 +53,13 @@ func (s *Screen) probe(policy string) tea.Cmd {
 	if s.o == nil {
 		return nil
 	}
-	return screen.Send(screen.Act{Action: plans.Probe, Targets: []fleet.Target{impact.ClusterTarget(s.o.Cluster)}, Args: actions.Args{"policy": policy}})
+	return screen.Send(screen.Act{Action: plans.Probe, Targets: []fleet.Target{s.o.Cluster.Target()}, Args: actions.Args{"policy": policy}})
 }
 
 // lastProbe returns the result of the cluster's latest probe, or "" if there is no recent
 // one.
 func (s *Screen) lastProbe() (text string, look sign) {
-	key := impact.ClusterTarget(s.o.Cluster).Key()
+	key := s.o.Cluster.Target().Key()
 	i := slices.IndexFunc(s.snap.Runs, func(r actions.RunRecord) bool {
 		return r.Kind == plans.Probe && slices.ContainsFunc(r.Targets, func(t fleet.Target) bool { return t.Key() == key })
 	})

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/ringpush"
 	"ringside/backends/base/human"
 	"ringside/backends/swift"
 	"ringside/views/kit"
@@ -28,8 +28,8 @@ func (p *page) ringLines(o *swift.Overview, f *ringFigures) {
 			p.Fact(warn, "note", n)
 		}
 	}
-	pushes := map[string]impact.Push{}
-	for _, x := range impact.Pushes(o) {
+	pushes := map[string]ringpush.Push{}
+	for _, x := range ringpush.Pushes(o) {
 		pushes[x.Policy.Ring.Name] = x
 	}
 	for i := range o.Files {
@@ -43,7 +43,7 @@ func (p *page) ringLines(o *swift.Overview, f *ringFigures) {
 	}
 }
 
-func (p *page) ringHead(o *swift.Overview, push impact.Push, f *ringFigures) {
+func (p *page) ringHead(o *swift.Overview, push ringpush.Push, f *ringFigures) {
 	v := push.Policy
 	r := v.Ring
 	title := r.Name
@@ -78,9 +78,9 @@ func (p *page) ringHead(o *swift.Overview, push impact.Push, f *ringFigures) {
 }
 
 // mayFollow describes whether it is safe to push the ring again.
-func mayFollow(push impact.Push) (text string, look sign) {
+func mayFollow(push ringpush.Push) (text string, look sign) {
 	switch push.Safe {
-	case impact.Yes:
+	case ringpush.Yes:
 		text, look = "safe: same ring everywhere, and every node has replicated (disks not read)", good
 		if push.Seen {
 			text = "safe: same ring everywhere, and the sampled data is in place"
@@ -88,7 +88,7 @@ func mayFollow(push impact.Push) (text string, look sign) {
 		if push.Left != "" {
 			text += "; " + push.Left
 		}
-	case impact.No:
+	case ringpush.No:
 		text, look = "wait: "+strings.Join(push.Because, "; "), warn
 	default:
 		text, look = "unknown: "+strings.Join(push.Because, "; "), unsure

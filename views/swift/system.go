@@ -3,7 +3,8 @@ package swift
 import (
 	"strings"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/monitoring/rules/swiftrules"
+	"ringside/actions/problem"
 	"ringside/backends/fleet"
 	"ringside/backends/swift"
 	"ringside/backends/watch"
@@ -18,9 +19,9 @@ func System(clusters *swift.Set) screen.System {
 		Screen:  func(func()) screen.Screen { return New() },
 		Home:    atHome,
 		Details: []string{fleet.KindNode},
-		Problems: func(s *screen.Snapshot) (out []impact.Problem) {
+		Problems: func(s *screen.Snapshot) (out []problem.Problem) {
 			for _, o := range s.Clusters {
-				out = append(out, impact.Swift(o, s.Quiet)...)
+				out = append(out, swiftrules.Problems(o, s.Quiet)...)
 			}
 			return out
 		},
@@ -34,7 +35,7 @@ func System(clusters *swift.Set) screen.System {
 		Insecure: insecure,
 		Find: func(s *screen.Snapshot) (out []screen.Found) {
 			for _, o := range s.Clusters {
-				out = append(out, screen.Found{Name: o.Cluster.Name, Note: strings.TrimSpace("swift cluster " + o.Cluster.Site), Target: impact.ClusterTarget(o.Cluster)})
+				out = append(out, screen.Found{Name: o.Cluster.Name, Note: strings.TrimSpace("swift cluster " + o.Cluster.Site), Target: o.Cluster.Target()})
 				for _, n := range o.Nodes {
 					out = append(out, screen.Found{Name: n.Label(), Note: "storage node in " + o.Cluster.Name, Target: o.Target(n), Addresses: []string{n.Name}, Secondary: true})
 				}

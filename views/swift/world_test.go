@@ -6,7 +6,8 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/monitoring/rules/swiftrules"
+	"ringside/actions/problem"
 	"ringside/backends/fleet"
 	lab "ringside/backends/lab/swift"
 	"ringside/backends/swift"
@@ -181,10 +182,10 @@ func troubled(t testing.TB) *world {
 func (w *world) snapshot() screen.Snapshot {
 	s := screen.Snapshot{Fleet: w.fleet, State: w.store.State(), Runs: w.runs, Now: w.now}
 	for _, c := range w.fleet.Clusters {
-		s.Clusters = append(s.Clusters, impact.Cluster(w.fleet, c, s.State, s.Now, nil))
-		s.Problems = append(s.Problems, impact.Swift(s.Clusters[len(s.Clusters)-1], nil)...)
+		s.Clusters = append(s.Clusters, swift.Latest(w.fleet, c, s.State, s.Now, nil))
+		s.Problems = append(s.Problems, swiftrules.Problems(s.Clusters[len(s.Clusters)-1], nil)...)
 	}
-	impact.Sort(s.Problems)
+	problem.Sort(s.Problems)
 	return s
 }
 

@@ -6,8 +6,10 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
-	"ringside/backends/bmc"
+	"ringside/actions/monitoring/rules/endpointrules"
+	"ringside/actions/reading/liveness"
+	"ringside/actions/reading/powerlog"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/endpoint"
 	"ringside/backends/fleet"
 )
@@ -64,10 +66,10 @@ func findDowntimes(m Moment, absences []absence) (out []absence) {
 		return nil
 	}
 
-	index := impact.HostsByAddress(m.Fleet.Addresses())
+	index := endpointrules.HostsByAddress(m.Fleet.Addresses())
 	isUp := func(host string) bool { return hosts[host].run == "" }
 	for _, t := range endpoint.Of(m.Fleet) {
-		service, _ := impact.ServiceBehind(m.Fleet, t)
+		service, _ := endpointrules.ServiceBehind(m.Fleet, t)
 		a, isDown := services[service.Name]
 		if serving := index.Serving(t, m.State); serving != nil && !slices.ContainsFunc(serving, isUp) {
 			a, isDown = hosts[serving[0]], true
@@ -188,9 +190,9 @@ func (p *Planner) findBoots(m Moment) (out []absence) {
 	return out
 }
 
-func deadlineOf(a impact.Asked) time.Time {
+func deadlineOf(a powerlog.Request) time.Time {
 	switch {
-	case a.Want != bmc.On:
+	case a.Want != bmcstate.On:
 		return a.At.Add(offTime)
 	case !a.Back.IsZero():
 		return a.Back.Add(pollTime)
@@ -199,8 +201,8 @@ func deadlineOf(a impact.Asked) time.Time {
 }
 
 // isBack reports whether the readings show a host alive after a request.
-func isBack(m Moment, a impact.Asked) bool {
-	life := impact.LifeOf(m.Fleet, m.State, m.Clusters, a.Host)
+func isBack(m Moment, a powerlog.Request) bool {
+	life := liveness.LifeOf(m.Fleet, m.State, m.Clusters, a.Host)
 	if !a.Back.IsZero() {
 		return life.Silent == nil
 	}
@@ -208,8 +210,8 @@ func isBack(m Moment, a impact.Asked) bool {
 		return false
 	}
 
-	answers := slices.ContainsFunc(life.Answers, func(what string) bool { return what != impact.RefusesSSH })
-	return answers || life.Silent == nil && powerOf(m.State, a.Host) == bmc.On
+	answers := slices.ContainsFunc(life.Answers, func(what string) bool { return what != liveness.RefusesSSH })
+	return answers || life.Silent == nil && powerOf(m.State, a.Host) == bmcstate.On
 }
 
 // QuietHosts is SilencedByHolds, with the hosts whose turn it is in a maintenance.

@@ -6,9 +6,11 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
 	"ringside/actions/power"
-	"ringside/backends/bmc"
+	"ringside/actions/reading/deployed"
+	"ringside/actions/reading/powerlog"
+	"ringside/actions/running/leftovers"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh"
 	"ringside/backends/ssh/survey"
@@ -18,9 +20,9 @@ import (
 // readHost returns what the given sources say about a host that is up or down.
 func readHost(sources string, up bool, at time.Time) *watch.State {
 	store := watch.NewStore()
-	power, shell := &bmc.Facts{Power: bmc.On}, fleet.Reading{Source: "ssh/h", At: at, Facts: &survey.Facts{}}
+	power, shell := &bmcstate.Facts{Power: bmcstate.On}, fleet.Reading{Source: "ssh/h", At: at, Facts: &survey.Facts{}}
 	if !up {
-		power.Power = bmc.Off
+		power.Power = bmcstate.Off
 		shell.Facts, shell.Err = nil, &fleet.Error{Trouble: ssh.Unreachable}
 	}
 
@@ -68,7 +70,7 @@ func TestASilenceEndsWithItsReason(t *testing.T) {
 			now := began.Add(c.minutes * time.Minute)
 			m := Moment{Fleet: &fleet.Fleet{Hosts: []fleet.Host{{Name: "h"}}}, State: readHost(sources, c.up, now), Now: now,
 				Runs: []actions.RunRecord{{ID: "r", Kind: c.kind, Status: c.step, Alive: c.alive, Steps: []actions.StepRecord{step}}}}
-			m.Asked = power.Asks(m.Runs)
+			m.Asked = powerlog.ListRequests(m.Runs)
 			if c.kind == "hosts.maintain" {
 				m.Holds = []actions.Hold{{Target: host, Why: "its turn", Since: began, Purpose: actions.InWave("r")}}
 				if got := QuietHosts(m.Fleet, m.Holds, m.Runs, now)["h"] != ""; got != c.want {
@@ -92,8 +94,8 @@ func TestAnAbandonedRunNamesWhatItLeft(t *testing.T) {
 
 	for _, sources := range []string{"SSH", "BMC", "SSH and BMC"} {
 		for up, want := range map[bool]string{true: "warning abandoned run left h drained: reboot h", false: "critical abandoned run left h drained and down: reboot h"} {
-			problems := impact.AbandonedRuns([]actions.RunRecord{run})
-			problems = impact.RateLeftovers(impact.World{Fleet: &fleet.Fleet{}, State: readHost(sources, up, time.Now())}, problems, nil)
+			problems := leftovers.AbandonedRuns([]actions.RunRecord{run})
+			problems = leftovers.Rate(deployed.Picture{Fleet: &fleet.Fleet{}, State: readHost(sources, up, time.Now())}, problems, nil)
 			if got := problems[0].Severity.String() + " " + problems[0].Text; got != want {
 				t.Errorf("with %s: got %q, want %q", sources, got, want)
 			}
@@ -103,17 +105,17 @@ func TestAnAbandonedRunNamesWhatItLeft(t *testing.T) {
 
 func TestAPausedMaintenanceIsAProblemWithoutADrain(t *testing.T) {
 	host := fleet.Target{Kind: fleet.KindHost, Name: "h"}
-	for note, want := range map[string]int{impact.NoteWavesAhead: 1, "aside": 0} {
+	for note, want := range map[string]int{leftovers.NoteWavesAhead: 1, "aside": 0} {
 		run := actions.RunRecord{ID: "r", Kind: "hosts.maintain", Status: actions.Failed, Targets: []fleet.Target{host}, Steps: []actions.StepRecord{
 			{Status: actions.Failed, Notes: actions.Notes{note: {"h"}}},
 			{Key: "command", Target: host, Status: actions.Failed, Acted: true},
 		}}
-		if got := impact.AbandonedRuns([]actions.RunRecord{run}); len(got) != want {
+		if got := leftovers.AbandonedRuns([]actions.RunRecord{run}); len(got) != want {
 			t.Errorf("with the note %q: got %+v, want %d problems", note, got, want)
 		}
 
 		run.Steps[0].Notes[actions.NoteDismissed] = []string{"0"}
-		if got := impact.AbandonedRuns([]actions.RunRecord{run}); got != nil {
+		if got := leftovers.AbandonedRuns([]actions.RunRecord{run}); got != nil {
 			t.Errorf("once dismissed: got %+v, want no problem", got)
 		}
 	}

@@ -10,14 +10,19 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/problem"
+	"ringside/actions/reading/deployed"
+	"ringside/actions/reading/powerlog"
 	"ringside/backends/alertmanager"
 	"ringside/backends/base/poll"
 	"ringside/backends/base/redact"
 	"ringside/backends/base/secrets"
-	"ringside/backends/bmc"
+	"ringside/backends/bmc/bmcstate"
+	"ringside/backends/docker"
 	"ringside/backends/fleet"
+	"ringside/backends/ssh/survey"
 	"ringside/backends/swift"
+	"ringside/backends/traffic"
 	"ringside/backends/watch"
 )
 
@@ -25,11 +30,11 @@ import (
 type Moment struct {
 	Fleet    *fleet.Fleet
 	State    *watch.State
-	Problems []impact.Problem
+	Problems []problem.Problem
 	Clusters []*swift.Overview
-	Services []impact.Service
+	Services []deployed.Service
 	Runs     []actions.RunRecord
-	Asked    []impact.Asked // newest first
+	Asked    []powerlog.Request // newest first
 	Holds    []actions.Hold
 	Acks     []actions.Ack
 	Unread   bool // the ledger could not be read, so its part may be old or incomplete
@@ -56,40 +61,40 @@ func union(a, b []string) []string {
 }
 
 // powerOf returns a host's last known power state, or "".
-func powerOf(s *watch.State, host string) bmc.Power {
-	e, _ := s.Entry("bmc/" + host)
-	if f, ok := e.Facts.(*bmc.Facts); ok {
+func powerOf(s *watch.State, host string) bmcstate.Power {
+	f, _ := bmcstate.Latest(s, host)
+	if f != nil {
 		return f.Power
 	}
 	return ""
 }
 
 // SourcesOf returns the sources from which a problem is known.
-func SourcesOf(m Moment, p impact.Problem) []string {
+func SourcesOf(m Moment, p problem.Problem) []string {
 	t := p.Subject
 	out := []string{p.Scope}
 	switch hosts := hostsOf(m.Fleet, t); {
-	case p.System == impact.ServeSystem:
+	case p.System == problem.ServeSystem:
 	case p.System == "bmc":
-		for _, h := range slices.Concat(hosts, p.Dark()) {
-			out = append(out, "bmc/"+h)
+		for _, h := range slices.Concat(hosts, p.DarkHosts) {
+			out = append(out, bmcstate.SourceOf(h))
 		}
 	case p.System == "hosts":
 		for _, h := range hosts {
-			out = append(out, "ssh/"+h)
+			out = append(out, survey.SourceOf(h))
 		}
 	case t.Kind == fleet.KindEndpoint:
 	case t.Kind == fleet.KindEngine:
-		out = append(out, "docker/"+t.Name)
+		out = append(out, docker.SourceOf(t.Name))
 	case t.Engine() != "":
-		out = append(out, "docker/"+t.Engine())
+		out = append(out, docker.SourceOf(t.Engine()))
 	case t.Kind == fleet.KindService, t.Kind == fleet.KindProxy:
 		s, _ := m.Fleet.Service(cmp.Or(t.Scope, t.Name))
 		for _, e := range s.Engines {
-			out = append(out, "docker/"+e)
+			out = append(out, docker.SourceOf(e))
 		}
 		for _, x := range s.Traffic {
-			out = append(out, "traffic/"+s.Name+"/"+x.Name)
+			out = append(out, traffic.SourceOf(s.Name, x.Name))
 		}
 	case p.System == "swift":
 		cluster := cmp.Or(t.Scope, t.Name)
@@ -125,18 +130,18 @@ func hostsOf(f *fleet.Fleet, t fleet.Target) (out []string) {
 		return out
 	case fleet.KindUnit:
 		return []string{t.Scope}
-	case impact.KindHosts:
+	case problem.KindHosts:
 		out, _ = fleet.Expand(t.Name) // a name that is no range of hosts has none
 		return out
 	}
-	if h := impact.HostOf(f, t); h != "" {
+	if h := f.HostOf(t); h != "" {
 		return []string{h}
 	}
 	return nil
 }
 
 // labels returns what identifies a problem's alert. None of it comes from the problem's wording.
-func labels(f *fleet.Fleet, p impact.Problem) map[string]string {
+func labels(f *fleet.Fleet, p problem.Problem) map[string]string {
 	t := p.Subject
 	l := map[string]string{"alertname": "RingsideProblem", "problem": p.ID, "severity": p.Severity.String(), "system": p.System,
 		"kind": t.Kind, "subject": t.String(), "site": t.Site, "environment": t.Environment, "engine": t.Engine()}
@@ -146,7 +151,7 @@ func labels(f *fleet.Fleet, p impact.Problem) map[string]string {
 	return clean(l)
 }
 
-func notes(p impact.Problem) map[string]string {
+func notes(p problem.Problem) map[string]string {
 	return clean(map[string]string{"summary": p.Subject.String() + ": " + redact.Free(p.Text), "description": redact.Free(p.Why), "action": redact.Free(p.Do), "before": redact.Free(p.Before)})
 }
 

@@ -6,7 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/monitoring/rules/endpointrules"
+	"ringside/actions/problem"
 	"ringside/backends/base/poll"
 	"ringside/backends/endpoint"
 	"ringside/backends/fleet"
@@ -83,7 +84,7 @@ func (t *Tracker) observe(r *round) {
 func (t *Tracker) isConfirmed(r *round, s symptom) bool {
 	o := t.observed[s.Fault]
 	age := r.Now.Sub(o.first)
-	mayTurnCritical := !s.Critical && t.observed[impact.Fault{Component: s.Component, Critical: true}] != nil
+	mayTurnCritical := !s.Critical && t.observed[problem.Fault{Component: s.Component, Critical: true}] != nil
 
 	switch {
 	case mayTurnCritical && age < relapse:
@@ -98,15 +99,15 @@ func (t *Tracker) isConfirmed(r *round, s symptom) bool {
 
 // lacksWitness reports whether a silence may yet turn out to be that of its whole host, or of this
 // machine's network, because the hosts that could tell have not been read since.
-func lacksWitness(m Moment, p impact.Problem, since time.Time) bool {
-	if !impact.IsSilence(p) && !p.IsUnreachableSite() {
+func lacksWitness(m Moment, p problem.Problem, since time.Time) bool {
+	if !problem.IsSilence(p) && !p.IsUnreachableSite() {
 		return false
 	}
 	if p.IsUnreachableSite() && m.Now.Sub(since) >= siteWitnessTime {
 		return false
 	}
 
-	if own, isRead := m.State.Entry(survey.Name + "/" + findOwnHost(m, p)); isRead {
+	if _, own := survey.Latest(m.State, findOwnHost(m, p)); own.Heard {
 		if own.Err == nil {
 			return own.At.Before(since)
 		}
@@ -124,13 +125,13 @@ func lacksWitness(m Moment, p impact.Problem, since time.Time) bool {
 }
 
 // findOwnHost returns the host of an engine, or the one at a site's first address, or "".
-func findOwnHost(m Moment, p impact.Problem) string {
+func findOwnHost(m Moment, p problem.Problem) string {
 	if p.Subject.Kind != fleet.KindEndpoint {
-		return impact.HostOf(m.Fleet, p.Subject)
+		return m.Fleet.HostOf(p.Subject)
 	}
 
 	site := endpoint.Target{Endpoint: fleet.Endpoint{Name: p.Subject.Name}}
-	return cmp.Or(impact.HostsByAddress(m.Fleet.Addresses()).Serving(site, m.State)...)
+	return cmp.Or(endpointrules.HostsByAddress(m.Fleet.Addresses()).Serving(site, m.State)...)
 }
 
 // Overdue returns the sources that must be read now to confirm a fault, each once. Those that fail

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"ringside/actions/planning/impact"
-	"ringside/backends/bmc"
+	"ringside/actions/problem"
+	"ringside/backends/bmc/bmcstate"
 )
 
 // Incident is an alert that fires. Alertmanager notifies of any new labels, so these never change: if
@@ -39,7 +39,7 @@ type Member struct {
 	eased   time.Time    // since when its component has only lesser faults
 }
 
-func (in *Incident) isCritical() bool { return in.Labels["severity"] == impact.Critical.String() }
+func (in *Incident) isCritical() bool { return in.Labels["severity"] == problem.Critical.String() }
 
 // reaches reports whether the alert is routed to those who must hear of a symptom.
 func (in *Incident) reaches(r *round, s symptom) bool {
@@ -51,7 +51,7 @@ func (in *Incident) reaches(r *round, s symptom) bool {
 }
 
 // describe gives the incident the words of the most urgent of its problems, and the sources of them all.
-func (in *Incident) describe(r *round, p impact.Problem) {
+func (in *Incident) describe(r *round, p problem.Problem) {
 	if !in.described.Equal(r.Now) {
 		in.described = r.Now
 		in.Notes = notes(p)
@@ -59,7 +59,7 @@ func (in *Incident) describe(r *round, p impact.Problem) {
 	}
 
 	in.Sources = union(in.Sources, SourcesOf(r.Moment, p))
-	in.Dark = union(in.Dark, p.Dark())
+	in.Dark = union(in.Dark, p.DarkHosts)
 	for _, effect := range r.effects[p.ID] {
 		in.caused = r.Now
 		for _, single := range effect.Singles() {
@@ -71,19 +71,19 @@ func (in *Incident) describe(r *round, p impact.Problem) {
 
 // alignMembers keeps the same faults from looking like news. Early releases saved no members, later
 // ones no parts, and a recalled problem has only the names of its parts.
-func (in *Incident) alignMembers(p impact.Problem) {
+func (in *Incident) alignMembers(p problem.Problem) {
 	extent := p.Extent()
 	switch {
 	case in.Members == nil:
 		in.Members = map[string]Member{}
-	case !strings.HasPrefix(p.ID, impact.HealthProblem):
+	case !strings.HasPrefix(p.ID, problem.HealthProblem):
 		return
 	case !p.Recalled:
 		saved := map[string]bool{}
 		for id, member := range in.Members {
 			saved[id] = member.Critical
 		}
-		extent = impact.AddNamedParts(saved, in.Notes["summary"], p)
+		extent = problem.AddNamedParts(saved, in.Notes["summary"], p)
 	}
 
 	for id, critical := range extent {
@@ -106,7 +106,7 @@ func (in *Incident) isPresent(r *round) bool {
 // dropRecovered removes the members that are healthy again, or have long been better, so that a relapse is news.
 func (in *Incident) dropRecovered(r *round, isUnread func(source string) bool) {
 	for id, member := range in.Members {
-		fault := impact.FaultOf(id, member.Critical)
+		fault := problem.FaultOf(id, member.Critical)
 		symptoms := r.symptoms[fault.Component]
 		if member.sources == nil { // they are not saved
 			member.sources = in.Sources
@@ -142,7 +142,7 @@ func (in *Incident) isOverstated() bool {
 
 // lingers reports whether an incident goes on although none of its problems is listed.
 func (in *Incident) lingers(r *round, isUnread func(source string) bool) bool {
-	isDark := func(host string) bool { return powerOf(r.State, host) == bmc.Off }
+	isDark := func(host string) bool { return powerOf(r.State, host) == bmcstate.Off }
 	lacksLedger := r.Unread && len(in.Sources) == 0
 	if lacksLedger || slices.ContainsFunc(in.Sources, isUnread) || slices.ContainsFunc(in.Dark, isDark) {
 		in.gone = nil

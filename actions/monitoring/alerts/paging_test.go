@@ -13,7 +13,6 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/monitoring/alerts"
-	"ringside/actions/planning/impact"
 	"ringside/backends/alertmanager"
 	"ringside/backends/fleet"
 	"ringside/backends/lab/amtest"
@@ -191,7 +190,7 @@ func TestWhatIsNews(t *testing.T) {
 			}
 			s.set("status", 2*minute, www)
 			s.expect("critical ssh")
-			s.known.Holds = []actions.Hold{{Target: impact.HostTarget(s.fleet.Hosts[0]), Why: "work"}}
+			s.known.Holds = []actions.Hold{{Target: s.fleet.Hosts[0].Target(), Why: "work"}}
 			s.wait(10 * time.Second)
 			s.expect("critical endpoint")
 		},
@@ -304,7 +303,7 @@ func TestASitesOwnHostIsSuspectedFirst(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 
-	s.known.Holds = []actions.Hold{{Target: impact.HostTarget(s.fleet.Hosts[0]), Why: "work"}}
+	s.known.Holds = []actions.Hold{{Target: s.fleet.Hosts[0].Target(), Why: "work"}}
 	s.set("", 2*minute, "ssh/web1")
 	if got, want := s.snap.Problems[0].Before, "lb1: haproxy/failed (on hold)"; !strings.Contains(got, want) {
 		t.Errorf("got %q, want %q", got, want)

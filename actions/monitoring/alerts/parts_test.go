@@ -5,42 +5,42 @@ import (
 	"testing"
 
 	"ringside/actions/monitoring/alerts"
-	"ringside/actions/planning/impact"
-	"ringside/backends/bmc"
+	"ringside/actions/problem"
+	"ringside/backends/bmc/bmcstate"
 )
 
 func TestAFurtherFailedPartIsNews(t *testing.T) {
 	const id = "bmc/health/h00"
-	drive := func(bay, serial string, health bmc.Health) bmc.Fault {
-		return bmc.Fault{Label: "drive " + bay, Text: "drive " + bay + ": " + string(health), Kind: "drive", Serial: serial, Health: health}
+	drive := func(bay, serial string, health bmcstate.Health) bmcstate.Fault {
+		return bmcstate.Fault{Label: "drive " + bay, Text: "drive " + bay + ": " + string(health), Kind: "drive", Serial: serial, Health: health}
 	}
-	dead, failing := drive("11", "A", bmc.Critical), drive("2", "B", bmc.Warning)
+	dead, failing := drive("11", "A", bmcstate.Critical), drive("2", "B", bmcstate.Warning)
 	pulled := dead
 	pulled.Text = "drive 11: missing"
-	renamed := drive("Bay 12", "A", bmc.Critical)
+	renamed := drive("Bay 12", "A", bmcstate.Critical)
 	renamed.Key = dead.Label
-	rebuilding := drive("2", "C", bmc.Warning)
+	rebuilding := drive("2", "C", bmcstate.Warning)
 	rebuilding.Text = "drive 2: rebuilding"
-	sensor := bmc.Fault{Label: "HDD", Text: "HDD: Drive Fault", Watches: "drive", Health: bmc.Critical}
+	sensor := bmcstate.Fault{Label: "HDD", Text: "HDD: Drive Fault", Watches: "drive", Health: bmcstate.Critical}
 
 	for name, c := range map[string]struct {
-		then             []bmc.Fault
+		then             []bmcstate.Fault
 		upgraded, isNews bool
 	}{
-		"one is repaired":           {then: []bmc.Fault{dead}},
-		"one is pulled":             {then: []bmc.Fault{pulled, failing}},
-		"one gets a better name":    {then: []bmc.Fault{renamed, failing}},
-		"renamed by an upgrade":     {then: []bmc.Fault{renamed, failing}, upgraded: true},
-		"a replacement rebuilds":    {then: []bmc.Fault{dead, rebuilding}},
-		"a third fails":             {then: []bmc.Fault{dead, failing, drive("1", "C", bmc.Warning)}, isNews: true},
-		"a namesake fails":          {then: []bmc.Fault{dead, failing, drive("2", "", bmc.Warning)}, isNews: true},
-		"the failing one dies":      {then: []bmc.Fault{dead, drive("2", "B", bmc.Critical)}, isNews: true},
-		"a replacement is dead":     {then: []bmc.Fault{drive("11", "C", bmc.Critical)}, isNews: true},
-		"the same after an upgrade": {then: []bmc.Fault{dead, failing, sensor}, upgraded: true},
-		"a third after an upgrade":  {then: []bmc.Fault{dead, failing, drive("1", "C", bmc.Warning)}, upgraded: true, isNews: true},
+		"one is repaired":           {then: []bmcstate.Fault{dead}},
+		"one is pulled":             {then: []bmcstate.Fault{pulled, failing}},
+		"one gets a better name":    {then: []bmcstate.Fault{renamed, failing}},
+		"renamed by an upgrade":     {then: []bmcstate.Fault{renamed, failing}, upgraded: true},
+		"a replacement rebuilds":    {then: []bmcstate.Fault{dead, rebuilding}},
+		"a third fails":             {then: []bmcstate.Fault{dead, failing, drive("1", "C", bmcstate.Warning)}, isNews: true},
+		"a namesake fails":          {then: []bmcstate.Fault{dead, failing, drive("2", "", bmcstate.Warning)}, isNews: true},
+		"the failing one dies":      {then: []bmcstate.Fault{dead, drive("2", "B", bmcstate.Critical)}, isNews: true},
+		"a replacement is dead":     {then: []bmcstate.Fault{drive("11", "C", bmcstate.Critical)}, isNews: true},
+		"the same after an upgrade": {then: []bmcstate.Fault{dead, failing, sensor}, upgraded: true},
+		"a third after an upgrade":  {then: []bmcstate.Fault{dead, failing, drive("1", "C", bmcstate.Warning)}, upgraded: true, isNews: true},
 	} {
 		s := newSite()
-		s.failed = []bmc.Fault{dead, failing}
+		s.failed = []bmcstate.Fault{dead, failing}
 		s.settle()
 		s.acknowledge(s.snap.Problems[0])
 		before := s.tracker.Firing[id]
@@ -62,11 +62,11 @@ func TestAFurtherFailedPartIsNews(t *testing.T) {
 
 func TestAPartIsAcknowledgedFromWhereItCannotBeRead(t *testing.T) {
 	s := newSite()
-	s.failed = []bmc.Fault{{Label: "drive 1", Text: "drive 1: critical", Kind: "drive", Serial: "A", Health: bmc.Critical}}
+	s.failed = []bmcstate.Fault{{Label: "drive 1", Text: "drive 1: critical", Kind: "drive", Serial: "A", Health: bmcstate.Critical}}
 	s.settle()
 
 	p := s.snap.Problems[0]
-	s.acknowledge(impact.Recall(p.ID, p.System, p.Severity, p.Subject, p.Text))
+	s.acknowledge(problem.Recall(p.ID, p.System, p.Severity, p.Subject, p.Text))
 	if s.settle(); len(s.batch.Quiet) != 1 {
 		t.Errorf("got the silences %v, want one", s.batch.Quiet)
 	}

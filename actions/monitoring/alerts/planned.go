@@ -5,7 +5,8 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/planning/identity"
-	"ringside/actions/planning/impact"
+	"ringside/actions/problem"
+	"ringside/actions/reading/powerlog"
 	"ringside/backends/base/sanitize"
 )
 
@@ -14,8 +15,8 @@ import (
 func MarkPlanned(m Moment) {
 	live := slices.DeleteFunc(slices.Clone(m.Runs), func(r actions.RunRecord) bool { return !r.Alive || r.Status.Final() })
 	for _, run := range live {
-		isUnexplained := func(p impact.Problem) bool {
-			return !impact.IsSilence(p) || !hasTakenDown(m, run, findHost(m, p))
+		isUnexplained := func(p problem.Problem) bool {
+			return !problem.IsSilence(p) || !hasTakenDown(m, run, findHost(m, p))
 		}
 		for i, p := range m.Problems {
 			if !slices.ContainsFunc(p.Singles(), isUnexplained) {
@@ -25,11 +26,11 @@ func MarkPlanned(m Moment) {
 	}
 }
 
-func findHost(m Moment, p impact.Problem) string {
-	if p.Subject.Kind == impact.KindHosts {
+func findHost(m Moment, p problem.Problem) string {
+	if p.Subject.Kind == problem.KindHosts {
 		return p.Subject.Name
 	}
-	return impact.HostOf(m.Fleet.WithEnginesPlaced(), p.Subject)
+	return m.Fleet.WithEnginesPlaced().HostOf(p.Subject)
 }
 
 // hasTakenDown reports whether a run is waiting for a host to come back, and that is not overdue.
@@ -38,9 +39,9 @@ func hasTakenDown(m Moment, run actions.RunRecord, name string) bool {
 	if !isKnown {
 		return false
 	}
-	env, target := &actions.Env{Fleet: m.Fleet}, impact.HostTarget(host)
+	env, target := &actions.Env{Fleet: m.Fleet}, host.Target()
 
-	isAwaited := func(a impact.Asked) bool { return a.Run == run.ID && a.Host == name && m.Now.Before(deadlineOf(a)) }
+	isAwaited := func(a powerlog.Request) bool { return a.Run == run.ID && a.Host == name && m.Now.Before(deadlineOf(a)) }
 	isItsTurn := func(a absence) bool { return a.run == run.ID && a.target.Name == name && m.Now.Before(a.deadline) }
 	if slices.ContainsFunc(m.Asked, isAwaited) || slices.ContainsFunc(findTurns(m.Holds, m.Runs), isItsTurn) {
 		return true

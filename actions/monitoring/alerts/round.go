@@ -5,34 +5,35 @@ import (
 	"slices"
 	"strings"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/monitoring/causes"
+	"ringside/actions/problem"
 )
 
 // round is a Moment, indexed for one update of the alerts.
 type round struct {
 	Moment
 	quiet []Quiet
-	acks  impact.AckIndex
+	acks  problem.AckIndex
 
-	symptoms map[impact.Component][]symptom
-	effects  map[string][]impact.Problem // by the ID of their cause
-	alerting []impact.Problem            // most urgent first
-	partners map[string][]impact.Problem // by ID: the problems that are the same outage
+	symptoms map[problem.Component][]symptom
+	effects  map[string][]problem.Problem // by the ID of their cause
+	alerting []problem.Problem            // most urgent first
+	partners map[string][]problem.Problem // by ID: the problems that are the same outage
 }
 
 // symptom is one entry in the Extent of a present problem.
 type symptom struct {
-	impact.Fault
+	problem.Fault
 	id      string
-	single  *impact.Problem
+	single  *problem.Problem
 	host    string
 	sources []string
 	known   string // why nobody needs to hear of it, or ""
 }
 
 func newRound(m Moment, quiet []Quiet) *round {
-	r := &round{Moment: m, quiet: quiet, acks: impact.IndexAcks(m.Acks, m.Now),
-		symptoms: map[impact.Component][]symptom{}, effects: map[string][]impact.Problem{}, partners: map[string][]impact.Problem{}}
+	r := &round{Moment: m, quiet: quiet, acks: problem.IndexAcks(m.Acks, m.Now),
+		symptoms: map[problem.Component][]symptom{}, effects: map[string][]problem.Problem{}, partners: map[string][]problem.Problem{}}
 	for _, p := range m.Problems {
 		r.effects[p.Cause] = append(r.effects[p.Cause], p)
 		r.addSymptoms(p)
@@ -43,7 +44,7 @@ func newRound(m Moment, quiet []Quiet) *round {
 	return r
 }
 
-func (r *round) addSymptoms(p impact.Problem) {
+func (r *round) addSymptoms(p problem.Problem) {
 	whyAll := cmp.Or(p.Acked, whyQuiet(r.quiet, labels(r.Fleet, p)))
 	for _, single := range p.Singles() {
 		s := symptom{single: &single, sources: SourcesOf(r.Moment, single)}
@@ -54,13 +55,13 @@ func (r *round) addSymptoms(p impact.Problem) {
 
 		for id, critical := range single.Extent() {
 			s.id = id
-			s.Fault = impact.FaultOf(id, critical)
+			s.Fault = problem.FaultOf(id, critical)
 			r.symptoms[s.Component] = append(r.symptoms[s.Component], s)
 		}
 	}
 }
 
-func (r *round) symptomsOf(p impact.Problem) (out []symptom) {
+func (r *round) symptomsOf(p problem.Problem) (out []symptom) {
 	for id := range p.Extent() {
 		for _, s := range r.symptoms[componentOf(id)] {
 			if s.id == id {
@@ -71,9 +72,9 @@ func (r *round) symptomsOf(p impact.Problem) (out []symptom) {
 	return out
 }
 
-func componentOf(id string) impact.Component { return impact.FaultOf(id, false).Component }
+func componentOf(id string) problem.Component { return problem.FaultOf(id, false).Component }
 
-func (r *round) isSilenced(p impact.Problem) bool {
+func (r *round) isSilenced(p problem.Problem) bool {
 	return !slices.ContainsFunc(r.symptomsOf(p), func(s symptom) bool { return s.known == "" })
 }
 
@@ -81,8 +82,8 @@ func (r *round) isSilenced(p impact.Problem) bool {
 // otherwise be silenced or routed together with something else.
 func (r *round) chooseAlerts() {
 	chosen := map[string]bool{}
-	var choose func(p impact.Problem)
-	choose = func(p impact.Problem) {
+	var choose func(p problem.Problem)
+	choose = func(p problem.Problem) {
 		if chosen[p.ID] {
 			return
 		}
@@ -92,13 +93,13 @@ func (r *round) chooseAlerts() {
 		silenced := r.isSilenced(p)
 		for _, part := range slices.Concat(p.Members, r.effects[p.ID]) {
 			hidden := silenced || !p.SpeaksFor(part)
-			if part.Severity == impact.Critical && hidden && !r.isSilenced(part) {
+			if part.Severity == problem.Critical && hidden && !r.isSilenced(part) {
 				choose(part)
 			}
 		}
 	}
 
-	for _, p := range impact.Causes(r.Problems) {
+	for _, p := range causes.ListRoots(r.Problems) {
 		if !strings.HasPrefix(p.ID, "bmc/unasked-on/") { // usually the end of an outage
 			choose(p)
 		}
@@ -107,9 +108,9 @@ func (r *round) chooseAlerts() {
 
 // findPartners pairs the critical problems that share an alert. They must reach the same people.
 func (r *round) findPartners() {
-	paging := map[string]impact.Problem{}
+	paging := map[string]problem.Problem{}
 	for _, p := range r.alerting {
-		if p.Severity == impact.Critical && !r.isSilenced(p) {
+		if p.Severity == problem.Critical && !r.isSilenced(p) {
 			paging[p.ID] = p
 		}
 	}
@@ -127,10 +128,10 @@ func (r *round) findPartners() {
 
 // listEarlySigns returns the symptoms of the silences that a problem has caused. Quicker polls may have
 // noticed them first.
-func (r *round) listEarlySigns(p impact.Problem) (signs []symptom) {
+func (r *round) listEarlySigns(p problem.Problem) (signs []symptom) {
 	for _, effect := range r.effects[p.ID] {
-		isSilence := impact.IsSilence(effect) || effect.IsUnreachableSite()
-		if isSilence && effect.Severity >= p.Severity && impact.BeganTogether(p, effect) {
+		isSilence := problem.IsSilence(effect) || effect.IsUnreachableSite()
+		if isSilence && effect.Severity >= p.Severity && causes.BeganTogether(p, effect) {
 			signs = append(signs, r.symptomsOf(effect)...)
 		}
 	}

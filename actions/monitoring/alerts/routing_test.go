@@ -13,9 +13,11 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/monitoring/alerts"
-	"ringside/actions/planning/impact"
+	"ringside/actions/monitoring/rules/hostrules"
+	"ringside/actions/monitoring/rules/powerrules"
+	"ringside/actions/problem"
 	"ringside/backends/alertmanager"
-	"ringside/backends/bmc"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
 	"ringside/backends/lab/amtest"
 	"ringside/backends/ssh/survey"
@@ -30,7 +32,7 @@ type site struct {
 	now     time.Time
 	off     map[string]time.Time
 	stopped map[string]survey.Level
-	failed  []bmc.Fault // in the first host
+	failed  []bmcstate.Fault // in the first host
 	known   screen.Ledger
 	snap    screen.Snapshot
 	tracker alerts.Tracker
@@ -63,32 +65,32 @@ func (s *site) lacksQuorum() bool {
 
 func (s *site) paint() {
 	store := watch.NewStore()
-	var reports []*impact.HostReport
+	var reports []*hostrules.Report
 	for _, h := range s.fleet.Hosts {
-		facts := &bmc.Facts{Power: bmc.On}
+		facts := &bmcstate.Facts{Power: bmcstate.On}
 		if at, off := s.off[h.Name]; off {
-			facts = &bmc.Facts{Power: bmc.Off, Was: bmc.On, Changed: at}
+			facts = &bmcstate.Facts{Power: bmcstate.Off, Was: bmcstate.On, Changed: at}
 		}
 		if h.Name == "h00" && s.failed != nil {
 			facts = facts.WithFailedParts(s.failed)
 		}
 		store.Put(fleet.Reading{Source: "bmc/" + h.Name, Facts: facts, At: s.now})
 		if level := s.stopped[h.Name]; level != 0 {
-			reports = append(reports, &impact.HostReport{Host: h, Findings: []survey.Finding{{Kind: "unit", Key: "db", Level: level, Text: "db is stopped"}}})
+			reports = append(reports, &hostrules.Report{Host: h, Findings: []survey.Finding{{Kind: "unit", Key: "db", Level: level, Text: "db is stopped"}}})
 		}
 	}
 
-	system := screen.System{Read: func(*screen.Snapshot, func(string)) {}, Problems: func(snap *screen.Snapshot) []impact.Problem {
-		return append(impact.Power(s.fleet, snap.State, nil, snap.Quiet, s.now), impact.HostProblems(reports, snap.Quiet)...)
+	system := screen.System{Read: func(*screen.Snapshot, func(string)) {}, Problems: func(snap *screen.Snapshot) []problem.Problem {
+		return append(powerrules.Problems(s.fleet, snap.State, nil, snap.Quiet, s.now), hostrules.Problems(reports, snap.Quiet)...)
 	}}
 	s.snap = screen.NewPainter(s.fleet, screen.Systems{system}).Paint(store.State(), s.known, s.now)
 
 	if s.lacksQuorum() { // blamed on a dark host, as impact.Fallout does
 		first := slices.Min(slices.Collect(maps.Keys(s.off)))
-		cause := slices.IndexFunc(s.snap.Problems, func(p impact.Problem) bool { return slices.Contains(p.Dark(), first) })
-		s.snap.Problems = append(s.snap.Problems, impact.Problem{ID: quorum, Severity: impact.Critical, Cause: s.snap.Problems[cause].ID,
+		cause := slices.IndexFunc(s.snap.Problems, func(p problem.Problem) bool { return slices.Contains(p.DarkHosts, first) })
+		s.snap.Problems = append(s.snap.Problems, problem.Problem{ID: quorum, Severity: problem.Critical, Cause: s.snap.Problems[cause].ID,
 			Subject: fleet.Target{Kind: fleet.KindCluster, Name: "objects", Environment: "production"}})
-		impact.Acknowledge(s.snap.Problems, s.known.Acks, s.now)
+		problem.Acknowledge(s.snap.Problems, s.known.Acks, s.now)
 	}
 }
 
@@ -106,8 +108,8 @@ func (s *site) settle() {
 	}
 }
 
-func (s *site) acknowledge(p impact.Problem) {
-	a := impact.AckOf(p, s.snap.Problems)
+func (s *site) acknowledge(p problem.Problem) {
+	a := problem.AckOf(p, s.snap.Problems)
 	a.Until = s.now.Add(notesLast)
 	s.known.Acks = append(s.known.Acks, a)
 }
@@ -176,7 +178,7 @@ func (s *site) happen(t *testing.T, r *rand.Rand) {
 	case n < 13:
 		s.stopped[h.Name] = []survey.Level{0, survey.Warning, survey.Critical}[r.IntN(3)]
 	case n < 15:
-		s.hold(impact.HostTarget(h), r.IntN(3) == 0)
+		s.hold(h.Target(), r.IntN(3) == 0)
 	case n == 15:
 		s.hold(fleet.Target{Kind: fleet.KindRack, Scope: h.Site, Name: h.Rack}, r.IntN(3) > 0)
 	case n == 16: // serve restarts
@@ -187,7 +189,7 @@ func (s *site) happen(t *testing.T, r *rand.Rand) {
 		}
 	case len(s.snap.Problems) > 0:
 		p := s.snap.Problems[r.IntN(len(s.snap.Problems))]
-		s.acknowledge([]impact.Problem{p, p.Singles()[0]}[r.IntN(2)])
+		s.acknowledge([]problem.Problem{p, p.Singles()[0]}[r.IntN(2)])
 	}
 }
 
@@ -277,8 +279,8 @@ func TestRealAlertmanagerNotifiesOfWhatNobodyKnows(t *testing.T) {
 	expect("h[01-03], grown")
 
 	begin("quorum")
-	s.hold(impact.HostTarget(s.fleet.Hosts[0]), false)
-	s.hold(impact.HostTarget(s.fleet.Hosts[1]), false)
+	s.hold(s.fleet.Hosts[0].Target(), false)
+	s.hold(s.fleet.Hosts[1].Target(), false)
 	s.cut("h00")
 	expect()
 	s.cut("h01")

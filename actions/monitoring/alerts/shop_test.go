@@ -14,8 +14,11 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/monitoring/alerts"
+	"ringside/actions/monitoring/rules/containerrules"
+	"ringside/actions/monitoring/rules/endpointrules"
+	"ringside/actions/monitoring/rules/hostrules"
 	"ringside/actions/monitoring/watcher"
-	"ringside/actions/planning/impact"
+	"ringside/actions/problem"
 	"ringside/actions/store/ledger"
 	"ringside/backends/base/poll"
 	"ringside/backends/docker"
@@ -86,9 +89,9 @@ func newShop(t *testing.T, seed uint64) *shop {
 				scope(e.Source)
 			}
 		},
-		Problems: func(snap *screen.Snapshot) []impact.Problem {
-			reports := impact.HostReports(hosts, snap.State, snap.Quiet, s.now)
-			return slices.Concat(impact.HostProblems(reports, snap.Quiet), impact.Docker(s.fleet, snap.State, s.now), impact.Endpoints(sites, snap.State))
+		Problems: func(snap *screen.Snapshot) []problem.Problem {
+			reports := hostrules.Reports(hosts, snap.State, snap.Quiet, s.now)
+			return slices.Concat(hostrules.Problems(reports, snap.Quiet), containerrules.Problems(s.fleet, snap.State, s.now), endpointrules.Problems(sites, snap.State))
 		},
 	}})
 	if seed == 1 { // it is slow
@@ -214,8 +217,8 @@ func (s *shop) mend() {
 	s.wait(3 * time.Minute)
 }
 
-func (s *shop) acknowledge(p impact.Problem) {
-	a := impact.AckOf(p, s.snap.Problems)
+func (s *shop) acknowledge(p problem.Problem) {
+	a := problem.AckOf(p, s.snap.Problems)
 	a.Until = s.now.Add(8 * time.Hour)
 	s.known.Acks = append(s.known.Acks, a)
 }

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/problem"
 	"ringside/backends/alertmanager"
 	"ringside/backends/fleet"
 )
@@ -65,12 +65,12 @@ func (p *Planner) silenceAbsences(m Moment) (out []Quiet) {
 		out = append(out, Quiet{Why: why, Hosts: union(hosts[run], nil)})
 		warnings := func(t fleet.Target) {
 			q := about(t, why)
-			q.Labels["severity"] = impact.Warning.String()
+			q.Labels["severity"] = problem.Warning.String()
 			out = append(out, q)
 		}
 		for _, o := range m.Clusters {
 			if slices.ContainsFunc(hosts[run], func(h string) bool { return len(o.NodesOf(h)) > 0 }) {
-				warnings(impact.ClusterTarget(o.Cluster))
+				warnings(o.Cluster.Target())
 			}
 		}
 		for _, s := range m.Fleet.Services {

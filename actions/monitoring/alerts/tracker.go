@@ -7,7 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/monitoring/rules/endpointrules"
+	"ringside/actions/problem"
 	"ringside/backends/fleet"
 )
 
@@ -20,10 +21,10 @@ type Tracker struct {
 	Firing map[string]*Incident `json:"firing"` // by the ID of the first problem; saved, so that a restart resolves nothing
 
 	began    time.Time
-	observed map[impact.Fault]*observation
+	observed map[problem.Fault]*observation
 
 	// Of the present update.
-	reports map[impact.Component][]report
+	reports map[problem.Component][]report
 	covered map[string]bool // the symptoms that are the aftermath of an incident
 	ended   []*Incident
 	changed bool
@@ -31,7 +32,7 @@ type Tracker struct {
 
 // report says that an incident has a fault as a member.
 type report struct {
-	impact.Fault
+	problem.Fault
 	id string
 	in *Incident
 }
@@ -41,7 +42,7 @@ type report struct {
 func (t *Tracker) Update(m Moment, quiet []Quiet) (ended []*Incident, news bool) {
 	if t.began.IsZero() {
 		t.began, t.Firing = m.Now, maps.Collect(maps.All(t.Firing))
-		t.observed = map[impact.Fault]*observation{}
+		t.observed = map[problem.Fault]*observation{}
 		maps.DeleteFunc(t.Firing, func(_ string, in *Incident) bool { return in == nil })
 	}
 	t.ended, t.changed = nil, false
@@ -76,7 +77,7 @@ func (t *Tracker) Update(m Moment, quiet []Quiet) (ended []*Incident, news bool)
 func (t *Tracker) endIncidents(r *round) {
 	isUnread := func(source string) bool {
 		e, ok := r.State.Entry(source)
-		return impact.IsUnread(e) || !ok && r.Now.Sub(t.began) < warmUp
+		return endpointrules.IsUnread(e) || !ok && r.Now.Sub(t.began) < warmUp
 	}
 	for _, p := range r.Problems {
 		if in := t.Firing[p.ID]; in != nil {
@@ -109,7 +110,7 @@ func (t *Tracker) coverAftermath(r *round, in *Incident) {
 	for _, s := range in.listAftermath(r) {
 		notifies := in.reaches(r, s) && !isSilenced
 		isBooting := s.Kind == fleet.KindEngine && in.gone != nil
-		awaitsReading := in.gone != nil && !in.gone.isConfirmed(r.Moment) && (impact.IsSilence(*s.single) || s.single.IsUnreachableSite())
+		awaitsReading := in.gone != nil && !in.gone.isConfirmed(r.Moment) && (problem.IsSilence(*s.single) || s.single.IsUnreachableSite())
 		if !s.Critical || notifies || isBooting || awaitsReading {
 			t.covered[s.id] = true
 		}
@@ -132,7 +133,7 @@ func (t *Tracker) end(in *Incident) {
 }
 
 func (t *Tracker) indexReports() {
-	t.reports = map[impact.Component][]report{}
+	t.reports = map[problem.Component][]report{}
 	for _, key := range slices.Sorted(maps.Keys(t.Firing)) {
 		for id, member := range t.Firing[key].Members {
 			t.addReport(t.Firing[key], id, member)
@@ -141,7 +142,7 @@ func (t *Tracker) indexReports() {
 }
 
 func (t *Tracker) addReport(in *Incident, id string, member Member) {
-	f := impact.FaultOf(id, member.Critical)
+	f := problem.FaultOf(id, member.Critical)
 	t.reports[f.Component] = append(t.reports[f.Component], report{f, id, in})
 }
 
@@ -172,7 +173,7 @@ func (t *Tracker) join(in *Incident, symptoms ...symptom) {
 }
 
 // joinEarlySigns lets a cause continue the alert that one of its effects has just started.
-func (t *Tracker) joinEarlySigns(r *round, p impact.Problem) {
+func (t *Tracker) joinEarlySigns(r *round, p problem.Problem) {
 	in, symptoms := t.findIncident(r, r.listEarlySigns(p)...), r.symptomsOf(p)
 	if in == nil || t.findIncident(r, symptoms...) != nil {
 		return
@@ -189,7 +190,7 @@ func (t *Tracker) joinEarlySigns(r *round, p impact.Problem) {
 const siteLag = 40 * time.Second
 
 // shareAlert brings a problem's partners into its incident, unless they have their own.
-func (t *Tracker) shareAlert(r *round, p impact.Problem) {
+func (t *Tracker) shareAlert(r *round, p problem.Problem) {
 	in := t.findIncident(r, r.symptomsOf(p)...)
 	if in == nil || in.whySilenced(r) != "" {
 		return
@@ -209,7 +210,7 @@ func (t *Tracker) shareAlert(r *round, p impact.Problem) {
 }
 
 // isNews reports whether a problem has a confirmed fault that no incident has reported.
-func (t *Tracker) isNews(r *round, p impact.Problem) bool {
+func (t *Tracker) isNews(r *round, p problem.Problem) bool {
 	isReported := func(s symptom) bool { return t.covered[s.id] || t.findIncident(r, s) != nil }
 	all := r.symptomsOf(p)
 	unreported := slices.DeleteFunc(slices.Clone(all), isReported)
@@ -226,7 +227,7 @@ func (t *Tracker) isNews(r *round, p impact.Problem) bool {
 }
 
 // fire starts an incident for a problem, in place of those that have reported less of it.
-func (t *Tracker) fire(r *round, p impact.Problem) {
+func (t *Tracker) fire(r *round, p problem.Problem) {
 	in := &Incident{Labels: labels(r.Fleet, p), Since: r.Now, Members: map[string]Member{}}
 	symptoms := slices.DeleteFunc(r.symptomsOf(p), func(s symptom) bool { return !in.reaches(r, s) })
 
@@ -298,7 +299,7 @@ func (t *Tracker) takeOver(r *round, in, was *Incident, symptoms []symptom) {
 }
 
 // continueIncidents brings the incidents that report a problem up to date.
-func (t *Tracker) continueIncidents(r *round, p impact.Problem) {
+func (t *Tracker) continueIncidents(r *round, p problem.Problem) {
 	described := map[*Incident]bool{}
 	for _, s := range r.symptomsOf(p) {
 		in := t.findIncident(r, s)

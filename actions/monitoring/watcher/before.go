@@ -9,7 +9,9 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/monitoring/alerts"
-	"ringside/actions/planning/impact"
+	"ringside/actions/monitoring/rules/endpointrules"
+	"ringside/actions/problem"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/store/timeline"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/docker"
@@ -84,7 +86,7 @@ func (m *Memory) SetBefore(now alerts.Moment) {
 
 // describeBefore names the last change before a problem began, on its target or on what that depends on.
 // If it began at an unknown time since the previous look, the time of this look stands in.
-func (m *Memory) describeBefore(now alerts.Moment, p impact.Problem, began time.Time, indexes ...map[string][]*timeline.Event) string {
+func (m *Memory) describeBefore(now alerts.Moment, p problem.Problem, began time.Time, indexes ...map[string][]*timeline.Event) string {
 	relation := " earlier: "
 	if began.IsZero() && !m.looked.IsZero() && m.open[problemKey(p.Singles()[0])].Value == "" {
 		began, relation = m.firstLook, " before it was noticed: "
@@ -118,7 +120,7 @@ func (m *Memory) describeBefore(now alerts.Moment, p impact.Problem, began time.
 }
 
 // listDependencies returns the subjects of a problem's targets, and of what they run on or consist of.
-func listDependencies(m alerts.Moment, p impact.Problem) (subjects []string) {
+func listDependencies(m alerts.Moment, p problem.Problem) (subjects []string) {
 	add := func(kind, name string) { subjects = append(subjects, kind+":"+name) }
 	addEngine := func(name string) {
 		engine, _ := m.Fleet.Engine(name)
@@ -134,7 +136,7 @@ func listDependencies(m alerts.Moment, p impact.Problem) (subjects []string) {
 		}
 
 		switch t.Kind {
-		case impact.KindHosts:
+		case problem.KindHosts:
 			add(fleet.KindHost, t.Name)
 		case fleet.KindEngine, fleet.KindContainer:
 			addEngine(cmp.Or(t.Scope, t.Name))
@@ -149,7 +151,7 @@ func listDependencies(m alerts.Moment, p impact.Problem) (subjects []string) {
 			subjects = append(subjects, listNodes(m, t.Name)...)
 		case fleet.KindService, fleet.KindProxy:
 			for _, c := range listContainers(service) {
-				subjects = append(subjects, timeline.Subject(impact.ContainerTarget(c)))
+				subjects = append(subjects, timeline.Subject(c.Target()))
 			}
 			for i := 0; service != nil && i < len(service.Engines); i++ {
 				addEngine(service.Engines[i])
@@ -165,10 +167,10 @@ func listBehindSite(m alerts.Moment, name string) (subjects []string) {
 		if t.Name != name {
 			continue
 		}
-		if service, ok := impact.ServiceBehind(m.Fleet, t); ok {
-			subjects = listDependencies(m, impact.Problem{Subject: service.Target()})
+		if service, ok := endpointrules.ServiceBehind(m.Fleet, t); ok {
+			subjects = listDependencies(m, problem.Problem{Subject: service.Target()})
 		}
-		for _, host := range impact.HostsByAddress(m.Fleet.Addresses()).Serving(t, m.State) {
+		for _, host := range endpointrules.HostsByAddress(m.Fleet.Addresses()).Serving(t, m.State) {
 			subjects = append(subjects, fleet.KindHost+":"+host)
 		}
 	}
@@ -188,23 +190,22 @@ func listNodes(m alerts.Moment, cluster string) (subjects []string) {
 
 // listProject returns the subjects of the containers in a container's Compose project.
 func listProject(m alerts.Moment, t fleet.Target) (subjects []string) {
-	entry, _ := m.State.Entry("docker/" + t.Engine())
-	facts, read := entry.Facts.(*docker.Facts)
-	if !read {
+	facts, _ := docker.Latest(m.State, t.Engine())
+	if facts == nil {
 		return nil
 	}
 
 	own := slices.IndexFunc(facts.Containers, func(c *docker.Container) bool { return c.ID == t.ID && c.Project != "" })
 	for _, c := range facts.Containers {
 		if own >= 0 && c.Project == facts.Containers[own].Project {
-			subjects = append(subjects, timeline.Subject(impact.ContainerTarget(c)))
+			subjects = append(subjects, timeline.Subject(c.Target()))
 		}
 	}
 	return subjects
 }
 
 // findService returns the service that a target is or belongs to, or nil.
-func findService(m alerts.Moment, t fleet.Target) *impact.Service {
+func findService(m alerts.Moment, t fleet.Target) *deployed.Service {
 	for i := range m.Services {
 		s := &m.Services[i]
 		byName := (t.Kind == fleet.KindService || t.Kind == fleet.KindProxy) && s.Name == cmp.Or(t.Scope, t.Name)
@@ -215,7 +216,7 @@ func findService(m alerts.Moment, t fleet.Target) *impact.Service {
 	return nil
 }
 
-func listContainers(s *impact.Service) (out []*docker.Container) {
+func listContainers(s *deployed.Service) (out []*docker.Container) {
 	if s == nil {
 		return nil
 	}

@@ -12,7 +12,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/monitoring/alerts"
-	"ringside/actions/planning/impact"
+	"ringside/actions/monitoring/rules/containerrules"
 	"ringside/actions/store/timeline"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/secrets"
@@ -97,13 +97,12 @@ const bootDelay = 10 * time.Minute
 
 func (c *comparison) compareBoots() {
 	for _, h := range c.Fleet.Hosts {
-		entry, _ := c.State.Entry("ssh/" + h.Name)
-		facts, read := entry.Facts.(*survey.Facts)
-		if !read || facts.BootID == "" {
+		facts, entry := survey.Latest(c.State, h.Name)
+		if facts == nil || facts.BootID == "" {
 			continue
 		}
 
-		host := impact.HostTarget(h)
+		host := h.Target()
 		e := timeline.Event{Key: keyOf("boot/", h.Name, host), Value: facts.BootID, Detail: facts.Kernel, At: entry.At}
 		c.compare(e, func(was timeline.Event) timeline.Event {
 			e.At = timeBetween(entry.At.Add(-facts.Uptime), was.At, entry.At)
@@ -149,7 +148,7 @@ func (c *comparison) compareEachContainer() bool {
 	present, readAt := map[string]bool{}, map[string]time.Time{}
 	for entry, facts := range watch.Latest[*docker.Facts](c.State) {
 		engine, _ := c.Fleet.Engine(facts.Engine)
-		prefix := keyOf(imagePrefix, engine.Name, impact.EngineTarget(engine))
+		prefix := keyOf(imagePrefix, engine.Name, engine.Target())
 		readAt[prefix] = entry.At
 
 		for _, container := range facts.Containers {
@@ -191,7 +190,7 @@ func (c *comparison) compareImage(key string, container *docker.Container, at ti
 	name := strings.TrimSuffix(container.Image+":"+container.Tag, ":")
 	e := timeline.Event{Key: key, Value: container.ImageID, Detail: container.ImageID + " " + name, At: at}
 	c.compare(e, func(was timeline.Event) timeline.Event {
-		target := impact.ContainerTarget(container)
+		target := container.Target()
 		oldID, oldName, _ := strings.Cut(was.Detail, " ")
 		e.At = timeBetween(container.Created, was.At, at)
 
@@ -213,9 +212,9 @@ func (c *comparison) compareExit(key string, container *docker.Container, at tim
 		return
 	}
 
-	target := impact.ContainerTarget(container)
+	target := container.Target()
 	e := timeline.Event{Key: key, Value: exitVerb, At: timeBetween(container.Finished, c.stored[key].At, at)}
-	if _, isProblem := impact.StillDead(c.State, target); !isProblem && !c.wasWorkedOn(target, e.At.Add(-skew), e.At.Add(skew)) {
+	if _, isProblem := containerrules.StillDead(c.State, target); !isProblem && !c.wasWorkedOn(target, e.At.Add(-skew), e.At.Add(skew)) {
 		e = asChange(e, exitVerb, target, fmt.Sprint("exited with code ", container.ExitCode))
 	}
 	c.events = append(c.events, e)
@@ -223,7 +222,7 @@ func (c *comparison) compareExit(key string, container *docker.Container, at tim
 
 func (c *comparison) compareRings() {
 	for _, o := range c.Clusters {
-		cluster := impact.ClusterTarget(o.Cluster)
+		cluster := o.Cluster.Target()
 		for _, p := range o.Policies {
 			// The file's own time keeps a bastion with an old copy from reporting that as new.
 			e := timeline.Event{Key: keyOf("ring/", cluster.Name+"/"+p.Ring.Name, cluster), Value: p.Ring.File().MD5, At: cmp.Or(p.Changed, o.RingsAt)}

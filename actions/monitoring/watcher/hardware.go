@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/problem"
 	"ringside/actions/store/timeline"
-	"ringside/backends/bmc"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
 )
@@ -16,14 +16,14 @@ import (
 const forgottenPrefix = "forgotten/"
 
 func forgottenKey(h fleet.Host, label string) string {
-	return keyOf(forgottenPrefix, h.Name+"/"+label, impact.HostTarget(h))
+	return keyOf(forgottenPrefix, h.Name+"/"+label, h.Target())
 }
 
 // ForgetPart returns the event with which a person ends the fault of a missing or unread part.
 func ForgetPart(h fleet.Host, label string, now time.Time) timeline.Event {
 	e := renewal(forgottenKey(h, label), now)
 	e.ID = timeline.Identify(e.Key, e.Value)
-	return asChange(e, "forget", impact.HostTarget(h), "forgot "+label)
+	return asChange(e, "forget", h.Target(), "forgot "+label)
 }
 
 // WithOthersFaults returns the state with what this account's records of parts cannot know: the faults
@@ -38,15 +38,14 @@ func (m *Memory) WithOthersFaults(f *fleet.Fleet, state *watch.State) *watch.Sta
 		if !m.faultyHosts[h.Name] {
 			continue
 		}
-		entry, _ := state.Entry("bmc/" + h.Name)
-		facts, _ := entry.Facts.(*bmc.Facts)
+		facts, entry := bmcstate.Latest(state, h.Name)
 		if facts == nil {
 			continue
 		}
 
-		own := cmp.Or(facts.Parts, &bmc.Condition{}).Failed
+		own := cmp.Or(facts.Parts, &bmcstate.Condition{}).Failed
 		all := slices.Concat(own, slices.DeleteFunc(m.listReportedFaults(h), facts.AccountsFor))
-		all = slices.DeleteFunc(all, func(fault bmc.Fault) bool {
+		all = slices.DeleteFunc(all, func(fault bmcstate.Fault) bool {
 			return fault.State != "" && m.forgotten[forgottenKey(h, fault.Label)].After(fault.ReadAt)
 		})
 		if !slices.Equal(all, own) {
@@ -56,8 +55,8 @@ func (m *Memory) WithOthersFaults(f *fleet.Fleet, state *watch.State) *watch.Sta
 	return state.WithFacts(changed)
 }
 
-func (m *Memory) listReportedFaults(h fleet.Host) []bmc.Fault {
-	e, isOpen := m.open[keyOf(problemPrefix, impact.HealthProblem+h.Name, impact.HostTarget(h))]
+func (m *Memory) listReportedFaults(h fleet.Host) []bmcstate.Fault {
+	e, isOpen := m.open[keyOf(problemPrefix, problem.HealthProblem+h.Name, h.Target())]
 	if !isOpen {
 		return nil
 	}
@@ -65,7 +64,7 @@ func (m *Memory) listReportedFaults(h fleet.Host) []bmc.Fault {
 	faults := recallProblem(e).Parts
 	for i := range faults {
 		faults[i].ReadAt = e.At
-		faults[i].Health = bmc.Health(e.Severity)
+		faults[i].Health = bmcstate.Health(e.Severity)
 	}
 	return faults
 }
@@ -76,7 +75,7 @@ func (m *Memory) indexHardware(e timeline.Event) {
 	if isForgotten {
 		m.forgotten[e.Key] = e.At
 	}
-	if isForgotten || isOpenProblem(e) && strings.HasPrefix(e.Problem, impact.HealthProblem) {
+	if isForgotten || isOpenProblem(e) && strings.HasPrefix(e.Problem, problem.HealthProblem) {
 		m.faultyHosts[e.Targets[0].Name] = true
 	}
 }

@@ -9,9 +9,11 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/monitoring/rules/containerrules"
 	"ringside/actions/planning/identity"
-	"ringside/actions/planning/impact"
-	"ringside/actions/power"
+	"ringside/actions/problem"
+	"ringside/actions/reading/powerlog"
+	"ringside/actions/running/leftovers"
 	"ringside/actions/store/timeline"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -37,13 +39,13 @@ type Memory struct {
 	firstLook time.Time           // of this process
 	looked    time.Time           // when the fleet was last read, before this process
 	unwatched []actions.RunRecord // the runs since then
-	asked     []impact.Asked      // by those runs
+	asked     []powerlog.Request  // by those runs
 }
 
 func (m *Memory) readUnwatchedRuns(ctx context.Context, ledger actions.Ledger, looked time.Time) (err error) {
 	if m.looked = looked; !looked.IsZero() {
 		m.unwatched, err = ledger.Runs(ctx, actions.RunQuery{Since: looked.Add(-time.Minute), Limit: maxUnwatchedRuns})
-		m.asked = new(power.AskCache).Read(m.unwatched)
+		m.asked = new(powerlog.Cache).Read(m.unwatched)
 	}
 	return err
 }
@@ -56,7 +58,7 @@ func (m *Memory) mayHaveChanged(f *fleet.Fleet, t fleet.Target) bool {
 }
 
 // Open returns the problems that the timeline has as open, if a watcher keeps it current.
-func (m *Memory) Open() (out []impact.Problem) {
+func (m *Memory) Open() (out []problem.Problem) {
 	if m == nil || !m.watched {
 		return nil
 	}
@@ -66,16 +68,16 @@ func (m *Memory) Open() (out []impact.Problem) {
 	return out
 }
 
-func recallProblem(e timeline.Event) impact.Problem {
-	severity, subject := impact.Warning, e.Targets[0]
-	if e.Severity == impact.Critical.String() {
-		severity = impact.Critical
+func recallProblem(e timeline.Event) problem.Problem {
+	severity, subject := problem.Warning, e.Targets[0]
+	if e.Severity == problem.Critical.String() {
+		severity = problem.Critical
 	}
 	if e.Detail == "hosts" {
-		subject.Kind = impact.KindHosts
+		subject.Kind = problem.KindHosts
 	}
 
-	p := impact.Recall(e.Problem, e.Detail, severity, subject, e.Text)
+	p := problem.Recall(e.Problem, e.Detail, severity, subject, e.Text)
 	p.Since = knownSince(e)
 	return p
 }
@@ -90,7 +92,7 @@ func knownSince(e timeline.Event) time.Time {
 
 // Complete adds the open problems that the readings no longer show, although nothing says that they have
 // ended. It also dates each problem from when it was first seen, by whichever process.
-func (m *Memory) Complete(problems []impact.Problem, state *watch.State, quiet map[string]string) []impact.Problem {
+func (m *Memory) Complete(problems []problem.Problem, state *watch.State, quiet map[string]string) []problem.Problem {
 	if m == nil || len(m.open) == 0 {
 		return problems
 	}
@@ -107,7 +109,7 @@ func (m *Memory) Complete(problems []impact.Problem, state *watch.State, quiet m
 		}
 	}
 
-	var missing []impact.Problem
+	var missing []problem.Problem
 	for key, e := range m.open {
 		if listed[key] {
 			continue
@@ -116,20 +118,20 @@ func (m *Memory) Complete(problems []impact.Problem, state *watch.State, quiet m
 			missing = append(missing, p)
 		}
 	}
-	slices.SortFunc(missing, func(a, b impact.Problem) int { return cmp.Compare(a.ID, b.ID) })
+	slices.SortFunc(missing, func(a, b problem.Problem) int { return cmp.Compare(a.ID, b.ID) })
 	return append(problems, missing...)
 }
 
-func (m *Memory) carryOver(e timeline.Event, state *watch.State, quiet map[string]string) (p impact.Problem, lasts bool) {
+func (m *Memory) carryOver(e timeline.Event, state *watch.State, quiet map[string]string) (p problem.Problem, lasts bool) {
 	p = recallProblem(e)
 	switch p.System {
-	case impact.ServeSystem:
+	case problem.ServeSystem:
 		return p, m.watched
 	case "docker":
 		if awaitsInspection(state, p.Subject) {
 			return p, true
 		}
-		p, lasts = impact.StillDead(state, p.Subject)
+		p, lasts = containerrules.StillDead(state, p.Subject)
 		return p, lasts && p.ID == e.Problem
 	case "bmc", "hosts":
 		_, held := quiet[p.Subject.Name]
@@ -138,8 +140,8 @@ func (m *Memory) carryOver(e timeline.Event, state *watch.State, quiet map[strin
 			return p, true
 		}
 
-		aboutSilence := slices.ContainsFunc([]string{"bmc/unreachable/", "bmc/gone/", "bmc/off/", impact.HungProblem, impact.JumpProblem}, func(prefix string) bool { return strings.HasPrefix(p.ID, prefix) })
-		matters := p.Severity == impact.Critical || p.Parts != nil
+		aboutSilence := slices.ContainsFunc([]string{"bmc/unreachable/", "bmc/gone/", "bmc/off/", problem.HungProblem, problem.JumpProblem}, func(prefix string) bool { return strings.HasPrefix(p.ID, prefix) })
+		matters := p.Severity == problem.Critical || p.Parts != nil
 		if held || aboutSilence || !matters {
 			return p, false
 		}
@@ -151,17 +153,15 @@ func (m *Memory) carryOver(e timeline.Event, state *watch.State, quiet map[strin
 // awaitsInspection reports whether a container is only listed so far. The list lacks its exit code and
 // restarts, so it does not show that a problem has ended.
 func awaitsInspection(state *watch.State, t fleet.Target) bool {
-	entry, _ := state.Entry("docker/" + t.Scope)
-	facts, read := entry.Facts.(*docker.Facts)
-	return read && slices.ContainsFunc(facts.Containers, func(c *docker.Container) bool { return c.ID == t.ID && !c.Known })
+	facts, _ := docker.Latest(state, t.Scope)
+	return facts != nil && slices.ContainsFunc(facts.Containers, func(c *docker.Container) bool { return c.ID == t.ID && !c.Known })
 }
 
 // isUnitStillFailed reports whether a problem is that of a unit which another bastion saw fail. This
 // one first read the host afterwards, and so takes the failure for an old one.
-func isUnitStillFailed(state *watch.State, p impact.Problem) bool {
-	entry, _ := state.Entry("ssh/" + p.Subject.Name)
-	facts, read := entry.Facts.(*survey.Facts)
-	return read && slices.ContainsFunc(facts.Services.Items, func(s survey.Service) bool {
+func isUnitStillFailed(state *watch.State, p problem.Problem) bool {
+	facts, _ := survey.Latest(state, p.Subject.Name)
+	return facts != nil && slices.ContainsFunc(facts.Services.Items, func(s survey.Service) bool {
 		unreported := s.Failed() && s.FailedBefore && s.Listed == ""
 		return unreported && strings.Contains(p.ID, "/"+survey.KindUnit+"/"+s.Name+"/")
 	})
@@ -172,9 +172,9 @@ const RecentRuns = 100
 
 // AbandonedRuns returns the problems of runs, which are newest first. An older run may have been done
 // again since, so it is a problem only if it is open as one, or for what it has left.
-func (m *Memory) AbandonedRuns(runs []actions.RunRecord) []impact.Problem {
+func (m *Memory) AbandonedRuns(runs []actions.RunRecord) []problem.Problem {
 	recent := runs[:min(len(runs), RecentRuns)]
-	problems := impact.AbandonedRuns(runs)
+	problems := leftovers.AbandonedRuns(runs)
 	for i, p := range problems {
 		isOpen := m != nil && m.open[problemKey(p)].Value != ""
 		isRecent := slices.ContainsFunc(recent, func(r actions.RunRecord) bool { return r.ID == p.Subject.ID })

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/powerlog"
 	"ringside/actions/store/timeline"
-	"ringside/backends/bmc"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
 )
@@ -28,22 +28,21 @@ func powerKey(h fleet.Host) string {
 
 // powerState is a host's power as it was last recorded.
 type powerState struct {
-	power   bmc.Power
+	power   bmcstate.Power
 	unasked bool // no run has caused it
 	at      time.Time
 }
 
 func parsePower(e timeline.Event) powerState {
 	power, unasked := strings.CutSuffix(e.Value, unaskedMark)
-	return powerState{bmc.Power(power), unasked, e.At}
+	return powerState{bmcstate.Power(power), unasked, e.At}
 }
 
-var opposite = map[bmc.Power]bmc.Power{bmc.On: bmc.Off, bmc.Off: bmc.On}
+var opposite = map[bmcstate.Power]bmcstate.Power{bmcstate.On: bmcstate.Off, bmcstate.Off: bmcstate.On}
 
 // readPower returns a host's reading, or no facts unless it is certainly on or off.
-func readPower(state *watch.State, h fleet.Host) (watch.Entry, *bmc.Facts) {
-	entry, _ := state.Entry("bmc/" + h.Name)
-	facts, _ := entry.Facts.(*bmc.Facts)
+func readPower(state *watch.State, h fleet.Host) (watch.Entry, *bmcstate.Facts) {
+	facts, entry := bmcstate.Latest(state, h.Name)
 	unread := h.BMC == nil || facts == nil || entry.Err != nil
 	if unread || opposite[facts.Power] == "" {
 		return entry, nil
@@ -53,7 +52,7 @@ func readPower(state *watch.State, h fleet.Host) (watch.Entry, *bmc.Facts) {
 
 // WithPowerChanges returns the state with the unasked power changes that this process did not see
 // itself: those that another has recorded, and those that came while nobody was monitoring.
-func (m *Memory) WithPowerChanges(f *fleet.Fleet, state *watch.State, asked []impact.Asked, now time.Time) *watch.State {
+func (m *Memory) WithPowerChanges(f *fleet.Fleet, state *watch.State, asked []powerlog.Request, now time.Time) *watch.State {
 	if m == nil || len(m.power) == 0 {
 		return state
 	}
@@ -74,12 +73,12 @@ func (m *Memory) WithPowerChanges(f *fleet.Fleet, state *watch.State, asked []im
 
 		last := latestAsk(h.Name, asked, m.asked)
 		askedSince := last.Want == facts.Power && cmp.Or(last.Until, now).After(was.at)
-		if askedSince || unnoticed && m.mayHaveChanged(f, impact.HostTarget(h)) {
+		if askedSince || unnoticed && m.mayHaveChanged(f, h.Target()) {
 			continue
 		}
 
 		changed := *facts
-		changed.Was, changed.Changed = opposite[facts.Power], now.Add(-impact.PowerGrace)
+		changed.Was, changed.Changed = opposite[facts.Power], now.Add(-powerlog.Grace)
 		if recorded && was.at.Before(changed.Changed) {
 			changed.Changed = was.at
 		}
@@ -88,7 +87,7 @@ func (m *Memory) WithPowerChanges(f *fleet.Fleet, state *watch.State, asked []im
 	return state.WithFacts(recalled)
 }
 
-func latestAsk(host string, lists ...[]impact.Asked) (last impact.Asked) {
+func latestAsk(host string, lists ...[]powerlog.Request) (last powerlog.Request) {
 	for _, list := range lists {
 		for _, a := range list {
 			if a.Host == host && a.At.After(last.At) {
@@ -103,7 +102,7 @@ func latestAsk(host string, lists ...[]impact.Asked) (last impact.Asked) {
 func (c *comparison) comparePower() {
 	for _, h := range c.Fleet.Hosts {
 		entry, facts := readPower(c.State, h)
-		if facts == nil || c.Now.Sub(facts.Changed) < impact.PowerGrace {
+		if facts == nil || c.Now.Sub(facts.Changed) < powerlog.Grace {
 			continue
 		}
 
@@ -121,14 +120,14 @@ func (c *comparison) comparePower() {
 
 		if !facts.Changed.IsZero() && !isAsked(h.Name, facts, c.Asked) {
 			e.Value += unaskedMark
-			e = asChange(e, powerVerb, impact.HostTarget(h), "powered "+string(facts.Power)+", not by Ringside")
+			e = asChange(e, powerVerb, h.Target(), "powered "+string(facts.Power)+", not by Ringside")
 			e.At = timeBetween(facts.Changed, was.at, entry.At)
 		}
 		c.events = append(c.events, e)
 	}
 }
 
-func isAsked(host string, facts *bmc.Facts, all []impact.Asked) bool {
-	_, found := impact.Behind(facts, slices.DeleteFunc(slices.Clone(all), func(a impact.Asked) bool { return a.Host != host }))
+func isAsked(host string, facts *bmcstate.Facts, all []powerlog.Request) bool {
+	_, found := powerlog.FindBehind(facts, slices.DeleteFunc(slices.Clone(all), func(a powerlog.Request) bool { return a.Host != host }))
 	return found
 }

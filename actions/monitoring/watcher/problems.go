@@ -11,7 +11,9 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/monitoring/alerts"
-	"ringside/actions/planning/impact"
+	"ringside/actions/monitoring/rules/endpointrules"
+	"ringside/actions/monitoring/rules/hostrules"
+	"ringside/actions/problem"
 	"ringside/actions/store/timeline"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
@@ -28,7 +30,7 @@ const (
 	calmFor   = 10 * time.Minute
 )
 
-func problemKey(p impact.Problem) string { return keyOf(problemPrefix, p.ID, p.Subject) }
+func problemKey(p problem.Problem) string { return keyOf(problemPrefix, p.ID, p.Subject) }
 
 func isOpenProblem(e timeline.Event) bool {
 	return e.Kind == timeline.Problem && e.Value != "" && len(e.Targets) > 0
@@ -36,17 +38,17 @@ func isOpenProblem(e timeline.Event) bool {
 
 // owns reports whether a problem is about this very process.
 func (w *Watcher) owns(e timeline.Event) bool {
-	return e.Detail == impact.ServeSystem && w.role == Serve && e.Targets[0].Name == w.host
+	return e.Detail == problem.ServeSystem && w.role == Serve && e.Targets[0].Name == w.host
 }
 
 // isHistory reports whether a problem belongs in the timeline. The others have events of their own.
-func isHistory(p impact.Problem) bool {
+func isHistory(p problem.Problem) bool {
 	ofTeam := p.System == "team" && p.ID != "team/unreachable"
 	return !ofTeam && !strings.HasPrefix(p.ID, "bmc/unasked-on/")
 }
 
 // measure returns a problem's value, which sorts by how bad it is. That of no problem is "".
-func measure(p impact.Problem) string {
+func measure(p problem.Problem) string {
 	furtherFaults := max(0, len(p.Parts)-1)
 	return fmt.Sprintf("%d/%06d", p.Severity, len(p.Affects)+furtherFaults)
 }
@@ -104,9 +106,9 @@ func (w *Watcher) see(key, value string, now time.Time) (s *sighting, due bool) 
 // are those of the same look.
 func (w *Watcher) compareProblems(m alerts.Moment, changes []timeline.Event) (events []timeline.Event) {
 	listed, justSeen := map[string]bool{}, indexChanges(changes)
-	held := impact.HeldOutages(m.Fleet, m.State, alerts.SilencedByHolds(m.Fleet, m.Holds, m.Now), m.Now)
+	held := hostrules.HeldOutages(m.Fleet, m.State, alerts.SilencedByHolds(m.Fleet, m.Holds, m.Now), m.Now)
 	for _, group := range slices.Concat(m.Problems, held) {
-		wasOpen := slices.ContainsFunc(group.Singles(), func(p impact.Problem) bool { return w.stored[problemKey(p)].Value != "" })
+		wasOpen := slices.ContainsFunc(group.Singles(), func(p problem.Problem) bool { return w.stored[problemKey(p)].Value != "" })
 		for _, p := range group.Singles() {
 			key := problemKey(p)
 			twice := listed[key]
@@ -170,13 +172,13 @@ func (w *Watcher) dateAfterClearings(events []timeline.Event) {
 	}
 }
 
-func (w *Watcher) describeProblem(m alerts.Moment, p impact.Problem) timeline.Event {
+func (w *Watcher) describeProblem(m alerts.Moment, p problem.Problem) timeline.Event {
 	e := timeline.Event{Kind: timeline.Problem, Verb: timeline.Opened, At: m.Now, Since: p.Since, Targets: timeline.Unfold(p.Subject), Text: p.Text,
 		Severity: p.Severity.String(), Problem: p.ID, Key: problemKey(p), Value: measure(p), Detail: p.System, Sources: alerts.SourcesOf(m, p)}
 	if p.Subject.Kind == fleet.KindRun {
 		e.Run = p.Subject.ID
 	}
-	if w.role != Serve && impact.IsSilence(p) { // this machine may be the one that is cut off
+	if w.role != Serve && problem.IsSilence(p) { // this machine may be the one that is cut off
 		e.Reason = "seen from " + w.host
 	}
 	e.Targets = append(e.Targets, findRelatives(m, p.Subject)...)
@@ -221,7 +223,7 @@ func (w *Watcher) closeProblems(m alerts.Moment, listed map[string]bool) (events
 		e.ID, e.Verb, e.At = "", timeline.Closed, timeBetween(s.differs, e.At, m.Now)
 		e.Value, e.Before, e.Sources = "", "", nil
 		e.Reason = ""
-		if _, held := quiet()[e.Targets[0].Name]; held && !impact.IsSilence(recallProblem(e)) {
+		if _, held := quiet()[e.Targets[0].Name]; held && !problem.IsSilence(recallProblem(e)) {
 			e.Reason = "or hidden by the hold on its host"
 		} else if s.skipped > 0 {
 			e.Reason = "flapping: it came back " + human.Count(s.skipped, "more time")
@@ -238,7 +240,7 @@ func (w *Watcher) closeProblems(m alerts.Moment, listed map[string]bool) (events
 
 // canTell reports whether this process would see a stored problem if it were still there.
 func (w *Watcher) canTell(m alerts.Moment, e timeline.Event) bool {
-	if e.Detail == impact.ServeSystem {
+	if e.Detail == problem.ServeSystem {
 		return w.owns(e)
 	}
 	if len(e.Sources) == 0 {
@@ -246,7 +248,7 @@ func (w *Watcher) canTell(m alerts.Moment, e timeline.Event) bool {
 	}
 	return !slices.ContainsFunc(e.Sources, func(source string) bool {
 		entry, read := m.State.Entry(source)
-		return !read || impact.IsUnread(entry) || isOutdated(m, source, e)
+		return !read || endpointrules.IsUnread(entry) || isOutdated(m, source, e)
 	})
 }
 
@@ -259,7 +261,7 @@ func isOutdated(m alerts.Moment, source string, stored timeline.Event) bool {
 
 // findSuccessor returns the text of the problem that has taken the place of a stored one, or "".
 func findSuccessor(m alerts.Moment, e timeline.Event) string {
-	was := impact.FaultOf(e.Problem, false).Component
+	was := problem.FaultOf(e.Problem, false).Component
 	for _, p := range m.Problems {
 		for _, single := range p.Singles() {
 			if single.Component() == was && single.ID != e.Problem {

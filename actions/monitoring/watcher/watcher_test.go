@@ -14,11 +14,16 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/monitoring/alerts"
+	"ringside/actions/monitoring/rules/containerrules"
+	"ringside/actions/monitoring/rules/endpointrules"
+	"ringside/actions/monitoring/rules/hostrules"
+	"ringside/actions/monitoring/rules/powerrules"
 	"ringside/actions/monitoring/watcher"
-	"ringside/actions/planning/impact"
+	"ringside/actions/problem"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/store/ledger"
 	"ringside/actions/store/timeline"
-	"ringside/backends/bmc"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/docker"
 	"ringside/backends/endpoint"
 	"ringside/backends/fleet"
@@ -36,9 +41,9 @@ type world struct {
 	ledger *ledger.Ledger
 	now    time.Time
 
-	power  bmc.Power // of every host
-	silent error     // of every BMC
-	parts  bmc.Condition
+	power  bmcstate.Power // of every host
+	silent error          // of every BMC
+	parts  bmcstate.Condition
 	boot   string
 	app    docker.Container
 	units  []survey.Service
@@ -47,7 +52,7 @@ type world struct {
 }
 
 func newWorld(t testing.TB, hosts int) *world {
-	w := &world{t: t, file: filepath.Join(t.TempDir(), "ledger.db"), now: time.Now().AddDate(0, 0, -5), power: bmc.On, boot: "first",
+	w := &world{t: t, file: filepath.Join(t.TempDir(), "ledger.db"), now: time.Now().AddDate(0, 0, -5), power: bmcstate.On, boot: "first",
 		fleet: &fleet.Fleet{Engines: []fleet.Engine{{Name: "e", Host: "h0"}}},
 		app:   docker.Container{Engine: "e", ID: "a1", Name: "app", Image: "app", Tag: "1", ImageID: "sha256:1", State: docker.Running, Known: true}}
 	for i := range hosts {
@@ -71,7 +76,7 @@ func (w *world) must(err error) {
 func (w *world) read() *watch.State {
 	store := watch.NewStore()
 	for _, h := range w.fleet.Hosts {
-		store.Put(fleet.Reading{Source: "bmc/" + h.Name, At: w.now, Facts: &bmc.Facts{Power: w.power, Health: w.parts.Health, Faults: w.parts.Faults, Parts: new(w.parts)}, Err: w.silent})
+		store.Put(fleet.Reading{Source: "bmc/" + h.Name, At: w.now, Facts: &bmcstate.Facts{Power: w.power, Health: w.parts.Health, Faults: w.parts.Faults, Parts: new(w.parts)}, Err: w.silent})
 		facts := &survey.Facts{BootID: w.boot}
 		facts.Services.Items = w.units
 		store.Put(fleet.Reading{Source: "ssh/" + h.Name, At: w.now, Facts: facts})
@@ -84,14 +89,14 @@ func (w *world) read() *watch.State {
 }
 
 // start returns a function with which a new process looks at the world, some time later.
-func (w *world) start(role watcher.Role) func(after time.Duration) []impact.Problem {
+func (w *world) start(role watcher.Role) func(after time.Duration) []problem.Problem {
 	own := watcher.New(w.ledger, w.ledger, role)
-	var memo impact.DockerMemo
-	painter := screen.NewPainter(w.fleet, screen.Systems{{Read: func(_ *screen.Snapshot, read func(string)) { read("e") }, Problems: func(s *screen.Snapshot) []impact.Problem {
-		return append(impact.Power(s.Fleet, s.State, s.Asked, s.Quiet, s.Now), memo.Problems(s.Fleet, s.State, s.Now)...)
+	var memo containerrules.Memo
+	painter := screen.NewPainter(w.fleet, screen.Systems{{Read: func(_ *screen.Snapshot, read func(string)) { read("e") }, Problems: func(s *screen.Snapshot) []problem.Problem {
+		return append(powerrules.Problems(s.Fleet, s.State, s.Asked, s.Quiet, s.Now), memo.Problems(s.Fleet, s.State, s.Now)...)
 	}}})
 
-	return func(after time.Duration) []impact.Problem {
+	return func(after time.Duration) []problem.Problem {
 		w.now = w.now.Add(after)
 		memory, err := own.Recall(w.t.Context(), w.now)
 		w.must(err)
@@ -129,12 +134,12 @@ func (w *world) expectHistory(q timeline.Query, want ...string) {
 func TestPowerLossOutlastsTheProcessThatSawIt(t *testing.T) {
 	w := newWorld(t, 1)
 	w.expectStatus(0)
-	w.power = bmc.Off
+	w.power = bmcstate.Off
 	w.expectStatus(time.Minute, "bmc/unasked/h0")
 	w.expectStatus(48*time.Hour, "bmc/unasked/h0")
 	w.silent = errors.New("no answer")
 	w.expectStatus(time.Minute, "bmc/unasked/h0", "bmc/unreachable/h0")
-	w.silent, w.power = nil, bmc.On
+	w.silent, w.power = nil, bmcstate.On
 	w.expectStatus(time.Minute, "bmc/unasked-on/h0")
 	w.expectStatus(2 * time.Hour)
 }
@@ -143,12 +148,12 @@ func TestRunsExplainWhatChangedUnwatched(t *testing.T) {
 	w := newWorld(t, 1)
 	w.expectStatus(0)
 	at := w.now.Add(time.Hour)
-	for kind, target := range map[string]fleet.Target{"power.off": impact.HostTarget(w.fleet.Hosts[0]), "container.recreate": impact.ContainerTarget(&w.app)} {
+	for kind, target := range map[string]fleet.Target{"power.off": w.fleet.Hosts[0].Target(), "container.recreate": w.app.Target()} {
 		w.must(w.ledger.Import(t.Context(), actions.RunRecord{ID: kind, Kind: kind, Status: actions.Succeeded, Created: at, Ended: at,
 			Steps: []actions.StepRecord{{Key: "act", Target: target, Status: actions.Succeeded, Acted: true, Started: at, Ended: at}}}))
 	}
 
-	w.power, w.app.ImageID, w.app.Created = bmc.Off, "sha256:2", at
+	w.power, w.app.ImageID, w.app.Created = bmcstate.Off, "sha256:2", at
 	w.expectStatus(48 * time.Hour)
 	w.expectStatus(time.Hour)
 	w.expectHistory(timeline.Query{Kind: timeline.Change})
@@ -157,7 +162,7 @@ func TestRunsExplainWhatChangedUnwatched(t *testing.T) {
 func TestOutageLeavesOneTraceAndGapsAreSaid(t *testing.T) {
 	w := newWorld(t, 6)
 	one, two := w.start(watcher.Serve), w.start(watcher.Serve)
-	for _, w.power = range []bmc.Power{bmc.On, bmc.Off, bmc.On} {
+	for _, w.power = range []bmcstate.Power{bmcstate.On, bmcstate.Off, bmcstate.On} {
 		one(20 * time.Second)
 		two(time.Second)
 	}
@@ -247,7 +252,7 @@ func TestKilledContainerLeavesATrace(t *testing.T) {
 func TestNewBastionSeesAUnitThatAnotherSawFail(t *testing.T) {
 	w := newWorld(t, 1)
 	finding := survey.Finding{Kind: survey.KindUnit, Key: "queue/failed", Level: survey.Critical}
-	problems := impact.HostProblems([]*impact.HostReport{{Host: w.fleet.Hosts[0], Findings: []survey.Finding{finding}}}, nil)
+	problems := hostrules.Problems([]*hostrules.Report{{Host: w.fleet.Hosts[0], Findings: []survey.Finding{finding}}}, nil)
 	other := watcher.New(w.ledger, w.ledger, watcher.Serve)
 	_, err := other.Recall(t.Context(), w.now)
 	w.must(err)
@@ -278,8 +283,8 @@ func TestProxySwitchedByHandIsAChange(t *testing.T) {
 		w.now = w.now.Add(5 * time.Second)
 		_, err := own.Recall(t.Context(), w.now)
 		w.must(err)
-		service := impact.Service{Service: web, Proxies: []impact.ProxyState{{Name: "edge", View: &traffic.View{Live: live}, At: w.now}}}
-		w.must(own.Observe(t.Context(), alerts.Moment{Fleet: w.fleet, Services: []impact.Service{service}, Runs: runs, Now: w.now}))
+		service := deployed.Service{Service: web, Proxies: []deployed.ProxyState{{Name: "edge", View: &traffic.View{Live: live}, At: w.now}}}
+		w.must(own.Observe(t.Context(), alerts.Moment{Fleet: w.fleet, Services: []deployed.Service{service}, Runs: runs, Now: w.now}))
 	}
 
 	look(fleet.Blue)
@@ -337,9 +342,9 @@ func TestAConsoleSeesANewImageAfterAQuietSpell(t *testing.T) {
 
 func TestAFaultThatOnlyAnotherBastionKnows(t *testing.T) {
 	w := newWorld(t, 1)
-	expect := func(when string, gap bmc.Gap, want string, failed ...bmc.Fault) {
+	expect := func(when string, gap bmcstate.Gap, want string, failed ...bmcstate.Fault) {
 		t.Helper()
-		facts := &bmc.Facts{Parts: &bmc.Condition{Gap: gap, Unread: string(gap), Updated: w.now.Add(time.Hour)}}
+		facts := &bmcstate.Facts{Parts: &bmcstate.Condition{Gap: gap, Unread: string(gap), Updated: w.now.Add(time.Hour)}}
 		w.parts = *facts.WithFailedParts(failed).Parts
 
 		got := ""
@@ -352,13 +357,13 @@ func TestAFaultThatOnlyAnotherBastionKnows(t *testing.T) {
 			t.Errorf("%s: got %q, want %q", when, got, want)
 		}
 	}
-	dead := bmc.Fault{Label: "bay 1", Text: "bay 1: dead", Health: bmc.Critical}
-	slow := bmc.Fault{Label: "fan", Text: "fan: slow", Health: bmc.Warning}
-	gone := bmc.Fault{Label: "bay 2", Text: "bay 2: missing", Health: bmc.Warning, State: bmc.Missing, ReadAt: w.now}
+	dead := bmcstate.Fault{Label: "bay 1", Text: "bay 1: dead", Health: bmcstate.Critical}
+	slow := bmcstate.Fault{Label: "fan", Text: "fan: slow", Health: bmcstate.Warning}
+	gone := bmcstate.Fault{Label: "bay 2", Text: "bay 2: missing", Health: bmcstate.Warning, State: bmcstate.Missing, ReadAt: w.now}
 
 	expect("a drive fails", "", "critical bay 1: dead", dead)
-	expect("another has no pin", bmc.GapUnpinned, "critical bay 1: dead")
-	expect("that sees a slow fan", bmc.GapUnpinned, "critical fan: slow, bay 1: dead", slow)
+	expect("another has no pin", bmcstate.GapUnpinned, "critical bay 1: dead")
+	expect("that sees a slow fan", bmcstate.GapUnpinned, "critical fan: slow, bay 1: dead", slow)
 	expect("all is read as healthy", "", "")
 
 	expect("a drive is pulled", "", "warning bay 2: missing", gone)
@@ -412,7 +417,7 @@ func TestAnOldProbeClearsNothing(t *testing.T) {
 		store := watch.NewStore()
 		works := []*endpoint.Address{{Legs: [3]endpoint.Leg{{State: endpoint.Works}}}}
 		store.Put(fleet.Reading{Source: "endpoint/www", At: probed, Facts: &endpoint.Report{Addresses: works, Findings: findings}})
-		problems := impact.Endpoints([]endpoint.Target{{Endpoint: fleet.Endpoint{Name: "www"}}}, store.State())
+		problems := endpointrules.Problems([]endpoint.Target{{Endpoint: fleet.Endpoint{Name: "www"}}}, store.State())
 
 		_, err := own.Recall(t.Context(), w.now)
 		w.must(err)

@@ -9,6 +9,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/planning/identity"
 	"ringside/actions/planning/impact"
+	"ringside/actions/reading/vms"
 	"ringside/backends/cloud"
 	"ringside/backends/fleet"
 )
@@ -26,7 +27,7 @@ func checkCarriedHolds(ctx context.Context, env *actions.Env, p *actions.Plan) a
 	}
 
 	var found []actions.Finding
-	hosted := slices.DeleteFunc(impact.GuestsOf(env.Fleet, env.State(), outage.Hosts...), func(g impact.Guest) bool { return g.State == cloud.Stopped })
+	hosted := slices.DeleteFunc(vms.GuestsOf(env.Fleet, env.State(), outage.Hosts...), func(g vms.Guest) bool { return g.State == cloud.Stopped })
 	guests := sync.OnceValue(func() []fleet.Target { return findGuests(env, outage, hosted) })
 	for _, h := range holds {
 		block := func(subject, text string) {
@@ -84,7 +85,7 @@ func runsOn(env *actions.Env, h actions.Hold, carrier fleet.Target) bool {
 
 // findGuests returns the hosts, engines and sandboxes that an outage's instances, and the guests of
 // its hosts, are known as.
-func findGuests(env *actions.Env, outage impact.Outage, hosted []impact.Guest) (guests []fleet.Target) {
+func findGuests(env *actions.Env, outage impact.Outage, hosted []vms.Guest) (guests []fleet.Target) {
 	machines := slices.Clone(outage.Instances)
 	for _, g := range hosted {
 		machines = append(machines, g.Target(), fleet.Target{Kind: fleet.KindHost, Name: g.On})
@@ -93,7 +94,7 @@ func findGuests(env *actions.Env, outage impact.Outage, hosted []impact.Guest) (
 		return nil
 	}
 
-	f, hosts := impact.AsHosts(env.Fleet, env.State(), machines)
+	f, hosts := vms.AsHosts(env.Fleet, env.State(), machines)
 	for _, name := range hosts {
 		guests = append(guests, fleet.Target{Kind: fleet.KindHost, Name: name})
 	}

@@ -9,7 +9,6 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/planning/guards"
-	"ringside/actions/planning/impact"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh/survey"
 	"ringside/backends/watch"
@@ -38,7 +37,7 @@ func TestFindingsFromEffects(t *testing.T) {
 		"a command":     {effect: actions.Effect{Verb: actions.RunsCommand}, want: "note effects/unknown"},
 		"no database":   {team: absentTeam{}, want: "block team/unread"},
 	} {
-		c.effect.Target = impact.HostTarget(host)
+		c.effect.Target = host.Target()
 		env := &actions.Env{Fleet: &fleet.Fleet{Hosts: []fleet.Host{host}}, Team: c.team, Now: time.Now}
 		plan := &actions.Plan{Steps: []actions.Step{{Effects: []actions.Effect{c.effect}}}}
 
@@ -73,7 +72,7 @@ func TestTakingAHostDownNamesItsContainers(t *testing.T) {
 	store.Put(fleet.Reading{Source: survey.Name + "/h1", At: time.Now(), Facts: facts})
 
 	env := &actions.Env{Fleet: &fleet.Fleet{Hosts: []fleet.Host{host}}, State: store.State, Now: time.Now}
-	plan := &actions.Plan{Steps: []actions.Step{{Effects: actions.TakesDown.On(impact.HostTarget(host))}}}
+	plan := &actions.Plan{Steps: []actions.Step{{Effects: actions.TakesDown.On(host.Target())}}}
 	wantFinding(t, env, plan, actions.AtPlanning, "runs in Docker: db")
 }
 
@@ -87,7 +86,7 @@ func (l lockedLedger) Locks(context.Context) ([]actions.Lock, error) { return l.
 func (l lockedLedger) Holds(context.Context) ([]actions.Hold, error) { return nil, nil }
 
 func TestARunSeesThatItsLockWasOverridden(t *testing.T) {
-	host := impact.HostTarget(fleet.Host{Name: "h1"})
+	host := fleet.Host{Name: "h1"}.Target()
 	locks := []actions.Lock{{Run: "1", Target: host.Key()}, {Run: "2", Target: host.Key(), Title: "the later run", Since: time.Now()}}
 
 	env := &actions.Env{Fleet: &fleet.Fleet{}, Ledger: lockedLedger{locks: locks}, Now: time.Now}

@@ -76,11 +76,11 @@ func takedownsOf(env *actions.Env, run actions.OtherRun) (list []takedown) {
 
 	var candidates []fleet.Target
 	for _, h := range env.Fleet.Hosts {
-		candidates = append(candidates, impact.HostTarget(h))
+		candidates = append(candidates, h.Target())
 	}
 	for _, facts := range watch.Latest[*docker.Facts](env.State()) {
 		for _, c := range facts.Containers {
-			candidates = append(candidates, impact.ContainerTarget(c))
+			candidates = append(candidates, c.Target())
 		}
 	}
 

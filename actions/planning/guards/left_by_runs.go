@@ -7,12 +7,14 @@ import (
 	"strings"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
 	"ringside/actions/planning/peers"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/present"
+	"ringside/actions/running/leftovers"
 	"ringside/backends/docker/sharing"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh/survey"
+	"ringside/backends/swift"
 	"ringside/backends/watch"
 )
 
@@ -76,10 +78,10 @@ func confirmLeft(ctx context.Context, env *actions.Env, left []actions.Left) (st
 	if env.Read != nil && hosts != nil {
 		state = state.With(env.Read(ctx, hosts, watch.NewStore().State()))
 	}
-	world := impact.World{Fleet: env.Fleet, State: state, Services: impact.Services(env.Fleet, state), Clusters: impact.Clusters(env.Fleet, state, env.Now())}
+	world := deployed.Picture{Fleet: env.Fleet, State: state, Services: deployed.Services(env.Fleet, state), Clusters: swift.LatestOfAll(env.Fleet, state, env.Now())}
 
 	for _, l := range left {
-		if still := impact.StillLeft(world, l); !still.IsOver() {
+		if still := leftovers.StillLeft(world, l); !still.IsOver() {
 			standing = append(standing, still)
 		}
 	}
@@ -150,7 +152,7 @@ func judgeWave(env *actions.Env, p *actions.Plan, groups peers.Groups, down []ac
 			continue
 		}
 
-		text := fmt.Sprintf("users may get no answer: no other host serves them, since run %s by %s left %s", l.Run.ID, l.Run.Actor.User, impact.DescribeLeft([]actions.Left{l}))
+		text := fmt.Sprintf("users may get no answer: no other host serves them, since run %s by %s left %s", l.Run.ID, l.Run.Actor.User, leftovers.Describe([]actions.Left{l}))
 		f := actions.NewFinding("left/last", min(level, taken[last[0]]), fleet.Fold(last), text).Affecting(l.Run.ID + " " + hostOf(l.Target))
 		switch {
 		case l.Run.Alive:
@@ -172,7 +174,7 @@ func findHostOutOfService(env *actions.Env, e actions.Effect) (host string, _ ac
 	case fleet.KindHost:
 		return t.Name, actions.Block
 	case fleet.KindUnit:
-		if !survey.IsPlumbing(t.Name) || impact.IsEngineUnit(t.Name) {
+		if !survey.IsPlumbing(t.Name) || survey.IsEngineUnit(t.Name) {
 			return t.Scope, actions.Warn
 		}
 	case fleet.KindContainer:

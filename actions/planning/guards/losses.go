@@ -7,8 +7,10 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/planning/impact"
+	"ringside/actions/reading/ringpush"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
+	"ringside/backends/swift"
 )
 
 // checkLosses reports what goes down with the daemons, containers, instances and hosts that a plan
@@ -35,7 +37,7 @@ func unsettledByRun(env *actions.Env, p *actions.Plan, cluster string) bool {
 	if at < 0 {
 		return false
 	}
-	o := impact.Cluster(env.Fleet, env.Fleet.Clusters[at], env.State(), env.Now(), nil)
+	o := swift.Latest(env.Fleet, env.Fleet.Clusters[at], env.State(), env.Now(), nil)
 
 	outage := impact.OutageOf(p.EffectsBehind())
 	isNode := func(host string) bool { return len(o.NodesOf(host)) > 0 }
@@ -52,7 +54,7 @@ func unsettledByRun(env *actions.Env, p *actions.Plan, cluster string) bool {
 	if p.Origin != nil {
 		began = p.Origin.Created
 	}
-	return !slices.ContainsFunc(impact.Pushes(o), func(push impact.Push) bool { return push.Pushed.After(began) })
+	return !slices.ContainsFunc(ringpush.Pushes(o), func(push ringpush.Push) bool { return push.Pushed.After(began) })
 }
 
 // simultaneousEffects returns the sets of remaining effects that may be in place at the same time.

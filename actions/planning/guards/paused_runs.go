@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/running/leftovers"
 	"ringside/backends/fleet"
 )
 
@@ -27,7 +27,7 @@ func namePausedRuns(ctx context.Context, env *actions.Env, p *actions.Plan) acti
 	runs, _ := readLastingRuns(ctx, env, p) // the guards of locks and holds report a broken ledger
 	for _, run := range runs {
 		shared := slices.DeleteFunc(slices.Clone(run.Targets), func(t fleet.Target) bool { return !touched[t.Key()] })
-		if len(found) == mostNamed || len(shared) == 0 || !impact.IsPaused(run) {
+		if len(found) == mostNamed || len(shared) == 0 || !leftovers.IsPaused(run) {
 			continue
 		}
 		if isAdvised(p, run.Continuation()) || wasRedone(ctx, env, run, shared[0]) {
@@ -49,5 +49,5 @@ func isAdvised(p *actions.Plan, command *actions.Advice) bool {
 func wasRedone(ctx context.Context, env *actions.Env, run actions.RunRecord, t fleet.Target) bool {
 	later, _ := env.Ledger.Runs(ctx, actions.RunQuery{Target: t.Key(), Since: run.Created, Limit: 50})
 	run.Targets = []fleet.Target{t}
-	return impact.IsSuperseded(run, later)
+	return leftovers.IsSuperseded(run, later)
 }

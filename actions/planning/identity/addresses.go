@@ -11,6 +11,7 @@ import (
 
 	"ringside/actions"
 	"ringside/backends/fleet"
+	"ringside/backends/watch"
 )
 
 // address is one way to reach a target, or one of its IDs.
@@ -97,11 +98,10 @@ func hostAddresses(env *actions.Env, t fleet.Target) (out []address) {
 // engineAddresses returns an engine's address and, once the engine has reported it, its ID.
 func engineAddresses(env *actions.Env, t fleet.Target) (out []address) {
 	id := t.ID
-	if env.State != nil {
-		if e, _ := env.State().Entry("docker/" + t.Name); id == "" {
-			if f, ok := e.Facts.(interface{ Identity() string }); ok {
-				id = f.Identity()
-			}
+	if id == "" && env.State != nil {
+		// The stores use this package, so it must not import Docker's client.
+		if facts, _ := watch.Get[interface{ Identity() string }](env.State(), fleet.EngineSource(t.Name)); facts != nil {
+			id = facts.Identity()
 		}
 	}
 	if id != "" {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
 )
@@ -55,8 +56,8 @@ var includedIn = map[string][]string{
 func EnginesUnseen(env *actions.Env, guard string, engines []string) (out []actions.Finding, at time.Time) {
 	at = env.Now()
 	for _, name := range engines {
-		switch e, _ := env.State().Entry("docker/" + name); {
-		case e.Facts == nil || Stale(e, env.Now()):
+		switch _, e := docker.Latest(env.State(), name); {
+		case e.Facts == nil || e.IsStale(env.Now()):
 			out = append(out, actions.NotChecked(guard+"/unread", name, "its current containers are unknown").Advise("; see ", advice.Command("check")))
 		case e.At.Before(at):
 			at = e.At

@@ -26,7 +26,7 @@ func DescribeDaemons(host string, f *survey.Facts) (notes []actions.Finding) {
 
 	var byHand []string
 	for _, s := range f.Services.Items {
-		hasOwnFinding := IsEngineUnit(s.Name) && f.Readiness.Boot == survey.BootLeavesDown
+		hasOwnFinding := survey.IsEngineUnit(s.Name) && f.Readiness.Boot == survey.BootLeavesDown
 		if s.Runs() && s.IsStartedByHand() && !hasOwnFinding {
 			byHand = append(byHand, s.Name)
 		}

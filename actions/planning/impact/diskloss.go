@@ -3,6 +3,8 @@ package impact
 import (
 	"slices"
 
+	"ringside/actions/reading/ringpush"
+	"ringside/backends/base/human"
 	"ringside/backends/swift"
 )
 
@@ -17,19 +19,19 @@ func DiskLoss(o *swift.Overview, d *swift.DeviceView, leaving []*swift.DeviceVie
 	}
 	effect, _ := o.WhatIf(swift.Selection{Devices: gone})
 	h := harmOf(o, effect)
-	var lost figures
+	var lost ringpush.PartitionCounts
 	for _, w := range effect {
 		in := slices.ContainsFunc(d.In, func(m swift.Member) bool { return m.Ring == w.Policy.Ring.Name })
 		if in && (d.State != swift.DeviceOK || d.Data != swift.Up) {
-			lost.add(w.Policy, w.Then.AtMost.Unreadable)
+			lost.Add(w.Policy, w.Then.AtMost.Unreadable)
 		} else {
-			lost.add(w.Policy, w.Harm().Unreadable)
+			lost.Add(w.Policy, w.Harm().Unreadable)
 		}
 	}
-	add := func(key, level string, f figures, one, several, advice string) {
-		if f.total > 0 {
-			l := loss("partitions/"+key, level, d.Label(), many(f.total, "partition "+one, "partitions "+several)+": "+f.String()+advice)
-			l.extent = f.total
+	add := func(key, level string, f ringpush.PartitionCounts, one, several, advice string) {
+		if f.Total > 0 {
+			l := loss("partitions/"+key, level, d.Label(), human.Plural(f.Total, "partition "+one, "partitions "+several)+": "+f.String()+advice)
+			l.extent = f.Total
 			out = append(out, l)
 		}
 	}
@@ -41,7 +43,7 @@ func DiskLoss(o *swift.Overview, d *swift.DeviceView, leaving []*swift.DeviceVie
 		out = append(out, loss("partitions/replacing", "note", other.Label(), "is being replaced too, and counts as lost"))
 	}
 	for _, b := range o.Rings.Broken {
-		if unknownRing(o, b) {
+		if ringpush.IsUnknownRing(o, b) {
 			out = append(out, loss("partitions/unread", "block", d.Label(), b.Name+" cannot be read, so its partitions may have no other copy"))
 		}
 	}

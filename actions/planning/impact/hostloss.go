@@ -1,3 +1,5 @@
+// Package impact says what a change would cost: what goes down with hosts, daemons, containers and disks.
+// Its functions are pure: they take readings and return losses.
 package impact
 
 import (
@@ -5,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"ringside/actions/reading/vms"
 	"ringside/backends/base/human"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -62,7 +65,7 @@ func HostLoss(f *fleet.Fleet, s *watch.State, hosts []string, now time.Time) (ou
 	if f == nil {
 		return nil
 	}
-	f, hosts = withGuests(f, s, hosts)
+	f, hosts = vms.WithGuests(f, s, hosts)
 	set := make(map[string]bool, len(hosts))
 	for _, h := range hosts {
 		set[h] = true
@@ -79,8 +82,7 @@ func containersOn(f *fleet.Fleet, s *watch.State, hosts map[string]bool, now tim
 		if e.Host == "" || !hosts[e.Host] {
 			continue
 		}
-		entry, _ := s.Entry("docker/" + e.Name)
-		facts, _ := entry.Facts.(*docker.Facts)
+		facts, entry := docker.Latest(s, e.Name)
 		l := Loss{ID: "containers/unread", Level: "warn", Subject: e.Host}
 		var names, lasting, stayDown []string
 		if facts != nil {
@@ -100,15 +102,15 @@ func containersOn(f *fleet.Fleet, s *watch.State, hosts map[string]bool, now tim
 		switch {
 		case facts == nil:
 			l.Text = fmt.Sprintf("runs engine %s, which does not answer: its containers are unknown", e.Name)
-		case len(names) > 0 && Stale(entry, now):
-			l.Text = fmt.Sprintf("ran %s on engine %s when last seen; the engine does not answer now: %s", many(len(names), "container", "containers"), e.Name, some(names))
+		case len(names) > 0 && entry.IsStale(now):
+			l.Text = fmt.Sprintf("ran %s on engine %s when last seen; the engine does not answer now: %s", human.Plural(len(names), "container", "containers"), e.Name, human.Some(names))
 		case len(names) > 0:
 			l.affects, l.transient = lasting, lasting == nil
-			l.ID, l.Text = "containers/running", fmt.Sprintf("runs %s on engine %s: %s", many(len(names), "container", "containers"), e.Name, some(names))
+			l.ID, l.Text = "containers/running", fmt.Sprintf("runs %s on engine %s: %s", human.Plural(len(names), "container", "containers"), e.Name, human.Some(names))
 			if slices.Sort(stayDown); stayDown != nil {
-				l.Text += "; no restart policy restarts " + some(stayDown)
+				l.Text += "; no restart policy restarts " + human.Some(stayDown)
 			}
-		case Stale(entry, now):
+		case entry.IsStale(now):
 			l.Text = fmt.Sprintf("runs engine %s, which does not answer; it had no running containers when last seen", e.Name)
 		default:
 			continue
@@ -123,13 +125,3 @@ func containersOn(f *fleet.Fleet, s *watch.State, hosts map[string]bool, now tim
 func meantToEnd(c *docker.Container) bool {
 	return c.IsScratch() || c.Labels["com.docker.compose.oneoff"] == "True" || (c.Fleeting && len(c.Ports) == 0)
 }
-
-func many(n int, one, more string) string {
-	if n == 1 {
-		return "1 " + one
-	}
-	return fmt.Sprintf("%d %s", n, more)
-}
-
-// some lists the first three names and counts the rest.
-func some(names []string) string { return human.Few(names, 3) }

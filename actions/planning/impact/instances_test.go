@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"ringside/actions/reading/vms"
 	"ringside/backends/cloud"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
@@ -24,7 +25,7 @@ func TestInstancesAsHosts(t *testing.T) {
 		{ID: "2", Name: "builder", State: cloud.Running, Addresses: []string{"10.0.0.2"}},
 		{ID: "3", Name: "web", State: cloud.Running},
 		{ID: "4", Name: "off", State: cloud.Stopped}}}}})
-	g, hosts := AsHosts(f, store.State(), []fleet.Target{{Kind: fleet.KindHost, Name: "hv"}})
+	g, hosts := vms.AsHosts(f, store.State(), []fleet.Target{{Kind: fleet.KindHost, Name: "hv"}})
 	if fmt.Sprint(hosts) != "[kvm/db kvm/builder node]" || g.Engines[0].Host != "kvm/builder" || f.Engines[0].Host != "" || len(f.Hosts) != 4 {
 		t.Errorf("hosts %v, engines %+v, original %+v", hosts, g.Engines, f)
 	}

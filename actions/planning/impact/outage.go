@@ -3,12 +3,14 @@ package impact
 import (
 	"cmp"
 	"slices"
-	"strings"
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/reading/deployed"
+	"ringside/actions/reading/vms"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
+	"ringside/backends/ssh/survey"
 	"ringside/backends/watch"
 )
 
@@ -33,18 +35,12 @@ func OutageOf(effects []actions.Effect) (o Outage) {
 			o.Containers = append(o.Containers, t)
 		case fleet.KindUnit:
 			o.DaemonHosts = append(o.DaemonHosts, t.Scope)
-			if IsEngineUnit(t.Name) {
+			if survey.IsEngineUnit(t.Name) {
 				o.EngineHosts = append(o.EngineHosts, t.Scope)
 			}
 		}
 	}
 	return o
-}
-
-// IsEngineUnit reports whether a unit is the Docker daemon.
-func IsEngineUnit(name string) bool {
-	name = strings.TrimSuffix(name, ".service")
-	return name == "docker" || name == "dockerd"
 }
 
 func setOf(lists ...[]string) map[string]bool {
@@ -57,7 +53,7 @@ func setOf(lists ...[]string) map[string]bool {
 
 // MachineLoss returns what goes down with the outage's hosts and instances, and what is spared.
 func (o Outage) MachineLoss(f *fleet.Fleet, s *watch.State, now time.Time) ([]Loss, []Spared) {
-	f, guests := AsHosts(f, s, o.Instances)
+	f, guests := vms.AsHosts(f, s, o.Instances)
 	hosts := slices.Concat(o.Hosts, guests)
 	if len(hosts) == 0 {
 		return nil, nil
@@ -100,14 +96,14 @@ func (o Outage) ServiceLoss(f *fleet.Fleet, s *watch.State, effect string) []Los
 	}
 
 	for _, e := range f.Engines {
-		entry, _ := s.Entry("docker/" + e.Name)
-		if facts, read := entry.Facts.(*docker.Facts); read && down[e.Host] {
+		facts, _ := docker.Latest(s, e.Name)
+		if facts != nil && down[e.Host] {
 			for _, c := range facts.Containers {
 				containers[c.ID] = true
 			}
 		}
 	}
-	return LiveLoss(Services(f, s), containers, effect)
+	return LiveLoss(deployed.Services(f, s), containers, effect)
 }
 
 // Harms returns the losses that users would notice.
@@ -123,8 +119,8 @@ func (o Outage) Harms(f *fleet.Fleet, s *watch.State, now time.Time) []Loss {
 
 // allHosts returns the hosts that are down, with instances and the guests of hypervisors; see AsHosts.
 func (o Outage) allHosts(f *fleet.Fleet, s *watch.State) (*fleet.Fleet, []string) {
-	f, guests := AsHosts(f, s, o.Instances)
-	return withGuests(f, s, slices.Concat(o.Hosts, guests))
+	f, guests := vms.AsHosts(f, s, o.Instances)
+	return vms.WithGuests(f, s, slices.Concat(o.Hosts, guests))
 }
 
 // HarmsUsers reports whether a service goes down, or Swift may lose more than a spare replica.

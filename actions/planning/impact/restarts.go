@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"ringside/backends/base/human"
 	"ringside/backends/base/lazyregexp"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
@@ -115,7 +116,7 @@ func (r restarted) empties(pool []string) bool {
 }
 
 func (r restarted) warn(id, subject, harm string) Loss {
-	l := loss(id, "warn", subject, fmt.Sprintf("%s while %s restarts on %s at once", harm, some(r.units), fleet.Fold(r.hosts)))
+	l := loss(id, "warn", subject, fmt.Sprintf("%s while %s restarts on %s at once", harm, human.Some(r.units), fleet.Fold(r.hosts)))
 	if r.unlisted || len(r.units) > 1 {
 		l.Text += "; add --parallel 1, or use units restart, which waits for each host"
 		l.Options = []advice.Option{advice.Flag("parallel").To("1")}

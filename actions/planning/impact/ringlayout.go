@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"ringside/actions/reading/ringpush"
 	"ringside/backends/base/human"
 	"ringside/backends/swift"
 	"ringside/backends/swift/ring"
@@ -95,7 +96,7 @@ const fillNoise = 0.002
 
 // FindOverfilled returns the disks that gain data and end up full, fullest first.
 func FindOverfilled(f swift.Forecast) []swift.Fill {
-	return slices.DeleteFunc(slices.Clone(f.Fills), func(d swift.Fill) bool { return d.After < FullLimit || d.After <= d.Before+fillNoise })
+	return slices.DeleteFunc(slices.Clone(f.Fills), func(d swift.Fill) bool { return d.After < ringpush.FullLimit || d.After <= d.Before+fillNoise })
 }
 
 // DescribeOverfilled needs at least one disk.
@@ -105,7 +106,7 @@ func DescribeOverfilled(disks []swift.Fill) string {
 		text += ", depending on which policy holds the data"
 	}
 	if len(disks) > 1 {
-		text += fmt.Sprintf(", and %s over %.0f%%", human.Count(len(disks)-1, "more disk"), 100*FullLimit)
+		text += fmt.Sprintf(", and %s over %.0f%%", human.Count(len(disks)-1, "more disk"), 100*ringpush.FullLimit)
 	}
 	return text
 }

@@ -8,8 +8,10 @@ import (
 	"strings"
 	"time"
 
+	"ringside/actions/reading/vms"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
+	"ringside/backends/swift"
 	"ringside/backends/watch"
 )
 
@@ -31,27 +33,26 @@ func HostSpared(f *fleet.Fleet, s *watch.State, hosts []string, losses []Loss, n
 	if f == nil {
 		return nil
 	}
-	f, hosts = withGuests(f, s, hosts)
+	f, hosts = vms.WithGuests(f, s, hosts)
 	add := func(system string, configured int, text string, at time.Time) {
 		if configured > 0 && !slices.ContainsFunc(losses, func(l Loss) bool { return strings.HasPrefix(l.ID, system+"/") }) {
 			out = append(out, Spared{system + "/none", text, at})
 		}
 	}
-	oldest := func(at time.Time, source string) time.Time {
-		e, _ := s.Entry(source)
-		return earlier(at, e.At)
-	}
+
 	text, at := "no engine is configured to run there", now
 	for _, e := range f.Engines {
 		if slices.Contains(hosts, e.Host) {
-			text, at = "no container runs there", oldest(at, "docker/"+e.Name)
+			_, entry := docker.Latest(s, e.Name)
+			text = "no container runs there"
+			at = watch.Earlier(at, entry.At)
 		}
 	}
 	add("containers", len(f.Engines), text, at)
 	add("services", len(f.Services), "no service is configured to run there", now)
 	at = now
 	for _, c := range f.Clusters {
-		at = earlier(at, Cluster(f, c, s, now, nil).RingsAt)
+		at = watch.Earlier(at, swift.Latest(f, c, s, now, nil).RingsAt)
 	}
 	add("partitions", len(f.Clusters), "no Swift ring has a disk there", at)
 	return out
@@ -67,12 +68,11 @@ func unjoinedEngines(f *fleet.Fleet, s *watch.State, hosts map[string]bool, _ ti
 		if u, err := url.Parse(e.Address); err == nil && u.Hostname() != "" && u.Hostname() != "localhost" && !net.ParseIP(u.Hostname()).IsLoopback() { // a tunnel may lead anywhere
 			names = append(names, u.Hostname())
 		}
-		entry, _ := s.Entry("docker/" + e.Name)
-		facts, read := entry.Facts.(*docker.Facts)
-		if read && facts.Hostname != "" {
+		facts, _ := docker.Latest(s, e.Name)
+		if facts != nil && facts.Hostname != "" {
 			names = append(names, facts.Hostname)
 		}
-		placed := read
+		placed := facts != nil
 		for _, h := range f.Hosts {
 			if !slices.ContainsFunc(names, func(name string) bool { return answersTo(h, name) }) {
 				continue

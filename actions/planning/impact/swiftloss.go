@@ -8,8 +8,9 @@ import (
 	"strings"
 	"time"
 
+	"ringside/actions/reading/ringpush"
 	"ringside/backends/base/human"
-	"ringside/backends/bmc"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
 	"ringside/backends/swift"
@@ -21,14 +22,14 @@ import (
 // plan; losing primary quorum is a warning.
 func partitionsOn(f *fleet.Fleet, s *watch.State, hosts map[string]bool, now time.Time) (out []Loss) {
 	for _, c := range f.Clusters {
-		o := Cluster(f, c, s, now, nil)
+		o := swift.Latest(f, c, s, now, nil)
 		if o.Rings == nil {
 			out = append(out, loss("partitions/unread", "warn", c.Name, fmt.Sprintf("impact unknown: cannot read its rings to see if %s in it", are(slices.Sorted(maps.Keys(hosts))))))
 			continue
 		}
 		var nodes []string
 		if o.Unmatched != nil {
-			out = append(out, loss("partitions/unmatched", "warn", c.Name, Unmatched(o.Unmatched)))
+			out = append(out, loss("partitions/unmatched", "warn", c.Name, ringpush.DescribeUnmatched(o.Unmatched)))
 		}
 		if o.RingsErr != nil {
 			out = append(out, loss("partitions/unread", "warn", c.Name, "cannot reload its rings: the impact is based on the last good rings"))
@@ -43,14 +44,14 @@ func partitionsOn(f *fleet.Fleet, s *watch.State, hosts map[string]bool, now tim
 			continue
 		}
 		for _, b := range o.Rings.Broken {
-			if unknownRing(o, b) {
+			if ringpush.IsUnknownRing(o, b) {
 				out = append(out, loss("partitions/unread", "warn", c.Name, b.Name+" cannot be read: the impact on its partitions is unknown"))
 			}
 		}
 		for _, n := range o.Quarantine.Rising {
 			if !slices.Contains(nodes, n.Host) && o.Unhealed(n) {
 				gone := int(n.Facts.Quarantined.Value.New())
-				out = append(out, loss("partitions/quarantined", "warn", c.Name, fmt.Sprintf("%s quarantined on %s, and not every node has replicated since: the last good copies may be here", many(gone, "copy was", "copies were"), n.Label())))
+				out = append(out, loss("partitions/quarantined", "warn", c.Name, fmt.Sprintf("%s quarantined on %s, and not every node has replicated since: the last good copies may be here", human.Plural(gone, "copy was", "copies were"), n.Label())))
 			}
 		}
 		effect, _ := o.WhatIf(swift.Selection{Nodes: nodes})
@@ -58,7 +59,7 @@ func partitionsOn(f *fleet.Fleet, s *watch.State, hosts map[string]bool, now tim
 		left := undrained(o, nodes)
 		out = append(out, slices.DeleteFunc(clusterLoss(o, effect, nodes), func(l Loss) bool { return (silent != nil || left != nil) && l.ID == "partitions/safe" })...)
 		if left != nil {
-			out = append(out, loss("partitions/undrained", "warn", c.Name, fmt.Sprintf("%s not finished draining, and may hold the last copies: %s", many(len(left), "disk has", "disks have"), some(diskNames(left)))).affecting(diskNames(left)).advise("; see ", advice.Command("swift settled", c.Name)))
+			out = append(out, loss("partitions/undrained", "warn", c.Name, fmt.Sprintf("%s not finished draining, and may hold the last copies: %s", human.Plural(len(left), "disk has", "disks have"), human.Some(ringpush.NameDisks(left)))).affecting(ringpush.NameDisks(left)).advise("; see ", advice.Command("swift settled", c.Name)))
 		}
 		if silent != nil {
 			out = append(out, loss("partitions/unknown", "warn", c.Name, fmt.Sprintf("%s not answering and already counted as down, but may still serve users", are(silent))).affecting(silent).advise("; see ", advice.Command("swift nodes", c.Name)))
@@ -89,9 +90,9 @@ func describeAssumptions(o *swift.Overview) (out []Loss) {
 	}
 
 	if assumed != nil {
-		out = append(out, loss(id, level, o.Cluster.Name, "no swift.conf describes "+some(assumed)+": assumed to be replicated, but an erasure code fails sooner; set the cluster's swift_conf"))
+		out = append(out, loss(id, level, o.Cluster.Name, "no swift.conf describes "+human.Some(assumed)+": assumed to be replicated, but an erasure code fails sooner; set the cluster's swift_conf"))
 	}
-	for _, text := range DescribeDamage(o) {
+	for _, text := range ringpush.DescribeDamage(o) {
 		out = append(out, loss("partitions/damaged", "note", o.Cluster.Name, text))
 	}
 	return out
@@ -101,8 +102,8 @@ func describeAssumptions(o *swift.Overview) (out []Loss) {
 // only be out of this machine's reach.
 func unheard(o *swift.Overview, s *watch.State, hosts []string, now time.Time) (out []string) {
 	for _, h := range hosts {
-		e, _ := s.Entry("bmc/" + h)
-		if f, ok := e.Facts.(*bmc.Facts); ok && f.Power == bmc.Off && !Stale(e, now) {
+		f, e := bmcstate.Latest(s, h)
+		if f != nil && f.Power == bmcstate.Off && !e.IsStale(now) {
 			continue
 		}
 		if slices.ContainsFunc(o.NodesOf(h), func(n *swift.NodeView) bool { return n.Err != nil || n.State == swift.Unknown }) {
@@ -116,13 +117,13 @@ func unheard(o *swift.Overview, s *watch.State, hosts []string, now time.Time) (
 // undrained returns the hosts' disks that still hold data which the rings assign elsewhere. The
 // what-if analysis goes by the primaries, so it does not count those copies.
 func undrained(o *swift.Overview, hosts []string) (out []*swift.DeviceView) {
-	pushes := Pushes(o)
+	pushes := ringpush.Pushes(o)
 	for _, d := range o.Devices {
 		if !slices.Contains(hosts, d.Node.Host) {
 			continue
 		}
 
-		isSource := func(p Push) bool {
+		isSource := func(p ringpush.Push) bool {
 			drained := slices.ContainsFunc(d.In, func(m swift.Member) bool { return m.Parts == 0 && m.Ring == p.Policy.Ring.Name })
 			if p.Backlogs[d.ID()].Misplaced > 0 {
 				return drained || p.Policy.Figures.AtMost.Unreadable > 0
@@ -142,8 +143,8 @@ func (l Loss) HarmsPartitions() bool {
 }
 
 // moving returns the rings whose replicas may not have arrived, without its being known which.
-func moving(o *swift.Overview) (out []Push) {
-	return slices.DeleteFunc(Pushes(o), func(p Push) bool { return !p.Unlocated && !p.Unprovable })
+func moving(o *swift.Overview) (out []ringpush.Push) {
+	return slices.DeleteFunc(ringpush.Pushes(o), func(p ringpush.Push) bool { return !p.Unlocated && !p.Unprovable })
 }
 
 // unsettled reports rings that have not finished replicating since their last push. The
@@ -151,7 +152,7 @@ func moving(o *swift.Overview) (out []Push) {
 // yet.
 func unsettled(o *swift.Overview) (out []Loss) {
 	var rings, unknown []string
-	for _, p := range Pushes(o) {
+	for _, p := range ringpush.Pushes(o) {
 		switch title := p.Policy.Ring.Title(); {
 		case p.Waiting > 0:
 			rings = append(rings, human.Count(p.Waiting, "partition")+" of "+title)
@@ -186,7 +187,7 @@ func dateCopies(o *swift.Overview, level string) []Loss {
 	for _, v := range o.Policies {
 		s := o.Settling(v)
 		if s.CutShort {
-			text := "other copies: " + DataEvidence(o) + "; " + cmp.Or(s.Unread, "run the command again to continue the check")
+			text := "other copies: " + ringpush.DataEvidence(o) + "; " + cmp.Or(s.Unread, "run the command again to continue the check")
 			return []Loss{loss("partitions/unchecked", level, o.Cluster.Name, text)}
 		}
 		seen = seen || s.Seen
@@ -195,11 +196,11 @@ func dateCopies(o *swift.Overview, level string) []Loss {
 	if !seen {
 		return nil
 	}
-	return []Loss{loss("partitions/sampled", "note", o.Cluster.Name, "other copies: "+DataEvidence(o))}
+	return []Loss{loss("partitions/sampled", "note", o.Cluster.Name, "other copies: "+ringpush.DataEvidence(o))}
 }
 
 // harm holds the partitions that a selection may damage, by level of damage.
-type harm struct{ lost, doubtful, unarrived, weak, degraded figures }
+type harm struct{ lost, doubtful, unarrived, weak, degraded ringpush.PartitionCounts }
 
 // harmOf sums up the effect. A rebalance moves one replica of a partition, so until a ring
 // has settled, a partition with none to spare may be lost.
@@ -207,12 +208,12 @@ func harmOf(o *swift.Overview, effect []swift.WhatIf) (sum harm) {
 	pushes := moving(o)
 	for _, w := range effect {
 		h := w.Harm()
-		sum.lost.add(w.Policy, h.Unreadable)
-		sum.doubtful.add(w.Policy, h.Doubtful)
-		sum.weak.add(w.Policy, h.BelowQuorum)
-		sum.degraded.add(w.Policy, h.Degraded)
-		if slices.ContainsFunc(pushes, func(p Push) bool { return p.Policy == w.Policy }) {
-			sum.unarrived.add(w.Policy, h.Marginal)
+		sum.lost.Add(w.Policy, h.Unreadable)
+		sum.doubtful.Add(w.Policy, h.Doubtful)
+		sum.weak.Add(w.Policy, h.BelowQuorum)
+		sum.degraded.Add(w.Policy, h.Degraded)
+		if slices.ContainsFunc(pushes, func(p ringpush.Push) bool { return p.Policy == w.Policy }) {
+			sum.unarrived.Add(w.Policy, h.Marginal)
 		}
 	}
 	return sum
@@ -225,11 +226,11 @@ func clusterLoss(o *swift.Overview, effect []swift.WhatIf, nodes []string) (out 
 	h := harmOf(o, effect)
 	unknown := ""
 	if n := o.NodeCount().Unknown; n > 0 {
-		unknown = fmt.Sprintf("; worst case: %s as down", many(n, "unknown node counted", "unknown nodes counted"))
+		unknown = fmt.Sprintf("; worst case: %s as down", human.Plural(n, "unknown node counted", "unknown nodes counted"))
 	}
-	empty := slices.DeleteFunc(lacking(o), func(d *swift.DeviceView) bool { return slices.Contains(nodes, d.Node.Host) })
+	empty := slices.DeleteFunc(ringpush.ListBackfilling(o), func(d *swift.DeviceView) bool { return slices.Contains(nodes, d.Node.Host) })
 	if len(empty) > 0 {
-		unknown += fmt.Sprintf("; %s still backfilling and %s as down: %s", many(len(empty), "disk is", "disks are"), map[bool]string{true: "counts", false: "count"}[len(empty) == 1], some(diskNames(empty)))
+		unknown += fmt.Sprintf("; %s still backfilling and %s as down: %s", human.Plural(len(empty), "disk is", "disks are"), map[bool]string{true: "counts", false: "count"}[len(empty) == 1], human.Some(ringpush.NameDisks(empty)))
 	}
 	if slices.ContainsFunc(o.Devices, func(d *swift.DeviceView) bool { return d.Awaited > 0 }) {
 		unknown += "; replicas that have not arrived count as down"
@@ -241,10 +242,10 @@ func clusterLoss(o *swift.Overview, effect []swift.WhatIf, nodes []string) (out 
 		totals["quorum"] += w.Then.AtMost.BelowQuorum
 	}
 
-	add := func(key, level, one, several string, f figures, then string) {
-		if f.total > 0 {
-			l := loss("partitions/"+key, level, o.Cluster.Name, many(f.total, "partition "+one, "partitions "+several)+": "+f.String()+then+unknown)
-			l.extent = f.total
+	add := func(key, level, one, several string, f ringpush.PartitionCounts, then string) {
+		if f.Total > 0 {
+			l := loss("partitions/"+key, level, o.Cluster.Name, human.Plural(f.Total, "partition "+one, "partitions "+several)+": "+f.String()+then+unknown)
+			l.extent = f.Total
 			l.total = totals[key]
 			out = append(out, l)
 		}
@@ -252,10 +253,10 @@ func clusterLoss(o *swift.Overview, effect []swift.WhatIf, nodes []string) (out 
 	add("unreadable", "block", "becomes unreadable", "become unreadable", h.lost, "")
 	add("doubtful", "warn", "may become unreadable", "may become unreadable", h.doubtful, ": some disks hold much less data than others, and no replication pass has been seen on them")
 	add("unarrived", "warn", "may become unreadable", "may become unreadable", h.unarrived, notArrived)
-	add("quorum", "warn", "falls below primary quorum", "fall below primary quorum", h.weak, "; "+h.weak.writes())
+	add("quorum", "warn", "falls below primary quorum", "fall below primary quorum", h.weak, "; "+h.weak.DescribeWrites())
 	add("degraded", "note", "loses a replica", "lose a replica", h.degraded, "")
 	if len(out) == 0 {
-		out = append(out, loss("partitions/safe", "note", o.Cluster.Name, many(len(nodes), "host is a storage node", "hosts are storage nodes")+", but no partition loses a replica"))
+		out = append(out, loss("partitions/safe", "note", o.Cluster.Name, human.Plural(len(nodes), "host is a storage node", "hosts are storage nodes")+", but no partition loses a replica"))
 	}
 	return out
 }
@@ -265,4 +266,28 @@ func are(names []string) string {
 		return names[0] + " is"
 	}
 	return fleet.Fold(names) + " are"
+}
+
+// DepartedLoss guards the disks that have left a ring, until their data is seen elsewhere. It takes
+// the names of hosts or disks.
+func DepartedLoss(o *swift.Overview, names []string) []Loss {
+	var disks []string
+	level, text := "warn", "Ringside has not confirmed that the data of former Swift disks was copied to other disks: "
+	for _, v := range o.Policies {
+		for _, d := range o.FormerDisks(v) {
+			if !o.NamesDisk(names, d.ID) {
+				continue
+			}
+			disks = append(disks, o.LabelDisk(d.ID))
+			if d.Stranded > 0 {
+				level, text = "block", "the last copies of some objects may be on former Swift disks: "
+			}
+		}
+	}
+
+	if disks == nil {
+		return nil
+	}
+	disks = slices.Compact(slices.Sorted(slices.Values(disks)))
+	return []Loss{loss("partitions/undrained", level, o.Cluster.Name, text+human.Some(disks)).affecting(disks).advise("; see ", advice.Command("swift settled", o.Cluster.Name))}
 }

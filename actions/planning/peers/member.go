@@ -7,7 +7,7 @@ import (
 
 	"ringside/backends/answers"
 	"ringside/backends/base/lazyregexp"
-	"ringside/backends/bmc"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh"
 	"ringside/backends/ssh/survey"
@@ -48,19 +48,16 @@ const silent = "no answer over SSH"
 
 func newMember(h fleet.Host, state *watch.State) *member {
 	m := &member{Host: h}
-	entry, _ := state.Entry(survey.Name + "/" + h.Name)
-	m.facts, _ = entry.Facts.(*survey.Facts)
-	asked, _ := state.Entry(SitesSource(h.Name))
-	m.sites, _ = asked.Facts.(Sites)
-	logged, _ := state.Entry(RequestsSource(h.Name))
-	m.latest, _ = logged.Facts.(answers.LatestRequests)
+	facts, entry := survey.Latest(state, h.Name)
+	m.facts = facts
+	m.sites, _ = watch.Get[Sites](state, SitesSource(h.Name))
+	m.latest, _ = watch.Get[answers.LatestRequests](state, RequestsSource(h.Name))
 
-	controller, _ := state.Entry("bmc/" + h.Name)
-	power, _ := controller.Facts.(*bmc.Facts)
+	power, _ := bmcstate.Latest(state, h.Name)
 	onlyRefusesLogin := slices.Contains([]fleet.Trouble{ssh.Denied, ssh.UnknownKey, ssh.ChangedKey}, fleet.TroubleOf(entry.Err))
 
 	switch answered := m.facts != nil && entry.Err == nil; {
-	case !answered && power != nil && power.Power == bmc.Off:
+	case !answered && power != nil && power.Power == bmcstate.Off:
 		m.absent = "off"
 	case entry.Err != nil && !onlyRefusesLogin:
 		m.absent = silent

@@ -119,8 +119,7 @@ func NewView(f *fleet.Fleet, state *watch.State) *View {
 }
 
 func (v *View) frontOn(host string) *answers.Front {
-	entry, _ := v.state.Entry(FrontSource(host))
-	front, _ := entry.Facts.(*answers.Front)
+	front, _ := watch.Get[*answers.Front](v.state, FrontSource(host))
 	return cmp.Or(front, &answers.Front{})
 }
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	plans "ringside/actions/installs"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/ringpush"
 	"ringside/actions/store/accounts"
 	probes "ringside/actions/swift"
 	"ringside/backends/fleet"
@@ -59,13 +59,13 @@ func (s *Set) probeCluster(ctx context.Context, name string) []plans.Probe {
 		outcome("the auditors run", c.CheckAuditors(ctx))}
 	store := watch.NewStore()
 	s.reader.ReadClusters(ctx, []*swift.Cluster{c}, store)
-	pushes := impact.Pushes(impact.Cluster(s.fleet, c.Spec(), store.State(), time.Now(), nil))
+	pushes := ringpush.Pushes(swift.Latest(s.fleet, c.Spec(), store.State(), time.Now(), nil))
 	if pushes == nil {
 		return append(out, plans.Probe{Name: "the rings have settled", Failed: "cannot read the ring files"})
 	}
 	for _, r := range pushes {
 		p := plans.Probe{Name: "the ring " + r.Policy.Ring.Name + " has settled"}
-		if r.Safe != impact.Yes {
+		if r.Safe != ringpush.Yes {
 			p.Failed = strings.Join(r.Because, "; ")
 		}
 		out = append(out, p)

@@ -7,6 +7,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/planning/impact"
+	"ringside/actions/reading/vms"
 	"ringside/backends/base/safe"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -43,7 +44,7 @@ func (r Reader) ReadAround(ctx context.Context, f *fleet.Fleet, targets []fleet.
 		r.readHosts(ctx, known, store, func(host string) bool { return isTarget[host] })
 	}
 
-	f, hosts := impact.AsHosts(f.WithEnginesPlaced(), known.With(store.State()), targets)
+	f, hosts := vms.AsHosts(f.WithEnginesPlaced(), known.With(store.State()), targets)
 	for _, name := range append(hosts, impact.OutageOf(actions.TakesDown.On(targets...)).EngineHosts...) {
 		targets = append(slices.Clip(targets), fleet.Target{Kind: fleet.KindHost, Name: name})
 	}
@@ -126,7 +127,7 @@ func (r Reader) readServicesAround(ctx context.Context, f *fleet.Fleet, targets 
 }
 
 func hasUnmatchedNodes(f *fleet.Fleet, state *watch.State) bool {
-	return slices.ContainsFunc(f.Clusters, func(c fleet.Cluster) bool { return impact.Cluster(f, c, state, time.Now(), nil).Unmatched != nil })
+	return slices.ContainsFunc(f.Clusters, func(c fleet.Cluster) bool { return swift.Latest(f, c, state, time.Now(), nil).Unmatched != nil })
 }
 
 func servicesOn(f *fleet.Fleet, engines []string) (services []fleet.Service) {

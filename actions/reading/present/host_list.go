@@ -8,7 +8,8 @@ import (
 	"sync/atomic"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/monitoring/rules/hostrules"
+	"ringside/actions/problem"
 	"ringside/backends/fleet"
 	"ringside/backends/inventory"
 )
@@ -81,13 +82,13 @@ func needsListedLogins(f *fleet.Fleet) bool {
 }
 
 // Refresh reads the inventory again if that is due, and returns its problems.
-func (hosts *HostList) Refresh(ctx context.Context) []impact.Problem {
+func (hosts *HostList) Refresh(ctx context.Context) []problem.Problem {
 	l := hosts.InUse
 	if hosts.Wait < WaitIfOld { // otherwise this command has just refreshed it
 		l = hosts.Inventory.Get(ctx, hosts.Inventory.Every, false)
 	}
 	hosts.noteNewerHosts(l)
-	return impact.Inventory(l, hosts.Changes())
+	return hostrules.InventoryProblems(l, hosts.Changes())
 }
 
 func (hosts *HostList) noteNewerHosts(l *inventory.List) {
@@ -135,7 +136,7 @@ func (hosts *HostList) refreshForPlan(ctx context.Context, env *actions.Env, p *
 
 	switch changes := hosts.Changes(); {
 	case l.Warning != "":
-		return actions.Found(actions.NotChecked("listing/unread", "", "whether these are still the right hosts: "+l.Warning+" ("+impact.ListInUse(l)+")"))
+		return actions.Found(actions.NotChecked("listing/unread", "", "whether these are still the right hosts: "+l.Warning+" ("+hostrules.ListInUse(l)+")"))
 	case changes != "" && x.Takes == fleet.KindChange:
 		return actions.Found(actions.NewFinding("listing/changed", actions.Warn, "", "hosts may be missed, because the inventory has changed ("+changes+")"))
 	}

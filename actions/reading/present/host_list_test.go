@@ -4,7 +4,6 @@ import (
 	"testing"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
 	"ringside/backends/fleet"
 	"ringside/backends/inventory"
 )
@@ -14,7 +13,7 @@ func TestOutdatedHostsAreBlocked(t *testing.T) {
 	a := &HostList{InUse: &inventory.List{Hosts: []fleet.Host{{Name: "h1"}, {Name: "h2"}, {Name: "h3"}, {Name: "h4"}}}}
 	p := &actions.Plan{}
 	for _, h := range a.InUse.Hosts[:3] {
-		p.Targets = append(p.Targets, impact.HostTarget(h))
+		p.Targets = append(p.Targets, h.Target())
 	}
 	if got := a.blockOutdated(t.Context(), nil, p).Findings; len(got) > 0 {
 		t.Errorf("nothing has changed: %+v", got)

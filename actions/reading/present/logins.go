@@ -26,7 +26,7 @@ func ReadWithNewLogins[S Shell](ctx context.Context, shellOf func(host string) (
 			continue
 		}
 
-		r := fleet.Reading{Source: survey.Name + "/" + host, At: time.Now()}
+		r := fleet.Reading{Source: survey.SourceOf(host), At: time.Now()}
 		if e, _ := earlier.Entry(r.Source); e.Facts != nil {
 			store.Put(fleet.Reading{Source: r.Source, At: e.At, Facts: e.Facts})
 		}

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/vms"
 	"ringside/backends/base/safe"
 	"ringside/backends/cloud"
 	"ringside/backends/docker"
@@ -112,7 +112,7 @@ func (r Reader) readClouds(ctx context.Context, f *fleet.Fleet, targets []fleet.
 		switch source := r.Clouds.Sources()[i]; {
 		case known.Heard(source.Name()):
 		case c.Kind == cloud.OpenStack && len(hosts) > 0:
-			source.ReadGuests(ctx, impact.MatchNodes(f, func(host string) bool { return hosts[host] }), store.Put)
+			source.ReadGuests(ctx, vms.MatchNodes(f, func(host string) bool { return hosts[host] }), store.Put)
 		case clouds[c.Spec.Name], hosts[c.Spec.Host]:
 			source.OwnProject().Read(ctx, store.Put)
 		}

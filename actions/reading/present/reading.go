@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh/survey"
@@ -25,20 +25,22 @@ const (
 
 // Reading is what a state knows of one source. If that is Unread, Facts are its last known ones, or nil.
 type Reading[T any] struct {
-	impact.Reading[*T]
+	deployed.Reading[*T]
 	Status Status
 }
 
 // Engine returns the reading of a Docker engine.
 func Engine(f *fleet.Fleet, state *watch.State, name string) Reading[docker.Facts] {
-	return lookUp[docker.Facts](state, "docker/"+name, func() bool {
+	facts, entry := docker.Latest(state, name)
+	return classify(facts, entry, func() bool {
 		return f != nil && slices.ContainsFunc(f.Engines, func(e fleet.Engine) bool { return e.Name == name })
 	})
 }
 
 // Host returns the reading of a host's operating system, which is Absent without an SSH address.
 func Host(f *fleet.Fleet, state *watch.State, name string) Reading[survey.Facts] {
-	return lookUp[survey.Facts](state, survey.Name+"/"+name, func() bool {
+	facts, entry := survey.Latest(state, name)
+	return classify(facts, entry, func() bool {
 		if f == nil {
 			return false
 		}
@@ -47,36 +49,26 @@ func Host(f *fleet.Fleet, state *watch.State, name string) Reading[survey.Facts]
 	})
 }
 
-func lookUp[T any](state *watch.State, source string, isConfigured func() bool) Reading[T] {
-	entry, asked := state.Entry(source)
-	facts, _ := entry.Facts.(*T)
-	reading := Reading[T]{Reading: impact.Reading[*T]{Facts: facts, Err: entry.Err, At: entry.At}}
+func classify[T any](facts *T, entry watch.Entry, isConfigured func() bool) Reading[T] {
+	reading := Reading[T]{Reading: deployed.Reading[*T]{Facts: facts, Err: entry.Err, At: entry.At}}
 
 	switch {
 	case facts != nil && entry.Err == nil:
 		reading.Status = Read
-	case !asked && !isConfigured():
+	case !entry.Heard && !isConfigured():
 		reading.Status = Absent
 	}
 	return reading
 }
 
-// Picture is one reading of hosts, and of the clusters and services that they are part of.
-type Picture struct {
-	Fleet    *fleet.Fleet
-	State    *watch.State
-	Clusters []*swift.Overview
-	Services []impact.Service
-}
-
 // PictureOf reads nothing: it goes by state alone.
-func PictureOf(env *actions.Env, state *watch.State) Picture {
+func PictureOf(env *actions.Env, state *watch.State) deployed.Picture {
 	f := env.Fleet.WithEnginesPlaced()
-	return Picture{f, state, impact.Clusters(f, state, env.Now()), impact.Services(f, state)}
+	return deployed.Picture{Fleet: f, State: state, Clusters: swift.LatestOfAll(f, state, env.Now()), Services: deployed.Services(f, state)}
 }
 
 // ReadPicture reads what is around the targets, except the sources that are in known.
-func ReadPicture(ctx context.Context, env *actions.Env, targets []fleet.Target, known *watch.State) Picture {
+func ReadPicture(ctx context.Context, env *actions.Env, targets []fleet.Target, known *watch.State) deployed.Picture {
 	if env.Read != nil {
 		known = known.With(env.Read(ctx, targets, known))
 	}

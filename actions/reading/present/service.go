@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/record"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/safe"
@@ -17,11 +17,11 @@ import (
 type ServiceLimits struct{ Engine, Proxy time.Duration }
 
 // ReadService reads a service's proxies and engines at once. holdingsOn reads what one engine has of it.
-func ReadService(ctx context.Context, s fleet.Service, all []*traffic.Proxy, limits ServiceLimits, holdingsOn func(ctx context.Context, engine string) (record.Holdings, error)) impact.Service {
+func ReadService(ctx context.Context, s fleet.Service, all []*traffic.Proxy, limits ServiceLimits, holdingsOn func(ctx context.Context, engine string) (record.Holdings, error)) deployed.Service {
 	var mu sync.Mutex
 	var wg safe.Group
-	engines := map[string]impact.Reading[record.Holdings]{}
-	proxies := map[string]impact.Reading[*traffic.Facts]{}
+	engines := map[string]deployed.Reading[record.Holdings]{}
+	proxies := map[string]deployed.Reading[*traffic.Facts]{}
 	start := func(what string, limit time.Duration, f func(context.Context)) {
 		wg.Go("read "+what, func() {
 			ctx, cancel := bound.Silence(ctx, limit)
@@ -35,7 +35,7 @@ func ReadService(ctx context.Context, s fleet.Service, all []*traffic.Proxy, lim
 			list, err := holdingsOn(ctx, name)
 			mu.Lock()
 			defer mu.Unlock()
-			engines[name] = impact.Reading[record.Holdings]{Facts: list, Err: err, At: time.Now()}
+			engines[name] = deployed.Reading[record.Holdings]{Facts: list, Err: err, At: time.Now()}
 		})
 	}
 
@@ -45,12 +45,12 @@ func ReadService(ctx context.Context, s fleet.Service, all []*traffic.Proxy, lim
 			facts, _ := r.Facts.(*traffic.Facts)
 			mu.Lock()
 			defer mu.Unlock()
-			proxies[p.Spec().Name] = impact.Reading[*traffic.Facts]{Facts: facts, Err: r.Err, At: r.At}
+			proxies[p.Spec().Name] = deployed.Reading[*traffic.Facts]{Facts: facts, Err: r.Err, At: r.At}
 		})
 	}
 
 	wg.Wait()
-	return impact.ServiceOf(s, engines, proxies)
+	return deployed.ServiceOf(s, engines, proxies)
 }
 
 // AnswerLimit is the timeout for one proxy or engine request while users are waiting.

@@ -5,10 +5,12 @@ import (
 	"slices"
 	"time"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
+	"ringside/actions/reading/vms"
 	"ringside/backends/base/safe"
 	"ringside/backends/cloud"
 	"ringside/backends/fleet"
+	"ringside/backends/swift"
 	"ringside/backends/watch"
 )
 
@@ -53,7 +55,7 @@ func readAll(ctx context.Context, sources []source) {
 }
 
 // Sweep reads all Swift clusters, and the services, engines and clouds of the included hosts.
-func (r Reader) Sweep(ctx context.Context, f *fleet.Fleet, includes func(host string) bool) Picture {
+func (r Reader) Sweep(ctx context.Context, f *fleet.Fleet, includes func(host string) bool) deployed.Picture {
 	store := watch.NewStore()
 	var sources []source
 	add := func(name string, read func(context.Context)) {
@@ -88,7 +90,7 @@ func (r Reader) Sweep(ctx context.Context, f *fleet.Fleet, includes func(host st
 	for i, c := range r.Clouds.All() {
 		if c.Kind == cloud.OpenStack {
 			add(c.Spec.Name, func(ctx context.Context) {
-				r.Clouds.Sources()[i].ReadGuests(ctx, impact.MatchNodes(f, includes), store.Put)
+				r.Clouds.Sources()[i].ReadGuests(ctx, vms.MatchNodes(f, includes), store.Put)
 			})
 		} else if includes(c.Spec.Host) {
 			add(c.Spec.Name, func(ctx context.Context) { r.Clouds.Sources()[i].Read(ctx, store.Put) })
@@ -96,11 +98,11 @@ func (r Reader) Sweep(ctx context.Context, f *fleet.Fleet, includes func(host st
 	}
 
 	readAll(ctx, sources)
-	now := Picture{Fleet: f, State: store.State()}
+	now := deployed.Picture{Fleet: f, State: store.State()}
 	for _, c := range f.Clusters {
-		now.Clusters = append(now.Clusters, impact.Cluster(f, c, now.State, time.Now(), nil))
+		now.Clusters = append(now.Clusters, swift.Latest(f, c, now.State, time.Now(), nil))
 	}
-	now.Services = slices.DeleteFunc(impact.Services(f, now.State), func(s impact.Service) bool { return !involved[s.Name] })
+	now.Services = slices.DeleteFunc(deployed.Services(f, now.State), func(s deployed.Service) bool { return !involved[s.Name] })
 	return now
 }
 

@@ -10,13 +10,13 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
 	"ringside/actions/reading/present"
 	"ringside/actions/reading/record"
 	"ringside/backends/base/retry"
 	"ringside/backends/docker"
 	"ringside/backends/docker/sharing"
 	"ringside/backends/fleet"
+	"ringside/backends/ssh/survey"
 )
 
 // Arbiter implements actions.Arbiter.
@@ -83,7 +83,7 @@ func (a Arbiter) newSearch(env *actions.Env, run string, accesses []actions.Acce
 		switch t := access.Target; {
 		case t.Kind == fleet.KindHost:
 			s.wantEnginesOn(t.Name)
-		case t.Kind == fleet.KindUnit && impact.IsEngineUnit(t.Name):
+		case t.Kind == fleet.KindUnit && survey.IsEngineUnit(t.Name):
 			s.wantEnginesOn(t.Scope)
 		case t.Kind != fleet.KindContainer && t.Kind != fleet.KindVolume:
 		case access.Mode != actions.Stopping || mayHoldData(env, t):
@@ -102,8 +102,8 @@ func (s *search) wantEnginesOn(host string) {
 		if e.Host != host || servicesOn(s.env.Fleet, e.Name) == nil {
 			continue
 		}
-		if entry, _ := s.env.State().Entry("docker/" + e.Name); entry.Err == nil {
-			s.wanted[e.Name] = append(s.wanted[e.Name], actions.Access{Mode: actions.Stopping, Target: impact.EngineTarget(e)})
+		if _, entry := docker.Latest(s.env.State(), e.Name); entry.Err == nil {
+			s.wanted[e.Name] = append(s.wanted[e.Name], actions.Access{Mode: actions.Stopping, Target: e.Target()})
 		}
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/present"
 	"ringside/actions/reading/record"
 	"ringside/backends/base/bound"
@@ -131,7 +131,7 @@ func (s *search) listJobs(engine string, pictures map[string]sharing.Picture) (w
 	on := pictures[engine]
 	for _, name := range slices.Sorted(maps.Keys(pictures)) {
 		for _, c := range pictures[name].Containers {
-			job := impact.Role{Container: c}
+			job := deployed.Role{Container: c}
 			if job.Kind() != fleet.Job || !job.Active() {
 				continue
 			}
@@ -144,7 +144,7 @@ func (s *search) listJobs(engine string, pictures map[string]sharing.Picture) (w
 				work = append(work, actions.Rival{
 					Access: actions.Access{Mode: actions.Migrating, Target: t},
 					Run:    run,
-					What:   "the job " + impact.ContainerTarget(c).String(),
+					What:   "the job " + c.Target().String(),
 				})
 			}
 		}
@@ -153,7 +153,7 @@ func (s *search) listJobs(engine string, pictures map[string]sharing.Picture) (w
 }
 
 // findOwnerOf returns a job's service, and the run that has started it. In place, a job belongs to its Compose project.
-func findOwnerOf(job impact.Role, on sharing.Picture) (service, run string) {
+func findOwnerOf(job deployed.Role, on sharing.Picture) (service, run string) {
 	if service = job.Labels[fleet.LabelService]; service != "" {
 		return service, job.Run()
 	}
@@ -162,12 +162,12 @@ func findOwnerOf(job impact.Role, on sharing.Picture) (service, run string) {
 }
 
 // findDataOf returns the stores of a job's service on an engine, and the volumes that the job writes to.
-func findDataOf(job impact.Role, service, engine string, on sharing.Picture) (data []fleet.Target) {
+func findDataOf(job deployed.Role, service, engine string, on sharing.Picture) (data []fleet.Target) {
 	has := record.Gather(service, on.Containers, on.Records)
 	for _, c := range on.Containers {
 		isAdopted := slices.ContainsFunc(has.Containers, func(own *docker.Container) bool { return own.ID == c.ID })
 		if isStore(c, has.History.ComposeProject()) && !isAdopted && c.ID != job.ID {
-			data = append(data, impact.ContainerTarget(c))
+			data = append(data, c.Target())
 		}
 	}
 
@@ -186,7 +186,7 @@ func (s *search) findDumps(ctx context.Context, engine string, on sharing.Pictur
 	e, _ := s.engines.Engine(engine)
 
 	for _, c := range on.Containers {
-		reading := actions.Access{Mode: actions.Reading, Target: impact.ContainerTarget(c)}
+		reading := actions.Access{Mode: actions.Reading, Target: c.Target()}
 		if c.State != docker.Running || !isStore(c, c.Project) || !s.conflictsWith(reading, on) {
 			continue
 		}

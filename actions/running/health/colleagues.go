@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
 	"ringside/backends/fleet"
+	"ringside/backends/ssh/survey"
 )
 
 // colleagues is what others have declared since "before" was noted.
@@ -59,7 +59,7 @@ func covers(target, place fleet.Target, t thing) bool {
 		name := strings.TrimSuffix(target.Name, ".service")
 		isEngine := t.Kind == kindAccess && t.Name != "SSH" && t.Name != "systemd"
 		isUnit := (t.Kind == kindUnit || t.Kind == kindPort) && (name == t.Name || name == t.Alias)
-		return target.Scope == place.Name && (isUnit || (isEngine && impact.IsEngineUnit(name)))
+		return target.Scope == place.Name && (isUnit || (isEngine && survey.IsEngineUnit(name)))
 	case fleet.KindContainer:
 		if t.Kind == kindService {
 			return strings.HasSuffix(t.Name, " on "+target.Scope)

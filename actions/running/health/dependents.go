@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/backends/answers"
 	"ringside/backends/base/safe"
 	"ringside/backends/endpoint"
@@ -23,7 +23,7 @@ type dependents struct {
 	fleet     *fleet.Fleet
 	hostAt    map[string]string
 	clusters  []*swift.Overview
-	services  []impact.Service
+	services  []deployed.Service
 	clouds    *watch.State // nil if they were not read
 	endpoints []endpoint.Target
 	reports   []*endpoint.Report // nil for one that could not be probed
@@ -73,8 +73,8 @@ func (c Comparer) readDependents(ctx context.Context, env *actions.Env, p *actio
 }
 
 func (d *dependents) takeFrom(state *watch.State) {
-	d.services = impact.Services(d.fleet, state)
-	d.clusters = impact.Clusters(d.fleet, state, time.Now())
+	d.services = deployed.Services(d.fleet, state)
+	d.clusters = swift.LatestOfAll(d.fleet, state, time.Now())
 }
 
 // hostOf returns the host of a place, or "".
@@ -105,7 +105,7 @@ func (d *dependents) mayServe(w *placeWatch, e endpoint.Target) bool {
 
 	where := w.place
 	if spec, isEngine := d.fleet.Engine(where.Name); isEngine && where.Kind == fleet.KindEngine {
-		where = impact.EngineTarget(spec)
+		where = spec.Target()
 	}
 	return e.Environment == where.Environment && (e.Site == "" || e.Site == where.Site)
 }

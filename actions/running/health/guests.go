@@ -2,6 +2,7 @@ package health
 
 import (
 	"ringside/actions/planning/impact"
+	"ringside/actions/reading/vms"
 	"ringside/backends/cloud"
 	"ringside/backends/fleet"
 )
@@ -26,7 +27,7 @@ func (d *dependents) addGuests(s, before *snapshot, host string) {
 	if before.hasRead(kindGuest) { // all may have gone
 		s.markRead(kindGuest)
 	}
-	for _, g := range impact.GuestsOf(d.fleet, d.clouds, host) {
+	for _, g := range vms.GuestsOf(d.fleet, d.clouds, host) {
 		t := thing{Kind: kindGuest, Name: g.Name, ID: g.ID, Says: "is " + string(g.State)}
 		t.Rented = g.Cloud.OpenStack != ""
 		if g.Foreign { // names are unique only within a project

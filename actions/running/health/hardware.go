@@ -9,14 +9,15 @@ import (
 	"ringside/actions"
 	"ringside/backends/base/safe"
 	"ringside/backends/bmc"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
 )
 
 // hardware is what a host's BMC said before a restart. Runs store it.
 type hardware struct {
-	Health bmc.Health            `json:"health,omitempty"`
-	Faults map[string]bmc.Health `json:"faults,omitempty"` // by label
-	Whole  bool                  `json:"whole,omitempty"`  // all parts were read
+	Health bmcstate.Health            `json:"health,omitempty"`
+	Faults map[string]bmcstate.Health `json:"faults,omitempty"` // by label
+	Whole  bool                       `json:"whole,omitempty"`  // all parts were read
 }
 
 const hardwareLimit = 20 * time.Second
@@ -44,11 +45,11 @@ func (c Comparer) noteHardware(ctx context.Context, w *placeWatch) {
 		w.before.Unknown = append(w.before.Unknown, "hardware, since its BMC did not answer")
 		return
 	}
-	if !w.before.Blind && !f.CanSpareParts(time.Now()) {
+	if !w.before.Blind && !bmc.CanSpareParts(f, time.Now()) {
 		f = controller.AddParts(ctx, f, bmc.Brief)
 	}
 
-	w.before.Hardware = &hardware{Health: f.Health, Whole: f.Examined(), Faults: map[string]bmc.Health{}}
+	w.before.Hardware = &hardware{Health: f.Health, Whole: f.Examined(), Faults: map[string]bmcstate.Health{}}
 	for _, fault := range f.ListFaults() {
 		w.before.Hardware.Faults[fault.Label] = fault.Health
 	}
@@ -74,7 +75,7 @@ func (c Comparer) judgeHardware(ctx context.Context, watches []*placeWatch) {
 }
 
 // judgeFaults takes a fault for a loss if it is new, or has become critical.
-func (w *placeWatch) judgeFaults(now *bmc.Facts) {
+func (w *placeWatch) judgeFaults(now *bmcstate.Facts) {
 	was := w.before.Hardware
 	w.now.markRead(kindHardware)
 	if !now.Examined() {
@@ -83,12 +84,12 @@ func (w *placeWatch) judgeFaults(now *bmc.Facts) {
 
 	faults := now.ListFaults()
 	if len(faults) == 0 && now.Health.Faulty() && !was.Health.Faulty() {
-		faults = []bmc.Fault{{Label: "health", Text: string(now.Health)}}
+		faults = []bmcstate.Fault{{Label: "health", Text: string(now.Health)}}
 	}
 
 	for _, fault := range faults {
 		earlier, isKnown := was.Faults[fault.Label]
-		if isKnown && (fault.Health == earlier || fault.Health != bmc.Critical) {
+		if isKnown && (fault.Health == earlier || fault.Health != bmcstate.Critical) {
 			continue
 		}
 

@@ -3,7 +3,7 @@ package health
 import (
 	"testing"
 
-	"ringside/backends/bmc"
+	"ringside/backends/bmc/bmcstate"
 )
 
 func TestOnlyANewFaultIsALoss(t *testing.T) {
@@ -12,13 +12,13 @@ func TestOnlyANewFaultIsALoss(t *testing.T) {
 		lost int
 	}{
 		"new":                        {hardware{Whole: true}, 1},
-		"known":                      {hardware{Whole: true, Faults: map[string]bmc.Health{"drive 2": bmc.Critical}}, 0},
-		"worse":                      {hardware{Whole: true, Faults: map[string]bmc.Health{"drive 2": bmc.Warning}}, 1},
-		"perhaps not reached before": {hardware{Health: bmc.Critical}, 0},
+		"known":                      {hardware{Whole: true, Faults: map[string]bmcstate.Health{"drive 2": bmcstate.Critical}}, 0},
+		"worse":                      {hardware{Whole: true, Faults: map[string]bmcstate.Health{"drive 2": bmcstate.Warning}}, 1},
+		"perhaps not reached before": {hardware{Health: bmcstate.Critical}, 0},
 	} {
 		texts := []string{"drive 2: critical"}
 		w := &placeWatch{before: snapshot{Hardware: &c.was}}
-		w.judgeFaults(&bmc.Facts{Faults: texts, Parts: &bmc.Condition{Faults: texts, Failed: []bmc.Fault{{Label: "drive 2", Text: texts[0], Health: bmc.Critical}}}})
+		w.judgeFaults(&bmcstate.Facts{Faults: texts, Parts: &bmcstate.Condition{Faults: texts, Failed: []bmcstate.Fault{{Label: "drive 2", Text: texts[0], Health: bmcstate.Critical}}}})
 		if len(w.lost) != c.lost {
 			t.Errorf("%s: got %v, want %d losses", name, w.lost, c.lost)
 		}

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
 	"ringside/backends/base/exits"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -169,7 +168,7 @@ func (s *snapshot) addPorts(f *survey.Facts) {
 
 	s.markRead(kindPort)
 	for _, p := range f.LastingPorts() {
-		if (impact.IsEngineUnit(p.Unit) || p.Process == "docker-proxy") && s.hasRead(kindContainer) {
+		if (survey.IsEngineUnit(p.Unit) || p.Process == "docker-proxy") && s.hasRead(kindContainer) {
 			continue // it comes and goes with its container
 		}
 

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
 	"ringside/actions/reading/present"
 	"ringside/backends/answers"
 	"ringside/backends/base/safe"
@@ -99,7 +98,7 @@ func (n *neighbourhood) readTies(ctx context.Context, host fleet.Host) ties {
 	ctx, cancel := context.WithTimeout(ctx, tiesLimit)
 	defer cancel()
 
-	h := n.shellOf(impact.HostTarget(host))
+	h := n.shellOf(host.Target())
 	connections, err := answers.ReadConnections(ctx, h, n.addresses)
 	t := ties{host: host.Name, connects: map[string][]int{}, unread: err != nil}
 	if t.unread {

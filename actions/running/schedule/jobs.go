@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/running/runner"
 	"ringside/backends/base/human"
 	"ringside/backends/base/retry"
@@ -19,7 +19,7 @@ type Job struct {
 	Reason string // recorded with its runs
 	Duty   *Duty
 	// Plan returns actions.ErrNothingToDo if nothing is due.
-	Plan func(ctx context.Context, env *actions.Env, reg *actions.Registry, services []impact.Service) (*actions.Plan, error)
+	Plan func(ctx context.Context, env *actions.Env, reg *actions.Registry, services []deployed.Service) (*actions.Plan, error)
 
 	// The rest is optional.
 	Unfinished func(context.Context, *actions.Env) ([]actions.RunRecord, error) // the runs for Conclude
@@ -48,7 +48,7 @@ func (d *Duty) Turn() time.Duration { return max(d.every, time.Minute) }
 
 // Do runs the job once, and returns its run, which has no ID if nothing was due. If ctx ends
 // first, the run stops at a safe point, for which it has the time of grace.
-func (j Job) Do(ctx context.Context, env *actions.Env, reg *actions.Registry, services []impact.Service, grace time.Duration) (actions.RunRecord, error) {
+func (j Job) Do(ctx context.Context, env *actions.Env, reg *actions.Registry, services []deployed.Service, grace time.Duration) (actions.RunRecord, error) {
 	rec, err := j.planAndRun(ctx, env, reg, services, grace)
 	if j.Ended == nil {
 		return rec, err
@@ -78,7 +78,7 @@ func (j Job) Conclude(ctx context.Context, env *actions.Env, reg *actions.Regist
 	return rec, err
 }
 
-func (j Job) planAndRun(ctx context.Context, env *actions.Env, reg *actions.Registry, services []impact.Service, grace time.Duration) (rec actions.RunRecord, err error) {
+func (j Job) planAndRun(ctx context.Context, env *actions.Env, reg *actions.Registry, services []deployed.Service, grace time.Duration) (rec actions.RunRecord, err error) {
 	plan, err := j.Plan(ctx, env, reg, services)
 	isSkipped := errors.Is(err, ErrAllSkipped) // a problem, which no retry would help
 	if errors.As(err, new(Idle)) || isSkipped {

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/problem"
 	"ringside/actions/store/accounts"
 	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/records"
@@ -152,11 +152,11 @@ func (s *Skipped) readPosted() []actions.Skip {
 }
 
 // AddSkips is a system's way to turn those skips into problems that the readings do not show as over.
-type AddSkips func([]impact.Problem, []actions.Skip, *watch.State) []impact.Problem
+type AddSkips func([]problem.Problem, []actions.Skip, *watch.State) []problem.Problem
 
 // AddProblems adds the skips of this account, and of the machine's others. A bastion whose own jobs have
 // never skipped anything takes the team's from open, the problems in the timeline.
-func (s *Skipped) AddProblems(problems []impact.Problem, add AddSkips, state *watch.State, open func() []impact.Problem) []impact.Problem {
+func (s *Skipped) AddProblems(problems []problem.Problem, add AddSkips, state *watch.State, open func() []problem.Problem) []problem.Problem {
 	skips, posted := slices.Clone(s.Read()), s.readPosted()
 	for _, other := range posted {
 		if !slices.ContainsFunc(skips, func(own actions.Skip) bool {
@@ -172,7 +172,7 @@ func (s *Skipped) AddProblems(problems []impact.Problem, add AddSkips, state *wa
 	}
 	for _, p := range open() {
 		isSkip := p.Subject.Kind == s.Kind && skipID.MatchString(p.ID)
-		if !isSkip || slices.ContainsFunc(problems, func(known impact.Problem) bool { return known.ID == p.ID }) {
+		if !isSkip || slices.ContainsFunc(problems, func(known problem.Problem) bool { return known.ID == p.ID }) {
 			continue
 		}
 		if stillStands := add(nil, []actions.Skip{{Target: p.Subject}}, state) != nil; stillStands {

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/problem"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
 )
@@ -19,15 +19,15 @@ func TestColleaguesSeeWhatAJobSkips(t *testing.T) {
 	}
 
 	db := fleet.Target{Kind: fleet.KindContainer, Scope: "e1", Name: "db"}
-	add := func(problems []impact.Problem, skips []actions.Skip, _ *watch.State) []impact.Problem {
+	add := func(problems []problem.Problem, skips []actions.Skip, _ *watch.State) []problem.Problem {
 		for _, s := range skips {
-			problems = append(problems, impact.Problem{ID: "docker/update-skipped/e1/db", Subject: s.Target, Why: s.Finding.Text})
+			problems = append(problems, problem.Problem{ID: "docker/update-skipped/e1/db", Subject: s.Target, Why: s.Finding.Text})
 		}
 		return problems
 	}
-	look := func(stateDir, sharedDir string, timeline []impact.Problem) []impact.Problem {
+	look := func(stateDir, sharedDir string, timeline []problem.Problem) []problem.Problem {
 		record := &Skipped{Dir: stateDir, SharedDir: sharedDir, Kind: db.Kind}
-		return record.AddProblems(nil, add, nil, func() []impact.Problem { return timeline })
+		return record.AddProblems(nil, add, nil, func() []problem.Problem { return timeline })
 	}
 
 	skip := actions.Skip{Target: db, Finding: actions.NewFinding("update/major", actions.Warn, "e1/db", "private words")}

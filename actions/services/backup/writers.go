@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
 	"ringside/actions/services/data"
@@ -49,7 +49,7 @@ func (d *downtime) chooseWriters(t *services.Tell, f *fleet.Fleet, found *data.L
 		owner, isKnown := f.Service(c.Labels[fleet.LabelService])
 		isSameApplication := isKnown && owner.Environment == found.Environment && owner.Compose.File == found.Compose.File
 		switch {
-		case impact.Role{Container: c}.Kind() == fleet.Job, c.Fleeting:
+		case deployed.Role{Container: c}.Kind() == fleet.Job, c.Fleeting:
 			t.Refuse("restore/job", target.String(), "is still working, and Ringside could not restart it after the restore; wait for it, or stop it")
 		case !isSameApplication && !record.OfProject(c, found.Project):
 			t.Add("restore/shared", actions.Block, target.String(), "is not part of %s, but uses the data that is replaced; with --override, Ringside stops it during the restore", found.Name)

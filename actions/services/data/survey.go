@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/services"
 	"ringside/backends/base/lazyregexp"
 	"ringside/backends/docker"
@@ -136,7 +136,7 @@ func (v surveyor) filesAt(c *docker.Container, m docker.Storage) Source {
 		Image:     c.ImageID,
 		Owner:     c,
 	}
-	if nth := impact.Replica(c); m.Unnamed && nth > 1 {
+	if nth := deployed.Replica(c); m.Unnamed && nth > 1 {
 		source.Replica = nth
 	}
 	return source
@@ -145,7 +145,7 @@ func (v surveyor) filesAt(c *docker.Container, m docker.Storage) Source {
 // addWritten adds a mount if the container keeps data there.
 func (v surveyor) addWritten(ctx context.Context, c *docker.Container, m docker.Storage) error {
 	source := v.filesAt(c, m)
-	isOfJob := impact.Role{Container: c}.Kind() == fleet.Job
+	isOfJob := deployed.Role{Container: c}.Kind() == fleet.Job
 	isDisposable := m.Unnamed && (isOfJob || IsScratch(m.Path) || path.Base(m.Path) == "node_modules")
 	isSeen := v.seen[m.Source()] || v.seen[source.Name()]
 	if isSeen || isDisposable || len(v.on.Picture.WrittenThrough(m)) == 0 {

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
 	"ringside/actions/services/data"
@@ -141,7 +141,7 @@ func (l adoptionCheck) adoptOn(engine string, a *record.Adoption) (names []strin
 		a.Colour = l.colour
 	}
 
-	hasWorkers := slices.ContainsFunc(live.Current(), func(r impact.Role) bool { return r.Kind().Lasts() })
+	hasWorkers := slices.ContainsFunc(live.Current(), func(r deployed.Role) bool { return r.Kind().Lasts() })
 	lead, earlier := live.Lead(), live.History.Adoption
 	switch {
 	case earlier != nil && earlier.Project == a.Project && lead != nil:

@@ -9,7 +9,8 @@ import (
 	"strings"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
+	"ringside/actions/reading/synced"
 	"ringside/actions/services"
 	"ringside/backends/base/match"
 	"ringside/backends/docker"
@@ -94,12 +95,12 @@ func choices(env *actions.Env, targets []fleet.Target) (out []actions.Choice) {
 	}
 	for _, f := range watch.Latest[*docker.Facts](state) {
 		for _, c := range f.Containers {
-			if release := impact.ReleaseOf(c); slices.ContainsFunc(images, func(i string) bool { return release.Image == i+":"+release.Version }) {
+			if release := deployed.ReleaseOf(c); slices.ContainsFunc(images, func(i string) bool { return release.Image == i+":"+release.Version }) {
 				once(&at(release.Version).on, f.Engine)
 			}
 		}
 	}
-	for _, svc := range impact.Services(env.Fleet, state) {
+	for _, svc := range deployed.Services(env.Fleet, state) {
 		if svc.Name != s.Name {
 			continue
 		}
@@ -147,7 +148,7 @@ func inRegistry(state *watch.State, name, repository string, tell func(tag strin
 	if name == "" {
 		return
 	}
-	for _, f := range impact.Syncs(state) {
+	for _, f := range synced.Syncs(state) {
 		for _, r := range f.Repositories {
 			for _, t := range r.Tags {
 				if f.From.Registry == name && r.Name == repository && (t.Source != "" || t.State == registry.Extra) {

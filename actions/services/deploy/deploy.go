@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/record"
 	syncs "ringside/actions/registries"
 	"ringside/actions/services"
@@ -23,30 +23,30 @@ import (
 
 // params holds everything needed to rebuild a deploy plan.
 type params struct {
-	Run       string         `json:"run"`
-	Service   string         `json:"service"`
-	Colour    fleet.Colour   `json:"colour"`
-	Release   impact.Release `json:"release"`
-	Migration bool           `json:"migration,omitempty"` // the release contains a contract migration
-	Stamp     string         `json:"stamp,omitempty"`     // the image's environment label at planning time; empty if absent or not read
-	Sync      []syncs.Bring  `json:"sync,omitempty"`      // tags to copy to registries first
-	Places    []place        `json:"places"`
-	Rivals    []fleet.Target `json:"rivals,omitempty"` // replaced containers of the live colour that would start at boot
-	Ways      []services.Way `json:"ways,omitempty"`   // how the gate reaches the release
-	Swap      *swap.Params   `json:"swap,omitempty"`   // nil to deploy without swapping
-	Takeover  []string       `json:"takeover,omitempty"`
-	Silent    []string       `json:"silent,omitempty"` // proxies unreachable at planning time
-	Behind    []string       `json:"behind,omitempty"` // proxies that missed a switch; their users are moved off the idle colour first
+	Run       string           `json:"run"`
+	Service   string           `json:"service"`
+	Colour    fleet.Colour     `json:"colour"`
+	Release   deployed.Release `json:"release"`
+	Migration bool             `json:"migration,omitempty"` // the release contains a contract migration
+	Stamp     string           `json:"stamp,omitempty"`     // the image's environment label at planning time; empty if absent or not read
+	Sync      []syncs.Bring    `json:"sync,omitempty"`      // tags to copy to registries first
+	Places    []place          `json:"places"`
+	Rivals    []fleet.Target   `json:"rivals,omitempty"` // replaced containers of the live colour that would start at boot
+	Ways      []services.Way   `json:"ways,omitempty"`   // how the gate reaches the release
+	Swap      *swap.Params     `json:"swap,omitempty"`   // nil to deploy without swapping
+	Takeover  []string         `json:"takeover,omitempty"`
+	Silent    []string         `json:"silent,omitempty"` // proxies unreachable at planning time
+	Behind    []string         `json:"behind,omitempty"` // proxies that missed a switch; their users are moved off the idle colour first
 
-	Count    int            `json:"count,omitempty"`    // web containers per engine; 0 means 1
-	Headless bool           `json:"headless,omitempty"` // there are none
-	Roles    []place        `json:"roles,omitempty"`    // containers of jobs, workers and singletons
-	Needs    []need         `json:"needs,omitempty"`    // long-lived parts to start, in order
-	Stores   []fleet.Target `json:"stores,omitempty"`   // the long-lived containers and the volumes that it may migrate
-	Hooks    []fleet.Hook   `json:"hooks,omitempty"`
-	Was      impact.Release `json:"was,omitzero"` // the live release
-	Origin   record.Origin  `json:"origin,omitzero"`
-	Enlist   []enlistment   `json:"enlist,omitempty"`
+	Count    int              `json:"count,omitempty"`    // web containers per engine; 0 means 1
+	Headless bool             `json:"headless,omitempty"` // there are none
+	Roles    []place          `json:"roles,omitempty"`    // containers of jobs, workers and singletons
+	Needs    []need           `json:"needs,omitempty"`    // long-lived parts to start, in order
+	Stores   []fleet.Target   `json:"stores,omitempty"`   // the long-lived containers and the volumes that it may migrate
+	Hooks    []fleet.Hook     `json:"hooks,omitempty"`
+	Was      deployed.Release `json:"was,omitzero"` // the live release
+	Origin   record.Origin    `json:"origin,omitzero"`
+	Enlist   []enlistment     `json:"enlist,omitempty"`
 
 	Adoptions map[string]*record.Adoption `json:"adoptions,omitempty"` // by engine
 	Local     map[string]string           `json:"local,omitempty"`     // image IDs by engine, for a release without a digest
@@ -291,7 +291,7 @@ const (
 	stageGate
 )
 
-func named(r impact.Release) string {
+func named(r deployed.Release) string {
 	if r.Version != "" {
 		return r.Version
 	}
@@ -316,7 +316,7 @@ func (p params) addVerdict(s fleet.Service, steps []actions.Step) {
 			strings.TrimSpace(string(p.Colour.Other())+" "+named(p.Was)), advice.Action("service.swap", s.Target())))
 	}
 	if p.Without != nil {
-		lines = append(lines, fmt.Sprintf("Not deployed to %s. To catch up later, run: %s", strings.Join(p.Without, ", "), impact.CatchUp(s)))
+		lines = append(lines, fmt.Sprintf("Not deployed to %s. To catch up later, run: %s", strings.Join(p.Without, ", "), deployed.CatchUp(s)))
 	}
 
 	for i, st := range slices.Backward(steps) {

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
 	"ringside/backends/base/bound"
@@ -60,7 +60,7 @@ func (l differenceCheck) judgeDifferences(ctx context.Context) {
 }
 
 // findLiveRecord makes one from what runs, if the live release has none on an engine.
-func (l differenceCheck) findLiveRecord(ctx context.Context, at impact.EngineColour) *record.Release {
+func (l differenceCheck) findLiveRecord(ctx context.Context, at deployed.EngineColour) *record.Release {
 	e, ok := l.Engine(at.Engine)
 	switch {
 	case at.Err != nil, at.Behind, !ok:

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/present"
 	"ringside/actions/services"
 	"ringside/backends/base/bound"
@@ -62,7 +62,7 @@ func (l engineCheck) judgeListed(x *traffic.Proxy, v *traffic.View) {
 	subject := l.s.Name + "/" + spec.Name
 	if t := spec.Traefik; t != nil && t.Router == "" && len(t.Values(l.colour)) < len(l.engines) {
 		level, serving := actions.Note, l.st.Colour(l.st.Live)
-		isNew := func(at impact.EngineColour) bool {
+		isNew := func(at deployed.EngineColour) bool {
 			return at.Err == nil && at.History.Releases == nil && at.Lead() == nil
 		}
 		if !serving.Empty() && slices.ContainsFunc(serving.Engines, isNew) {
@@ -98,7 +98,7 @@ func (l engineCheck) judgeDeparted(ctx context.Context, engine string) {
 
 	for _, c := range has.Containers {
 		stop := advice.Command("containers stop", engine+"/"+c.Name)
-		switch role := (impact.Role{Container: c}); {
+		switch role := (deployed.Role{Container: c}); {
 		case stopped(c):
 		case role.Kind() == fleet.Singleton:
 			l.Add("differs/singleton-left", actions.Block, engine, "is no longer one of the service's engines, so %s would run twice; first run: %s", role.Called(), stop)

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
 	"ringside/backends/build"
@@ -19,7 +19,7 @@ type repeatCheck struct{ *look }
 // failed returns the versions whose latest deploy failed or was rolled back, whoever ran it.
 func failed(env *actions.Env, runs []actions.RunRecord, targets []fleet.Target) map[string]string {
 	notes := failedDeploys(runs, targets[0])
-	for _, s := range impact.Services(env.Fleet, env.State()) {
+	for _, s := range deployed.Services(env.Fleet, env.State()) {
 		if s.Name != targets[0].Name {
 			continue
 		}
@@ -59,11 +59,11 @@ func failedDeploys(runs []actions.RunRecord, service fleet.Target) map[string]st
 
 // versionTriedBy returns "" for a run that is no deploy or swap, or whose parameters are private.
 func versionTriedBy(r actions.RunRecord) string {
-	var deployed struct{ Release impact.Release }
-	if r.Kind == "service.deploy" && json.Unmarshal(r.Params, &deployed) == nil {
-		return deployed.Release.Version
+	var params struct{ Release deployed.Release }
+	if r.Kind == "service.deploy" && json.Unmarshal(r.Params, &params) == nil {
+		return params.Release.Version
 	}
-	var swapped struct{ Will impact.Release }
+	var swapped struct{ Will deployed.Release }
 	if r.Kind == "service.swap" && json.Unmarshal(r.Params, &swapped) == nil {
 		return swapped.Will.Version
 	}
@@ -94,7 +94,7 @@ func (l repeatCheck) judgeRepeat(ctx context.Context) {
 	}
 	earlier := h.Releases[at]
 	l.p.Origin.Repeats = h.Original(earlier.Run)
-	l.RolledBackBefore(l.st, impact.Release{Run: earlier.Run, Version: earlier.Version, Digest: earlier.Digest}, level)
+	l.RolledBackBefore(l.st, deployed.Release{Run: earlier.Run, Version: earlier.Version, Digest: earlier.Digest}, level)
 }
 
 func (l repeatCheck) hasImageOf(r record.Release) bool {

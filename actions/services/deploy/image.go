@@ -11,7 +11,7 @@ import (
 	"github.com/distribution/reference"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/backends/fleet"
 	"ringside/backends/registry"
 )
@@ -36,7 +36,7 @@ type wanted struct {
 // parseImage parses @live, TAG, :TAG, @DIGEST, REPOSITORY:TAG, REPOSITORY@DIGEST or
 // REPOSITORY:TAG@DIGEST.
 func parseImage(text string) (w wanted, err error) {
-	if text == impact.LiveImage {
+	if text == deployed.LiveImage {
 		return wanted{live: true}, nil
 	}
 
@@ -127,7 +127,7 @@ func (w wanted) asked(repository string) string {
 }
 
 // liveImage returns the image of the live release.
-func liveImage(st impact.Service) (wanted, error) {
+func liveImage(st deployed.Service) (wanted, error) {
 	live, _ := st.Colour(st.Live).Release()
 	if recorded := st.Colour(st.Live).Record(); live.Run == "" && live.Digest == "" {
 		live.Version, live.Digest = recorded.Version, recorded.Digest

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/record"
 	syncs "ringside/actions/registries"
 	"ringside/actions/services"
@@ -30,7 +30,7 @@ type look struct {
 	*deployment
 	env      *actions.Env
 	s        fleet.Service
-	st       impact.Service
+	st       deployed.Service
 	want     wanted
 	args     actions.Args
 	colour   fleet.Colour
@@ -149,7 +149,7 @@ func (d *deployment) prepare(ctx context.Context, env *actions.Env, s fleet.Serv
 		l.Silent(now, actions.Block, fmt.Sprintf("its users may still be on %s, which this deploy replaces", l.colour))
 	}
 	l.p = params{Run: run, Service: s.Name, Colour: l.colour, Migration: args["contract-migration"] == "true",
-		Release: impact.Release{Image: want.asked(s.Image), Version: want.tag, By: env.Actor.User, At: env.Now()}}
+		Release: deployed.Release{Image: want.asked(s.Image), Version: want.tag, By: env.Actor.User, At: env.Now()}}
 	l.p.Release.Run, l.p.Silent, l.p.Behind = l.p.Run, now.Silent, now.Behind
 	l.p.Origin = record.Origin{Environment: s.Environment, Project: s.Compose.Project, Engines: whole.Engines, Lasting: true}
 	l.p.Count, l.p.Headless = s.Ports.Count, s.Headless()

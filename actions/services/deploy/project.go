@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
 	"ringside/actions/services/data"
@@ -71,7 +71,7 @@ func FindProject(ctx context.Context, f *fleet.Fleet, w services.World, s fleet.
 
 // chooseProject returns a service's Compose project, and why if that is not the one that Compose would
 // take here. It returns "" if the file cannot be read, or names one for each colour or engine.
-func (t tenants) chooseProject(ctx context.Context, f *fleet.Fleet, st impact.Service) (project, why string) {
+func (t tenants) chooseProject(ctx context.Context, f *fleet.Fleet, st deployed.Service) (project, why string) {
 	s := st.Service
 	here, err := leadWish(s, s.Engines[0], fleet.Blue).read(ctx)
 	there, _ := leadWish(s, s.Engines[len(s.Engines)-1], fleet.Green).read(ctx)
@@ -115,7 +115,7 @@ func isSibling(f *fleet.Fleet, s fleet.Service, name string) bool {
 }
 
 // findOwnProject prefers the live release's, since a later deploy may have been rolled back.
-func (t tenants) findOwnProject(ctx context.Context, st impact.Service) string {
+func (t tenants) findOwnProject(ctx context.Context, st deployed.Service) string {
 	if st.Live == "" {
 		return t.findProjectOf(ctx, st.Service)
 	}
@@ -227,7 +227,7 @@ func (l *look) judgeRoomFor(n need, in compose.Container) {
 }
 
 // CheckData returns a service's Compose project, and says what it shares with others without saying so.
-func CheckData(ctx context.Context, f *fleet.Fleet, w services.World, st impact.Service) (project string, notes []string) {
+func CheckData(ctx context.Context, f *fleet.Fleet, w services.World, st deployed.Service) (project string, notes []string) {
 	s, t := st.Service, readTenants(ctx, w, st.Service)
 	project, _ = t.chooseProject(ctx, f, st)
 	if owners := t.findOtherOwners(ctx, f, s, project); owners != nil && project != "" && s.Compose.Project == "" {

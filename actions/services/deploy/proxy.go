@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/present"
 	"ringside/actions/services"
 	"ringside/backends/base/bound"
@@ -91,7 +91,7 @@ func PresumeProxies(ctx context.Context, w services.World, now *services.Present
 			}
 			state.View, state.Err = view, nil
 			now.Silent = slices.DeleteFunc(now.Silent, func(name string) bool { return name == spec.Name })
-			now.Live, now.Why = impact.Live(slices.DeleteFunc(slices.Clone(now.Proxies), func(p impact.ProxyState) bool { return p.View == nil }))
+			now.Live, now.Why = deployed.Live(slices.DeleteFunc(slices.Clone(now.Proxies), func(p deployed.ProxyState) bool { return p.View == nil }))
 			now.Meant = cmp.Or(now.Meant, now.Live)
 		}
 

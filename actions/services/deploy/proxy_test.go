@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/services"
 	"ringside/backends/fleet"
 	"ringside/backends/traffic"
@@ -27,7 +27,7 @@ func TestDomainMustBeInDNS(t *testing.T) {
 	} {
 		s := fleet.Service{Name: "shop", FromCompose: true, Engines: []string{"a"}}
 		proxy := traffic.New(s, fleet.Traffic{URL: c.url, Traefik: &fleet.Traefik{Create: c.create, File: filepath.Join(t.TempDir(), "shop.yaml")}})
-		now := services.Present{Service: impact.Service{Service: s, Proxies: []impact.ProxyState{{}}}}
+		now := services.Present{Service: deployed.Service{Service: s, Proxies: []deployed.ProxyState{{}}}}
 		if !c.create { // the user's own proxy has the route already
 			now.Proxies[0].View = &traffic.View{Live: fleet.Blue}
 		}
@@ -52,7 +52,7 @@ func TestDomainMustBeInDNS(t *testing.T) {
 func TestFirstDeployAwaitsTheCertificateOfAnyProxy(t *testing.T) {
 	s := fleet.Service{Name: "shop", FromCompose: true}
 	w := smallWorld{proxies: []*traffic.Proxy{traffic.New(s, fleet.Traffic{URL: "https://shop.example", Caddy: &fleet.Caddy{}})}}
-	now := services.Present{Service: impact.Service{Service: s, Proxies: []impact.ProxyState{{View: &traffic.View{Live: fleet.Blue}}}}}
+	now := services.Present{Service: deployed.Service{Service: s, Proxies: []deployed.ProxyState{{View: &traffic.View{Live: fleet.Blue}}}}}
 	setups, err := PresumeProxies(t.Context(), w, &now)
 	if err != nil {
 		t.Fatal(err)

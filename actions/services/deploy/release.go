@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	syncs "ringside/actions/registries"
 	"ringside/actions/services"
 	"ringside/backends/base/bound"
@@ -169,7 +169,7 @@ func (l imageCheck) judgeImage(sync bool) error {
 			errs = append(errs, fmt.Errorf("%s: %w", l.engines[i], errors.Join(f.err, f.resolve, f.asked)))
 		}
 		if live, err := liveImage(l.st); err == nil && live.tag == l.want.tag {
-			errs = append(errs, advice.Errorf("to deploy the live image again without a registry, run: %s", impact.CatchUp(l.s)))
+			errs = append(errs, advice.Errorf("to deploy the live image again without a registry, run: %s", deployed.CatchUp(l.s)))
 		}
 		return errors.Join(errs...)
 	}

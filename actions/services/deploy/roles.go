@@ -12,7 +12,7 @@ import (
 	"github.com/distribution/reference"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
 	"ringside/actions/services/exposure"
@@ -187,7 +187,7 @@ func (l *roleCheck) roleNotes(in part, f found) []compose.Note {
 
 // judgeJob reports whether the deploy runs a job on the ith engine.
 func (l *roleCheck) judgeJob(ctx context.Context, role fleet.Role, i int, filesSum string) bool {
-	var last impact.Role // the job's latest start, in any release
+	var last deployed.Role // the job's latest start, in any release
 	var where string
 	for _, p := range slices.Concat(l.st.Blue.Engines, l.st.Green.Engines) {
 		for _, r := range p.Roles {
@@ -245,11 +245,11 @@ func (l *roleCheck) isOnRestoredData(job string) bool {
 }
 
 // recordedJob returns the job's latest run as its container would show it, if the record says that it succeeded.
-func (l *roleCheck) recordedJob(role fleet.Role) (job impact.Role, ok bool) {
+func (l *roleCheck) recordedJob(role fleet.Role) (job deployed.Role, ok bool) {
 	for _, r := range l.st.History.Releases {
 		if i := slices.IndexFunc(r.Parts, func(p record.Part) bool { return p.Role == role.Name }); i >= 0 {
 			labels := map[string]string{fleet.LabelRun: r.Run, fleet.LabelRoleColour: string(r.Colour), fleet.LabelRoleSum: r.Parts[i].Sum}
-			return impact.Role{Container: &docker.Container{State: docker.Exited, Digest: r.Digest, Labels: labels}}, r.Parts[i].Done
+			return deployed.Role{Container: &docker.Container{State: docker.Exited, Digest: r.Digest, Labels: labels}}, r.Parts[i].Done
 		}
 	}
 	return job, false
@@ -261,7 +261,7 @@ func (l *roleCheck) deploys(ctx context.Context, f func(actions.RunRecord)) {
 		return
 	}
 	for _, r := range services.Runs(ctx, l.env, l.s) {
-		var p struct{ Release impact.Release }
+		var p struct{ Release deployed.Release }
 		if r.Kind == "service.deploy" && json.Unmarshal(r.Params, &p) == nil && p.Release.Digest == l.p.Release.Digest {
 			f(r)
 		}
@@ -293,7 +293,7 @@ func (l *roleCheck) cameBefore(ctx context.Context) (older bool) {
 
 // spent returns the role containers that no rollback needs. It keeps those of the release that
 // is being replaced, and the job that started last.
-func (l *look) spent(at impact.EngineColour) (out []*docker.Container) {
+func (l *look) spent(at deployed.EngineColour) (out []*docker.Container) {
 	other, _ := l.st.Colour(l.colour.Other()).On(at.Engine)
 	for _, r := range at.Roles {
 		superseded := r.RanAgain(slices.Concat(at.Roles, other.Roles))

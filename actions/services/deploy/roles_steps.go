@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/services"
 	"ringside/actions/services/backup"
 	"ringside/actions/services/swap"
@@ -198,7 +198,7 @@ func (o on) onlyJob(ctx context.Context) error {
 	defer cancel()
 	list, err := o.Labelled(ctx, fleet.LabelService+"="+o.s.Name, fleet.LabelRole+"="+o.place.Role.Name)
 	if slices.ContainsFunc(list, func(c *docker.Container) bool { return c.Name == o.name() && c.State == docker.Created }) {
-		for _, r := range impact.RolesOf(o.s.Name, list) {
+		for _, r := range deployed.RolesOf(o.s.Name, list) {
 			if r.Active() {
 				return fmt.Errorf("%s is %s", r.Name, r.State)
 			}

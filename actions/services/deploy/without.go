@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
 	"ringside/backends/fleet"
@@ -71,7 +71,7 @@ func (l engineCheck) judgeWithout(whole fleet.Service) {
 		return
 	}
 
-	l.Add("engine/without", actions.Warn, strings.Join(l.p.Without, ", "), "does not get this release or its users, and any workers there stay on the old release; to deploy there later, run: %s", impact.CatchUp(l.s))
+	l.Add("engine/without", actions.Warn, strings.Join(l.p.Without, ", "), "does not get this release or its users, and any workers there stay on the old release; to deploy there later, run: %s", deployed.CatchUp(l.s))
 	for _, r := range l.s.Roles {
 		switch {
 		case !slices.Contains(l.p.Without, r.Engine):
@@ -140,8 +140,8 @@ func (l engineCheck) judgeServers(whole fleet.Service, x *traffic.Proxy, v *traf
 }
 
 // worksInstead reports whether a role of the idle colour runs for a reason that this deploy mends.
-func (l *look) worksInstead(engine string, r impact.Role) bool {
+func (l *look) worksInstead(engine string, r deployed.Role) bool {
 	live, _ := l.st.Colour(l.st.Live).On(engine)
-	vacant := !slices.ContainsFunc(live.Current(), func(own impact.Role) bool { return own.Called() == r.Called() })
+	vacant := !slices.ContainsFunc(live.Current(), func(own deployed.Role) bool { return own.Called() == r.Called() })
 	return vacant && live.Lead() != nil || live.Behind
 }

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
 	"ringside/actions/services/deploy"
@@ -48,7 +48,7 @@ func (l *planner) planAdoption(ctx context.Context) {
 		deploy.JudgeAdoptedData(ctx, &l.Tell, l.world, l.s, l.p.Project)
 	}
 
-	l.p.Was = impact.Release{}
+	l.p.Was = deployed.Release{}
 	doc, err := l.readProject(ctx, web)
 	if l.adopted = l.describeAdopted(doc); err != nil {
 		l.Add("compose/not-adopted", actions.Warn, l.s.Name, "Ringside cannot roll a failed release back to the current containers, because Compose cannot read its files on the server: %v", err)
@@ -56,7 +56,7 @@ func (l *planner) planAdoption(ctx context.Context) {
 	}
 
 	l.p.Adopts = true
-	l.p.Was = impact.ReleaseOf(web)
+	l.p.Was = deployed.ReleaseOf(web)
 	l.p.Was.Run = actions.NewID(l.env.Now().Add(-time.Second))
 	l.Lead("compose/adopted", l.s.Name, "takes over the Compose project %s, with its data; do not run docker compose up there any more", l.p.Project)
 }
@@ -67,7 +67,7 @@ func (l *planner) describeAdopted(onServer compose.Document) *record.Layout {
 	for _, c := range l.now.members {
 		isDefined := onServer.Services[c.Service] != nil || l.p.Layout.Member(c.Service).Name != ""
 		if isDefined && layout.Member(c.Service).Name == "" {
-			layout.Members = append(layout.Members, record.Member{Name: c.Service, Named: impact.ReleaseOf(c).Image})
+			layout.Members = append(layout.Members, record.Member{Name: c.Service, Named: deployed.ReleaseOf(c).Image})
 		}
 	}
 	return layout

@@ -5,7 +5,7 @@ import (
 	"context"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
 )
@@ -68,7 +68,7 @@ func ResumeGuard() actions.Guard {
 			}
 		}
 		if failure := now.Failure(r.Will.Run, ""); failure != nil && failure.Trial == record.Watch {
-			t.FailedBefore(impact.Service{Service: r.s, History: now.History}, []actions.RunRecord{*plan.Origin}, r.Will)
+			t.FailedBefore(deployed.Service{Service: r.s, History: now.History}, []actions.RunRecord{*plan.Origin}, r.Will)
 		}
 		return actions.FoundIfAny(t.Findings)
 	}}

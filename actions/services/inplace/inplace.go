@@ -11,7 +11,7 @@ import (
 	"slices"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
 	"ringside/actions/services/deploy"
@@ -114,10 +114,10 @@ func refuseArgument(format string, args ...any) error {
 
 // move is what the readers of any service's runs expect of one that moves users.
 type move struct {
-	From fleet.Colour   `json:"from"`
-	To   fleet.Colour   `json:"to"`
-	Was  impact.Release `json:"was"`
-	Will impact.Release `json:"will"`
+	From fleet.Colour     `json:"from"`
+	To   fleet.Colour     `json:"to"`
+	Was  deployed.Release `json:"was"`
+	Will deployed.Release `json:"will"`
 }
 
 // params holds everything needed to rebuild a plan.
@@ -144,18 +144,18 @@ type params struct {
 	Colours   map[string]string  `json:"colours,omitempty"`       // the restart policies of blue-green's containers, by ID
 
 	// Of a deploy.
-	Colour    fleet.Colour   `json:"colour,omitempty"`
-	Release   impact.Release `json:"release,omitzero"`
-	Swap      *move          `json:"swap,omitempty"`
-	Migration bool           `json:"migration,omitempty"`
-	SkipJobs  bool           `json:"skip_jobs,omitempty"`
-	Image     string         `json:"image,omitempty"` // the tag or digest that the user has named
-	Layout    record.Layout  `json:"layout,omitzero"` // a member without an Image has yet to get one
-	Origin    record.Origin  `json:"origin,omitzero"`
-	Backup    string         `json:"backup,omitempty"`
-	Expired   []string       `json:"expired,omitempty"` // the backups that are deleted after it
-	SkipSave  bool           `json:"skip_save,omitempty"`
-	Adopts    bool           `json:"adopts,omitempty"` // Was is what "docker compose up" has started
+	Colour    fleet.Colour     `json:"colour,omitempty"`
+	Release   deployed.Release `json:"release,omitzero"`
+	Swap      *move            `json:"swap,omitempty"`
+	Migration bool             `json:"migration,omitempty"`
+	SkipJobs  bool             `json:"skip_jobs,omitempty"`
+	Image     string           `json:"image,omitempty"` // the tag or digest that the user has named
+	Layout    record.Layout    `json:"layout,omitzero"` // a member without an Image has yet to get one
+	Origin    record.Origin    `json:"origin,omitzero"`
+	Backup    string           `json:"backup,omitempty"`
+	Expired   []string         `json:"expired,omitempty"` // the backups that are deleted after it
+	SkipSave  bool             `json:"skip_save,omitempty"`
+	Adopts    bool             `json:"adopts,omitempty"` // Was is what "docker compose up" has started
 
 	// Of a rollback.
 	Rival    string `json:"rival,omitempty"`

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/record"
 	"ringside/backends/base/safe"
 	"ringside/backends/docker"
@@ -35,7 +35,7 @@ func (l *planner) noteMovedTags(ctx context.Context, d *definition, live *record
 			return
 		}
 
-		was := cmp.Or(live.Member(m.Name).Named, impact.ReleaseOf(c).Image)
+		was := cmp.Or(live.Member(m.Name).Named, deployed.ReleaseOf(c).Image)
 		if spellAlike(was) != spellAlike(m.Named) { // the plan names both
 			return
 		}

@@ -13,7 +13,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/containers"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
 	"ringside/actions/services/backup"
@@ -90,8 +90,8 @@ func (l *planner) describeRelease(ctx context.Context, d *definition) {
 		tag = l.env.Now().UTC().Format("20060102-150405")
 	}
 
-	l.p.Will = impact.Release{Image: strings.TrimSuffix(repository+":"+tag, ":"), Version: tag, Run: l.p.Run, By: l.env.Actor.User, At: l.env.Now()}
-	if l.args["image"] == impact.LiveImage {
+	l.p.Will = deployed.Release{Image: strings.TrimSuffix(repository+":"+tag, ":"), Version: tag, Run: l.p.Run, By: l.env.Actor.User, At: l.env.Now()}
+	if l.args["image"] == deployed.LiveImage {
 		l.p.Will.Image = l.p.Was.Image
 		l.p.Will.Version = l.p.Was.Version
 	}
@@ -136,9 +136,9 @@ func (l *planner) keepImages(ctx context.Context, d *definition, live *record.La
 	ctx, cancel := bound.Silence(ctx, askLimit)
 	defer cancel()
 
-	wantsLive := l.args["image"] == impact.LiveImage
+	wantsLive := l.args["image"] == deployed.LiveImage
 	if wantsLive && live.Members == nil {
-		return refuseArgument("%s has no live release in place; deploy without %s", l.s.Name, impact.LiveImage)
+		return refuseArgument("%s has no live release in place; deploy without %s", l.s.Name, deployed.LiveImage)
 	}
 	for i, m := range l.p.Layout.Members {
 		was, part := live.Member(m.Name), d.part(m.Name)
@@ -236,7 +236,7 @@ func (l *planner) judgeRepeat() {
 	for _, r := range l.now.Releases {
 		isVersion := r.Version == l.p.Will.Version && strings.ContainsAny(r.Version, "0123456789")
 		if isVersion && r.Layout != nil && slices.EqualFunc(r.Layout.Members, l.p.Layout.Members, isSame) {
-			l.FailedBefore(l.present.Service, nil, impact.Release{Run: r.Run, Version: r.Version})
+			l.FailedBefore(l.present.Service, nil, deployed.Release{Run: r.Run, Version: r.Version})
 			return
 		}
 	}

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
 	"ringside/actions/services/deploy"
@@ -113,11 +113,11 @@ func (l *planner) findLive() error {
 	return nil
 }
 
-func describe(r *record.Release) impact.Release {
+func describe(r *record.Release) deployed.Release {
 	if r == nil {
-		return impact.Release{}
+		return deployed.Release{}
 	}
-	return impact.Release{Image: r.Image, Version: r.Version, Digest: r.Digest, Run: r.Run, By: r.By, At: r.At}
+	return deployed.Release{Image: r.Image, Version: r.Version, Digest: r.Digest, Run: r.Run, By: r.By, At: r.At}
 }
 
 // aimAt makes a stored release the one that users get.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
 	"ringside/backends/base/human"
@@ -64,7 +64,7 @@ func (l *planner) awaitTraefik(ctx context.Context, read func() services.Present
 	limited, cancel := context.WithTimeout(ctx, loadLimit)
 	defer cancel()
 
-	isLoading := func(p impact.ProxyState) bool { return p.Kind == "traefik" && p.View != nil && !p.View.Agrees() }
+	isLoading := func(p deployed.ProxyState) bool { return p.Kind == "traefik" && p.View != nil && !p.View.Agrees() }
 	pause := retry.Backoff{Max: time.Second}
 
 	l.present = read()

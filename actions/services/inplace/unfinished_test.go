@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
 	"ringside/backends/docker"
@@ -90,7 +90,7 @@ func TestADeployWaitsUntilTraefikHasLoadedAKilledSwitch(t *testing.T) {
 				if time.Since(written) >= c.loadsAfter {
 					now.Live = fleet.Green
 				}
-				now.Proxies = []impact.ProxyState{{Kind: "traefik", View: &traffic.View{Keeps: true, Kept: fleet.Green, Live: now.Live}}}
+				now.Proxies = []deployed.ProxyState{{Kind: "traefik", View: &traffic.View{Keeps: true, Kept: fleet.Green, Live: now.Live}}}
 				return now
 			})
 			if l.present.Live != c.want {
@@ -103,7 +103,7 @@ func TestADeployWaitsUntilTraefikHasLoadedAKilledSwitch(t *testing.T) {
 func TestAPlanIsOvertakenWhicheverRunIsOlder(t *testing.T) {
 	t.Parallel()
 	for _, id := range []string{"0", "3"} {
-		r := newRun(server{s: shop}, params{Kind: swapID, Run: id, Serial: 1, move: move{From: fleet.Blue, Was: impact.Release{Run: "1"}}})
+		r := newRun(server{s: shop}, params{Kind: swapID, Run: id, Serial: 1, move: move{From: fleet.Blue, Was: deployed.Release{Run: "1"}}})
 		for phase, want := range map[record.Phase]bool{record.Finished: true, record.Started: true, record.Returned: false} {
 			now := killedIn(phase, docker.Exited)
 			now.Releases[0].Kept = phase == record.Finished

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/backends/fleet"
 	"ringside/backends/traffic"
 )
@@ -39,7 +39,7 @@ func TestTheSiteIsJudgedBehindItsRedirectToHTTPS(t *testing.T) {
 func TestOnlyAFirstReleaseMayWantALogin(t *testing.T) {
 	t.Parallel()
 	for was, want := range map[string]bool{"": true, "1": false} {
-		r := newRun(server{s: fleet.Service{Gate: fleet.Gate{Path: "/", Status: 200}}}, params{move: move{Was: impact.Release{Run: was}}})
+		r := newRun(server{s: fleet.Service{Gate: fleet.Gate{Path: "/", Status: 200}}}, params{move: move{Was: deployed.Release{Run: was}}})
 		r.tolerateLogin(http.StatusForbidden)
 		if r.s.Gate.Accepts(http.StatusForbidden) != want || strings.Contains(r.loginAdvice, `"status: 403"`) != want {
 			t.Errorf("after release %q: got the gate %s and %q", was, r.s.Gate.Expected(), r.loginAdvice)

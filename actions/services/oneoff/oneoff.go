@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/services"
 	"ringside/backends/base/redact"
 	"ringside/backends/base/sanitize"
@@ -131,7 +131,7 @@ func masked(argv []string) []string {
 }
 
 // choose returns a running container of the live release, or of a long-lived part.
-func choose(ctx context.Context, w services.World, st impact.Service, role, engine string) (fleet.Target, error) {
+func choose(ctx context.Context, w services.World, st deployed.Service, role, engine string) (fleet.Target, error) {
 	if services.IsOutsideRelease(st.Service, role) {
 		found, err := services.FindLongLived(ctx, w, st, role)
 		for _, c := range found {

@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/services"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -19,13 +19,13 @@ import (
 // case a rollback would move users forward. Users have either never been on it or were just
 // rolled back from it. Deploys go to the idle colour, so an older release there is the one
 // that users had before.
-func ahead(ctx context.Context, env *actions.Env, st services.Present) (next impact.Release, ok bool) {
+func ahead(ctx context.Context, env *actions.Env, st services.Present) (next deployed.Release, ok bool) {
 	now, _ := st.Colour(st.Live).Release()
 	for _, p := range st.Colour(st.Live.Other()).Engines {
 		if p.Lead() == nil || now.Run == "" {
 			continue
 		}
-		if r := impact.ReleaseOf(p.Lead()); order(p.Lead()) > liveOrder(st) {
+		if r := deployed.ReleaseOf(p.Lead()); order(p.Lead()) > liveOrder(st) {
 			return r, !swapped(ctx, env, st, r, now) && !removed(ctx, env, st, r)
 		}
 	}
@@ -41,7 +41,7 @@ func order(c *docker.Container) string {
 func liveOrder(st services.Present) string { return newest(st.Colour(st.Live)) }
 
 // newest returns the sort key of a colour's newest container, or "" if it has none.
-func newest(c *impact.ColourState) (key string) {
+func newest(c *deployed.ColourState) (key string) {
 	for _, p := range c.Engines {
 		if p.Lead() != nil {
 			key = max(key, order(p.Lead()))
@@ -53,7 +53,7 @@ func newest(c *impact.ColourState) (key string) {
 // swapped reports whether the last run that moved users was a swap between the given
 // releases, whatever its outcome. If so, from is the users' previous release, even if it is
 // newer.
-func swapped(ctx context.Context, env *actions.Env, st services.Present, from, to impact.Release) bool {
+func swapped(ctx context.Context, env *actions.Env, st services.Present, from, to deployed.Release) bool {
 	for _, r := range services.Runs(ctx, env, st.Service.Service) { // a broken ledger counts as empty; the user can still override
 		if r.Kind != "service.swap" && r.Kind != "service.rollback" {
 			continue
@@ -67,13 +67,13 @@ func swapped(ctx context.Context, env *actions.Env, st services.Present, from, t
 // removed reports whether the live colour has lost the release that users were last swapped
 // to, away from idle. What is left there is then a replaced container, whose age says nothing
 // about the way back.
-func removed(ctx context.Context, env *actions.Env, st services.Present, idle impact.Release) bool {
+func removed(ctx context.Context, env *actions.Env, st services.Present, idle deployed.Release) bool {
 	if len(st.Colour(st.Live).Serving()) > 0 {
 		return false
 	}
 	type move struct {
 		To   fleet.Colour
-		Was  impact.Release
+		Was  deployed.Release
 		Back bool
 	}
 	for _, r := range services.Runs(ctx, env, st.Service.Service) {
@@ -94,14 +94,14 @@ func removed(ctx context.Context, env *actions.Env, st services.Present, idle im
 
 // forward blocks a rollback that would send users to a newer release, and suggests
 // alternatives.
-func forward(t *services.Tell, st services.Present, next impact.Release) {
+func forward(t *services.Tell, st services.Present, next deployed.Release) {
 	now, _ := st.Colour(st.Live).Release()
 	to := st.Live.Other()
 	text := fmt.Sprintf("not a rollback: %s %s was deployed after live %s %s", to, version(next), st.Live, version(now))
 	for _, p := range st.Colour(to).Engines {
 		i := slices.IndexFunc(p.Others, func(c *docker.Container) bool { return order(c) < liveOrder(st) })
 		if i >= 0 {
-			text += fmt.Sprintf(". To get %s back into %s, run: %s; then roll back again", version(impact.ReleaseOf(p.Others[i])), to, advice.Command("runs rollback", next.Run))
+			text += fmt.Sprintf(". To get %s back into %s, run: %s; then roll back again", version(deployed.ReleaseOf(p.Others[i])), to, advice.Command("runs rollback", next.Run))
 			break
 		}
 	}

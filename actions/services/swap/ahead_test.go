@@ -41,7 +41,7 @@ func TestRollbackGoesBack(t *testing.T) {
 	r.ended(t, id, err)
 	until(t, "blue is up", func() bool { st := r.look(t); ok, _ := st.Blue.Up(); return ok })
 	r.done(t, "service.rollback", nil)
-	r.expect(t, deployed)
+	r.expect(t, afterDeploy)
 }
 
 // If the live containers are removed, those that they replaced do not make the previous

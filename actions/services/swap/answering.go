@@ -7,7 +7,7 @@ import (
 	"slices"
 	"syscall"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/present"
 	"ringside/actions/services"
 	"ringside/backends/base/bound"
@@ -19,7 +19,7 @@ import (
 // keep serving while their engine hangs. It tries each address from its engine's host, and
 // from each proxy's machine, and returns those that serve. dead is set only if there is
 // proof that none does; a port that cannot be reached proves nothing.
-func answering(ctx context.Context, w services.World, st services.Present, c *impact.ColourState) (up []string, dead bool) {
+func answering(ctx context.Context, w services.World, st services.Present, c *deployed.ColourState) (up []string, dead bool) {
 	type port struct {
 		name  string
 		ask   func(context.Context, string) (traffic.Answer, error)
@@ -39,7 +39,7 @@ func answering(ctx context.Context, w services.World, st services.Present, c *im
 	}
 	engines := len(ports)
 	for _, x := range w.Proxies(st.Name) {
-		i := slices.IndexFunc(st.Proxies, func(p impact.ProxyState) bool { return p.Name == x.Spec().Name && p.View != nil })
+		i := slices.IndexFunc(st.Proxies, func(p deployed.ProxyState) bool { return p.Name == x.Spec().Name && p.View != nil })
 		if i < 0 {
 			continue
 		}

@@ -8,7 +8,10 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/monitoring/rules/servicerules"
 	"ringside/actions/planning/impact"
+	"ringside/actions/problem"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/services"
 	"ringside/actions/services/swap"
 	"ringside/backends/fleet"
@@ -129,9 +132,9 @@ func TestCanaryLeftBehind(t *testing.T) {
 	t.Parallel()
 	l, r := canaryLab(t, fleet.Canary{})
 	r.leave(t, 5)
-	list := []impact.Service{r.look(t)}
+	list := []deployed.Service{r.look(t)}
 	services.Mark(list, nil, []actions.RunRecord{{ID: "killed", Status: actions.Interrupted, Targets: []fleet.Target{r.s.Target()}}})
-	if all := impact.ServiceProblems(list); len(all) != 1 || all[0].Severity != impact.Critical || !strings.HasPrefix(all[0].Text, "5 % of users are on the canary green 2") {
+	if all := servicerules.Problems(list); len(all) != 1 || all[0].Severity != problem.Critical || !strings.HasPrefix(all[0].Text, "5 % of users are on the canary green 2") {
 		t.Errorf("%+v", all)
 	}
 	if loss := impact.LiveLoss(list, map[string]bool{list[0].Green.Engines[0].Container.ID: true}, "stops"); len(loss) != 1 || loss[0].ID != "services/canary" {

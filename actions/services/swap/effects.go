@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
 	"ringside/actions/services"
 	"ringside/backends/fleet"
 )
@@ -16,7 +15,7 @@ func DeclareWorkOn(env *actions.Env, s fleet.Service, steps []actions.Step) {
 	targets := []fleet.Target{s.Target()}
 	for _, name := range s.Engines {
 		if e, ok := env.Fleet.Engine(name); ok {
-			targets = append(targets, impact.EngineTarget(e))
+			targets = append(targets, e.Target())
 		}
 	}
 

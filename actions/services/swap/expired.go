@@ -8,7 +8,9 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/monitoring/rules/servicerules"
+	"ringside/actions/problem"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/running/schedule"
 	"ringside/backends/fleet"
 )
@@ -18,8 +20,8 @@ func Jobs(f *fleet.Fleet) (out []schedule.Job) {
 	for _, s := range f.Services {
 		if s.AutoRetire {
 			out = append(out, schedule.Job{Name: "retire/" + s.Name, Reason: "its rollback period is over", Duty: schedule.Every(time.Minute),
-				Plan: func(ctx context.Context, env *actions.Env, reg *actions.Registry, all []impact.Service) (*actions.Plan, error) {
-					i := slices.IndexFunc(all, func(x impact.Service) bool { return x.Name == s.Name })
+				Plan: func(ctx context.Context, env *actions.Env, reg *actions.Registry, all []deployed.Service) (*actions.Plan, error) {
+					i := slices.IndexFunc(all, func(x deployed.Service) bool { return x.Name == s.Name })
 					if i < 0 {
 						return nil, actions.ErrNothingToDo
 					}
@@ -32,8 +34,8 @@ func Jobs(f *fleet.Fleet) (out []schedule.Job) {
 
 // retireExpired plans to retire an idle colour that has expired. A release that failed its gate stays,
 // for its logs, and so does the way back of a service that has a critical problem.
-func retireExpired(ctx context.Context, env *actions.Env, reg *actions.Registry, s *impact.Service) (*actions.Plan, error) {
-	if s.Live == "" || slices.ContainsFunc(impact.ServiceProblems([]impact.Service{*s}), func(p impact.Problem) bool { return p.Severity == impact.Critical }) {
+func retireExpired(ctx context.Context, env *actions.Env, reg *actions.Registry, s *deployed.Service) (*actions.Plan, error) {
+	if s.Live == "" || slices.ContainsFunc(servicerules.Problems([]deployed.Service{*s}), func(p problem.Problem) bool { return p.Severity == problem.Critical }) {
 		return nil, actions.ErrNothingToDo
 	}
 	idle := s.Colour(s.Live.Other())

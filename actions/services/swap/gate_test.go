@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/services"
 	"ringside/backends/fleet"
 	"ringside/backends/lab"
@@ -49,7 +49,7 @@ func TestGateAsksTheReleaseItself(t *testing.T) {
 			if got := said(r.build(t, "service.swap", nil).Findings); strings.Contains(got, "warn gate: web release 2 failed its gate at ") != failed || strings.Contains(got, ": green failed the gate") != failed {
 				t.Errorf("the plan of a swap says\n%s", got)
 			}
-			st := []impact.Service{r.look(t)}
+			st := []deployed.Service{r.look(t)}
 			services.Mark(st, nil, []actions.RunRecord{rec})
 			if ready, why := st[0].Ready(fleet.Green); ready == failed {
 				t.Errorf("ready: %v, %s", ready, why)

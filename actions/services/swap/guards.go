@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
 	"ringside/backends/base/safe"
@@ -90,7 +90,7 @@ func (m move) checkDestination(ctx context.Context) actions.Answer {
 
 	var t services.Tell
 	st := services.Now(traffic.WithoutCounts(ctx), m.env, m.reachable(), m.service)
-	checkLeaving := func(c fleet.Colour, planned impact.Release) {
+	checkLeaving := func(c fleet.Colour, planned deployed.Release) {
 		if now, _ := st.Colour(c).Release(); now.Run == planned.Run {
 			return
 		}
@@ -121,7 +121,7 @@ func (m move) checkDestination(ctx context.Context) actions.Answer {
 
 // warnOfOwnFailure warns of a resume that sends users to a release that has failed them in this run.
 // A failed gate needs no warning, since it is repeated before users move.
-func (m move) warnOfOwnFailure(t *services.Tell, st impact.Service) {
+func (m move) warnOfOwnFailure(t *services.Tell, st deployed.Service) {
 	if m.Back || m.plan.Origin == nil || m.plan.Underway() {
 		return
 	}
@@ -143,12 +143,12 @@ func (m move) passedGate() bool {
 }
 
 // findChangesSinceGate blocks the move to a colour that is no longer what the gate tested.
-func (m move) findChangesSinceGate(to *impact.ColourState) []actions.Finding {
+func (m move) findChangesSinceGate(to *deployed.ColourState) []actions.Finding {
 	planned := *m.Params
 	if m.deploys {
-		planned.Planned = map[string]deployed{}
+		planned.Planned = map[string]plannedRelease{}
 		for _, engine := range m.service.Engines {
-			planned.Planned[engine] = deployed{Run: m.Will.Run}
+			planned.Planned[engine] = plannedRelease{Run: m.Will.Run}
 		}
 	}
 	if err := planned.replaced(to); err != nil {

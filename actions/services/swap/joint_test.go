@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
@@ -26,7 +25,7 @@ func (r *rig) planStop(t *testing.T, c *docker.Container) *actions.Plan {
 
 	env := *r.env
 	env.State = store.State
-	p, err := r.reg.Build(t.Context(), &env, "container.stop", []fleet.Target{impact.ContainerTarget(c)}, nil)
+	p, err := r.reg.Build(t.Context(), &env, "container.stop", []fleet.Target{c.Target()}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -71,7 +70,7 @@ func TestTheIdleColourIsGuarded(t *testing.T) {
 	idle := r.look(t).Green.Engines[0].Container
 
 	retire := r.build(t, "service.retire", nil)
-	if err := r.led.Hold(t.Context(), actions.Hold{Target: impact.ContainerTarget(idle), By: "ren", Why: "debugging"}); err != nil {
+	if err := r.led.Hold(t.Context(), actions.Hold{Target: idle.Target(), By: "ren", Why: "debugging"}); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := r.Start(t.Context(), retire, confirmed); !errors.Is(err, actions.ErrBlocked) {

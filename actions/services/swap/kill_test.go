@@ -274,7 +274,7 @@ func killEveryStep(t *testing.T, scene scene, but string) {
 		end    string
 	}{
 		{"service.deploy", nil, atFirst, swapped},
-		{"service.rollback", []string{"service.deploy"}, swapped, deployed},
+		{"service.rollback", []string{"service.deploy"}, swapped, afterDeploy},
 	} {
 		var todo []int
 		chosen := false // -run may exclude it
@@ -347,7 +347,7 @@ func TestRollbackAfterKilledSwap(t *testing.T) {
 	if rec := r.ended(t, id, err); rec.Status != actions.Succeeded {
 		t.Fatalf("%s %s\n%s", rec.Status, rec.Error, steps(rec))
 	}
-	r.expect(t, deployed)
+	r.expect(t, afterDeploy)
 }
 
 // A suspended swap, as after ctrl-Z, holds its locks forever. When it wakes up, it finds
@@ -395,7 +395,7 @@ func TestRollbackPastAHungSwap(t *testing.T) {
 	if rec := hung.ended(t, first, nil); rec.Status == actions.Succeeded {
 		t.Errorf("what hung ended as %s", rec.Status)
 	}
-	r.expect(t, deployed)
+	r.expect(t, afterDeploy)
 }
 
 func killEveryUndo(t *testing.T, scene scene) {

@@ -6,7 +6,8 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/monitoring/rules/servicerules"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/services"
 	"ringside/backends/fleet"
 	"ringside/backends/lab/labtest"
@@ -24,11 +25,11 @@ func (r *rig) problems(t *testing.T, after time.Duration, ledger bool) string {
 		}
 		runs = services.Runs(t.Context(), r.env, r.s)
 	}
-	list := []impact.Service{r.look(t)}
+	list := []deployed.Service{r.look(t)}
 	services.Mark(list, nil, runs)
 	services.Linger(list, holds, runs, time.Now().Add(after))
 	var ids []string
-	for _, p := range impact.ServiceProblems(list) {
+	for _, p := range servicerules.Problems(list) {
 		if ids = append(ids, p.ID); !strings.Contains(p.Text, "still running: ringside retire web") {
 			t.Errorf("%s does not offer retire", p.Text)
 		}

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/present"
 	"ringside/actions/services"
 	"ringside/backends/base/bound"
@@ -32,7 +32,7 @@ type moving struct {
 	away map[string]bool
 
 	engines sync.Once // populates the seen field before the first switch is undone
-	seen    impact.Service
+	seen    deployed.Service
 }
 
 // there returns the proxies that were not skipped.

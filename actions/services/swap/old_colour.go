@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/present"
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
@@ -24,16 +24,16 @@ type oldContainer struct {
 }
 
 // NoteOverlap says what becomes of the colour that users leave, unless the plan stops it.
-func (p Params) NoteOverlap(t *services.Tell, s impact.Service) {
-	isUnread := slices.ContainsFunc(s.Colour(p.From).Engines, func(at impact.EngineColour) bool { return at.Err != nil })
+func (p Params) NoteOverlap(t *services.Tell, s deployed.Service) {
+	isUnread := slices.ContainsFunc(s.Colour(p.From).Engines, func(at deployed.EngineColour) bool { return at.Err != nil })
 	if mayRun := len(p.Keep) > 0 || isUnread; mayRun && !s.StopOld {
 		t.Add("hold/both-run", actions.Note, s.Name, "two releases run until %s is retired, so their timers run twice; set stop_old: true to stop it after the watch", p.From)
 	}
 }
 
 // isAsleep reports whether stop_old has stopped a colour, so that a plan may start it.
-func isAsleep(s fleet.Service, c *impact.ColourState) bool {
-	return s.StopOld && slices.ContainsFunc(c.Engines, func(p impact.EngineColour) bool {
+func isAsleep(s fleet.Service, c *deployed.ColourState) bool {
+	return s.StopOld && slices.ContainsFunc(c.Engines, func(p deployed.EngineColour) bool {
 		return slices.ContainsFunc(p.Web(), func(x *docker.Container) bool { return x.State == docker.Exited })
 	})
 }
@@ -128,8 +128,8 @@ func awaitAnswer(ctx context.Context, w services.World, s fleet.Service, c fleet
 }
 
 // hasCopies reports whether a web container writes to a copy of a relative directory.
-func hasCopies(st impact.Service) bool {
-	return slices.ContainsFunc(slices.Concat(st.Blue.Engines, st.Green.Engines), func(p impact.EngineColour) bool {
+func hasCopies(st deployed.Service) bool {
+	return slices.ContainsFunc(slices.Concat(st.Blue.Engines, st.Green.Engines), func(p deployed.EngineColour) bool {
 		return p.Container != nil && p.Container.Labels[services.LabelCopies] != ""
 	})
 }

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
 	"ringside/backends/fleet"
@@ -18,8 +18,8 @@ const (
 	allWeb  lostWeb = "all"
 )
 
-func findLostWeb(c *impact.ColourState) lostWeb {
-	lacksWeb := func(p impact.EngineColour) bool {
+func findLostWeb(c *deployed.ColourState) lostWeb {
+	lacksWeb := func(p deployed.EngineColour) bool {
 		return slices.ContainsFunc(p.Missing(), func(part record.Part) bool { return part.Role == "" })
 	}
 	switch {
@@ -71,7 +71,7 @@ func leaveOut(st *services.Present, back bool) (without []string) {
 }
 
 // adoptedRoles returns the workers and singletons of "docker compose up" that are running.
-func adoptedRoles(st impact.Service) (targets []fleet.Target) {
+func adoptedRoles(st deployed.Service) (targets []fleet.Target) {
 	for _, place := range st.Colour(st.Live).Engines {
 		for _, r := range place.Roles {
 			if record.Adopted(r.Container) && r.Active() {

@@ -5,37 +5,37 @@ import (
 	"fmt"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/services"
 	"ringside/backends/fleet"
 )
 
-// deployed identifies what one engine has in a colour. It is zero if the colour is empty there.
-type deployed struct {
+// plannedRelease identifies what one engine has in a colour. It is zero if the colour is empty there.
+type plannedRelease struct {
 	Run    string `json:"run,omitempty"`
 	Digest string `json:"digest,omitempty"`
 }
 
 // deployedIn returns what each engine that answers has in a colour.
-func deployedIn(c *impact.ColourState) map[string]deployed {
-	out := map[string]deployed{}
+func deployedIn(c *deployed.ColourState) map[string]plannedRelease {
+	out := map[string]plannedRelease{}
 	for _, place := range c.Engines {
 		if lead := place.Lead(); lead != nil {
-			r := impact.ReleaseOf(lead)
-			out[place.Engine] = deployed{r.Run, r.Digest}
+			r := deployed.ReleaseOf(lead)
+			out[place.Engine] = plannedRelease{r.Run, r.Digest}
 		} else if place.Known && place.Err == nil {
-			out[place.Engine] = deployed{}
+			out[place.Engine] = plannedRelease{}
 		}
 	}
 	return out
 }
 
 // replaced returns an error if a deploy has replaced the release that the plan named.
-func (p Params) replaced(to *impact.ColourState) error {
+func (p Params) replaced(to *deployed.ColourState) error {
 	for _, place := range to.Engines {
 		was, seen := p.Planned[place.Engine]
 		if lead := place.Lead(); seen && lead != nil {
-			if now := impact.ReleaseOf(lead); now.Run != was.Run || now.Digest != was.Digest && now.Digest != "" && was.Digest != "" {
+			if now := deployed.ReleaseOf(lead); now.Run != was.Run || now.Digest != was.Digest && now.Digest != "" && was.Digest != "" {
 				return actions.Stale(fmt.Errorf("the service has been deployed again, and %s now has release %s; make a new plan", place.Engine, version(now)))
 			}
 		}

@@ -7,13 +7,13 @@ import (
 	"slices"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/services"
 	"ringside/backends/fleet"
 )
 
 // unknown reports whether a proxy answers without showing its live colour.
-func unknown(x impact.ProxyState) bool { return x.View != nil && x.View.Unknown() }
+func unknown(x deployed.ProxyState) bool { return x.View != nil && x.View.Unknown() }
 
 // presume picks the colour that a rollback leaves, if the proxies do not say which is live.
 // The rollback puts users on the other one wherever they are now, so a wrong guess could only
@@ -42,10 +42,10 @@ func presume(ctx context.Context, env *actions.Env, t *services.Tell, st *servic
 // told returns the colour that is live on the proxies that show theirs and have not missed a
 // switch, and whether there are any.
 func told(st services.Present) (live fleet.Colour, some bool) {
-	sure := slices.DeleteFunc(slices.Clone(st.Proxies), func(x impact.ProxyState) bool {
+	sure := slices.DeleteFunc(slices.Clone(st.Proxies), func(x deployed.ProxyState) bool {
 		return x.View == nil || unknown(x) || slices.Contains(st.Behind, x.Name)
 	})
-	live, _ = impact.Live(sure)
+	live, _ = deployed.Live(sure)
 	return live, len(sure) > 0
 }
 

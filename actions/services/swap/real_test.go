@@ -237,7 +237,7 @@ func TestRealTwentySwaps(t *testing.T) {
 			t.Parallel()
 			r := openReal(t, real{kinds: kinds, drain: 450 * time.Millisecond, health: "4s"}) // longer than a slow request
 			r.done(t, "service.deploy", actions.Args{"image": "2"})
-			r.expect(t, deployed)
+			r.expect(t, afterDeploy)
 			stop := r.loadOf(t, 4*time.Millisecond)
 			began := time.Now()
 			for i := range 20 {

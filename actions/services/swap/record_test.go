@@ -14,8 +14,10 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/monitoring/rules/servicerules"
 	"ringside/actions/planning/summary"
+	"ringside/actions/problem"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/running/runner"
 	"ringside/actions/running/verdict"
 	"ringside/actions/services"
@@ -84,11 +86,11 @@ func (r *rig) editCompose(t *testing.T, old, with string) {
 	}
 }
 
-func (r *rig) problemsNow(t *testing.T) []impact.Problem {
+func (r *rig) problemsNow(t *testing.T) []problem.Problem {
 	t.Helper()
-	list := []impact.Service{r.look(t)}
+	list := []deployed.Service{r.look(t)}
 	services.Mark(list, nil, services.Runs(t.Context(), r.env, r.s))
-	return impact.ServiceProblems(list)
+	return servicerules.Problems(list)
 }
 
 // follow runs a recommended command.
@@ -454,7 +456,7 @@ func TestWorkerMayRecycleItself(t *testing.T) {
 	_, _, r := roleLab(t, o, nil)
 	r.done(t, "service.deploy", release("recycles"))
 	until(t, "a restart", func() bool {
-		return slices.ContainsFunc(r.look(t).Green.Engines[0].Roles, func(x impact.Role) bool { return x.Restarts > 0 })
+		return slices.ContainsFunc(r.look(t).Green.Engines[0].Roles, func(x deployed.Role) bool { return x.Restarts > 0 })
 	})
 }
 

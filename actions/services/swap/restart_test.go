@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/backends/fleet"
 	"ringside/backends/lab/labtest"
 )
@@ -23,7 +23,7 @@ func (r *rig) policies(t *testing.T) string {
 	}
 	var out []string
 	for _, c := range list {
-		out = append(out, fmt.Sprint(impact.ReleaseOf(c).Version, " ", c.State, " ", c.Policy))
+		out = append(out, fmt.Sprint(deployed.ReleaseOf(c).Version, " ", c.State, " ", c.Policy))
 	}
 	slices.Sort(out)
 	return strings.Join(out, ", ")

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/present"
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
@@ -20,17 +20,17 @@ import (
 
 // retired holds everything needed to rebuild a retire plan.
 type retired struct {
-	Run        string         `json:"run"`
-	Service    string         `json:"service"`
-	Live       fleet.Colour   `json:"live"`
-	Release    impact.Release `json:"release"`
-	Containers []doomed       `json:"containers"`
-	Holds      []actions.Hold `json:"holds,omitempty"`
-	Takeover   []string       `json:"takeover,omitempty"`
-	Silent     []string       `json:"silent,omitempty"`   // proxies unreachable at planning time
-	Behind     []string       `json:"behind,omitempty"`   // proxies that missed a switch; their users are moved off the old colour first
-	Recorded   []string       `json:"recorded,omitempty"` // engines whose record could bring the colour back
-	Images     []oldImage     `json:"images,omitempty"`
+	Run        string           `json:"run"`
+	Service    string           `json:"service"`
+	Live       fleet.Colour     `json:"live"`
+	Release    deployed.Release `json:"release"`
+	Containers []doomed         `json:"containers"`
+	Holds      []actions.Hold   `json:"holds,omitempty"`
+	Takeover   []string         `json:"takeover,omitempty"`
+	Silent     []string         `json:"silent,omitempty"`   // proxies unreachable at planning time
+	Behind     []string         `json:"behind,omitempty"`   // proxies that missed a switch; their users are moved off the old colour first
+	Recorded   []string         `json:"recorded,omitempty"` // engines whose record could bring the colour back
+	Images     []oldImage       `json:"images,omitempty"`
 }
 
 // doomed is a container to be removed.
@@ -77,14 +77,14 @@ func retire(w services.World) actions.Action {
 }
 
 // leftovers reports whether a colour has containers left by earlier deploys.
-func leftovers(c *impact.ColourState) bool {
-	return slices.ContainsFunc(c.Engines, func(p impact.EngineColour) bool { return len(p.Others)+len(replacedRoles(p)) > 0 })
+func leftovers(c *deployed.ColourState) bool {
+	return slices.ContainsFunc(c.Engines, func(p deployed.EngineColour) bool { return len(p.Others)+len(replacedRoles(p)) > 0 })
 }
 
 // replacedRoles returns the stopped workers and singletons of a colour's earlier releases.
-func replacedRoles(place impact.EngineColour) []impact.Role {
+func replacedRoles(place deployed.EngineColour) []deployed.Role {
 	lead := place.Lead()
-	return slices.DeleteFunc(slices.Clone(place.Roles), func(r impact.Role) bool {
+	return slices.DeleteFunc(slices.Clone(place.Roles), func(r deployed.Role) bool {
 		replaced := lead != nil && r.Run() != lead.Labels[fleet.LabelRun]
 		return !replaced || r.Active() || !r.Kind().Lasts()
 	})
@@ -162,7 +162,7 @@ func buildRetire(ctx context.Context, env *actions.Env, w services.World, s flee
 	return plan, err
 }
 
-func (p *retired) add(s fleet.Service, place impact.EngineColour, c *docker.Container) {
+func (p *retired) add(s fleet.Service, place deployed.EngineColour, c *docker.Container) {
 	p.Containers = append(p.Containers, doomed{Target: services.ContainerTarget(s, place.Engine, c.ID, c.Name), Running: c.State == docker.Running, Policy: c.Policy})
 }
 
@@ -256,7 +256,7 @@ func stillLive(env *actions.Env, w services.World, s fleet.Service, p retired) a
 		})
 }
 
-func orLive(x impact.ProxyState) string {
+func orLive(x deployed.ProxyState) string {
 	switch {
 	case x.View == nil:
 		return x.Name + " does not answer"

@@ -12,7 +12,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/planning/guards"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
 	"ringside/backends/docker"
@@ -37,7 +37,7 @@ type oldImage struct {
 
 // findOldImages adds the images of all but the newest releases. It leaves those that a remaining
 // container uses, and those that no deploy has recorded with a digest.
-func (p *retired) findOldImages(ctx context.Context, w services.World, t *services.Tell, st impact.Service, keep int) {
+func (p *retired) findOldImages(ctx context.Context, w services.World, t *services.Tell, st deployed.Service, keep int) {
 	live, _ := st.Colour(st.Live).Release()
 	seen, old := map[string]bool{live.Digest: true}, map[string]string{} // versions, by digest
 	for _, r := range st.History.Releases {
@@ -86,17 +86,17 @@ func (p *retired) findOldImages(ctx context.Context, w services.World, t *servic
 
 // freeImage adds the containers of outdated jobs among an image's users to those that are removed.
 // If another user remains, it adds none and returns that one.
-func (p *retired) freeImage(st impact.Service, engine string, users []*docker.Container) (remaining *docker.Container) {
+func (p *retired) freeImage(st deployed.Service, engine string, users []*docker.Container) (remaining *docker.Container) {
 	blue, _ := st.Blue.On(engine)
 	green, _ := st.Green.On(engine)
 	roles := slices.Concat(blue.Roles, green.Roles)
 
-	var jobs []impact.Role
+	var jobs []deployed.Role
 	for _, c := range users {
 		if slices.ContainsFunc(p.Containers, func(d doomed) bool { return d.ID == c.ID }) {
 			continue
 		}
-		i := slices.IndexFunc(roles, func(r impact.Role) bool { return r.ID == c.ID })
+		i := slices.IndexFunc(roles, func(r deployed.Role) bool { return r.ID == c.ID })
 		if i < 0 || !isOutdatedJob(roles[i], roles) {
 			return c
 		}
@@ -112,7 +112,7 @@ func (p *retired) freeImage(st impact.Service, engine string, users []*docker.Co
 }
 
 // isOutdatedJob reports whether a job has ended and has run again since. A deploy looks only at the last run.
-func isOutdatedJob(job impact.Role, all []impact.Role) bool {
+func isOutdatedJob(job deployed.Role, all []deployed.Role) bool {
 	return job.Kind() == fleet.Job && !job.Active() && job.RanAgain(all)
 }
 

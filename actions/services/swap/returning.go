@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
 	"ringside/backends/base/human"
@@ -111,12 +111,12 @@ func findReturningVariables(ctx context.Context, w services.World, st services.P
 	return nil
 }
 
-func compareVariables(ctx context.Context, e *docker.Engine, sides ...impact.EngineColour) []string {
+func compareVariables(ctx context.Context, e *docker.Engine, sides ...deployed.EngineColour) []string {
 	ctx, cancel := context.WithTimeout(ctx, returnLimit)
 	defer cancel()
 
 	specs, errs := make([]docker.Spec, len(sides)), make([]error, len(sides))
-	safe.Each("read variables", sides, safe.AllAtOnce, func(i int, side impact.EngineColour) {
+	safe.Each("read variables", sides, safe.AllAtOnce, func(i int, side deployed.EngineColour) {
 		specs[i].Config.Env, errs[i] = e.VariablesOf(ctx, side.Container.ID)
 		specs[i].Config.Env = slices.DeleteFunc(specs[i].Config.Env, func(variable string) bool { return isOfImage(variable, side.Record) })
 	})

@@ -16,7 +16,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/containers"
 	"ringside/actions/planning/guards"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/running/runner"
 	"ringside/actions/running/runner/runnertest"
 	"ringside/actions/services"
@@ -257,7 +257,7 @@ func said(findings []actions.Finding) string {
 	return strings.Join(lines, "\n")
 }
 
-func (r *rig) look(t testing.TB) impact.Service {
+func (r *rig) look(t testing.TB) deployed.Service {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
@@ -270,7 +270,7 @@ func (r *rig) picture(t testing.TB) string {
 	st := r.look(t)
 	var b strings.Builder
 	fmt.Fprintf(&b, "live %s, settled %v", st.Live, st.Settled())
-	for _, c := range []*impact.ColourState{&st.Blue, &st.Green} {
+	for _, c := range []*deployed.ColourState{&st.Blue, &st.Green} {
 		for _, p := range c.Engines {
 			fmt.Fprintf(&b, "; %s on %s:", c.Colour, p.Engine)
 			if p.Err != nil {
@@ -278,7 +278,7 @@ func (r *rig) picture(t testing.TB) string {
 			}
 			for _, x := range append([]*docker.Container{p.Container}, p.Others...) {
 				if x != nil {
-					fmt.Fprintf(&b, " %s %s", impact.ReleaseOf(x).Version, x.State)
+					fmt.Fprintf(&b, " %s %s", deployed.ReleaseOf(x).Version, x.State)
 				}
 			}
 		}

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/present"
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
@@ -18,7 +18,7 @@ import (
 )
 
 // lasting returns the kinds of workers that a service has, in its configuration or on its engines.
-func lasting(st impact.Service) (out []fleet.RoleKind) {
+func lasting(st deployed.Service) (out []fleet.RoleKind) {
 	for _, kind := range []fleet.RoleKind{fleet.Worker, fleet.Singleton} {
 		if st.Has(kind) || has(&st.Blue, kind) || has(&st.Green, kind) {
 			out = append(out, kind)
@@ -28,10 +28,10 @@ func lasting(st impact.Service) (out []fleet.RoleKind) {
 }
 
 // has reports whether a colour's release has a role of the given kind.
-func has(c *impact.ColourState, kind fleet.RoleKind) bool {
-	return slices.ContainsFunc(c.Engines, func(p impact.EngineColour) bool {
+func has(c *deployed.ColourState, kind fleet.RoleKind) bool {
+	return slices.ContainsFunc(c.Engines, func(p deployed.EngineColour) bool {
 		recorded := p.Record != nil && slices.ContainsFunc(p.Record.Parts, func(part record.Part) bool { return part.Kind == kind })
-		return recorded || slices.ContainsFunc(p.Current(), func(r impact.Role) bool { return r.Kind() == kind })
+		return recorded || slices.ContainsFunc(p.Current(), func(r deployed.Role) bool { return r.Kind() == kind })
 	})
 }
 
@@ -57,8 +57,8 @@ func judgeRoles(t *services.Tell, st services.Present, plan Params) {
 		t.Add("role/unread", actions.Warn, st.Name, "a singleton starts only after Ringside confirms that the old one has stopped, and %s does not answer", st.Deaf[0])
 	}
 	for _, role := range st.Roles {
-		on := func(p impact.EngineColour) bool {
-			return p.Err != nil || slices.ContainsFunc(p.Current(), func(r impact.Role) bool { return r.Called() == role.Name })
+		on := func(p deployed.EngineColour) bool {
+			return p.Err != nil || slices.ContainsFunc(p.Current(), func(r deployed.Role) bool { return r.Called() == role.Name })
 		}
 		accounted := slices.Contains(expected, role.Name) || slices.ContainsFunc(to.Engines, on)
 		if role.Kind.Lasts() && !to.Empty() && !accounted {

@@ -13,7 +13,8 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/monitoring/rules/servicerules"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/running/verdict"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -137,7 +138,7 @@ func TestRolesFollowTheRelease(t *testing.T) {
 			work(t, l, "2 3 badjob badworker", all("3"))
 			r.done(t, "service.retire", nil)
 			st := r.look(t)
-			if problems := impact.ServiceProblems([]impact.Service{st}); st.Live != live || !st.Colour(live.Other()).Empty() || len(problems) > 0 {
+			if problems := servicerules.Problems([]deployed.Service{st}); st.Live != live || !st.Colour(live.Other()).Empty() || len(problems) > 0 {
 				t.Errorf("live is %s; %s; %v", st.Live, r.picture(t), problems)
 			}
 		})

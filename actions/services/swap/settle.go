@@ -7,7 +7,8 @@ import (
 	"slices"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/monitoring/rules/servicerules"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/services"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
@@ -38,7 +39,7 @@ func settle(w services.World) actions.Action {
 		Why: func(env *actions.Env, targets []fleet.Target) string {
 			st := watched(env, targets)
 			saved := len(st.Proxies) > 0 && st.Settled() && !slices.ContainsFunc(st.Proxies, unknown)
-			if saved && st.RolesInOrder() {
+			if saved && servicerules.RolesInOrder(&st) {
 				return "all saved configs match the live colour"
 			}
 			return ""
@@ -75,8 +76,8 @@ func settle(w services.World) actions.Action {
 			}
 
 			idle := len(p.Proxies)+len(p.Behind)+len(p.Unknown) == 0 && p.Roles == nil
-			if idle && !st.RolesInOrder() {
-				return nil, advice.Errorf("settle: %w for the proxies; to fix the workers of %s, run: %s", actions.ErrNothingToDo, s.Name, impact.SettleRoles(s))
+			if idle && !servicerules.RolesInOrder(&st.Service) {
+				return nil, advice.Errorf("settle: %w for the proxies; to fix the workers of %s, run: %s", actions.ErrNothingToDo, s.Name, deployed.SettleRoles(s))
 			}
 			if idle && len(t.Findings) > 0 {
 				return nil, fmt.Errorf("settle: nothing was changed: %s %s", t.Findings[0].Subject, t.Findings[0].Text)
@@ -155,7 +156,7 @@ func planSettle(env *actions.Env, w services.World, s fleet.Service, p settled) 
 func rolesToSettle(st services.Present) *Params {
 	live := st.Colour(st.Live)
 	lacksWeb := findLostWeb(live) != ""
-	if st.Live == "" || st.RolesInOrder() && !lacksWeb {
+	if st.Live == "" || servicerules.RolesInOrder(&st.Service) && !lacksWeb {
 		return nil
 	}
 

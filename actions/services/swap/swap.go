@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
 	"ringside/backends/docker"
@@ -46,27 +46,27 @@ type way struct {
 
 // Params holds everything needed to rebuild a swap plan.
 type Params struct {
-	Run      string         `json:"run"`
-	Service  string         `json:"service"`
-	From     fleet.Colour   `json:"from"`
-	To       fleet.Colour   `json:"to"`
-	Was      impact.Release `json:"was"`
-	Will     impact.Release `json:"will"`
-	Proxies  []string       `json:"proxies"`        // names, in switch order
-	Times    int            `json:"times"`          // test requests required by the gate
-	Ways     []services.Way `json:"ways,omitempty"` // routes for the test requests
-	Verify   time.Duration  `json:"verify"`         // nanoseconds, like the other durations
-	Drain    time.Duration  `json:"drain"`
-	Hold     time.Duration  `json:"hold"`
-	Keep     []fleet.Target `json:"keep,omitempty"`    // containers to keep for rollback
-	Release  []actions.Hold `json:"release,omitempty"` // holds to release
-	By       string         `json:"by"`
-	Takeover []string       `json:"takeover,omitempty"` // markers of dead runs
-	Silent   []string       `json:"silent,omitempty"`   // proxies unreachable at planning time
-	Deaf     []string       `json:"deaf,omitempty"`     // engines unreachable at planning time
-	Partial  bool           `json:"partial,omitempty"`  // an engine is unreachable, so the new colour may lack some servers
-	Back     bool           `json:"back,omitempty"`     // a rollback, which broken components must not block
-	Blind    []string       `json:"blind,omitempty"`    // proxies that did not count users' errors at planning time
+	Run      string           `json:"run"`
+	Service  string           `json:"service"`
+	From     fleet.Colour     `json:"from"`
+	To       fleet.Colour     `json:"to"`
+	Was      deployed.Release `json:"was"`
+	Will     deployed.Release `json:"will"`
+	Proxies  []string         `json:"proxies"`        // names, in switch order
+	Times    int              `json:"times"`          // test requests required by the gate
+	Ways     []services.Way   `json:"ways,omitempty"` // routes for the test requests
+	Verify   time.Duration    `json:"verify"`         // nanoseconds, like the other durations
+	Drain    time.Duration    `json:"drain"`
+	Hold     time.Duration    `json:"hold"`
+	Keep     []fleet.Target   `json:"keep,omitempty"`    // containers to keep for rollback
+	Release  []actions.Hold   `json:"release,omitempty"` // holds to release
+	By       string           `json:"by"`
+	Takeover []string         `json:"takeover,omitempty"` // markers of dead runs
+	Silent   []string         `json:"silent,omitempty"`   // proxies unreachable at planning time
+	Deaf     []string         `json:"deaf,omitempty"`     // engines unreachable at planning time
+	Partial  bool             `json:"partial,omitempty"`  // an engine is unreachable, so the new colour may lack some servers
+	Back     bool             `json:"back,omitempty"`     // a rollback, which broken components must not block
+	Blind    []string         `json:"blind,omitempty"`    // proxies that did not count users' errors at planning time
 
 	Canary *Stages `json:"canary,omitempty"` // nil to move all users at once
 
@@ -88,7 +88,7 @@ type Params struct {
 	Carries bool           `json:"carries,omitempty"` // see CarryStep
 
 	// Planned holds what each engine had in the new colour at planning time.
-	Planned map[string]deployed `json:"planned,omitempty"`
+	Planned map[string]plannedRelease `json:"planned,omitempty"`
 	// Before holds each proxy's counters for the old colour at planning time. Later requests
 	// come from users; earlier ones may be test requests or belong to other releases.
 	Before map[string]counted `json:"before,omitempty"`
@@ -129,16 +129,16 @@ func (a *way) why(env *actions.Env, targets []fleet.Target) string {
 }
 
 // watched returns a service from the cached state, or the zero value if it is unknown.
-func watched(env *actions.Env, targets []fleet.Target) impact.Service {
-	for _, st := range impact.Services(env.Fleet, env.State()) {
+func watched(env *actions.Env, targets []fleet.Target) deployed.Service {
+	for _, st := range deployed.Services(env.Fleet, env.State()) {
 		if len(targets) == 1 && st.Name == targets[0].Name {
 			return st
 		}
 	}
-	return impact.Service{}
+	return deployed.Service{}
 }
 
-func known(c *impact.ColourState) bool {
+func known(c *deployed.ColourState) bool {
 	for _, p := range c.Engines {
 		if !p.Known || p.Err != nil {
 			return false
@@ -342,7 +342,7 @@ func judge(ctx context.Context, w services.World, t *services.Tell, st services.
 }
 
 // holding is like services.Holds, but does not call a colour empty if it was not seen.
-func holding(c *impact.ColourState, r impact.Release) string {
+func holding(c *deployed.ColourState, r deployed.Release) string {
 	if c.Empty() && !known(c) {
 		return string(c.Colour) + " (release unknown)"
 	}
@@ -352,7 +352,7 @@ func holding(c *impact.ColourState, r impact.Release) string {
 // serving returns the engines on which a colour is healthy. If there are none, it returns
 // the servers that a proxy reports as up, since containers keep running while their engine
 // is unreachable.
-func serving(st services.Present, c *impact.ColourState) (out []string) {
+func serving(st services.Present, c *deployed.ColourState) (out []string) {
 	if out = c.Serving(); len(out) > 0 || stopped(c) { // a proxy's health checks lag behind
 		return out
 	}
@@ -373,7 +373,7 @@ func serving(st services.Present, c *impact.ColourState) (out []string) {
 // release that includes one, whether that is the new release or the live one. contract is
 // set if the new release includes one, and migrated if its job has brought the data forward
 // from the live release's, or it has the same image.
-func Migrations(t *services.Tell, st impact.Service, contract, migrated bool) {
+func Migrations(t *services.Tell, st deployed.Service, contract, migrated bool) {
 	if contract {
 		t.Add("migration/new", actions.Warn, st.Name, "rollback will not be safe: the new release includes a contract migration, so users stay on it even if it fails")
 	}
@@ -383,7 +383,7 @@ func Migrations(t *services.Tell, st impact.Service, contract, migrated bool) {
 }
 
 // holdsOn returns the holds on a colour's containers.
-func holdsOn(ctx context.Context, env *actions.Env, c *impact.ColourState) (out []actions.Hold, err error) {
+func holdsOn(ctx context.Context, env *actions.Env, c *deployed.ColourState) (out []actions.Hold, err error) {
 	if env.Ledger == nil {
 		return nil, nil
 	}
@@ -496,11 +496,11 @@ func Sides(p Params) *actions.Sides {
 }
 
 // labelled returns a colour with its version, if that is known: "blue 1.9.2".
-func labelled(c fleet.Colour, r impact.Release) string {
+func labelled(c fleet.Colour, r deployed.Release) string {
 	return strings.TrimSpace(string(c) + " " + version(r))
 }
 
-func version(r impact.Release) string {
+func version(r deployed.Release) string {
 	if r.Version != "" {
 		return r.Version
 	}

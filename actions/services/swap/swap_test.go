@@ -11,10 +11,10 @@ import (
 )
 
 const (
-	atFirst  = "live blue, settled true; blue on tokyo-1: 1 running; blue on tokyo-2: 1 running; green on tokyo-1:; green on tokyo-2:; 0 holds"
-	deployed = "live blue, settled true; blue on tokyo-1: 1 running; blue on tokyo-2: 1 running; green on tokyo-1: 2 running; green on tokyo-2: 2 running; 0 holds"
-	swapped  = "live green, settled true; blue on tokyo-1: 1 running; blue on tokyo-2: 1 running; green on tokyo-1: 2 running; green on tokyo-2: 2 running; 2 holds"
-	retired  = "live green, settled true; blue on tokyo-1:; blue on tokyo-2:; green on tokyo-1: 2 running; green on tokyo-2: 2 running; 0 holds"
+	atFirst     = "live blue, settled true; blue on tokyo-1: 1 running; blue on tokyo-2: 1 running; green on tokyo-1:; green on tokyo-2:; 0 holds"
+	afterDeploy = "live blue, settled true; blue on tokyo-1: 1 running; blue on tokyo-2: 1 running; green on tokyo-1: 2 running; green on tokyo-2: 2 running; 0 holds"
+	swapped     = "live green, settled true; blue on tokyo-1: 1 running; blue on tokyo-2: 1 running; green on tokyo-1: 2 running; green on tokyo-2: 2 running; 2 holds"
+	retired     = "live green, settled true; blue on tokyo-1:; blue on tokyo-2:; green on tokyo-1: 2 running; green on tokyo-2: 2 running; 0 holds"
 )
 
 func (r *rig) expect(t *testing.T, want string) {
@@ -38,7 +38,7 @@ func TestWholeLife(t *testing.T) {
 	r.expect(t, atFirst)
 
 	rec := r.done(t, "service.deploy", actions.Args{"image": "team/web:2"})
-	r.expect(t, deployed)
+	r.expect(t, afterDeploy)
 	if !strings.Contains(rec.Title, "deploy web 2 in green") {
 		t.Errorf("title %q", rec.Title)
 	}
@@ -55,7 +55,7 @@ func TestWholeLife(t *testing.T) {
 	}
 
 	r.done(t, "service.rollback", nil)
-	r.expect(t, deployed)
+	r.expect(t, afterDeploy)
 
 	r.done(t, "service.swap", nil)
 	p := r.build(t, "service.retire", nil)
@@ -128,7 +128,7 @@ func TestDeployReplaces(t *testing.T) {
 	if rec := r.ended(t, id, err); rec.Status != actions.RolledBack {
 		t.Errorf("%s %s\n%s", rec.Status, rec.Error, steps(rec))
 	}
-	r.expect(t, deployed)
+	r.expect(t, afterDeploy)
 	r.saved(t, id, "no route to the database")
 	r.done(t, "service.deploy", actions.Args{"image": "3"})
 	r.done(t, "service.deploy", actions.Args{"image": "3"})

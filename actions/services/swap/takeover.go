@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/services"
 	"ringside/backends/base/retry"
 	"ringside/backends/fleet"
@@ -29,7 +29,7 @@ func undoes(rival services.Rival, st services.Present) bool {
 }
 
 // staysUp is like Up, but does not count a container that was asked to stop.
-func staysUp(c *impact.ColourState) (bool, string) {
+func staysUp(c *deployed.ColourState) (bool, string) {
 	for _, place := range c.Engines {
 		for _, web := range place.Web() {
 			if started, asked := place.History.Stopping[web.ID]; asked && started.Equal(web.Started) {

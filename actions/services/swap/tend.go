@@ -8,6 +8,7 @@ import (
 	"ringside/actions"
 	"ringside/backends/base/retry"
 	"ringside/backends/fleet"
+	"ringside/backends/traffic"
 )
 
 // tendPace is the interval for polling the list of late proxies.
@@ -49,6 +50,6 @@ func Tend(ctx context.Context, env *actions.Env, reg *actions.Registry, start fu
 
 // answers reports whether a proxy has been read successfully since it missed the switch.
 func answers(env *actions.Env, l actions.MissedSwitch) bool {
-	e, ok := env.State().Entry("traffic/" + l.Proxy.Scope + "/" + l.Proxy.Name)
-	return ok && e.Err == nil && e.At.After(l.Since)
+	_, e := traffic.Latest(env.State(), l.Proxy.Scope, l.Proxy.Name)
+	return e.Heard && e.Err == nil && e.At.After(l.Since)
 }

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/present"
 	"ringside/actions/services"
 	"ringside/backends/base/bound"
@@ -24,15 +24,15 @@ func (p Params) mayHaveMoved(st services.Present, steps []actions.StepRecord) bo
 		switches := s.Target.Scope == p.Service && (s.Key == services.StepSwitch || s.Key == services.StepSwitchAgain)
 		return switches && s.Acted && s.Status != actions.RolledBack
 	})
-	return p.Headless && st.Live == p.To || slices.ContainsFunc(st.Proxies, func(x impact.ProxyState) bool {
+	return p.Headless && st.Live == p.To || slices.ContainsFunc(st.Proxies, func(x deployed.ProxyState) bool {
 		return x.View == nil && switched || x.View != nil && (x.View.Live == p.To || x.View.Unknown())
 	})
 }
 
 // stopped reports whether every engine responded and none is running a container of the
 // colour.
-func stopped(c *impact.ColourState) bool {
-	return known(c) && !slices.ContainsFunc(c.Engines, func(p impact.EngineColour) bool {
+func stopped(c *deployed.ColourState) bool {
+	return known(c) && !slices.ContainsFunc(c.Engines, func(p deployed.EngineColour) bool {
 		return p.Container != nil && p.Container.State == docker.Running
 	})
 }
@@ -41,7 +41,7 @@ func stopped(c *impact.ColourState) bool {
 // that still responds to one that is known to be dead. Anything that cannot be read counts
 // as alive, so an unreachable engine or proxy never blocks a rollback.
 func (m *moving) worseOff(ctx context.Context, x *traffic.Proxy) error {
-	if m.p.Was == (impact.Release{}) {
+	if m.p.Was == (deployed.Release{}) {
 		return nil // first release: there is no earlier one to check
 	}
 	m.engines.Do(func() {

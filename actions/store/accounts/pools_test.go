@@ -11,7 +11,8 @@ import (
 	"ringside/actions"
 	"ringside/actions/planning/guards"
 	"ringside/actions/planning/identity"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
+	"ringside/actions/running/leftovers"
 	"ringside/backends/watch"
 )
 
@@ -71,8 +72,8 @@ func TestAnUnfinishedRunsDepooledHostCountsInOtherLedgers(t *testing.T) {
 			t.Errorf("killed with its depool %s: got %+v, want the host left", status, left)
 		}
 
-		problems := impact.AbandonedRuns(must(actions.AddLastingRuns(t.Context(), second, nil)))
-		problems = impact.RateLeftovers(impact.World{Fleet: colleague.Fleet, State: watch.NewStore().State()}, problems, nil)
+		problems := leftovers.AbandonedRuns(must(actions.AddLastingRuns(t.Context(), second, nil)))
+		problems = leftovers.Rate(deployed.Picture{Fleet: colleague.Fleet, State: watch.NewStore().State()}, problems, nil)
 		if len(problems) != 1 || !strings.Contains(problems[0].Text, "left sw001 drained") {
 			t.Errorf("killed with its depool %s: got the colleague's problems %+v, want the drained host", status, problems)
 		}

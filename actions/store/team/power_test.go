@@ -9,6 +9,7 @@ import (
 	"ringside/actions/store/team/teamtest"
 	"ringside/backends/base/safe"
 	"ringside/backends/bmc"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
 	labbmc "ringside/backends/lab/bmc"
 	"ringside/backends/watch"
@@ -41,7 +42,7 @@ func TestPublishedPower(t *testing.T) {
 	}
 
 	read, served, shown := time.Now().Add(-5*time.Second), watch.NewStore(), watch.NewStore()
-	served.Put(fleet.Reading{Source: "bmc/shared", At: read, Facts: &bmc.Facts{Power: bmc.Off, Faults: []string{"fan\x1b[2J"}}})
+	served.Put(fleet.Reading{Source: "bmc/shared", At: read, Facts: &bmcstate.Facts{Power: bmcstate.Off, Faults: []string{"fan\x1b[2J"}}})
 	workers.Go("publish", func() { PublishPower(ctx, db, theirs, served.State) })
 	until("published", func() bool { list, _, _ := db.Readings(ctx, "bmc/", 0); return len(list) == 1 })
 
@@ -51,7 +52,7 @@ func TestPublishedPower(t *testing.T) {
 	workers.Go("follow", func() { follow(ctx) })
 	until("shown", func() bool { return shown.State().Heard("bmc/shared") && shown.State().Heard("bmc/own") })
 	e, _ := shown.State().Entry("bmc/shared")
-	if facts := e.Facts.(*bmc.Facts); facts.Power != bmc.Off || facts.Faults[0] == "fan\x1b[2J" || e.At.After(read.Add(2*time.Second)) {
+	if facts := e.Facts.(*bmcstate.Facts); facts.Power != bmcstate.Off || facts.Faults[0] == "fan\x1b[2J" || e.At.After(read.Add(2*time.Second)) {
 		t.Errorf("shown: %+v, read at %v; it was read at %v", facts, e.At, read)
 	}
 	if shared, own := lab.Host("shared").Counters().Datagrams, lab.Host("own").Counters().Datagrams; shared > 0 || own == 0 {

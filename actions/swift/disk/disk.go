@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
 	"ringside/backends/base/human"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/bmc"
@@ -91,7 +90,7 @@ func (w World) look(ctx context.Context, env *actions.Env, cluster, device strin
 		return nil, nil, read.err
 	}
 
-	o := impact.Cluster(env.Fleet, c.Spec(), read.state, env.Now(), nil)
+	o := swift.Latest(env.Fleet, c.Spec(), read.state, env.Now(), nil)
 	i := slices.IndexFunc(o.Devices, func(d *swift.DeviceView) bool { return d.ID() == device || d.Label() == device })
 	if i < 0 {
 		return nil, nil, &actions.ArgumentError{Err: advice.Errorf("the rings of %s have no device %s; see %s", cluster, sanitize.Line(device), advice.Command("swift devices", cluster))}

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/ringpush"
 	"ringside/backends/base/human"
 	"ringside/backends/base/retry"
 	"ringside/backends/bmc"
@@ -25,7 +25,7 @@ const waitLimit = 14 * 24 * time.Hour
 func (w World) plan(env *actions.Env, p params) (*actions.Plan, error) {
 	var before, between, after []actions.Step
 	if h, ok := env.Fleet.Host(p.Host); ok {
-		hold := hold{env, impact.HostTarget(h), p.Target.String()}
+		hold := hold{env, h.Target(), p.Target.String()}
 		before = append(before, actions.Step{Key: "hold", Name: "hold " + p.Host, Do: hold.set, Undo: hold.release, Undone: hold.gone})
 		after = append(after, actions.Step{Key: "release", Name: "remove the hold on " + p.Host, Do: hold.release})
 	}
@@ -56,7 +56,7 @@ func (w World) plan(env *actions.Env, p params) (*actions.Plan, error) {
 	for i := range max(1, len(before)) {
 		steps[i].Effects = []actions.Effect{{Verb: actions.Changes, Target: p.Target, Detail: &pulled{w, p}}}
 		if h, ok := env.Fleet.Host(p.Host); ok {
-			steps[i].Effects = append(steps[i].Effects, actions.Changes.On(impact.HostTarget(h))...)
+			steps[i].Effects = append(steps[i].Effects, actions.Changes.On(h.Target())...)
 		}
 	}
 
@@ -179,8 +179,8 @@ func describeDisk(d *swift.DeviceView) string {
 	switch {
 	case !mounted(d):
 		return state
-	case impact.Obstacle(d) != "":
-		return impact.Obstacle(d)
+	case ringpush.Obstacle(d) != "":
+		return ringpush.Obstacle(d)
 	case d.Awaited > 0:
 		return "waiting for " + human.Count(d.Awaited, "partition") + "; if that number does not fall, swift settled says why"
 	}

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/ringpush"
 	"ringside/backends/base/human"
 	"ringside/backends/swift"
 	"ringside/backends/swift/ring"
@@ -71,8 +71,8 @@ func (g goal) describeRefused(o *swift.Overview) (lines []string) {
 	for _, v := range g.listRings(o) {
 		_, disks := o.CountRefused(v)
 		for _, d := range disks {
-			remedy := impact.Obstacle(d)
-			if relief := impact.AdviseRelief(o, d); relief != nil && d.IsFull() {
+			remedy := ringpush.Obstacle(d)
+			if relief := ringpush.AdviseRelief(o, d); relief != nil && d.IsFull() {
 				remedy = d.Label() + " is full; lower its weight: " + relief.String()
 			}
 			lines = append(lines, "Some copies are still not in place: "+remedy)
@@ -92,7 +92,7 @@ func (g goal) checkTaken(o *swift.Overview, last *round) error {
 		count, disks := o.CountRefused(v)
 		for _, d := range disks {
 			if old := before[v.Ring.Name]; old != nil && slices.Contains(listGainers(old, v.Ring.Ring), d.ID()) {
-				return fmt.Errorf("%s of %s cannot arrive: %s", human.Count(count, "partition"), v.Ring.Name, impact.Obstacle(d))
+				return fmt.Errorf("%s of %s cannot arrive: %s", human.Count(count, "partition"), v.Ring.Name, ringpush.Obstacle(d))
 			}
 		}
 	}

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/ringpush"
 	"ringside/backends/base/human"
 	"ringside/backends/swift"
 	"ringside/backends/swift/ring"
@@ -132,8 +132,8 @@ func (p params) checkCopies(l *swift.Outlook, r *round) error {
 			effect.Abandoned = 0
 		}
 
-		switch push := impact.JudgeEffect(l, v, effect, listDownProxies(l.Now)); {
-		case push.Safe != impact.Yes:
+		switch push := ringpush.JudgeEffect(l, v, effect, listDownProxies(l.Now)); {
+		case push.Safe != ringpush.Yes:
 			return fmt.Errorf("%s: %s", name, strings.Join(push.Because, "; "))
 		case !push.Seen:
 			return fmt.Errorf("%s: the disks must be read over SSH: %s", name, push.Unread)

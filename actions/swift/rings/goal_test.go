@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/ringpush"
 	"ringside/backends/fleet"
 	"ringside/backends/swift"
 	"ringside/backends/swift/ring"
@@ -218,9 +218,9 @@ func TestAChangeExcludesWorkOnlyInItsCluster(t *testing.T) {
 }
 
 func TestTheSlowestRingGivesTheTimeLeft(t *testing.T) {
-	move := func(perHour float64) impact.Push {
-		return impact.Push{Policy: &swift.PolicyView{}, Settling: swift.Settling{Rebalance: swift.Rebalance{Waiting: 60, PerHour: perHour}}}
+	move := func(perHour float64) ringpush.Push {
+		return ringpush.Push{Policy: &swift.PolicyView{}, Settling: swift.Settling{Rebalance: swift.Rebalance{Waiting: 60, PerHour: perHour}}}
 	}
-	expectText(t, describeTimeLeft([]impact.Push{move(10), move(60)}), "about 6 h left")
-	expectText(t, describeTimeLeft([]impact.Push{move(10), move(0)}), "at least 6 h left")
+	expectText(t, describeTimeLeft([]ringpush.Push{move(10), move(60)}), "about 6 h left")
+	expectText(t, describeTimeLeft([]ringpush.Push{move(10), move(0)}), "at least 6 h left")
 }

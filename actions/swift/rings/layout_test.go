@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/ringpush"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
 	"ringside/backends/swift"
@@ -56,7 +56,7 @@ func (l *layout) expectNoHarm(rounds []*swift.Overview) {
 			}
 		}
 		for _, d := range o.Devices {
-			if fill, _ := d.Fullness(); fill > max(impact.FullLimit, filled[d.ID()])+0.003 {
+			if fill, _ := d.Fullness(); fill > max(ringpush.FullLimit, filled[d.ID()])+0.003 {
 				l.Errorf("round %d fills %s to %.3f", i+1, d.ID(), fill)
 			}
 		}

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
@@ -27,7 +26,7 @@ func (w World) build(ctx context.Context, env *actions.Env, a actions.Action, ta
 	}
 	names := listNames(targets)
 
-	p := params{goal: newGoal(a.ID, args), Kind: a.ID, ID: actions.NewID(env.Now()), Cluster: impact.ClusterTarget(c.Spec()),
+	p := params{goal: newGoal(a.ID, args), Kind: a.ID, ID: actions.NewID(env.Now()), Cluster: c.Spec().Target(),
 		Title: fmt.Sprintf("%s %s in the rings of %s", a.Verb, human.Few(names, 4), c.Spec().Name)}
 	p.Stall, _ = human.ParseSpan(args["stall"])
 

@@ -11,6 +11,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/planning/impact"
+	"ringside/actions/reading/ringpush"
 	"ringside/backends/fleet/advice"
 	"ringside/backends/swift"
 	"ringside/backends/swift/ring"
@@ -123,7 +124,7 @@ func (s stage) proposeWeights(g goal, r *rehearsal, order *advice.Advice) (remed
 	if g.Action == Drain && fits > 0 {
 		now := slices.MaxFunc(g.listDisks(o), func(a, b *swift.DeviceView) int { return cmp.Compare(a.Weight, b.Weight) }).Weight
 		partial := g
-		partial.Until = new(impact.RoundWeight(now - fits*(now-g.lowestWeight())))
+		partial.Until = new(ringpush.RoundWeight(now - fits*(now-g.lowestWeight())))
 		remedies = append(remedies, remedy{partial, order.With("weight", formatWeight(*partial.Until)), "; part of the data fits: "})
 	}
 
@@ -131,7 +132,7 @@ func (s stage) proposeWeights(g goal, r *rehearsal, order *advice.Advice) (remed
 		return slices.ContainsFunc(crowded, func(x *swift.DeviceView) bool { return x.ID() == d.ID() })
 	})
 	disks = addDeadInTheWay(o, disks)
-	relief := goal{Action: Drain, Step: usualStep, Until: new(impact.RoundWeight(max(0, relieved)))}.withLeaving(o, disks)
+	relief := goal{Action: Drain, Step: usualStep, Until: new(ringpush.RoundWeight(max(0, relieved)))}.withLeaving(o, disks)
 	return append(remedies, remedy{relief, adviseOn(Drain, o, disks).With("weight", formatWeight(*relief.Until)), "; lower its weight first: "})
 }
 
@@ -148,7 +149,7 @@ func (s stage) proposeLighterAddition(g goal, fullest swift.Fill, order *advice.
 		joining := g.Disks[v.Ring.Name]
 		for _, d := range joining {
 			if diskID(d) == fullest.Disk.ID() {
-				weight = min(weight, weighBySize(v, joining, d), impact.RoundWeight(d.Weight*roomyFill/fullest.After))
+				weight = min(weight, weighBySize(v, joining, d), ringpush.RoundWeight(d.Weight*roomyFill/fullest.After))
 			}
 		}
 	}
@@ -188,5 +189,5 @@ func (r *rehearsal) explainWeights(names string) string {
 	if missing < leastWeight {
 		return ""
 	}
-	return fmt.Sprintf("; beside its weight of %s, other %ss need %s more in all", formatWeight(impact.RoundWeight(inside)), ring.Tiers[s.Tier], formatWeight(impact.RoundWeight(missing)))
+	return fmt.Sprintf("; beside its weight of %s, other %ss need %s more in all", formatWeight(ringpush.RoundWeight(inside)), ring.Tiers[s.Tier], formatWeight(ringpush.RoundWeight(missing)))
 }

@@ -9,7 +9,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/planning/guards"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/ringpush"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
@@ -36,7 +36,7 @@ func nameTargets(disks []*swift.DeviceView) (names []string) {
 }
 
 func adviseOn(action string, o *swift.Overview, disks []*swift.DeviceView) *advice.Advice {
-	return impact.AdviseRingChange(action, o.Cluster, nameTargets(disks)...)
+	return ringpush.AdviseRingChange(action, o.Cluster, nameTargets(disks)...)
 }
 
 // listDead returns the dead disks that are in the goal's way, and that it does not remove at once.
@@ -136,8 +136,8 @@ func (g goal) listGivenUp(o *swift.Overview) []*swift.DeviceView {
 func (s *liveSite) findHolds(ctx context.Context, disks []*swift.DeviceView) []actions.Finding {
 	var hosts []fleet.Target
 	for _, d := range disks {
-		if h, known := s.env.Fleet.Host(d.Node.Host); known && !slices.Contains(hosts, impact.HostTarget(h)) {
-			hosts = append(hosts, impact.HostTarget(h))
+		if h, known := s.env.Fleet.Host(d.Node.Host); known && !slices.Contains(hosts, h.Target()) {
+			hosts = append(hosts, h.Target())
 		}
 	}
 	if hosts == nil {

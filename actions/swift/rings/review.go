@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/ringpush"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
@@ -136,7 +136,7 @@ func (p *params) reviewLayout(ctx context.Context, on stage, order *advice.Advic
 }
 
 func describeDamage(o *swift.Overview) (findings []actions.Finding) {
-	for _, text := range impact.DescribeDamage(o) {
+	for _, text := range ringpush.DescribeDamage(o) {
 		findings = append(findings, note("damaged", "%s", text))
 	}
 	return findings
@@ -208,7 +208,7 @@ func checkDeployed(o *swift.Overview) error {
 			}
 
 			cause := fmt.Sprintf("the ring %s on %s differs from the ring in %s", file.Name, human.Few(group.Members, 3), o.Rings.From)
-			if delivery := impact.AdviseDelivery(o, file.Name); delivery != nil && file.OursDiffers() {
+			if delivery := ringpush.AdviseDelivery(o, file.Name); delivery != nil && file.OursDiffers() {
 				return advice.Errorf("%s: finish its push first: %s", cause, delivery)
 			}
 			return advice.Errorf("%s: find out which is right, and copy it over the other; see %s", cause, advice.Command("swift md5", o.Cluster.Name))
@@ -243,9 +243,9 @@ func (g goal) checkDestinations(l *swift.Outlook) (findings []actions.Finding) {
 		case d.Dead():
 			err = fmt.Errorf("%s is %s: mount it, or list only the other disks", d.Label(), d.State)
 		case d.Unwritable != "" && !isNew:
-			err = fmt.Errorf("%s; or unmount it, and remove it as a dead disk", impact.Obstacle(d))
-		case impact.DescribeDiskFault(d) != "", isNew && impact.Obstacle(d) != "": // the rehearsal judges the room on the others
-			err = errors.New(impact.Obstacle(d))
+			err = fmt.Errorf("%s; or unmount it, and remove it as a dead disk", ringpush.Obstacle(d))
+		case ringpush.DescribeDiskFault(d) != "", isNew && ringpush.Obstacle(d) != "": // the rehearsal judges the room on the others
+			err = errors.New(ringpush.Obstacle(d))
 		case d.Node.ConfDiffers:
 			err = fmt.Errorf("%s has a different swift.conf: copy the cluster's file there", d.Node.Label())
 		case isNew && (!d.RemainsKnown || !d.Node.Facts.SwiftConf.Known()):

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/ringpush"
 	"ringside/backends/base/human"
 	"ringside/backends/swift"
 	"ringside/backends/swift/ring"
@@ -79,7 +79,7 @@ func (s *liveSite) readData(ctx context.Context, q swift.Question) (*swift.Overv
 	if err := cmp.Or(s.cluster.Inspect(ctx, q, store.Put), ctx.Err()); err != nil {
 		return nil, err
 	}
-	return impact.Cluster(s.env.Fleet, s.cluster.Spec(), store.State(), s.env.Now(), nil), nil
+	return swift.Latest(s.env.Fleet, s.cluster.Spec(), store.State(), s.env.Now(), nil), nil
 }
 
 // askAfter returns the question whether a round's data has arrived. last may be nil.
@@ -125,7 +125,7 @@ func (s *liveSite) inspect(ctx context.Context, files swift.RingFiles, last *rou
 		s.goal, s.dropped = s.keepPresent(o)
 	}
 
-	for _, text := range impact.DescribeDamage(o) {
+	for _, text := range ringpush.DescribeDamage(o) {
 		if !slices.Contains(s.damage, text) {
 			s.damage = append(s.damage, text)
 		}
@@ -166,9 +166,9 @@ const unreadRing = 1 << 24
 func (g goal) judgeArrival(st *status) {
 	o := st.overview
 	var awaited []string
-	var moving []impact.Push
+	var moving []ringpush.Push
 	sampled, allRefused := 0, 0
-	for _, p := range impact.Pushes(o) {
+	for _, p := range ringpush.Pushes(o) {
 		name := p.Policy.Ring.Name
 		if g.Disks[name] == nil {
 			continue
@@ -209,7 +209,7 @@ func (g goal) judgeArrival(st *status) {
 	}
 }
 
-func describeUnread(p impact.Push) string {
+func describeUnread(p ringpush.Push) string {
 	if p.Unread != "" && !p.Incomplete {
 		return "data not checked on " + p.Unread
 	}
@@ -217,7 +217,7 @@ func describeUnread(p impact.Push) string {
 }
 
 // describeTimeLeft goes by the slowest ring. It returns "" until some data has arrived.
-func describeTimeLeft(moving []impact.Push) string {
+func describeTimeLeft(moving []ringpush.Push) string {
 	var longest time.Duration
 	word := "about "
 	for _, p := range moving {
@@ -239,7 +239,7 @@ func describeTimeLeft(moving []impact.Push) string {
 func (g goal) awaitReplication(st *status) {
 	for _, v := range g.listRings(st.overview) {
 		if st.awaited == "" && g.needsRebalance(v) {
-			st.awaited = impact.DescribeFailingReplication(st.overview, v)
+			st.awaited = ringpush.DescribeFailingReplication(st.overview, v)
 		}
 	}
 }

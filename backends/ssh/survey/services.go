@@ -265,3 +265,9 @@ done`
 	slices.Sort(names)
 	return slices.Compact(names), err
 }
+
+// IsEngineUnit reports whether a unit is the Docker daemon.
+func IsEngineUnit(name string) bool {
+	name = strings.TrimSuffix(name, ".service")
+	return name == "docker" || name == "dockerd"
+}

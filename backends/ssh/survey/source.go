@@ -71,7 +71,7 @@ func NewSource(f *fleet.Fleet, pool *ssh.Pool) *Source {
 	for _, h := range pool.All() {
 		spec := h.Spec()
 		s.Hosts = append(s.Hosts, &Host{Host: h, of: s, Watched: spec.SSH.Watch || units[spec.Name] != nil,
-			Source: Name + "/" + spec.Name, units: units[spec.Name], wake: make(chan struct{}, 1)})
+			Source: SourceOf(spec.Name), units: units[spec.Name], wake: make(chan struct{}, 1)})
 		s.byName[spec.Name] = s.Hosts[len(s.Hosts)-1]
 	}
 	return s

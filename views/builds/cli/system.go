@@ -151,7 +151,7 @@ func buildsCommand(a *cli.App, c *cobra.Command, show func([]*builds.Item) error
 		ctx, cancel := a.Flags.WithReadLimit(ctx, time.Minute)
 		defer cancel()
 		snap := &screen.Snapshot{Fleet: a.Fleet, State: watch.Once(ctx, a.Builds)}
-		e, _ := snap.State.Entry(build.Source)
+		_, e := build.Latest(snap.State)
 		if e.Err != nil {
 			return e.Err
 		}

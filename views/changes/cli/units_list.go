@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions/monitoring/alerts"
-	"ringside/actions/planning/impact"
+	"ringside/actions/monitoring/rules/hostrules"
 	"ringside/actions/reading/present"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh/survey"
@@ -160,7 +160,7 @@ func (l unitListing) read(ctx context.Context) (rows []unitRow) {
 
 	holds, now, listed := l.Stores.Holds(ctx), time.Now(), l.Fleet.UnitsByHost()
 	held := alerts.UnitsHeldSince(holds, now)
-	for _, r := range impact.HostReports(hosts, store.State(), l.Stores.OnHold(ctx, l.Fleet), now) {
+	for _, r := range hostrules.Reports(hosts, store.State(), l.Stores.OnHold(ctx, l.Fleet), now) {
 		for _, name := range l.namesOn(r, held) {
 			row := unitRowOf(r, name)
 			row.Listed = isListed(listed[r.Name], name)
@@ -172,7 +172,7 @@ func (l unitListing) read(ctx context.Context) (rows []unitRow) {
 }
 
 // namesOn returns the units to show for a host. "*" stands for those that could not be listed.
-func (l unitListing) namesOn(r *impact.HostReport, held map[string]time.Time) []string {
+func (l unitListing) namesOn(r *hostrules.Report, held map[string]time.Time) []string {
 	names := slices.Clone(l.named[r.Name])
 	if l.whole[r.Name] {
 		if r.Facts != nil {
@@ -200,7 +200,7 @@ func (l unitListing) namesOn(r *impact.HostReport, held map[string]time.Time) []
 	})
 }
 
-func unitRowOf(r *impact.HostReport, name string) unitRow {
+func unitRowOf(r *hostrules.Report, name string) unitRow {
 	row := unitRow{Host: r.Name, Unit: name, State: survey.Unknown}
 	if r.Entry.Err != nil || r.Facts == nil {
 		row.Error = fleet.Reason(cmp.Or(r.Entry.Err, errors.New("not read")))

@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/services"
 	"ringside/backends/base/retry"
 	"ringside/backends/base/safe"
@@ -98,7 +98,7 @@ type reader struct {
 	wanted time.Time // when its container was last seen live
 }
 
-func (f *following) follow(ctx context.Context, st impact.Service, roles []string) error {
+func (f *following) follow(ctx context.Context, st deployed.Service, roles []string) error {
 	reading, stopAll := context.WithCancel(ctx)
 	var all safe.Group
 	defer all.Wait()
@@ -165,7 +165,7 @@ func (f *following) read(ctx context.Context, all *safe.Group, t *tail) *reader 
 }
 
 // findContainers returns the containers with these roles or, without any, those of the live release.
-func findContainers(ctx context.Context, w services.World, st impact.Service, roles []string) (containers []*docker.Container, failure error) {
+func findContainers(ctx context.Context, w services.World, st deployed.Service, roles []string) (containers []*docker.Container, failure error) {
 	if len(roles) == 0 {
 		return st.LiveContainers(""), nil
 	}

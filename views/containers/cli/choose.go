@@ -6,7 +6,6 @@ import (
 	"github.com/spf13/cobra"
 
 	plans "ringside/actions/containers"
-	"ringside/actions/planning/impact"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
@@ -76,7 +75,7 @@ func LookForAct(ctx context.Context, a *cli.App, engines []string) (*cli.Engines
 func ContainerTargets(list []*docker.Container) []fleet.Target {
 	var out []fleet.Target
 	for _, c := range list {
-		out = append(out, impact.ContainerTarget(c))
+		out = append(out, c.Target())
 	}
 	return out
 }
@@ -107,7 +106,7 @@ func (c *engineChoice) Targets(_ context.Context, a *cli.App, args []string) ([]
 	var out []fleet.Target
 	for _, e := range f.Engines {
 		if c.all {
-			out = append(out, impact.EngineTarget(e))
+			out = append(out, e.Target())
 		}
 	}
 	for _, n := range args {
@@ -115,7 +114,7 @@ func (c *engineChoice) Targets(_ context.Context, a *cli.App, args []string) ([]
 		if !ok {
 			return nil, nil, cli.Usagef("unknown engine %q; the fleet has %s", n, cli.EngineNames(f))
 		}
-		out = append(out, impact.EngineTarget(e))
+		out = append(out, e.Target())
 	}
 	if len(out) == 0 {
 		return nil, nil, cli.Usagef("the fleet has no engines")

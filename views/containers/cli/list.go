@@ -9,7 +9,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"ringside/actions/planning/impact"
 	"ringside/actions/reading/present"
 	"ringside/backends/base/safe"
 	"ringside/backends/docker"
@@ -50,7 +49,7 @@ func listCommand(a *cli.App) *cobra.Command {
 		if err := cli.Emit(a.Output, containerRows(w, picked), containerColumns(a, *stats)); err != nil {
 			return err
 		}
-		cli.MentionHolds(ctx, a, picked, impact.ContainerTarget)
+		cli.MentionHolds(ctx, a, picked, (*docker.Container).Target)
 		return w.Partial()
 	})
 	return c

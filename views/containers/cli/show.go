@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/monitoring/rules/containerrules"
 	"ringside/actions/reading/present"
 	"ringside/backends/docker"
 	"ringside/views/cli"
@@ -91,7 +91,7 @@ func formatAnswers(ctx context.Context, a *cli.App, w *cli.Engines, picked []*do
 	}
 
 	answers := map[string]string{}
-	snap := a.SnapshotOf(ctx, w.State, new(impact.DockerMemo).Problems(w.Fleet, w.State, time.Now()))
+	snap := a.SnapshotOf(ctx, w.State, new(containerrules.Memo).Problems(w.Fleet, w.State, time.Now()))
 	for _, c := range picked {
 		answers[c.ID] = a.FormatAnswer(containers.AnswerFor(a.Theme(), snap, c))
 	}

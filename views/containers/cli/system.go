@@ -11,7 +11,8 @@ import (
 	"ringside/actions"
 	plans "ringside/actions/containers"
 	"ringside/actions/images"
-	"ringside/actions/planning/impact"
+	"ringside/actions/monitoring/rules/containerrules"
+	"ringside/actions/problem"
 	"ringside/actions/running/schedule"
 	"ringside/actions/services/oneoff"
 	"ringside/backends/base/human"
@@ -27,7 +28,7 @@ func System(a *cli.App) cli.System {
 	s.Actions, s.Guards, s.Checks = append(plans.Actions(a), oneoff.InContainer(a), images.PruneBuildCache(a)), plans.Guards(a), engineChecks(a)
 
 	ofReadings, skipped := s.Problems, &schedule.Skipped{Dir: a.StateDir(), SharedDir: a.SharedDir(), Kind: fleet.KindContainer}
-	s.Problems = func(snap *screen.Snapshot) []impact.Problem {
+	s.Problems = func(snap *screen.Snapshot) []problem.Problem {
 		return skipped.AddProblems(ofReadings(snap), plans.AddSkipped, snap.State, snap.Memory.Open)
 	}
 
@@ -60,10 +61,10 @@ func enginesCommand(a *cli.App) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if err := cli.Emit(a.Output, w.EngineRows(impact.Docker(w.Fleet, w.State, time.Now())), engineColumns); err != nil {
+			if err := cli.Emit(a.Output, w.EngineRows(containerrules.Problems(w.Fleet, w.State, time.Now())), engineColumns); err != nil {
 				return err
 			}
-			cli.MentionHolds(ctx, a, w.Fleet.Engines, impact.EngineTarget)
+			cli.MentionHolds(ctx, a, w.Fleet.Engines, fleet.Engine.Target)
 			return w.Partial()
 		})})
 	c.AddCommand(a.ActionCommands(fleet.KindEngine)...)

@@ -7,7 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/monitoring/rules/hostrules"
+	"ringside/actions/problem"
 	"ringside/backends/base/human"
 	"ringside/backends/base/poll"
 	"ringside/backends/fleet"
@@ -50,7 +51,7 @@ suddenly, Ringside keeps the previous list and the exit code is 3.`}
 		}
 		l := a.HostList.Inventory.Get(ctx, 0, *accept && !a.Flags.DryRun && !a.Flags.ReadOnly)
 		if l.Warning != "" {
-			return cli.Exitf(cli.ExitFailed, "%s (%s)", l.Warning, impact.ListInUse(l))
+			return cli.Exitf(cli.ExitFailed, "%s (%s)", l.Warning, hostrules.ListInUse(l))
 		}
 		if changes := l.Changes(a.HostList.InUse); changes != "" {
 			a.Complain("%s", changes)
@@ -81,8 +82,8 @@ func watchInventory(a *cli.App, s *screen.System) {
 	if a.HostList.Inventory == nil {
 		return
 	}
-	type facts struct{ problems []impact.Problem }
-	const name = impact.InventorySource
+	type facts struct{ problems []problem.Problem }
+	const name = hostrules.InventorySource
 	every, inUse := a.HostList.Inventory.Every, a.HostList.InUse
 	look := func(ctx context.Context) (any, error) {
 		return &facts{a.HostList.Refresh(ctx)}, nil
@@ -95,7 +96,7 @@ func watchInventory(a *cli.App, s *screen.System) {
 		return human.Count(len(inUse.Hosts), "host"), nil
 	}})
 	others := s.Problems
-	s.Problems = func(snap *screen.Snapshot) []impact.Problem {
+	s.Problems = func(snap *screen.Snapshot) []problem.Problem {
 		e, _ := snap.State.Entry(name)
 		if f, ok := e.Facts.(*facts); ok {
 			return append(others(snap), f.problems...)

@@ -11,7 +11,6 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/maintenance"
-	"ringside/actions/planning/impact"
 	"ringside/actions/reading/present"
 	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
@@ -66,7 +65,7 @@ progress. The exit code is 3 unless every host was done.`}
 
 		var targets []fleet.Target
 		for _, h := range picked {
-			targets = append(targets, impact.HostTarget(h))
+			targets = append(targets, h.Target())
 		}
 		return a.Act(ctx, x, targets, &watch.State{}, values)
 	})

@@ -17,7 +17,6 @@ import (
 
 	"ringside/actions"
 	plans "ringside/actions/hosts"
-	"ringside/actions/planning/impact"
 	"ringside/actions/reading/present"
 	"ringside/backends/base/human"
 	"ringside/backends/base/redact"
@@ -76,7 +75,7 @@ func hostAction(a *cli.App, c *cobra.Command, id string, split func(args []strin
 		}
 		var targets []fleet.Target
 		for _, h := range picked {
-			targets = append(targets, impact.HostTarget(h))
+			targets = append(targets, h.Target())
 		}
 		return a.Act(ctx, x, targets, &watch.State{}, values)
 	})
@@ -135,7 +134,7 @@ The exit code is 3 unless the command succeeded on every host.`}
 func confirmsPlan(a *cli.App, hosts []fleet.Host) bool {
 	var plan actions.Plan
 	for _, h := range hosts {
-		plan.Targets = append(plan.Targets, impact.HostTarget(h))
+		plan.Targets = append(plan.Targets, h.Target())
 	}
 	return a.Flags.Yes && !a.Flags.ReadOnly && (a.Flags.Reason != "" || plan.ConfirmWithoutWarnings().Kind != actions.TypeOut)
 }

@@ -13,9 +13,12 @@ import (
 	plans "ringside/actions/hosts"
 	"ringside/actions/maintenance"
 	"ringside/actions/monitoring/alerts"
+	"ringside/actions/monitoring/notices"
+	"ringside/actions/monitoring/rules/hostrules"
 	"ringside/actions/planning/guards"
 	"ringside/actions/planning/impact"
 	"ringside/actions/power"
+	"ringside/actions/problem"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh"
@@ -56,7 +59,7 @@ func System(a *cli.App) cli.System {
 		},
 		Status: func(snap *screen.Snapshot) cli.Section {
 			var rows []sshRow
-			if reports := impact.HostReports(a.Survey.Watched(), snap.State, snap.Quiet, snap.Now); len(reports) > 0 {
+			if reports := hostrules.Reports(a.Survey.Watched(), snap.State, snap.Quiet, snap.Now); len(reports) > 0 {
 				rows = append(rows, tallyHosts(reports, s.Problems(snap)))
 			}
 			return cli.SectionOf(a.Output, rows, sshColumns, func(r sshRow) bool { return r.Silent > 0 })
@@ -81,7 +84,7 @@ var sshColumns = []cli.Column[sshRow]{
 	{Title: "WARNINGS", Right: true, Cell: cli.NumberCell(func(r sshRow) int { return r.Warnings })},
 }
 
-func tallyHosts(reports []*impact.HostReport, problems []impact.Problem) sshRow {
+func tallyHosts(reports []*hostrules.Report, problems []problem.Problem) sshRow {
 	row := sshRow{Kind: "ssh", Hosts: len(reports)}
 	for _, r := range reports {
 		if r.Entry.Err == nil {
@@ -91,7 +94,7 @@ func tallyHosts(reports []*impact.HostReport, problems []impact.Problem) sshRow 
 		}
 	}
 	for _, p := range problems {
-		if p.Severity == impact.Critical {
+		if p.Severity == problem.Critical {
 			row.Critical++
 		} else {
 			row.Warnings++
@@ -121,7 +124,7 @@ type hostFacts struct {
 	Runs        []string        `json:"runs,omitempty"`    // show only
 	Carries     *survey.Carried `json:"carries,omitempty"` // show only
 
-	report *impact.HostReport
+	report *hostrules.Report
 }
 
 type hostFinding struct {
@@ -131,7 +134,7 @@ type hostFinding struct {
 	Detail string `json:"detail"`
 }
 
-func factsOf(r *impact.HostReport) hostFacts {
+func factsOf(r *hostrules.Report) hostFacts {
 	row := hostFacts{Host: r.Name, Site: r.Site, Rack: r.Rack, Environment: r.Environment, State: r.Level().String(), Hold: r.Hold, Findings: []hostFinding{}, report: r}
 	for _, f := range r.Findings {
 		row.Findings = append(row.Findings, hostFinding{f.Kind, f.Level.String(), f.Text, f.Detail})
@@ -147,7 +150,7 @@ func factsOf(r *impact.HostReport) hostFacts {
 }
 
 // surveyHosts reads the chosen hosts once.
-func surveyHosts(ctx context.Context, a *cli.App, choice *cli.HostChoice, args []string, detail survey.Detail) ([]*impact.HostReport, error) {
+func surveyHosts(ctx context.Context, a *cli.App, choice *cli.HostChoice, args []string, detail survey.Detail) ([]*hostrules.Report, error) {
 	picked, err := choice.Pick(a, args)
 	if err != nil {
 		return nil, err
@@ -162,11 +165,11 @@ func surveyHosts(ctx context.Context, a *cli.App, choice *cli.HostChoice, args [
 	store := watch.NewStore()
 	survey.ReadInDetail(limited, list, detail, store.Put)
 	holds, now := a.Stores.Holds(ctx), time.Now()
-	reports := impact.HostReports(list, store.State(), a.Stores.OnHold(ctx, a.Fleet), now)
+	reports := hostrules.Reports(list, store.State(), a.Stores.OnHold(ctx, a.Fleet), now)
 	for _, r := range reports {
-		r.Hold = impact.DescribeHoldOn(a.Fleet, holds, impact.HostTarget(r.Host), now)
+		r.Hold = notices.DescribeHoldOn(a.Fleet, holds, r.Host.Target(), now)
 	}
-	return impact.StartedOnHold(reports, alerts.UnitsHeldSince(holds, now)), ctx.Err()
+	return hostrules.StartedOnHold(reports, alerts.UnitsHeldSince(holds, now)), ctx.Err()
 }
 
 // printFacts prints hosts as structured output, or by calling the table function. It fails
@@ -259,7 +262,7 @@ func hostsShow(a *cli.App) *cobra.Command {
 }
 
 // describeHost begins with the host's short answer, if a person reads it.
-func describeHost(a *cli.App, snap *screen.Snapshot, r *impact.HostReport, runs []string) string {
+func describeHost(a *cli.App, snap *screen.Snapshot, r *hostrules.Report, runs []string) string {
 	t := a.Theme()
 	if !a.ShowsAnswers() {
 		return strings.Join(hosts.Sheet(t, r, runs, snap.Now), "\n")
@@ -283,7 +286,7 @@ Usage and configuration errors also exit with 3.`}
 		if err != nil {
 			return cli.Exitf(cli.PluginUnknown, "%w", err)
 		}
-		problems := impact.HostProblems(reports, a.Stores.OnHold(ctx, a.Fleet))
+		problems := hostrules.Problems(reports, a.Stores.OnHold(ctx, a.Fleet))
 		sum, code := tallyHosts(reports, problems), cli.PluginOK
 		switch {
 		case sum.Answer == 0:

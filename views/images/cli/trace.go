@@ -9,8 +9,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"ringside/actions/planning/impact"
 	"ringside/actions/planning/impact/trace"
+	"ringside/actions/reading/deployed"
+	"ringside/actions/reading/synced"
 	"ringside/backends/build"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -69,7 +70,7 @@ func traceSources(a *cli.App, ref string, systems ...string) ([]watch.Source, er
 }
 
 func traceWorld(a *cli.App, state *watch.State) *trace.World {
-	return trace.Of(a.Fleet, state, impact.Services(a.Fleet, state), new(impact.ImagesMemo).Images(a.Fleet, state))
+	return trace.Of(a.Fleet, state, deployed.Services(a.Fleet, state), new(synced.ImagesMemo).Images(a.Fleet, state))
 }
 
 func traceAll(ctx context.Context, a *cli.App) error {

@@ -13,7 +13,6 @@ import (
 
 	"ringside/actions"
 	plans "ringside/actions/installs"
-	"ringside/actions/planning/impact"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
 	"ringside/backends/install"
@@ -105,7 +104,7 @@ func (c *installChoice) Targets(ctx context.Context, a *cli.App, args []string) 
 	var targets []fleet.Target
 	for _, h := range picked {
 		a.Installs.Store.ExpectInstall(h.Name) // the reading logs in to it
-		targets = append(targets, impact.HostTarget(h))
+		targets = append(targets, h.Target())
 	}
 	state, err := a.ReadAround(ctx, targets)
 
@@ -165,7 +164,7 @@ func installCommand(a *cli.App, c *cobra.Command, show func([]plans.Host) error)
 			return err
 		}
 		snap.State = watch.Once(ctx, a.Installs.Store)
-		if e, _ := snap.State.Entry(install.Source); e.Err != nil {
+		if _, e := install.Latest(snap.State); e.Err != nil {
 			return e.Err
 		}
 		hosts := slices.DeleteFunc(plans.Hosts(snap.Fleet, snap.State, snap.Runs), func(h plans.Host) bool { return len(args) > 0 && !named[h.Spec.Name] })

@@ -11,7 +11,7 @@ import (
 
 	"ringside/actions"
 	plans "ringside/actions/instances"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/vms"
 	"ringside/backends/cloud"
 	"ringside/backends/fleet"
 	"ringside/views/cli"
@@ -70,7 +70,7 @@ func cloudRows(a *cli.App, snap *screen.Snapshot) (rows []cloudRow) {
 	all := instances.Machines(a.Clouds, snap, false)
 	for _, c := range a.Clouds.All() {
 		r := cloudRow{Kind: fleet.KindCloud, Name: c.Spec.Name, Type: c.Kind}
-		if list, e := impact.Instances(snap.State, c.Spec.Name); e.Err != nil {
+		if list, e := vms.Instances(snap.State, c.Spec.Name); e.Err != nil {
 			r.Error = fleet.Reason(e.Err)
 		} else if _, err := list.Whole(); err != nil {
 			r.Error, r.Missing = err.Error(), list.Missing

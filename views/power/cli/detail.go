@@ -11,6 +11,7 @@ import (
 
 	"ringside/actions/power"
 	"ringside/backends/bmc"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/views/cli"
 )
 
@@ -71,7 +72,7 @@ var sensorColumns = []cli.Column[sensorRow]{
 		return fmt.Sprintf("%.4g %s", *r.Value, r.Unit)
 	})},
 	{Title: "STATE", Cell: func(r sensorRow) cli.Cell {
-		if bmc.Health(r.Health).Faulty() && r.State != r.Health {
+		if bmcstate.Health(r.Health).Faulty() && r.State != r.Health {
 			r.State = r.Health + ": " + r.State
 		}
 		return cli.Cell{Text: r.State, Style: healthStyles[r.Health]}

@@ -17,18 +17,18 @@ import (
 	"ringside/actions/store/ledger"
 	"ringside/backends/base/human"
 	"ringside/backends/base/sanitize"
-	"ringside/backends/bmc"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
 	"ringside/views/cli"
 )
 
 // forgottenRow is one part that "power forget" drops.
 type forgottenRow struct {
-	Host   string        `json:"host"`
-	Part   string        `json:"part"`
-	Serial string        `json:"serial"`
-	State  bmc.PartState `json:"state"`
-	ReadAt time.Time     `json:"read_at"`
+	Host   string             `json:"host"`
+	Part   string             `json:"part"`
+	Serial string             `json:"serial"`
+	State  bmcstate.PartState `json:"state"`
+	ReadAt time.Time          `json:"read_at"`
 }
 
 var forgottenColumns = []cli.Column[forgottenRow]{
@@ -100,9 +100,8 @@ func listUnconfirmed(ctx context.Context, a *cli.App, picked []fleet.Host) (rows
 			rows = append(rows, forgottenRow{h.Name, p.Label(), p.Serial, p.State, p.ReadAt})
 		}
 
-		entry, _ := state.Entry(c.Name())
-		facts, isRead := entry.Facts.(*bmc.Facts)
-		if !isRead {
+		facts, entry := bmcstate.Latest(state, c.Host().Name)
+		if facts == nil {
 			a.Complain("%v; using the last record", entry.Err)
 			continue
 		}
@@ -130,7 +129,7 @@ func chooseForgotten(all []forgottenRow, names []string) (chosen []forgottenRow,
 	}
 
 	for _, r := range all {
-		if len(names) == 0 && r.State == bmc.Missing || slices.ContainsFunc(names, r.isCalled) {
+		if len(names) == 0 && r.State == bmcstate.Missing || slices.ContainsFunc(names, r.isCalled) {
 			chosen = append(chosen, r)
 		}
 	}

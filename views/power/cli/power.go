@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/backends/base/human"
-	"ringside/backends/bmc"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
 	"ringside/views/cli"
 	"ringside/views/kit"
@@ -141,7 +141,7 @@ func remark(r view.Row, one bool) string {
 	switch {
 	case one && r.Error != "":
 		add(r.Error)
-	case r.Trouble == string(bmc.BadTLS): // the remedy differs from host to host
+	case r.Trouble == string(bmcstate.BadTLS): // the remedy differs from host to host
 		add(r.Trouble + " (add --each to see why)")
 	case r.Error != "":
 		add(r.Trouble)

@@ -8,9 +8,10 @@ import (
 	"slices"
 	"time"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/monitoring/rules/powerrules"
 	"ringside/backends/base/safe"
 	"ringside/backends/bmc"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
 	"ringside/views/cli"
 )
@@ -71,9 +72,9 @@ func readFolded[T, R any](ctx context.Context, a *cli.App, choice *cli.HostChoic
 }
 
 // gaps has the hosts whose hardware was not all read.
-type gaps map[bmc.Gap][]string
+type gaps map[bmcstate.Gap][]string
 
-func (g gaps) add(gap bmc.Gap, host string) {
+func (g gaps) add(gap bmcstate.Gap, host string) {
 	if gap != "" {
 		g[gap] = append(g[gap], host)
 	}
@@ -82,7 +83,7 @@ func (g gaps) add(gap bmc.Gap, host string) {
 // describe returns one line for each remedy.
 func (g gaps) describe() (lines []string) {
 	for _, gap := range slices.Sorted(maps.Keys(g)) {
-		lines = append(lines, fmt.Sprintf("%s: not fully read: %s", impact.NameOrCount(g[gap]), impact.DescribeGap(gap)))
+		lines = append(lines, fmt.Sprintf("%s: not fully read: %s", powerrules.NameOrCount(g[gap]), powerrules.DescribeGap(gap)))
 	}
 	return lines
 }

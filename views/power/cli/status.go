@@ -9,11 +9,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions/monitoring/watcher"
-	"ringside/actions/planning/impact"
-	plans "ringside/actions/power"
+	"ringside/actions/reading/powerlog"
 	"ringside/actions/reading/present"
 	"ringside/backends/base/safe"
 	"ringside/backends/bmc"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
 	"ringside/views/cli"
@@ -81,7 +81,7 @@ health for more than 32 hosts, and for a slow BMC that was healthy minutes ago.
 
 func (s *statusCommand) run(ctx context.Context) error {
 	memory := recallTimeline(ctx, s.App)
-	asked := plans.Asks(s.Stores.RecentRuns(ctx))
+	asked := powerlog.ListRequests(s.Stores.RecentRuns(ctx))
 	store, done := s.read(ctx)
 	listRows := func() []view.Row {
 		chosen := &fleet.Fleet{Hosts: s.picked}
@@ -106,7 +106,7 @@ func (s *statusCommand) run(ctx context.Context) error {
 	}
 	rows := listRows()
 	err = s.printNews(early, rows)
-	cli.MentionHolds(ctx, s.App, s.picked, impact.HostTarget)
+	cli.MentionHolds(ctx, s.App, s.picked, fleet.Host.Target)
 	return cmp.Or(err, s.judge(rows))
 }
 
@@ -125,7 +125,7 @@ func (s *statusCommand) read(ctx context.Context) (store *watch.Store, done chan
 	if s.health {
 		depth, limit = bmc.Whole, cmp.Or(limit, walkLimit)
 	}
-	addParts := func(r fleet.Reading, f *bmc.Facts) {
+	addParts := func(r fleet.Reading, f *bmcstate.Facts) {
 		ctx := ctx
 		if limit > 0 { // otherwise each BMC gets a short one
 			var cancel context.CancelFunc
@@ -143,16 +143,16 @@ func (s *statusCommand) read(ctx context.Context) (store *watch.Store, done chan
 	defer cancel()
 	store = watch.NewStore()
 	var work safe.Group
-	s.BMCs.Sweep(sweeping, names, bmc.Parallel, func(host string, f *bmc.Facts, err error) {
+	s.BMCs.Sweep(sweeping, names, bmc.Parallel, func(host string, f *bmcstate.Facts, err error) {
 		s.Log.Debug("read", "host", host, "error", err)
-		r := fleet.Reading{Source: "bmc/" + host, At: time.Now(), Err: err}
+		r := fleet.Reading{Source: bmcstate.SourceOf(host), At: time.Now(), Err: err}
 		if err == nil {
 			r.Facts = f
 		}
 		store.Put(r)
 
 		isDue := err == nil && s.readsParts
-		if isDue && (s.health || !f.CanSpareParts(r.At)) {
+		if isDue && (s.health || !bmc.CanSpareParts(f, r.At)) {
 			work.Go("read a host's parts", func() { addParts(r, f) })
 		}
 	})
@@ -223,8 +223,8 @@ func (s *statusCommand) judge(rows []view.Row) error {
 	for _, r := range rows {
 		isUnknown := r.Health == "" || r.HealthGap != ""
 		meets := map[string]bool{
-			"warning":  bmc.Health(r.Health).Faulty() || len(r.Faults) > 0,
-			"critical": r.Health == string(bmc.Critical),
+			"warning":  bmcstate.Health(r.Health).Faulty() || len(r.Faults) > 0,
+			"critical": r.Health == string(bmcstate.Critical),
 			"unknown":  isUnknown,
 		}
 

@@ -9,10 +9,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/monitoring/rules/powerrules"
 	plans "ringside/actions/power"
+	"ringside/actions/problem"
 	"ringside/backends/base/human"
-	"ringside/backends/bmc"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
 	"ringside/views/cli"
 	"ringside/views/power"
@@ -57,7 +58,7 @@ type withoutRetry struct{ plans.Controller }
 func (withoutRetry) RetryLogin() {}
 
 // summariseSites returns the table of sites, followed by what their health leaves out.
-func summariseSites(a *cli.App, list []hosts.Host, problems []impact.Problem) cli.Section {
+func summariseSites(a *cli.App, list []hosts.Host, problems []problem.Problem) cli.Section {
 	unread := gaps{}
 	for _, h := range list {
 		if h.Facts != nil && h.Facts.Parts != nil {
@@ -96,7 +97,7 @@ type siteRow struct {
 }
 
 // siteRows counts hosts and their problems by site, in fleet order.
-func siteRows(list []hosts.Host, problems []impact.Problem) []siteRow {
+func siteRows(list []hosts.Host, problems []problem.Problem) []siteRow {
 	var out []siteRow
 	at := map[string]int{}
 	tallies := map[int]*hosts.Tally{}
@@ -122,7 +123,7 @@ func siteRows(list []hosts.Host, problems []impact.Problem) []siteRow {
 			if p.Subject.Site != r.Site {
 				continue
 			}
-			if p.Severity == impact.Critical {
+			if p.Severity == problem.Critical {
 				r.Critical++
 			} else {
 				r.Warnings++
@@ -163,7 +164,7 @@ func bmcChecks(a *cli.App) (out []screen.Check) {
 				return "", err
 			}
 			if gap := c.CheckRedfish(ctx); gap != "" {
-				return describe(f) + "; health unknown: " + impact.DescribeGap(gap).String(), screen.ErrCaveat
+				return describe(f) + "; health unknown: " + powerrules.DescribeGap(gap).String(), screen.ErrCaveat
 			}
 			return describe(f), screen.CaveatIf(f.Insecure != "")
 		}})
@@ -172,7 +173,7 @@ func bmcChecks(a *cli.App) (out []screen.Check) {
 }
 
 // describe summarises the connection to a readable BMC.
-func describe(f *bmc.Facts) string {
+func describe(f *bmcstate.Facts) string {
 	text := f.Driver
 	if f.Suite > 0 {
 		text += fmt.Sprintf(", cipher suite %d", f.Suite)

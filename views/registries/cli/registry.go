@@ -9,7 +9,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"ringside/actions/planning/impact"
 	"ringside/actions/reading/present"
 	syncs "ringside/actions/registries"
 	"ringside/backends/base/match"
@@ -286,7 +285,7 @@ func (tagChoice) Targets(ctx context.Context, a *cli.App, args []string) ([]flee
 		if err != nil {
 			return nil, nil, cli.Usagef("%w", err)
 		}
-		t := impact.TagTarget(r.Spec(), repository, tag)
+		t := r.Spec().TagTarget(repository, tag)
 		if registry.IsDigest(tag) {
 			t.Name = repository + "@" + tag
 		}

@@ -11,7 +11,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
 	"ringside/actions/reading/present"
 	"ringside/backends/base/safe"
 	"ringside/backends/base/sanitize"
@@ -279,7 +278,7 @@ func syncHistory(a *cli.App) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			q.Target = impact.SyncTarget(a.Fleet, picked[0].Spec()).Key()
+			q.Target = a.Fleet.SyncTarget(picked[0].Spec()).Key()
 		}
 		ctx, cancel := a.Flags.WithReadLimit(ctx, present.ReadLimit)
 		defer cancel()
@@ -358,7 +357,7 @@ func whatRuns(ctx context.Context, a *cli.App, deletes bool) (*watch.State, erro
 
 func syncTargets(f *fleet.Fleet, picked []*registry.Sync) (out []fleet.Target) {
 	for _, s := range picked {
-		out = append(out, impact.SyncTarget(f, s.Spec()))
+		out = append(out, f.SyncTarget(s.Spec()))
 	}
 	return out
 }

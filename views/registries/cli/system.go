@@ -9,7 +9,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/containers/updates"
-	"ringside/actions/planning/impact"
+	"ringside/actions/problem"
 	plans "ringside/actions/registries"
 	"ringside/actions/running/schedule"
 	"ringside/backends/fleet"
@@ -29,7 +29,7 @@ func System(a *cli.App) cli.System {
 	s.Actions, s.Guards, s.Checks = plans.Actions(a), plans.Guards(a), registryChecks(a)
 
 	ofReadings, skipped := s.Problems, &schedule.Skipped{Dir: a.StateDir(), SharedDir: a.SharedDir(), Kind: fleet.KindSync}
-	s.Problems = func(snap *screen.Snapshot) []impact.Problem {
+	s.Problems = func(snap *screen.Snapshot) []problem.Problem {
 		return skipped.AddProblems(ofReadings(snap), plans.AddSkipped, snap.State, snap.Memory.Open)
 	}
 
@@ -44,8 +44,7 @@ func System(a *cli.App) cli.System {
 		Status: func(snap *screen.Snapshot) cli.Section {
 			var rows []statusSync
 			for _, y := range a.Registries.Syncs() {
-				e, _ := snap.State.Entry(y.Name())
-				facts, _ := e.Facts.(*registry.Facts)
+				facts, e := registry.Latest(snap.State, y.Spec().Name)
 				r, _ := syncRows(y, facts, e.Err, e.Took)
 				rows = append(rows, statusSync{"sync", r})
 			}

@@ -4,9 +4,11 @@ import (
 	"fmt"
 	"strings"
 
+	"ringside/actions/monitoring/rules/hostrules"
 	"ringside/actions/planning/impact"
+	"ringside/actions/reading/vms"
 	"ringside/backends/base/human"
-	"ringside/backends/bmc"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh/survey"
 	"ringside/views/kit"
@@ -40,8 +42,8 @@ var Meters = []struct {
 }
 
 // AnswerFor says how a host is, by its BMC and by its own report, which may be nil.
-func AnswerFor(t *kit.Theme, snap *screen.Snapshot, h Host, r *impact.HostReport) screen.Answer {
-	a := snap.AnswerFor(impact.HostTarget(*h.Spec))
+func AnswerFor(t *kit.Theme, snap *screen.Snapshot, h Host, r *hostrules.Report) screen.Answer {
+	a := snap.AnswerFor(h.Spec.Target())
 	addHardware(&a, h)
 	if r != nil {
 		addFindings(&a, r)
@@ -80,7 +82,7 @@ func addHardware(a *screen.Answer, h Host) {
 	}
 }
 
-func addFindings(a *screen.Answer, r *impact.HostReport) {
+func addFindings(a *screen.Answer, r *hostrules.Report) {
 	signs := map[survey.Level]summary.Sign{survey.Note: summary.Off, survey.Warning: summary.Warn, survey.Critical: summary.Bad}
 	for _, f := range r.Findings {
 		a.Say(signs[f.Level], f.Text, f.Detail, f.Fix())
@@ -103,7 +105,7 @@ func addVitals(t *kit.Theme, a *screen.Answer, h Host, f *survey.Facts) {
 	}
 
 	if b := h.Facts; b != nil && h.Status.Readable() {
-		if b.Health == bmc.OK && h.Status.Health == "" {
+		if b.Health == bmcstate.OK && h.Status.Health == "" {
 			rest = append(rest, "hardware ok")
 		}
 		if b.Watts > 0 {
@@ -122,7 +124,7 @@ func addVitals(t *kit.Theme, a *screen.Answer, h Host, f *survey.Facts) {
 
 func listWorkloads(snap *screen.Snapshot, host string, f *survey.Facts) []string {
 	workloads := impact.RunsOn(snap.Fleet, snap.Clusters, host)
-	if guests := impact.GuestsOf(snap.Fleet, snap.State, host); guests != nil {
+	if guests := vms.GuestsOf(snap.Fleet, snap.State, host); guests != nil {
 		workloads = append(workloads, human.Count(len(guests), "guest"))
 	}
 	if f == nil {

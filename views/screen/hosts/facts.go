@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/monitoring/rules/hostrules"
 	"ringside/backends/base/human"
 	"ringside/backends/ssh/survey"
 	"ringside/views/kit"
@@ -50,7 +50,7 @@ func BriefOf(f *survey.Facts) (b Brief) {
 }
 
 // Says returns a host's worst finding and the number of other findings.
-func Says(r *impact.HostReport) string {
+func Says(r *hostrules.Report) string {
 	switch n := len(r.Findings); {
 	case n > 1:
 		return fmt.Sprintf("%s (+%d)", r.Findings[0].Text, n-1)
@@ -78,7 +78,7 @@ func Sign(t *kit.Theme, f survey.Finding) (string, kit.Style) {
 }
 
 // Sheet returns the lines that describe one host, verdict first.
-func Sheet(t *kit.Theme, r *impact.HostReport, runs []string, now time.Time) []string {
+func Sheet(t *kit.Theme, r *hostrules.Report, runs []string, now time.Time) []string {
 	s := kit.Sheet{Theme: t}
 	s.Head(strings.Join(strings.Fields(r.Name+" "+r.Site+" "+r.Rack+" "+r.Environment), "  "))
 	if r.Hold != "" {
@@ -100,11 +100,11 @@ func Sheet(t *kit.Theme, r *impact.HostReport, runs []string, now time.Time) []s
 }
 
 // Details is a Sheet without its verdict, for after an answer.
-func Details(t *kit.Theme, r *impact.HostReport, runs []string, now time.Time) []string {
+func Details(t *kit.Theme, r *hostrules.Report, runs []string, now time.Time) []string {
 	return addDetails(kit.Sheet{Theme: t}, r, runs, now)
 }
 
-func addDetails(s kit.Sheet, r *impact.HostReport, runs []string, now time.Time) []string {
+func addDetails(s kit.Sheet, r *hostrules.Report, runs []string, now time.Time) []string {
 	t, f := s.Theme, r.Facts
 	if f == nil {
 		return s.Lines

@@ -3,7 +3,7 @@ package hosts
 import (
 	"time"
 
-	"ringside/backends/bmc"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
 	"ringside/views/kit"
@@ -13,12 +13,9 @@ import (
 type Host struct {
 	Spec   *fleet.Host
 	Entry  watch.Entry
-	Facts  *bmc.Facts // from the last successful read; nil before the first
+	Facts  *bmcstate.Facts // from the last successful read; nil before the first
 	Status Status
 }
-
-// Source returns the name of the source that watches a host's BMC.
-func Source(host string) string { return "bmc/" + host }
 
 // Read returns the hosts that have a BMC, in fleet order.
 func Read(f *fleet.Fleet, s *watch.State, now time.Time) []Host {
@@ -36,9 +33,8 @@ func ReadWith(f *fleet.Fleet, s *watch.State, now time.Time, also func(name stri
 			continue
 		}
 		h := Host{Spec: &f.Hosts[i]}
-		entry, read := s.Entry(Source(h.Spec.Name))
-		h.Entry, h.Status = entry, StatusOf(entry, read, now)
-		h.Facts, _ = entry.Facts.(*bmc.Facts)
+		h.Facts, h.Entry = bmcstate.Latest(s, h.Spec.Name)
+		h.Status = StatusOf(h.Entry, h.Entry.Heard, now)
 		out = append(out, h)
 	}
 	return out

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"ringside/backends/bmc"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
 	"ringside/views/kit"
@@ -18,8 +18,8 @@ import (
 var noon = time.Date(2026, 11, 23, 12, 0, 0, 0, time.UTC)
 
 func TestStatus(t *testing.T) {
-	off := &bmc.Facts{Power: bmc.Off, Health: bmc.OK}
-	entry := func(f *bmc.Facts, err error) watch.Entry {
+	off := &bmcstate.Facts{Power: bmcstate.Off, Health: bmcstate.OK}
+	entry := func(f *bmcstate.Facts, err error) watch.Entry {
 		e := watch.Entry{Err: err}
 		if f != nil {
 			e.Facts, e.At = f, noon
@@ -32,17 +32,17 @@ func TestStatus(t *testing.T) {
 		late  time.Duration
 		want  Status
 	}{
-		"on":              {entry(&bmc.Facts{Power: bmc.On}, nil), true, 0, Status{Kind: On, Word: "on"}},
+		"on":              {entry(&bmcstate.Facts{Power: bmcstate.On}, nil), true, 0, Status{Kind: On, Word: "on"}},
 		"off":             {entry(off, nil), true, 0, Status{Kind: Off, Word: "off"}},
-		"turning":         {entry(&bmc.Facts{Power: bmc.TurningOff}, nil), true, 0, Status{Kind: Turning, Word: "turning off"}},
-		"not told":        {entry(&bmc.Facts{Power: bmc.Unknown}, nil), true, 0, Status{Kind: Unknown, Word: "unknown"}},
-		"a new word":      {entry(&bmc.Facts{Power: "napping"}, nil), true, 0, Status{Kind: Unknown, Word: "unknown"}},
-		"warning":         {entry(&bmc.Facts{Power: bmc.On, Health: bmc.Warning}, nil), true, 0, Status{Kind: On, Word: "on", Health: bmc.Warning}},
-		"faults alone":    {entry(&bmc.Facts{Power: bmc.On, Faults: []string{"cooling fault"}}, nil), true, 0, Status{Kind: On, Word: "on", Health: bmc.Warning}},
+		"turning":         {entry(&bmcstate.Facts{Power: bmcstate.TurningOff}, nil), true, 0, Status{Kind: Turning, Word: "turning off"}},
+		"not told":        {entry(&bmcstate.Facts{Power: bmcstate.Unknown}, nil), true, 0, Status{Kind: Unknown, Word: "unknown"}},
+		"a new word":      {entry(&bmcstate.Facts{Power: "napping"}, nil), true, 0, Status{Kind: Unknown, Word: "unknown"}},
+		"warning":         {entry(&bmcstate.Facts{Power: bmcstate.On, Health: bmcstate.Warning}, nil), true, 0, Status{Kind: On, Word: "on", Health: bmcstate.Warning}},
+		"faults alone":    {entry(&bmcstate.Facts{Power: bmcstate.On, Faults: []string{"cooling fault"}}, nil), true, 0, Status{Kind: On, Word: "on", Health: bmcstate.Warning}},
 		"nothing yet":     {watch.Entry{}, false, 0, Status{Kind: Unread, Word: "not read yet"}},
 		"no facts":        {watch.Entry{}, true, 0, Status{Kind: Unread, Word: "not read yet"}},
-		"was off, silent": {entry(off, &fleet.Error{Trouble: bmc.Silent}), true, 0, Status{Kind: Silent, Word: "silent"}},
-		"was off, barred": {entry(off, fmt.Errorf("x: %w", &fleet.Error{Trouble: bmc.WrongPassword})), true, 0, Status{Kind: Unreadable, Word: "wrong password"}},
+		"was off, silent": {entry(off, &fleet.Error{Trouble: bmcstate.Silent}), true, 0, Status{Kind: Silent, Word: "silent"}},
+		"was off, barred": {entry(off, fmt.Errorf("x: %w", &fleet.Error{Trouble: bmcstate.WrongPassword})), true, 0, Status{Kind: Unreadable, Word: "wrong password"}},
 		"an odd error":    {entry(off, context.DeadlineExceeded), true, 0, Status{Kind: Unreadable, Word: "trouble"}},
 		"old":             {entry(off, nil), true, 61 * time.Second, Status{Kind: Silent, Word: "stale"}},
 		"not so old":      {entry(off, nil), true, 59 * time.Second, Status{Kind: Off, Word: "off"}},
@@ -70,15 +70,15 @@ func TestSignsDifferInShape(t *testing.T) {
 		for k := range kinds {
 			add(Word(k), k.Look(theme))
 		}
-		add("warning", Status{Health: bmc.Warning}.Look(theme))
-		add("critical", Status{Health: bmc.Critical}.Look(theme))
+		add("warning", Status{Health: bmcstate.Warning}.Look(theme))
+		add("critical", Status{Health: bmcstate.Critical}.Look(theme))
 	}
 }
 
 func TestTally(t *testing.T) {
 	theme := kit.NewTheme(true, false)
 	var all Tally
-	for _, s := range []Status{{Kind: On}, {Kind: On, Health: bmc.Critical}, {Kind: Off}, {Kind: Silent}, {Kind: Unreadable}, {Kind: On, Health: bmc.Warning}} {
+	for _, s := range []Status{{Kind: On}, {Kind: On, Health: bmcstate.Critical}, {Kind: Off}, {Kind: Silent}, {Kind: Unreadable}, {Kind: On, Health: bmcstate.Warning}} {
 		all.Add(s)
 	}
 	if got, want := all.Text(theme), "3 on · 1 off · 1 silent · 1 unreadable · 1 critical · 1 faulty"; got != want {
@@ -105,8 +105,8 @@ func TestReadAndGroups(t *testing.T) {
 	}
 	f.Hosts = append(f.Hosts, fleet.Host{Name: "no BMC"})
 	store := watch.NewStore()
-	store.Put(fleet.Reading{Source: Source("b"), At: noon, Facts: &bmc.Facts{Power: bmc.Off}})
-	store.Put(fleet.Reading{Source: Source("d"), At: noon, Err: errors.New("x")})
+	store.Put(fleet.Reading{Source: bmcstate.SourceOf("b"), At: noon, Facts: &bmcstate.Facts{Power: bmcstate.Off}})
+	store.Put(fleet.Reading{Source: bmcstate.SourceOf("d"), At: noon, Err: errors.New("x")})
 	list := Read(f, store.State(), noon)
 	var got []string
 	for _, h := range list {

@@ -6,8 +6,7 @@ import (
 	"cmp"
 	"time"
 
-	"ringside/actions/planning/impact"
-	"ringside/backends/bmc"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
 	"ringside/views/kit"
@@ -33,34 +32,34 @@ const (
 // Status is a host's current status.
 type Status struct {
 	Kind   Kind
-	Word   string     // "on", "turning off", "wrong password"
-	Health bmc.Health // from the last read; "" if there is no known fault
+	Word   string          // "on", "turning off", "wrong password"
+	Health bmcstate.Health // from the last read; "" if there is no known fault
 }
 
 // known maps the power states that a BMC reports to statuses.
-var known = map[bmc.Power]Status{
-	bmc.On:         {Kind: On, Word: "on"},
-	bmc.Off:        {Kind: Off, Word: "off"},
-	bmc.TurningOn:  {Kind: Turning, Word: "turning on"},
-	bmc.TurningOff: {Kind: Turning, Word: "turning off"},
+var known = map[bmcstate.Power]Status{
+	bmcstate.On:         {Kind: On, Word: "on"},
+	bmcstate.Off:        {Kind: Off, Word: "off"},
+	bmcstate.TurningOn:  {Kind: Turning, Word: "turning on"},
+	bmcstate.TurningOff: {Kind: Turning, Word: "turning off"},
 }
 
 // staleAfter is the age at which a reading is stale even if no read has failed. BMCs are
 // polled less often than engines.
-const staleAfter = 2 * impact.StaleAfter
+const staleAfter = 2 * watch.StaleAfter
 
 // StatusOf returns the status for an entry; read is false if its source has not reported
 // yet.
 func StatusOf(e watch.Entry, read bool, now time.Time) Status {
-	facts, _ := e.Facts.(*bmc.Facts)
+	facts, _ := e.Facts.(*bmcstate.Facts)
 	trouble := fleet.TroubleOf(e.Err)
 	switch {
 	case !read:
 		return Status{Kind: Unread, Word: "not read yet"}
-	case trouble == bmc.Silent:
-		return Status{Kind: Silent, Word: string(bmc.Silent)}
+	case trouble == bmcstate.Silent:
+		return Status{Kind: Silent, Word: string(bmcstate.Silent)}
 	case e.Err != nil:
-		return Status{Kind: Unreadable, Word: string(cmp.Or(trouble, bmc.Other))}
+		return Status{Kind: Unreadable, Word: string(cmp.Or(trouble, bmcstate.Other))}
 	case facts == nil:
 		return Status{Kind: Unread, Word: "not read yet"}
 	case now.Sub(e.At) > staleAfter:
@@ -70,11 +69,11 @@ func StatusOf(e watch.Entry, read bool, now time.Time) Status {
 	if !ok {
 		s = Status{Kind: Unknown, Word: "unknown"}
 	}
-	if facts.Health != bmc.OK {
+	if facts.Health != bmcstate.OK {
 		s.Health = facts.Health
 	}
 	if s.Health == "" && len(facts.Faults) > 0 {
-		s.Health = bmc.Warning
+		s.Health = bmcstate.Warning
 	}
 	return s
 }
@@ -83,9 +82,9 @@ func StatusOf(e watch.Entry, read bool, now time.Time) Status {
 // state, because users scan the map for faulty hosts.
 func (s Status) Look(t *kit.Theme) kit.HeatSign {
 	switch s.Health {
-	case bmc.Critical:
+	case bmcstate.Critical:
 		return kit.HeatSign{Glyph: t.Glyph.Bad, Style: t.Bad}
-	case bmc.Warning:
+	case bmcstate.Warning:
 		return kit.HeatSign{Glyph: t.Glyph.Warn, Style: t.Warn}
 	}
 	return s.Kind.Look(t)

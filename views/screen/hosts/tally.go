@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"ringside/backends/base/human"
-	"ringside/backends/bmc"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/views/kit"
 )
 
@@ -38,9 +38,9 @@ func CountAll(list []Host) (t Tally) {
 func (t *Tally) Add(s Status) {
 	t.Kinds[s.Kind]++
 	switch s.Health {
-	case bmc.Warning:
+	case bmcstate.Warning:
 		t.Warning++
-	case bmc.Critical:
+	case bmcstate.Critical:
 		t.Critical++
 	}
 }
@@ -96,8 +96,8 @@ func (t Tally) join(theme *kit.Theme, between string, text func(int, kit.HeatSig
 	for k, n := range t.Kinds {
 		add(n, Kind(k).Look(theme), words[k])
 	}
-	add(t.Critical, Status{Health: bmc.Critical}.Look(theme), "critical")
-	add(t.Warning, Status{Health: bmc.Warning}.Look(theme), "faulty")
+	add(t.Critical, Status{Health: bmcstate.Critical}.Look(theme), "critical")
+	add(t.Warning, Status{Health: bmcstate.Warning}.Look(theme), "faulty")
 	return strings.Join(parts, between)
 }
 

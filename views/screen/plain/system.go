@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/problem"
 	"ringside/backends/fleet"
 	"ringside/views/screen"
 	"ringside/views/screen/summary"
@@ -25,7 +25,7 @@ func System(y screen.System) screen.System {
 	y.Kinds = append(y.Kinds[:len(y.Kinds):len(y.Kinds)], y.Kinds[0]+source)
 	y.Screen = func(func()) screen.Screen { return New(y.Name, y.Items) }
 	y.Details = y.Kinds
-	y.Problems = func(s *screen.Snapshot) (out []impact.Problem) {
+	y.Problems = func(s *screen.Snapshot) (out []problem.Problem) {
 		failed := map[string]bool{} // report each failing source only once
 		for _, t := range y.Items(s) {
 			if t.Entry.Err != nil && failed[t.Entry.Source] {
@@ -33,7 +33,7 @@ func System(y screen.System) screen.System {
 			}
 			failed[t.Entry.Source] = t.Entry.Err != nil
 			if severity := severities[t.Sign]; severity > 0 {
-				out = append(out, impact.Problem{ID: fmt.Sprintf("%s/%v/%s", y.Name, t.Sign, t.Target.Key()), System: y.Name,
+				out = append(out, problem.Problem{ID: fmt.Sprintf("%s/%v/%s", y.Name, t.Sign, t.Target.Key()), System: y.Name,
 					Severity: severity, Subject: t.Target, Text: t.Says, Why: strings.Join(t.More, "; "), Since: t.Entry.Since})
 			}
 		}
@@ -92,7 +92,7 @@ func whole(y screen.System) func(*screen.Snapshot) []screen.Item {
 }
 
 // severities maps the signs that need attention to problem severities.
-var severities = map[summary.Sign]impact.Severity{summary.Bad: impact.Critical, summary.Warn: impact.Warning, summary.Unknown: impact.Warning}
+var severities = map[summary.Sign]problem.Severity{summary.Bad: problem.Critical, summary.Warn: problem.Warning, summary.Unknown: problem.Warning}
 
 // place returns a target's kind and site: "plugin tokyo".
 func place(t fleet.Target) string { return strings.TrimSpace(t.Kind + " " + t.Site) }

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/running/verdict"
 	"ringside/actions/services"
 	"ringside/backends/fleet"
@@ -57,7 +57,7 @@ func (g Gate) String() string {
 type Results map[services.Deployed]Gate
 
 // Of returns the gate result for a service's release.
-func (all Results) Of(name string, r impact.Release) Gate {
+func (all Results) Of(name string, r deployed.Release) Gate {
 	return all[services.Deployed{Service: name, Run: r.Run}]
 }
 
@@ -166,7 +166,7 @@ func Watched(r *actions.RunRecord) string {
 }
 
 // Held returns the hold that keeps a colour for rollback.
-func Held(c *impact.ColourState, holds []actions.Hold, now time.Time) (actions.Hold, bool) {
+func Held(c *deployed.ColourState, holds []actions.Hold, now time.Time) (actions.Hold, bool) {
 	for _, p := range c.Engines {
 		for _, h := range holds {
 			if p.Container != nil && h.Target.Kind == fleet.KindContainer && h.Target.ID == p.Container.ID && (h.Until.IsZero() || h.Until.After(now)) {

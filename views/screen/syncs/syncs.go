@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/synced"
 	"ringside/backends/fleet"
 	"ringside/backends/registry"
 	"ringside/backends/watch"
@@ -27,9 +27,6 @@ type Sync struct {
 	Status   Status
 }
 
-// Source returns the name of the source that compares a sync.
-func Source(sync string) string { return "registry/" + sync }
-
 // fresh is the maximum age at which activity counts as current. Activity is reported four
 // times a second.
 const fresh = 3 * time.Second
@@ -39,11 +36,11 @@ func Read(f *fleet.Fleet, s *watch.State, runs []actions.RunRecord, now time.Tim
 	out := make([]Sync, len(f.Syncs))
 	for i := range f.Syncs {
 		y := &out[i]
-		y.Spec, y.Target = &f.Syncs[i], impact.SyncTarget(f, f.Syncs[i])
-		y.Entry, _ = s.Entry(Source(y.Spec.Name))
-		y.Facts, _ = y.Entry.Facts.(*registry.Facts)
-		moves, _ := s.Entry(Source(y.Spec.Name) + "/activity")
-		if y.Activity, _ = moves.Facts.(*registry.Activity); y.Activity != nil {
+		y.Spec, y.Target = &f.Syncs[i], f.SyncTarget(f.Syncs[i])
+		y.Facts, y.Entry = registry.Latest(s, y.Spec.Name)
+		var moves watch.Entry
+		y.Activity, moves = registry.LatestActivity(s, y.Spec.Name)
+		if y.Activity != nil {
 			y.Flowing = now.Sub(moves.At) < fresh && (len(y.Activity.Transfers) > 0 || y.Activity.Rate > 0)
 		}
 		y.Progress = progress(y, runs)
@@ -111,7 +108,7 @@ func status(y *Sync, now time.Time) Status {
 		return Status{Unread, "not read"}
 	case f.Swept.IsZero():
 		return Status{Unread, "comparing"}
-	case impact.SyncStale(f, now):
+	case synced.IsStale(f, now):
 		return Status{Stale, "stale"}
 	case f.Counts.Behind() > 0:
 		return Status{Behind, fmt.Sprintf("%d behind", f.Counts.Behind())}

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
 	"ringside/backends/fleet"
 	"ringside/backends/registry"
 	"ringside/backends/watch"
@@ -45,10 +44,10 @@ func TestStatus(t *testing.T) {
 	} {
 		store := watch.NewStore()
 		if c.facts != nil {
-			store.Put(fleet.Reading{Source: Source("tyo-sha"), At: noon, Facts: c.facts})
+			store.Put(fleet.Reading{Source: registry.SourceOf("tyo-sha"), At: noon, Facts: c.facts})
 		}
 		if c.err != nil {
-			store.Put(fleet.Reading{Source: Source("tyo-sha"), At: noon, Err: c.err})
+			store.Put(fleet.Reading{Source: registry.SourceOf("tyo-sha"), At: noon, Err: c.err})
 		}
 		got := Read(someFleet(), store.State(), nil, noon.Add(c.late))[0].Status
 		if got != c.want || got.Current() != c.now {
@@ -68,7 +67,7 @@ func TestProgress(t *testing.T) {
 		}
 		return x
 	}
-	run := actions.RunRecord{ID: "r1", Kind: "sync.run", Status: actions.Running, Alive: true, Targets: []fleet.Target{impact.SyncTarget(f, f.Syncs[0])}, Steps: []actions.StepRecord{
+	run := actions.RunRecord{ID: "r1", Kind: "sync.run", Status: actions.Running, Alive: true, Targets: []fleet.Target{f.SyncTarget(f.Syncs[0])}, Steps: []actions.StepRecord{
 		step("shanghai", actions.Succeeded, 20e6, 20e6), step("shanghai", actions.Running, 10e6, 30e6), step("shanghai", actions.Pending, 0, 0), step("osaka", actions.Running, 1e6, 9e6)}}
 	over, dead := run, run
 	over.Status, dead.Alive = actions.Succeeded, false
@@ -84,11 +83,11 @@ func TestProgress(t *testing.T) {
 	if share, ok := y.Progress.Share(); !ok || share != 0.6 || y.Status.Kind != Moving {
 		t.Errorf("share %v %v, %+v", share, ok, y.Status)
 	}
-	store.Put(fleet.Reading{Source: Source("tyo-sha") + "/activity", At: noon, Facts: &registry.Activity{Rate: 4e6}})
+	store.Put(fleet.Reading{Source: registry.SourceOf("tyo-sha") + "/activity", At: noon, Facts: &registry.Activity{Rate: 4e6}})
 	if p := Read(f, store.State(), runs, noon)[0].Progress; !p.LeftKnown || p.Left != 5*time.Second {
 		t.Errorf("left %v %v", p.Left, p.LeftKnown)
 	}
-	store.Put(fleet.Reading{Source: Source("tyo-sha") + "/activity", At: noon, Facts: &registry.Activity{Rate: 40e6, History: []float64{90e6, 1e6, 7e6, 4e6, 4e6, 4e6, 4e6, 4e6, 4e6}}})
+	store.Put(fleet.Reading{Source: registry.SourceOf("tyo-sha") + "/activity", At: noon, Facts: &registry.Activity{Rate: 40e6, History: []float64{90e6, 1e6, 7e6, 4e6, 4e6, 4e6, 4e6, 4e6, 4e6}}})
 	if p := Read(f, store.State(), runs, noon)[0].Progress; p.Left != 5*time.Second {
 		t.Errorf("left %v: it jumps with the bursts", p.Left)
 	}

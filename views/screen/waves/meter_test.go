@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/backends/swift"
 	"ringside/backends/swift/ring"
 	"ringside/backends/traffic"
@@ -32,13 +32,13 @@ func TestWhatUsersNoticed(t *testing.T) {
 	} {
 		var m meter
 		for _, r := range c.readings {
-			var proxy impact.ProxyState
+			var proxy deployed.ProxyState
 			if r.requests >= 0 {
 				proxy.View = &traffic.View{Blue: traffic.Side{Requests: r.requests, Errors: r.errors}}
 			}
 			figures := swift.Figures{AtLeast: ring.Counts{BelowQuorum: r.below}, AtMost: ring.Counts{BelowQuorum: r.atMost}}
 			m.take(actions.RunRecord{Created: noon.Add(-c.began)}, &screen.Snapshot{
-				Now: noon, Services: []impact.Service{{Proxies: []impact.ProxyState{proxy}}},
+				Now: noon, Services: []deployed.Service{{Proxies: []deployed.ProxyState{proxy}}},
 				Clusters: []*swift.Overview{{Rings: &swift.Rings{}, Policies: []*swift.PolicyView{{Figures: figures}}}},
 			})
 		}

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/running/runner"
 	"ringside/actions/running/schedule"
 	"ringside/backends/base/safe"
@@ -93,7 +93,7 @@ func (s *server) concludeRuns(ctx context.Context, a *cli.App, env *actions.Env,
 }
 
 func (s *server) do(ctx context.Context, a *cli.App, env *actions.Env, j schedule.Job) error {
-	var services []impact.Service
+	var services []deployed.Service
 	if snap := s.snap.Load(); snap != nil {
 		services = snap.Services
 	}

@@ -9,9 +9,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/problem"
 	"ringside/backends/base/secrets"
-	"ringside/backends/bmc"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
@@ -80,18 +80,18 @@ func (m *metrics) Collect(out chan<- prometheus.Metric) {
 		}
 	}
 
-	problems, counts := desc("problems", "Problems that no other problem explains.", "severity"), map[impact.Severity]float64{}
+	problems, counts := desc("problems", "Problems that no other problem explains.", "severity"), map[problem.Severity]float64{}
 	for _, p := range s.Problems {
 		counts[p.Severity] += number(p.Cause == "")
 	}
-	for _, severity := range []impact.Severity{impact.Warning, impact.Critical} {
+	for _, severity := range []problem.Severity{problem.Warning, problem.Critical} {
 		put(problems, counts[severity], severity.String())
 	}
 
 	on, watts := desc("host_power_on", "Whether the host has power.", "host", "source"), desc("host_power_watts", "The host's power draw.", "host", "source")
-	for e, f := range watch.Latest[*bmc.Facts](s.State) {
-		if e.Err == nil && f.Power != bmc.Unknown {
-			put(on, number(f.Power == bmc.On || f.Power == bmc.TurningOff), f.Host, e.Source)
+	for e, f := range watch.Latest[*bmcstate.Facts](s.State) {
+		if e.Err == nil && f.Power != bmcstate.Unknown {
+			put(on, number(f.Power == bmcstate.On || f.Power == bmcstate.TurningOff), f.Host, e.Source)
 		}
 		if e.Err == nil && f.Watts > 0 {
 			put(watts, f.Watts, f.Host, e.Source)

@@ -15,8 +15,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions"
+	"ringside/actions/monitoring/rules/teamrules"
 	"ringside/actions/monitoring/watcher"
-	"ringside/actions/planning/impact"
+	"ringside/actions/problem"
 	"ringside/actions/reading/present"
 	"ringside/actions/store/team"
 	"ringside/backends/base/network"
@@ -86,8 +87,8 @@ type server struct {
 	began   time.Time
 	runners sync.Map // the latest *runner.Runner of each job, by its name
 
-	next     *cli.App         // with the reloaded configuration, until it takes over
-	problems []impact.Problem // of the last reload
+	next     *cli.App          // with the reloaded configuration, until it takes over
+	problems []problem.Problem // of the last reload
 }
 
 func (s *server) say(format string, args ...any) {
@@ -133,7 +134,7 @@ func (s *server) reload(ctx context.Context, a *cli.App) {
 	s.problems = nil
 	if s.next, err = a.Reloaded(ctx, a.Err); err != nil {
 		s.say("cannot reload, so the old configuration stays: %v", err)
-		s.problems = append(s.problems, impact.BadConfiguration(a.Fleet, a.Stores.LatestEnv.Actor.Host, err, time.Now()))
+		s.problems = append(s.problems, teamrules.BadConfiguration(a.Fleet, a.Stores.LatestEnv.Actor.Host, err, time.Now()))
 	}
 }
 

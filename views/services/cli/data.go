@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"time"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/present"
 	"ringside/actions/services/data"
 	"ringside/backends/fleet"
@@ -31,7 +31,7 @@ var dataColumns = []cli.Column[dataRow]{
 	{Title: "BACKUP", Cell: cli.TextCell(func(r dataRow) string { return string(r.Backup) })},
 }
 
-func readData(ctx context.Context, a *cli.App, s impact.Service) (rows []dataRow, _ error) {
+func readData(ctx context.Context, a *cli.App, s deployed.Service) (rows []dataRow, _ error) {
 	for _, engine := range s.Engines {
 		if err := s.EngineErr(engine); err != nil {
 			return nil, err
@@ -62,7 +62,7 @@ func readData(ctx context.Context, a *cli.App, s impact.Service) (rows []dataRow
 }
 
 // emitData is the whole output of "services show --data".
-func emitData(ctx context.Context, a *cli.App, s impact.Service) error {
+func emitData(ctx context.Context, a *cli.App, s deployed.Service) error {
 	rows, err := readData(ctx, a, s)
 	if err != nil {
 		return err
@@ -71,7 +71,7 @@ func emitData(ctx context.Context, a *cli.App, s impact.Service) error {
 }
 
 // printData ends the page of a service.
-func printData(ctx context.Context, a *cli.App, s impact.Service, now time.Time) {
+func printData(ctx context.Context, a *cli.App, s deployed.Service, now time.Time) {
 	rows, err := readData(ctx, a, s)
 	last := view.DescribeLastBackup(s, now)
 	if rows != nil {

@@ -11,7 +11,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/monitoring/rules/servicerules"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/present"
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
@@ -194,7 +195,7 @@ func completeServices(a *cli.App, _ *cobra.Command, args []string, _ string) ([]
 const rateGap = 300 * time.Millisecond
 
 // readServices reads services in parallel. If rates is set, it samples each proxy twice.
-func readServices(ctx context.Context, a *cli.App, names []string, rates bool) ([]impact.Service, []actions.Hold, error) {
+func readServices(ctx context.Context, a *cli.App, names []string, rates bool) ([]deployed.Service, []actions.Hold, error) {
 	list, err := namedServices(a, names)
 	if err != nil {
 		return nil, nil, err
@@ -221,7 +222,7 @@ func readServices(ctx context.Context, a *cli.App, names []string, rates bool) (
 		wg.Wait()
 		time.Sleep(rateGap)
 	}
-	out := make([]impact.Service, len(list))
+	out := make([]deployed.Service, len(list))
 	var wg safe.Group
 	for i, s := range list {
 		wg.Go("read "+s.Name, func() { out[i] = services.Look(ctx, a, s) })
@@ -243,7 +244,7 @@ func servicesList(a *cli.App) *cobra.Command {
 			if err := cli.Emit(a.Output, rows, serviceColumns(a)); err != nil {
 				return err
 			}
-			cli.MentionHolds(ctx, a, list, impact.Service.Target)
+			cli.MentionHolds(ctx, a, list, deployed.Service.Target)
 			return incomplete(a, rows)
 		})}
 }
@@ -350,7 +351,7 @@ func servicesShow(a *cli.App) *cobra.Command {
 				}
 			} else {
 				if a.ShowsAnswers() {
-					snap := a.SnapshotOf(ctx, nil, impact.ServiceProblems(list))
+					snap := a.SnapshotOf(ctx, nil, servicerules.Problems(list))
 					a.Printf("%s", a.FormatAnswer(view.AnswerFor(a.Theme(), *snap, list[0])))
 				}
 				printService(a, list[0], holds, now)
@@ -363,7 +364,7 @@ func servicesShow(a *cli.App) *cobra.Command {
 }
 
 // printService prints containers and proxies as two tables.
-func printService(a *cli.App, s impact.Service, holds []actions.Hold, now time.Time) {
+func printService(a *cli.App, s deployed.Service, holds []actions.Hold, now time.Time) {
 	var containers, proxies []view.Part
 	for _, p := range view.Parts(s, holds, now) {
 		if p.Type == "proxy" {
@@ -474,7 +475,7 @@ func servicesHistory(a *cli.App) *cobra.Command {
 			runs = append(runs, some...)
 		}
 		rows := view.History(runs)
-		recorded := make([]impact.Service, len(list))
+		recorded := make([]deployed.Service, len(list))
 		safe.Each("read a service's record", list, safe.AllAtOnce, func(i int, s fleet.Service) {
 			recorded[i] = services.Look(ctx, a, s)
 		})

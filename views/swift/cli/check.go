@@ -8,7 +8,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/monitoring/rules/swiftrules"
+	"ringside/actions/problem"
+	"ringside/actions/reading/ringpush"
 	"ringside/backends/fleet"
 	"ringside/backends/swift"
 	"ringside/views/cli"
@@ -39,7 +41,7 @@ cannot be read, or nothing answers). Usage and configuration errors also exit wi
 		var rows []checkedRow
 		worst := cli.PluginOK
 		for _, o := range list {
-			r, code := checked(o, impact.Swift(o, a.Stores.OnHold(ctx, a.Fleet)))
+			r, code := checked(o, swiftrules.Problems(o, a.Stores.OnHold(ctx, a.Fleet)))
 			rows = append(rows, r)
 			worst = max(worst, code)
 		}
@@ -60,17 +62,17 @@ cannot be read, or nothing answers). Usage and configuration errors also exit wi
 	return c
 }
 
-func checked(o *swift.Overview, problems []impact.Problem) (checkedRow, int) {
+func checked(o *swift.Overview, problems []problem.Problem) (checkedRow, int) {
 	n, d := o.NodeCount(), o.DeviceCount()
 	r := checkedRow{Cluster: o.Cluster.Name, Text: fmt.Sprintf("%d of %d nodes, %d of %d devices up", n.Up, n.Total, d.Up, d.Total), Perfdata: perfdata(o)}
 	if s := o.ServerCount(); s.Up < s.Total && n.Up == n.Total { // otherwise the line would say that everything is up
 		r.Text = fmt.Sprintf("%d of %d servers, %s", s.Up, s.Total, r.Text)
 	}
-	r.Text += "; " + impact.DataEvidence(o)
+	r.Text += "; " + ringpush.DataEvidence(o)
 
 	code := cli.PluginOK
 	for _, p := range problems {
-		if p.Severity == impact.Critical {
+		if p.Severity == problem.Critical {
 			code = cli.PluginCritical
 		}
 		code = max(code, cli.PluginWarning)
@@ -124,14 +126,14 @@ func perfdata(o *swift.Overview) string {
 		}
 	}
 	add("used", k.Size > 0, fmt.Sprintf("%.1f%%", 100*float64(k.Used)/float64(max(k.Size, 1))), ";;;0;100")
-	add("fullest", k.Fullest != nil, fmt.Sprintf("%.1f%%", 100*full), fmt.Sprintf(";;%.0f;0;100", 100*impact.FullLimit))
-	add("first_full", fills > 0, fmt.Sprintf("%.0fs", fills.Seconds()), fmt.Sprintf(";%.0f:;;0", impact.FullWithin.Seconds()))
+	add("fullest", k.Fullest != nil, fmt.Sprintf("%.1f%%", 100*full), fmt.Sprintf(";;%.0f;0;100", 100*ringpush.FullLimit))
+	add("first_full", fills > 0, fmt.Sprintf("%.0fs", fills.Seconds()), fmt.Sprintf(";%.0f:;;0", ringpush.FullWithin.Seconds()))
 	for _, r := range o.Replication {
 		name := string(r.Kind) + "_replication_age"
 		if r.Erasure {
 			name = "reconstruction_age"
 		}
-		add(name, r.Known > 0, fmt.Sprintf("%.0fs", o.Now.Sub(r.OldestAt).Seconds()), fmt.Sprintf(";%.0f;;0", impact.PassLimit.Seconds()))
+		add(name, r.Known > 0, fmt.Sprintf("%.0fs", o.Now.Sub(r.OldestAt).Seconds()), fmt.Sprintf(";%.0f;;0", ringpush.PassLimit.Seconds()))
 	}
 	return strings.Join(out, " ")
 }

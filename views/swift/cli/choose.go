@@ -5,7 +5,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"ringside/actions/planning/impact"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
 	"ringside/views/cli"
@@ -30,5 +29,5 @@ func (ClusterChoice) Targets(_ context.Context, a *cli.App, args []string) ([]fl
 	if err != nil {
 		return nil, nil, err
 	}
-	return []fleet.Target{impact.ClusterTarget(picked[0].Spec())}, &watch.State{}, nil
+	return []fleet.Target{picked[0].Spec().Target()}, &watch.State{}, nil
 }

@@ -8,7 +8,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/monitoring/rules/swiftrules"
+	"ringside/actions/problem"
+	"ringside/actions/reading/ringpush"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/swift"
 	"ringside/backends/watch"
@@ -55,7 +57,7 @@ func overviews(ctx context.Context, a *cli.App, args []string) ([]*swift.Overvie
 	state, now := store.State(), time.Now()
 	var out []*swift.Overview
 	for _, c := range picked {
-		o := impact.Cluster(a.Fleet, c.Spec(), state, now, nil)
+		o := swift.Latest(a.Fleet, c.Spec(), state, now, nil)
 		if o.RingsErr != nil {
 			a.Complain("%v", o.RingsErr)
 		}
@@ -93,7 +95,7 @@ func dateFigures(a *cli.App, list []*swift.Overview) {
 	for _, o := range list {
 		wasRead := func(v *swift.PolicyView) bool { s := o.Settling(v); return s.Seen || s.Incomplete }
 		if slices.ContainsFunc(o.Policies, wasRead) {
-			a.Complain("%s: %s", o.Cluster.Name, impact.DataEvidence(o))
+			a.Complain("%s: %s", o.Cluster.Name, ringpush.DataEvidence(o))
 		}
 		if slices.ContainsFunc(o.Policies, func(v *swift.PolicyView) bool { return v.Ring.Assumed }) {
 			a.Complain("%s: policies that no swift.conf describes are assumed to be replicated; set the cluster's swift_conf", o.Cluster.Name)
@@ -155,8 +157,8 @@ func swiftRows(o *swift.Overview) []swiftRow {
 	base := swiftRow{Kind: "ring", Cluster: o.Cluster.Name, Site: o.Cluster.Site, Size: o.Capacity.Size, Used: o.Capacity.Used}
 	n := o.NodeCount()
 	base.Nodes, base.NodesUp, base.NodesUnknown = n.Total, n.Up, n.Unknown
-	for _, p := range impact.Swift(o, nil) {
-		if p.Severity == impact.Critical {
+	for _, p := range swiftrules.Problems(o, nil) {
+		if p.Severity == problem.Critical {
 			base.Critical++
 		} else {
 			base.Warnings++
@@ -237,20 +239,20 @@ proxy does not answer.`,
 			return err
 		}
 		var rows []swiftRow
-		var problems []impact.Problem
+		var problems []problem.Problem
 		for _, o := range list {
 			if a.ShowsAnswers() {
 				sign, text := view.DescribeCluster(o)
 				a.Printf("%s", a.FormatAnswer(screen.Answer{Points: []screen.Point{{Sign: sign, Text: o.Cluster.Name + ": " + text}}}))
 			}
 			rows = append(rows, swiftRows(o)...)
-			problems = append(problems, impact.Swift(o, a.Stores.OnHold(ctx, a.Fleet))...)
+			problems = append(problems, swiftrules.Problems(o, a.Stores.OnHold(ctx, a.Fleet))...)
 		}
 		if err := cli.Emit(a.Output, rows, swiftColumns(a)); err != nil {
 			return err
 		}
 		if a.Flags.Output == "table" && len(problems) > 0 {
-			impact.Sort(problems)
+			problem.Sort(problems)
 			a.Printf("\n")
 			if err := cli.Emit(a.Output, problems, a.ProblemColumns()); err != nil {
 				return err

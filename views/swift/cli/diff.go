@@ -14,7 +14,7 @@ import (
 	"github.com/docker/go-units"
 	"github.com/spf13/cobra"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/ringpush"
 	"ringside/backends/swift/ring"
 	"ringside/views/cli"
 )
@@ -44,10 +44,10 @@ type DiffRow struct {
 	Outages []outageRow `json:"worst_losses"`
 	Worse   []string    `json:"worse"` // full disks require --cluster
 
-	Safe    *impact.Answer `json:"safe_to_push"` // requires --cluster
-	Because []string       `json:"because"`
-	Notes   []string       `json:"notes"`
-	ReadAt  *time.Time     `json:"read_at"` // null if the disks were not read
+	Safe    *ringpush.Answer `json:"safe_to_push"` // requires --cluster
+	Because []string         `json:"because"`
+	Notes   []string         `json:"notes"`
+	ReadAt  *time.Time       `json:"read_at"` // null if the disks were not read
 }
 
 // PlaceRow counts the replicas moving to and from one host or device.
@@ -160,7 +160,7 @@ nodes have. Ringside checks the replicas that do not move, and the disks that wo
 
 func (d *diffing) passed(rows []DiffRow) bool {
 	return slices.ContainsFunc(rows, func(r DiffRow) bool {
-		met := map[string]bool{"several": r.Several > 0, "below-quorum": r.BelowQuorum > 0, "unsafe": r.Safe != nil && *r.Safe != impact.Yes, "worse": len(r.Worse) > 0}
+		met := map[string]bool{"several": r.Several > 0, "below-quorum": r.BelowQuorum > 0, "unsafe": r.Safe != nil && *r.Safe != ringpush.Yes, "worse": len(r.Worse) > 0}
 		return slices.ContainsFunc(*d.failOn, func(condition string) bool { return met[condition] })
 	})
 }

@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/ringpush"
 	"ringside/backends/swift"
 	"ringside/views/cli"
 )
@@ -42,7 +42,7 @@ func (d *diffing) readOutlook(ctx context.Context, a *cli.App, pairs []ringPair)
 func addVerdicts(rows []DiffRow, outlook *swift.Outlook) {
 	for i := range rows {
 		r := &rows[i]
-		p := impact.JudgeProposal(outlook, r.Ring)
+		p := ringpush.JudgeProposal(outlook, r.Ring)
 		r.Safe = &p.Safe
 		r.Because, r.Notes = p.Because, p.Notes
 		if !p.At.IsZero() {
@@ -52,12 +52,12 @@ func addVerdicts(rows []DiffRow, outlook *swift.Outlook) {
 }
 
 func printVerdicts(a *cli.App, rows []DiffRow, outlook *swift.Outlook) {
-	words := map[impact.Answer]string{impact.Yes: "safe to push now", impact.No: "NOT safe to push now", impact.Uncertain: "unknown whether it is safe to push"}
+	words := map[ringpush.Answer]string{ringpush.Yes: "safe to push now", ringpush.No: "NOT safe to push now", ringpush.Uncertain: "unknown whether it is safe to push"}
 
 	var notes []string
 	for _, r := range rows {
 		v, _ := outlook.Now.Policy(r.Ring)
-		a.Complain("%s: %s (%s)", r.Ring, words[*r.Safe], impact.DescribeEvidence(outlook.Now.Now, outlook.Now.Settling(v)))
+		a.Complain("%s: %s (%s)", r.Ring, words[*r.Safe], ringpush.DescribeEvidence(outlook.Now.Now, outlook.Now.Settling(v)))
 		for _, reason := range r.Because {
 			a.Complain("%s: %s", r.Ring, reason)
 		}

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"ringside/actions/planning/impact"
 	"ringside/actions/reading/present"
+	"ringside/actions/reading/ringpush"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
 	"ringside/backends/swift"
@@ -50,7 +50,7 @@ func (r *ringFiles) read(ctx context.Context, a *cli.App, args []string) (d *rin
 	if len(r.live.Policies) == 0 || r.live.RingsErr != nil {
 		return nil, nil, errors.New("cannot read the rings of " + r.cluster)
 	}
-	a.Complain("%s: %s", r.cluster, impact.DataEvidence(r.live))
+	a.Complain("%s: %s", r.cluster, ringpush.DataEvidence(r.live))
 
 	d = &ring.Dir{Conf: r.live.Rings.Conf}
 	for _, p := range r.live.Policies {
@@ -97,7 +97,7 @@ func inspectCluster(ctx context.Context, a *cli.App, c *swift.Cluster, q swift.Q
 	q.Progress = reportReading(a, c)
 	_ = c.Inspect(ctx, q, store.Put) // the readings have the error
 
-	o := impact.Cluster(a.Fleet, c.Spec(), store.State(), time.Now(), nil)
+	o := swift.Latest(a.Fleet, c.Spec(), store.State(), time.Now(), nil)
 	if o.RingsErr != nil {
 		a.Complain("%v", o.RingsErr)
 	}

@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/ringpush"
 	"ringside/backends/swift"
 	"ringside/views/cli"
 	"ringside/views/kit"
@@ -216,7 +216,7 @@ func deviceColumns(*cli.App) []cli.Column[deviceRow] {
 			switch {
 			case r.Why != "":
 				return cli.Cell{Text: r.Why, Style: cli.WarnStyle}
-			case r.Percent != nil && *r.Percent >= 100*impact.FullLimit:
+			case r.Percent != nil && *r.Percent >= 100*ringpush.FullLimit:
 				return cli.Cell{Text: "nearly full", Style: cli.BadStyle}
 			case r.Leftover:
 				return cli.Cell{Text: "weight 0 but not empty yet", Style: cli.WarnStyle}

@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/ringpush"
 	"ringside/backends/base/retry"
 	"ringside/backends/swift"
 	"ringside/views/cli"
@@ -28,16 +28,16 @@ type settledRow struct {
 	Done      int        `json:"nodes_done"`
 	Version   int        `json:"version"`
 
-	Evidence string         `json:"evidence"` // data, passes
-	Notes    []string       `json:"notes"`
-	Moved    *int           `json:"partitions_moved"` // null if the disks were not read
-	Arrived  *int           `json:"partitions_arrived"`
-	PerHour  *float64       `json:"partitions_per_hour"`
-	Left     *int           `json:"seconds_left"`
-	Awaited  []string       `json:"awaited_disks"`
-	Stuck    []string       `json:"stuck_disks"`
-	Dead     []string       `json:"dead_disks"`
-	Drained  []impact.Drain `json:"drained"` // of the whole cluster
+	Evidence string           `json:"evidence"` // data, passes
+	Notes    []string         `json:"notes"`
+	Moved    *int             `json:"partitions_moved"` // null if the disks were not read
+	Arrived  *int             `json:"partitions_arrived"`
+	PerHour  *float64         `json:"partitions_per_hour"`
+	Left     *int             `json:"seconds_left"`
+	Awaited  []string         `json:"awaited_disks"`
+	Stuck    []string         `json:"stuck_disks"`
+	Dead     []string         `json:"dead_disks"`
+	Drained  []ringpush.Drain `json:"drained"` // of the whole cluster
 
 	ReadAt  *time.Time `json:"read_at"` // null if the disks were not read
 	Sampled int        `json:"partitions_read"`
@@ -47,7 +47,7 @@ type settledRow struct {
 	open func() []swift.OpenPartition
 }
 
-func settledRows(o *swift.Overview, pushes []impact.Push) (out []settledRow) {
+func settledRows(o *swift.Overview, pushes []ringpush.Push) (out []settledRow) {
 	for _, p := range pushes {
 		r := settledRow{Cluster: o.Cluster.Name, ringName: nameOf(p.Policy.Ring), Safe: string(p.Safe), Because: p.Because, Unchecked: p.Left,
 			Nodes: p.Nodes, Done: p.Done, Version: p.Policy.Ring.Version()}
@@ -55,15 +55,15 @@ func settledRows(o *swift.Overview, pushes []impact.Push) (out []settledRow) {
 			r.Pushed = &p.Pushed
 		}
 		r.addEvidence(p)
-		r.age = impact.DescribeEvidence(o.Now, p.Settling)
+		r.age = ringpush.DescribeEvidence(o.Now, p.Settling)
 		r.open = func() []swift.OpenPartition { return o.OpenPartitions(p.Policy) }
-		r.Drained = impact.Drains(o)
+		r.Drained = ringpush.Drains(o)
 		out = append(out, r)
 	}
 	return out
 }
 
-func (r *settledRow) addEvidence(p impact.Push) {
+func (r *settledRow) addEvidence(p ringpush.Push) {
 	r.Evidence, r.Notes = "passes", p.Notes
 	r.Awaited, r.Stuck = p.AwaitedDisks(), p.StuckDisks()
 	for _, d := range p.Dead {
@@ -109,7 +109,7 @@ func settledColumns(*cli.App) []cli.Column[settledRow] {
 }
 
 // settledCodes maps the worst answer among the rings to an exit code.
-var settledCodes = map[impact.Answer]int{impact.Yes: cli.ExitDone, impact.No: cli.ExitBlocked, impact.Uncertain: cli.ExitFailed}
+var settledCodes = map[ringpush.Answer]int{ringpush.Yes: cli.ExitDone, ringpush.No: cli.ExitBlocked, ringpush.Uncertain: cli.ExitFailed}
 
 func swiftSettled(a *cli.App) *cobra.Command {
 	c := &cobra.Command{Use: "settled [CLUSTER]", Short: "Check whether it is safe to push rings again",
@@ -217,10 +217,10 @@ func readSettled(ctx context.Context, a *cli.App, clusters []*swift.Cluster, q s
 				found[name] = true
 			}
 		}
-		pushes := slices.DeleteFunc(impact.Pushes(o), func(p impact.Push) bool { return len(only) > 0 && !slices.Contains(chosen, p.Policy) })
+		pushes := slices.DeleteFunc(ringpush.Pushes(o), func(p ringpush.Push) bool { return len(only) > 0 && !slices.Contains(chosen, p.Policy) })
 		rows = append(rows, settledRows(o, pushes)...)
 		if len(pushes) > 0 || len(o.Policies) == 0 {
-			code = max(code, settledCodes[impact.Settled(pushes)])
+			code = max(code, settledCodes[ringpush.Settled(pushes)])
 		}
 	}
 

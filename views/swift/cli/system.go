@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/ringpush"
 	plans "ringside/actions/swift"
 	"ringside/actions/swift/disk"
 	"ringside/actions/swift/rings"
@@ -71,13 +71,13 @@ func checkCluster(ctx context.Context, a *cli.App, f *fleet.Fleet, c *swift.Clus
 	if err := c.Sweep(ctx, store.Put); err != nil {
 		return "", err
 	}
-	o := impact.Cluster(f, c.Spec(), store.State(), time.Now(), nil)
+	o := swift.Latest(f, c.Spec(), store.State(), time.Now(), nil)
 	nodes, devices := o.NodeCount(), o.DeviceCount()
 	detail := fmt.Sprintf("%s from %s, %d of %d nodes and %d of %d devices up", human.Count(len(o.Policies), "ring"), o.Rings.From,
 		nodes.Up, nodes.Total, devices.Up, devices.Total)
 	var wrong []string
 	if o.Unmatched != nil {
-		wrong = append(wrong, impact.Unmatched(o.Unmatched))
+		wrong = append(wrong, ringpush.DescribeUnmatched(o.Unmatched))
 	}
 	for _, n := range o.Nodes {
 		if n.State != swift.Up {

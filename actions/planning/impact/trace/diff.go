@@ -9,7 +9,7 @@ import (
 
 	"github.com/docker/go-units"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 )
@@ -18,7 +18,7 @@ import (
 // live ones. The service is a blue-green service, a Compose service (optionally
 // PROJECT/SERVICE) or a container name. Blue-green services with the same repository count
 // as one.
-func Instances(services []impact.Service, all []*docker.Container, name, environment string) (out []*docker.Container) {
+func Instances(services []deployed.Service, all []*docker.Container, name, environment string) (out []*docker.Container) {
 	same := map[string]bool{name: true}
 	for _, s := range services {
 		for _, o := range services {
@@ -118,7 +118,7 @@ func (in Instance) properties() (out []property) {
 		out = append(out, property{kind, name, of(in.Detail), of(in.Plain)})
 	}
 	open := func(kind, name, value string) { add(kind, name, func(*docker.Detail) string { return value }) }
-	open("image", "name", docker.ShortImage(impact.ReleaseOf(&in.Container).Image))
+	open("image", "name", docker.ShortImage(deployed.ReleaseOf(&in.Container).Image))
 	open("image", "digest", cmp.Or(in.Digest, in.ImageID))
 	open("image", "base", cmp.Or(docker.ShortImage(in.Base), "unknown"))
 	add("image", "revision", func(d *docker.Detail) string { return d.Labels[fleet.LabelRevision] })

@@ -10,7 +10,7 @@ import (
 
 	"github.com/distribution/reference"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/problem"
 	"ringside/backends/base/human"
 	"ringside/backends/base/poll"
 	"ringside/backends/docker"
@@ -62,13 +62,13 @@ func Target(b fleet.Base) fleet.Target { return fleet.Target{Kind: fleet.KindBas
 
 // Problems reports the flawed bases that containers are built on, and those that cannot be
 // traced. rebuildable returns the services that a plan can rebuild.
-func (w *World) Problems(rebuildable func(*Trace) []fleet.Target) (out []impact.Problem) {
+func (w *World) Problems(rebuildable func(*Trace) []fleet.Target) (out []problem.Problem) {
 	if len(w.Engines) == 0 {
 		return nil
 	}
 	for _, b := range fleet.FlawedBases.Of(w.Fleet) {
 		t := w.Trace(b.Image)
-		p := impact.Problem{ID: "images/base/" + b.Name, System: "images", Severity: impact.Warning, Subject: Target(b)}
+		p := problem.Problem{ID: "images/base/" + b.Name, System: "images", Severity: problem.Warning, Subject: Target(b)}
 		switch {
 		case len(t.Containers) > 0:
 			p.Text, p.Do = t.Summary(), "rebuild these images on a fixed base, and replace their containers"
@@ -94,7 +94,7 @@ func (w *World) Problems(rebuildable func(*Trace) []fleet.Target) (out []impact.
 }
 
 // adviseCure recommends a rebuild while users reach the flawed base. After that, only idle colours have it.
-func (t *Trace) adviseCure(p *impact.Problem, rebuildable []fleet.Target) {
+func (t *Trace) adviseCure(p *problem.Problem, rebuildable []fleet.Target) {
 	isOnlyIdle := func(service fleet.Target) bool {
 		return !slices.ContainsFunc(t.Containers, func(c Container) bool { return c.Labels[fleet.LabelService] == service.Name && !c.Idle })
 	}

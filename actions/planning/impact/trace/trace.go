@@ -8,7 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
+	"ringside/actions/reading/synced"
 	"ringside/backends/base/human"
 	"ringside/backends/build"
 	"ringside/backends/docker"
@@ -23,23 +24,22 @@ type World struct {
 	Unread   []string         // engines whose images are unknown or out of date
 	Remote   []*docker.Image  // images that were read from registries
 	Builds   []build.Record   // successful builds only
-	Services []impact.Service
-	Synced   *impact.Images // may be nil
+	Services []deployed.Service
+	Synced   *synced.Images // may be nil
 
 	tops map[docker.Chain][]*docker.Image // named images, by top layer
 }
 
 // Of collects the images in s.
-func Of(f *fleet.Fleet, s *watch.State, services []impact.Service, synced *impact.Images) *World {
+func Of(f *fleet.Fleet, s *watch.State, services []deployed.Service, synced *synced.Images) *World {
 	w := &World{Fleet: f, Services: services, Synced: synced}
 	for _, e := range f.Engines {
-		entry, _ := s.Entry("images/" + e.Name)
-		engine, _ := s.Entry("docker/" + e.Name)
-		facts, ok := entry.Facts.(*docker.Images)
-		if ok {
+		facts, entry := docker.LatestImages(s, e.Name)
+		_, engine := docker.Latest(s, e.Name)
+		if facts != nil {
 			w.Engines = append(w.Engines, facts)
 		}
-		if !ok || entry.Err != nil || engine.Err != nil {
+		if facts == nil || entry.Err != nil || engine.Err != nil {
 			w.Unread = append(w.Unread, e.Name)
 		}
 	}
@@ -222,8 +222,8 @@ func (w *World) users(e fleet.Engine, img *docker.Image) (out []Container) {
 
 // Idle reports whether a container belongs to a service colour that is known to receive no
 // user traffic.
-func Idle(services []impact.Service, c *docker.Container) bool {
-	return slices.ContainsFunc(services, func(s impact.Service) bool {
+func Idle(services []deployed.Service, c *docker.Container) bool {
+	return slices.ContainsFunc(services, func(s deployed.Service) bool {
 		return s.Name == c.Labels[fleet.LabelService] && s.Live != "" && s.Share().Percent == 0 && s.Live != fleet.Colour(c.Labels[fleet.LabelColour])
 	})
 }

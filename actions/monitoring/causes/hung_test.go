@@ -1,0 +1,93 @@
+package causes
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"testing"
+	"time"
+
+	"ringside/actions/monitoring/rules/hostrules"
+	"ringside/actions/problem"
+	"ringside/actions/reading/powerlog"
+	"ringside/backends/bmc/bmcstate"
+	"ringside/backends/fleet"
+	"ringside/backends/ssh"
+	"ringside/backends/ssh/survey"
+	"ringside/backends/watch"
+)
+
+func TestAHungHostIsOneProblem(t *testing.T) {
+	now := time.Now()
+	f := &fleet.Fleet{Hosts: []fleet.Host{{Name: "h1"}, {Name: "h2"}}, Engines: []fleet.Engine{{Name: "e1", Host: "h1"}}}
+
+	for name, c := range map[string]struct {
+		own, neighbour fleet.Trouble
+		asked          []powerlog.Request
+		hold           string
+		hung           bool
+	}{
+		"the nearby host answers": {own: ssh.Unreachable, hung: true},
+		"it takes connections":    {own: ssh.Mute, neighbour: ssh.Unreachable, hung: true},
+		"the path is broken":      {own: ssh.Unreachable, neighbour: ssh.Unreachable},
+		"only the login fails":    {own: ssh.Denied},
+		"it is booting":           {own: ssh.Unreachable, asked: []powerlog.Request{{Host: "h1", Until: now.Add(-time.Minute)}}},
+		"it is on hold":           {own: ssh.Mute, hold: "repair"},
+	} {
+		store := watch.NewStore()
+		store.Put(fleet.Reading{Source: "bmc/h1", At: now, Facts: &bmcstate.Facts{Host: "h1", Power: bmcstate.On}})
+		store.Put(fleet.Reading{Source: "docker/e1", At: now, Err: context.DeadlineExceeded})
+		store.Put(fleet.Reading{Source: "ssh/h1", At: now, Err: &fleet.Error{Trouble: c.own}})
+		store.Put(fleet.Reading{Source: "ssh/h2", At: now, Err: &fleet.Error{Trouble: cmp.Or(c.neighbour, ssh.Denied)}})
+		problems := []problem.Problem{
+			{ID: "docker/unreachable/e1", Subject: f.Engines[0].Target()},
+			hostrules.ProblemOf(&hostrules.Report{Host: f.Hosts[0]}, survey.Finding{Kind: survey.KindSSH}),
+		}
+
+		got := ListRoots(GroupUnderHungHosts(f, store.State(), nil, problems, c.asked, map[string]string{"h1": c.hold}, now))
+		if isOne := len(got) == 1 && got[0].Advice.String() == "ringside hosts recover h1"; isOne != c.hung {
+			t.Errorf("%s: got %+v; want it hung: %v", name, got, c.hung)
+		}
+	}
+}
+
+func TestSilentHostsShareTheirCause(t *testing.T) {
+	failure := func(trouble fleet.Trouble, way ssh.Way) error {
+		return &fleet.Error{Trouble: trouble, Err: way.Wrap(context.DeadlineExceeded)}
+	}
+	cutOff := failure(ssh.Unreachable, ssh.Way{Via: "h0", Broken: true})
+	behind := failure(ssh.Unreachable, ssh.Way{Via: "h0"})
+	mute := failure(ssh.Mute, ssh.Way{})
+
+	for name, c := range map[string]struct {
+		errs    []error
+		want    string
+		advised bool
+	}{
+		"a dead jump host":           {[]error{failure(ssh.Unreachable, ssh.Way{}), cutOff, cutOff}, "ssh/jump/h0", false},
+		"only the jump host answers": {[]error{nil, behind}, "ssh///ssh//h1", false},
+		"a neighbour behind it does": {[]error{nil, behind, nil}, problem.HungProblem + "h1", true},
+		"many at once":               {[]error{nil, mute, mute, mute}, problem.HungProblem + "together/h1", false},
+		"it greets":                  {[]error{failure(ssh.Slow, ssh.Way{})}, problem.HungProblem + "h0", false},
+	} {
+		now, f, store := time.Now(), &fleet.Fleet{}, watch.NewStore()
+		var problems []problem.Problem
+		for i, err := range c.errs {
+			h, facts := fleet.Host{Name: fmt.Sprint("h", i)}, &survey.Facts{}
+			if i > 0 {
+				facts.Way.Via = "h0"
+			}
+			f.Hosts = append(f.Hosts, h)
+			store.Put(fleet.Reading{Source: "bmc/" + h.Name, At: now, Facts: &bmcstate.Facts{Host: h.Name, Power: bmcstate.On}})
+			store.Put(fleet.Reading{Source: "ssh/" + h.Name, At: now, Facts: facts, Err: err})
+			if err != nil {
+				problems = append(problems, hostrules.ProblemOf(&hostrules.Report{Host: h}, survey.Finding{Kind: survey.KindSSH}))
+			}
+		}
+
+		got := ListRoots(GroupUnderJumpHosts(f, store.State(), GroupUnderHungHosts(f, store.State(), nil, problems, nil, nil, now)))
+		if len(got) != 1 || got[0].ID != c.want || (got[0].Advice != nil) != c.advised {
+			t.Errorf("%s: got %+v; want only %s, with a recovery: %v", name, got, c.want, c.advised)
+		}
+	}
+}

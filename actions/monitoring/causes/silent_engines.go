@@ -1,0 +1,80 @@
+package causes
+
+import (
+	"slices"
+	"strings"
+
+	"ringside/actions/problem"
+	"ringside/actions/reading/liveness"
+	"ringside/backends/fleet"
+	"ringside/backends/ssh/survey"
+	"ringside/backends/watch"
+)
+
+// JoinSilences puts the silence of an engine or a proxy under that of its host, which is then as severe.
+// It comes after Unseen.
+func JoinSilences(f *fleet.Fleet, s *watch.State, problems []problem.Problem) {
+	moved := map[string]string{}
+	for i := range problems {
+		p := &problems[i]
+		host := findHostOfSilence(f, *p)
+		_, entry := survey.Latest(s, host)
+		if !entry.Heard || p.Cause != "" {
+			continue
+		}
+
+		if !liveness.IsSSHSilent(entry.Err) && !liveness.IsLoginRefused(entry.Err) {
+			blameDocker(p, host, problems)
+			continue
+		}
+
+		isHost := func(single problem.Problem) bool {
+			return single.Component() == problem.Component{Kind: fleet.KindHost, Host: host}
+		}
+		for k := range problems {
+			cause := &problems[k]
+			if member := slices.IndexFunc(cause.Members, isHost); member >= 0 && cause.Cause == "" {
+				cause.Severity = max(cause.Severity, p.Severity)
+				cause.Members = slices.Clone(cause.Members)
+				cause.Members[member].Severity = cause.Severity
+				moved[p.ID] = cause.ID
+			}
+		}
+	}
+
+	if len(moved) > 0 {
+		moveUnder(problems, moved)
+	}
+}
+
+// findHostOfSilence returns the host of a silent engine or proxy, and "" for any other problem.
+func findHostOfSilence(f *fleet.Fleet, p problem.Problem) string {
+	if problem.IsEngineSilence(p) {
+		return f.HostOf(p.Subject)
+	}
+	if path, isProxy := strings.CutPrefix(p.ID, "service/proxy/"); isProxy {
+		service, _ := f.Service(p.Subject.Name)
+		for _, proxy := range service.Traffic {
+			if path == service.Name+"/"+proxy.Name {
+				return proxy.SSH
+			}
+		}
+	}
+	return ""
+}
+
+// blameDocker is for an engine whose host lives. It often has the host's name, and must not read like its loss.
+func blameDocker(engine *problem.Problem, host string, problems []problem.Problem) {
+	if !problem.IsEngineSilence(*engine) {
+		return
+	}
+	engine.Text = strings.Replace(engine.Text, "no answer", "Docker does not answer", 1)
+
+	for _, p := range problems {
+		for _, single := range p.Singles() {
+			if c := single.Component(); c.Kind == fleet.KindUnit && c.Host == host && survey.IsEngineUnit(c.Name) {
+				engine.SharesAlert = append(engine.SharesAlert, p.ID)
+			}
+		}
+	}
+}

@@ -1,0 +1,306 @@
+package causes
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"ringside/actions/monitoring/notices"
+	"ringside/actions/monitoring/rules/endpointrules"
+	"ringside/actions/problem"
+	"ringside/actions/reading/deployed"
+	"ringside/backends/base/human"
+	"ringside/backends/docker"
+	"ringside/backends/fleet"
+	"ringside/backends/ssh/survey"
+	"ringside/backends/watch"
+)
+
+// How long before a site's failure something else may have begun, and still belong to it.
+const (
+	suspectWithin    = 24 * time.Hour
+	farSuspectWithin = time.Hour // on a host that only may be behind the site
+	likelyWithin     = time.Hour
+
+	// A site that fails later than this is news, also to those who were paged for its suspect.
+	sharesWithin    = 5 * time.Minute
+	farSharesWithin = 35 * time.Second // until the site's next request
+)
+
+// clockSkew is how far the clocks of two machines may differ.
+const clockSkew = 10 * time.Second
+
+// suspect is a stop or a failure of one target.
+type suspect struct {
+	problem.Problem
+	host  string
+	root  string // the ID of the problem under which it is listed; "" for a stop
+	says  string
+	isFar bool
+}
+
+// NameSuspects gives each failing site the newest stop or failure on its hosts, and notes which problems
+// are one outage. A suspect is a guess, so it becomes neither critical nor the site's Cause.
+func NameSuspects(w deployed.Picture, problems []problem.Problem, stops []notices.Stop, now time.Time) {
+	joinServiceFailures(w.Services, problems)
+	if !slices.ContainsFunc(problems, problem.Problem.IsFailingSite) {
+		return
+	}
+
+	hosts := endpointrules.HostsByAddress(w.Fleet.Addresses())
+	all := append(listFailures(w, problems), listStopped(stops)...)
+	for i := range problems {
+		site := &problems[i]
+		if !site.IsFailingSite() || site.Cause != "" || !site.Probe.MayBeServerFault {
+			continue
+		}
+
+		if candidates := listCandidates(w, hosts, *site, all, now); candidates != nil {
+			blame(site, chooseSuspect(preferOwnHosts(candidates, *site, now)), now)
+		}
+
+		service, hasService := endpointrules.ServiceBehind(w.Fleet, site.Probe.Target)
+		for _, p := range problems {
+			if hasService && problem.IsServiceFailure(p) && p.Subject.Name == service.Name && BeganTogether(*site, p) {
+				site.SharesAlert = append(site.SharesAlert, cmp.Or(p.Cause, p.ID))
+			}
+		}
+	}
+	joinSitesOfSilentHosts(problems)
+}
+
+// joinSitesOfSilentHosts does not wait for a host's silence to turn critical, which needs a witness.
+func joinSitesOfSilentHosts(problems []problem.Problem) {
+	first := map[problem.Component]problem.Problem{}
+	for i, site := range problems {
+		if site.Suspect == nil || site.Suspect.Component().Kind != fleet.KindHost {
+			continue
+		}
+
+		host := site.Suspect.Component()
+		if other, has := first[host]; !has {
+			first[host] = site
+		} else if BeganTogether(site, other) {
+			problems[i].SharesAlert = append(site.SharesAlert, other.ID)
+		}
+	}
+}
+
+// BeganTogether reports whether two problems may be one event, which different polls have noticed.
+func BeganTogether(a, b problem.Problem) bool {
+	return a.Since.IsZero() || b.Since.IsZero() || a.Since.Sub(b.Since).Abs() <= silentTogether
+}
+
+// joinServiceFailures lets a service that is down share the alerts of its live containers.
+func joinServiceFailures(services []deployed.Service, problems []problem.Problem) {
+	for i := range problems {
+		p := &problems[i]
+		if p.System != "services" || !problem.IsServiceFailure(*p) {
+			continue
+		}
+
+		own := listLiveContainers(services, p.Subject.Name)
+		for _, other := range problems {
+			isOwn := slices.ContainsFunc(own, func(c *docker.Container) bool { return c != nil && c.ID == other.Subject.ID })
+			isSibling := other.ID != p.ID && other.Subject == p.Subject && problem.IsServiceFailure(other)
+			if (isOwn || isSibling) && BeganTogether(*p, other) {
+				p.SharesAlert = append(p.SharesAlert, other.ID)
+			}
+		}
+	}
+}
+
+func listLiveContainers(services []deployed.Service, name string) (containers []*docker.Container) {
+	for i := range services {
+		s := &services[i]
+		if s.Name != name || s.Live == "" {
+			continue
+		}
+		for _, engine := range s.Colour(s.Live).Engines {
+			containers = append(containers, engine.Web()...)
+		}
+		for _, part := range s.Stopped {
+			containers = append(containers, part.Container)
+		}
+	}
+	return containers
+}
+
+// listFailures returns the problems that can take a site down.
+func listFailures(w deployed.Picture, problems []problem.Problem) (out []suspect) {
+	for _, p := range problems {
+		for _, single := range p.Singles() {
+			if p.Cause != "" || !canBreakSites(single) {
+				continue
+			}
+
+			s := suspect{Problem: single, host: cmp.Or(single.Component().Host, w.Fleet.HostOf(single.Subject)), root: p.ID}
+			s.Since = watch.Earlier(cmp.Or(single.Since, p.Since), findUnitChange(w, single.Component()))
+			what, _, _ := strings.Cut(single.Text, "; ")
+			s.says = single.Subject.String() + ": " + what
+			if p.Planned != "" {
+				s.says = p.Planned
+				s.Do, s.Advice = "wait for that run, or ask whoever started it", nil
+			}
+			out = append(out, s)
+		}
+	}
+	return out
+}
+
+// AsStops returns the hidden problems that can take a site down. Like a stop, they share no alert.
+func AsStops(w deployed.Picture, hidden []notices.HiddenProblem) (stops []notices.Stop) {
+	for _, p := range hidden {
+		if c := p.Component(); c.Host != "" && canBreakSites(p.Problem) {
+			since := cmp.Or(findUnitChange(w, c), p.Since)
+			stops = append(stops, notices.Stop{Target: notices.ParseQuietName(w.Fleet, c.Host), Host: c.Host, State: p.Text + " (on hold)", Since: since})
+		}
+	}
+	return stops
+}
+
+// findUnitChange returns when a unit failed, by its host's account, or the zero time.
+func findUnitChange(w deployed.Picture, c problem.Component) time.Time {
+	facts, entry := survey.Latest(w.State, c.Host)
+	if facts == nil || c.Kind != fleet.KindUnit {
+		return time.Time{}
+	}
+
+	for _, s := range facts.Services.Items {
+		if cmp.Or(s.Listed, s.Name) == c.Name && s.Failed() && s.Changed > 0 {
+			return entry.At.Add(s.Changed - facts.Uptime)
+		}
+	}
+	return time.Time{}
+}
+
+// listStopped returns the stops that can take a site down.
+func listStopped(stops []notices.Stop) (out []suspect) {
+	for _, stop := range stops {
+		if stop.Target.Kind == fleet.KindUnit && strings.HasSuffix(stop.Target.Name, ".timer") {
+			continue
+		}
+
+		s := suspect{Problem: problem.Problem{Subject: stop.Target, Text: stop.State, Since: stop.Since}, host: stop.Host}
+		s.says = stop.Target.Name + ": " + stop.State
+		if stop.Target.Scope != "" {
+			s.says = stop.Target.Name + " on " + stop.Target.Scope + " " + stop.State
+		}
+		if stop.Advice != nil {
+			s.Advise("unless that is intended, run %s", stop.Advice)
+		}
+		out = append(out, s)
+	}
+	return out
+}
+
+func canBreakSites(p problem.Problem) bool {
+	switch p.Component().Kind {
+	case fleet.KindHost, fleet.KindContainer:
+		return true
+	case fleet.KindUnit:
+		return !strings.Contains(p.ID, "/job-failed/")
+	case survey.KindDisk:
+		return !strings.HasPrefix(p.ID, problem.NearlyFullProblem)
+	}
+	return p.DarkHosts != nil || strings.HasPrefix(p.ID, "bmc/off/") || problem.IsEngineSilence(p) || problem.IsServiceFailure(p)
+}
+
+// listCandidates returns the suspects that fit a site's place and time. Without a service, nothing says
+// which hosts are behind a proxy that still accepts connections, so all of its environment count.
+func listCandidates(w deployed.Picture, index endpointrules.HostsByAddress, site problem.Problem, all []suspect, now time.Time) (out []suspect) {
+	hosts := index.Serving(site.Probe.Target, w.State)
+	service, hasService := endpointrules.ServiceBehind(w.Fleet, site.Probe.Target)
+	for _, name := range service.Engines {
+		engine, _ := w.Fleet.Engine(name)
+		hosts = append(hosts, engine.Host)
+	}
+	for _, proxy := range service.Traffic {
+		hosts = append(hosts, proxy.SSH)
+	}
+	hosts = slices.DeleteFunc(hosts, func(name string) bool { return name == "" })
+	looksFar := !hasService && (site.Probe.Connects || len(hosts) == 0)
+
+	for _, s := range all {
+		t := s.Subject
+		isService := t.Kind == fleet.KindService && t.Name == service.Name
+		isOnEngine := (t.Kind == fleet.KindEngine || t.Kind == fleet.KindContainer) && slices.Contains(service.Engines, cmp.Or(t.Scope, t.Name))
+		s.isFar = !isService && !isOnEngine && !slices.Contains(hosts, s.host)
+
+		samePlace := t.Environment == site.Subject.Environment && cmp.Or(site.Subject.Site, t.Site) == t.Site
+		fitsPlace := !s.isFar || looksFar && samePlace
+		if fitsPlace && (s.Since.IsZero() || s.beganWithin(site, now, suspectWithin, farSuspectWithin)) {
+			out = append(out, s)
+		}
+	}
+	return out
+}
+
+// beganWithin reports whether the suspect began shortly before the site failed. Its host may have been
+// read a little later than the site.
+func (s suspect) beganWithin(site problem.Problem, now time.Time, limit, farLimit time.Duration) bool {
+	if s.isFar {
+		limit = farLimit
+	}
+	lead := cmp.Or(site.Since, now).Sub(s.Since)
+	if isStop := s.root == ""; isStop { // its time is exact
+		return lead >= -clockSkew && lead <= limit
+	}
+	return lead >= -silentTogether && lead <= limit
+}
+
+// preferOwnHosts drops the suspects elsewhere, if something happened on the site's own hosts as it failed.
+func preferOwnHosts(candidates []suspect, site problem.Problem, now time.Time) []suspect {
+	coincides := func(s suspect) bool {
+		return !s.Since.IsZero() && s.beganWithin(site, now, sharesWithin, farSharesWithin)
+	}
+	noneCoincides := !slices.ContainsFunc(candidates, coincides)
+	fits := func(s suspect) bool {
+		isPaused := s.Since.IsZero() && s.Subject.Kind == fleet.KindContainer // Docker does not say since when
+		return !s.isFar && (coincides(s) || (isPaused && noneCoincides))
+	}
+	if slices.ContainsFunc(candidates, fits) {
+		return slices.DeleteFunc(candidates, func(s suspect) bool { return s.isFar })
+	}
+	return candidates
+}
+
+// chooseSuspect returns the newest candidate. That a service is down counts last: it is a symptom too. So
+// does a mount's warning, which is dated only by when it was noticed.
+func chooseSuspect(candidates []suspect) suspect {
+	compare := func(a, b suspect) int { return cmp.Or(a.Since.Compare(b.Since), cmp.Compare(a.Severity, b.Severity)) }
+	newest := slices.MaxFunc(candidates, compare)
+
+	deeper := slices.DeleteFunc(candidates, func(s suspect) bool {
+		kind := s.Component().Kind
+		countsLast := kind == fleet.KindService || (kind == survey.KindDisk && s.Severity < problem.Critical)
+		return countsLast || s.Since.IsZero() || !BeganTogether(s.Problem, newest.Problem)
+	})
+	if len(deeper) == 0 {
+		return newest
+	}
+	return slices.MaxFunc(deeper, compare)
+}
+
+// blame names a site's suspect, and takes over its cure.
+func blame(p *problem.Problem, s suspect, now time.Time) {
+	p.Suspect = &s.Problem
+	p.Before = "likely cause: " + s.says
+	if s.isFar || s.Since.IsZero() || !s.beganWithin(*p, now, likelyWithin, 0) {
+		p.Before = "possible cause: " + s.says
+	}
+	if lead := p.Since.Sub(s.Since); !s.Since.IsZero() && lead >= time.Second {
+		p.Before += ", " + human.Span(lead.Truncate(time.Second)) + " earlier"
+	}
+
+	if s.Do != "" {
+		p.Do = s.Do
+		p.Advice = s.Advice
+	}
+
+	mayBeBehind := !s.isFar || p.Probe.Connects
+	if s.Severity == problem.Critical && mayBeBehind && s.beganWithin(*p, now, sharesWithin, farSharesWithin) {
+		p.SharesAlert = append(p.SharesAlert, s.root)
+	}
+}

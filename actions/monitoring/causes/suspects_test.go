@@ -1,0 +1,54 @@
+package causes
+
+import (
+	"net/netip"
+	"testing"
+	"time"
+
+	"ringside/actions/monitoring/notices"
+	"ringside/actions/monitoring/rules/endpointrules"
+	"ringside/actions/reading/deployed"
+	"ringside/backends/endpoint"
+	"ringside/backends/fleet"
+	"ringside/backends/watch"
+)
+
+func TestTheNewestStopIsTheSuspect(t *testing.T) {
+	failed := time.Now()
+	stop := func(host, unit string, before time.Duration) notices.Stop {
+		return notices.Stop{Target: fleet.Target{Kind: fleet.KindUnit, Scope: host, Name: unit}, Host: host, State: "stopped", Since: failed.Add(-before)}
+	}
+	nginx, app := stop("lb1", "nginx", 10*time.Second), stop("web1", "app", 5*time.Second)
+	paused := notices.Stop{Target: fleet.Target{Kind: fleet.KindContainer, Scope: "lb1", Name: "db"}, Host: "lb1", State: "paused"}
+	const blamesNginx = "likely cause: nginx on lb1 stopped, 10 s earlier"
+
+	for name, c := range map[string]struct {
+		kind   string
+		status int
+		stops  []notices.Stop
+		want   string
+	}{
+		"the newest":         {"down", 0, []notices.Stop{stop("lb1", "cron", time.Minute), nginx}, blamesNginx},
+		"no timer":           {"down", 0, []notices.Stop{stop("lb1", "backup.timer", 0), nginx}, blamesNginx},
+		"nothing later":      {"down", 0, []notices.Stop{stop("lb1", "cron", -time.Minute), nginx}, blamesNginx},
+		"nothing old":        {"down", 0, []notices.Stop{stop("lb1", "cron", 48*time.Hour)}, ""},
+		"another host":       {"down", 0, []notices.Stop{app}, ""},
+		"behind a proxy":     {"status", 502, []notices.Stop{app}, "possible cause: app on web1 stopped, 5 s earlier"},
+		"a pause nearby":     {"status", 502, []notices.Stop{stop("web1", "app", time.Minute), paused}, "possible cause: db on lb1 paused"},
+		"an old certificate": {"expired", 0, []notices.Stop{nginx}, ""},
+	} {
+		store := watch.NewStore()
+		store.Put(fleet.Reading{Source: "endpoint/www", At: failed, Facts: &endpoint.Report{
+			Addresses: []*endpoint.Address{{At: netip.MustParseAddrPort("192.0.2.1:80"), Legs: [3]endpoint.Leg{{Status: c.status}}}},
+			Findings:  []endpoint.Finding{{Kind: c.kind, Level: endpoint.Critical}},
+		}})
+		w := deployed.Picture{Fleet: &fleet.Fleet{Hosts: []fleet.Host{{Name: "lb1", IPs: []string{"192.0.2.1"}}}}, State: store.State()}
+
+		problems := endpointrules.Problems([]endpoint.Target{{Endpoint: fleet.Endpoint{Name: "www"}}}, w.State)
+		problems[0].Since = failed
+		NameSuspects(w, problems, c.stops, failed.Add(time.Hour))
+		if got := problems[0]; got.Before != c.want || got.SharesAlert != nil {
+			t.Errorf("%s: got %q, shared with %q; want %q, not shared", name, got.Before, got.SharesAlert, c.want)
+		}
+	}
+}

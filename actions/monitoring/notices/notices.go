@@ -1,0 +1,115 @@
+// Package notices finds what is worth a quiet line but no alert: stops, unread daemons, and what holds hide.
+package notices
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"ringside/actions/reading/deployed"
+	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
+	"ringside/backends/ssh/survey"
+	"ringside/backends/watch"
+)
+
+// Notice is a quiet line below the problems. It raises no alert, and changes no exit code.
+type Notice struct {
+	Kind    Kind
+	Subject string
+	Targets []fleet.Target // at least one
+	Text    string
+	Why     string
+	Do      string
+	Advice  *advice.Advice
+	Since   time.Time // zero if unknown
+	Count   int       // of what is stopped, hidden or unread
+}
+
+// Kind says why a notice is no problem.
+type Kind string
+
+// Kinds of notices.
+const (
+	Stopped Kind = "stopped"
+	Hidden  Kind = "hidden"
+	Unread  Kind = "unread"
+)
+
+// Count returns words such as "2 hidden" for each kind that there is.
+func Count(notices []Notice) (counts []string) {
+	total := map[Kind]int{}
+	for _, n := range notices {
+		total[n.Kind] += n.Count
+	}
+
+	for _, kind := range []Kind{Hidden, Unread, Stopped} {
+		if total[kind] > 0 {
+			counts = append(counts, fmt.Sprint(total[kind], " ", kind))
+		}
+	}
+	return counts
+}
+
+// DescribeStops returns one line for the stops of each name. It leaves out the parts of services, which
+// are problems or hidden ones.
+func DescribeStops(stops []Stop, services []deployed.Service) (notices []Notice) {
+	isPart := map[string]bool{}
+	for i := range services {
+		for _, part := range slices.Concat(services[i].Stopped, services[i].Held) {
+			isPart[part.Target().Key()] = true
+		}
+	}
+	stops = slices.DeleteFunc(slices.Clone(stops), func(s Stop) bool { return isPart[s.Target.Key()] })
+
+	likeness := func(s Stop) string {
+		return s.Target.Name + "/" + s.Target.Environment + "/" + s.State + "/" + s.Dismiss
+	}
+	for _, alike := range fleet.GroupBy(stops, likeness) {
+		newest := alike[0]
+		n := Notice{
+			Kind:  Stopped,
+			Text:  newest.State,
+			Do:    "to be paged for it, " + newest.Page + "; to dismiss it permanently: " + newest.Dismiss,
+			Since: newest.Since,
+			Count: len(alike),
+		}
+
+		var places []string
+		for _, s := range alike {
+			n.Targets, places = append(n.Targets, s.Target), append(places, s.Target.Scope)
+		}
+		n.Subject = strings.TrimPrefix(fleet.Fold(places)+"/"+newest.Target.Name, "/")
+		if newest.Advice != nil {
+			n.Advice = advice.Action(newest.Advice.Action, n.Targets...)
+		}
+		notices = append(notices, n)
+	}
+	return notices
+}
+
+// DescribeUnread names the hosts that answer, but whose daemons are unknown.
+func DescribeUnread(w deployed.Picture) []Notice {
+	n := Notice{Kind: Unread, Text: "daemons are unknown: systemctl does not answer", Do: "see systemctl status on the host"}
+	for entry, facts := range watch.Latest[*survey.Facts](w.State) {
+		if entry.Err == nil && facts.HasUnreadUnits() {
+			h, _ := w.Fleet.Host(strings.TrimPrefix(entry.Source, survey.SourceOf("")))
+			n.Targets = append(n.Targets, h.Target())
+		}
+	}
+
+	if n.Targets == nil {
+		return nil
+	}
+	n.Subject, n.Count = foldTargets(n.Targets), len(n.Targets)
+	return []Notice{n}
+}
+
+func foldTargets(targets []fleet.Target) string {
+	var names []string
+	for _, t := range targets {
+		names = append(names, t.String())
+	}
+	return fleet.Fold(names)
+}

@@ -1,0 +1,40 @@
+package hostrules
+
+import (
+	"strings"
+	"time"
+
+	"ringside/actions/problem"
+	"ringside/backends/base/human"
+	"ringside/backends/fleet"
+	"ringside/backends/inventory"
+)
+
+// InventorySource is the source that refreshes the list of hosts.
+const InventorySource = "ssh-inventory"
+
+// ListInUse says which list stands in for an inventory that cannot be read.
+func ListInUse(l *inventory.List) string {
+	if l.At.IsZero() {
+		return "there is no earlier list"
+	}
+	return "using the list from " + l.At.Local().Format(time.DateTime)
+}
+
+// InventoryProblems reports what is wrong with a list of hosts. changes says how it differs from the one in use.
+func InventoryProblems(l *inventory.List, changes string) (out []problem.Problem) {
+	add := func(id, text, why string) {
+		out = append(out, problem.Problem{ID: InventorySource + "/" + id, Severity: problem.Warning, System: "hosts",
+			Subject: fleet.Target{Kind: problem.KindHosts, Name: "inventory"}, Text: text, Why: why})
+	}
+	if l.Warning != "" {
+		add("warning", l.Warning, ListInUse(l))
+	}
+	if len(l.Skipped) > 0 {
+		add("skipped", human.Count(len(l.Skipped), "host")+" skipped: unusable name or SSH settings", strings.Join(l.Skipped, ", "))
+	}
+	if changes != "" {
+		add("changed", "the hosts have changed, and are about to be loaded", changes)
+	}
+	return out
+}

@@ -1,0 +1,35 @@
+package servicerules
+
+import (
+	"io"
+	"testing"
+	"time"
+
+	"ringside/actions/reading/deployed"
+	"ringside/backends/docker"
+)
+
+func TestABackupIsLateOnlyByARecordThatWasRead(t *testing.T) {
+	now := time.Unix(1e9, 0)
+	for name, c := range map[string]struct {
+		change func(*deployed.Service)
+		want   int
+	}{
+		"late":          {func(*deployed.Service) {}, 1},
+		"never made":    {func(s *deployed.Service) { s.History.BackedUp = time.Time{} }, 1},
+		"in time":       {func(s *deployed.Service) { s.History.BackedUp = now.Add(-time.Minute) }, 0},
+		"no limit":      {func(s *deployed.Service) { s.Backups.MaxAge = 0 }, 0},
+		"not deployed":  {func(s *deployed.Service) { s.Blue.Engines[0].Container = nil }, 0},
+		"silent engine": {func(s *deployed.Service) { s.Blue.Engines[0].Err = io.EOF }, 0},
+	} {
+		var s deployed.Service
+		s.Backups.MaxAge = time.Hour
+		s.History.BackedUp = now.Add(-2 * time.Hour)
+		s.Blue.Engines = []deployed.EngineColour{{Known: true, Container: &docker.Container{}}}
+		c.change(&s)
+
+		if got := LateBackups([]deployed.Service{s}, now); len(got) != c.want {
+			t.Errorf("%s: got %+v, want %d problems", name, got, c.want)
+		}
+	}
+}

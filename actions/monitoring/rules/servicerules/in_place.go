@@ -1,0 +1,46 @@
+package servicerules
+
+import (
+	"time"
+
+	"ringside/actions/problem"
+	"ringside/actions/reading/deployed"
+	"ringside/actions/reading/record"
+	"ringside/backends/fleet/advice"
+)
+
+// usualClosure is how long a release from another machine may keep a site closed without a problem.
+const usualClosure = 3 * time.Minute
+
+// unfinishedChangeProblems reports a service that a run has left between two releases.
+func unfinishedChangeProblems(s *deployed.Service) []problem.Problem {
+	change := s.History.Change
+	mayStillRun := s.Moving && s.Unfinished == ""
+	isLongClosed := change.Phase != record.Opened && !change.Since.IsZero() && time.Since(change.Since) > usualClosure
+	if s.Running || (mayStillRun && !isLongClosed) {
+		return nil
+	}
+
+	p := problem.Problem{
+		ID:       "service/in-place/" + s.Name,
+		Severity: problem.Critical,
+		System:   "services",
+		Subject:  s.Target(),
+		Since:    change.Since,
+		Text:     "may be down: a release was not finished",
+		Why:      "run " + change.Run + " has stopped its containers",
+	}
+	if mayStillRun {
+		p.Severity = problem.Warning
+		p.Text = "is still closed for someone else's release"
+		p.Advise("if that run has ended, run %s", advice.Action("service.rollback", s.Target()))
+		return []problem.Problem{p}
+	}
+
+	if isUp, _ := s.Colour(change.Colour).Up(); isUp && change.Phase == record.Opened {
+		p.Severity = problem.Warning
+		p.Text = "a release was not finished, so it was not watched for errors"
+	}
+	p.Advise("deploy again, resume that run, or run %s", advice.Action("service.rollback", s.Target()))
+	return []problem.Problem{p}
+}

@@ -1,0 +1,124 @@
+package problem
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"ringside/actions"
+	"ringside/backends/fleet"
+)
+
+// AckOf returns the acknowledgement of a problem as it is now, with the effects that are listed under it
+// and the problems whose alert it shares.
+func AckOf(p Problem, all []Problem) actions.Ack {
+	a := actions.Ack{Problem: p.ID, Subject: p.Subject, Text: p.Text, Critical: p.Severity == Critical, Members: p.Extent()}
+	p.extendToLabels(a.Members)
+	for _, effect := range all {
+		if effect.Cause == p.ID || slices.Contains(p.SharesAlert, effect.ID) || slices.Contains(p.SharesAlert, effect.Cause) {
+			maps.Copy(a.Members, effect.Extent())
+		}
+	}
+
+	if slices.ContainsFunc(p.Singles(), Problem.hasRecalledParts) { // AddNamedParts then goes by the text
+		maps.DeleteFunc(a.Members, func(id string, _ bool) bool { return strings.Contains(id, partMark) })
+	}
+	return a
+}
+
+// AckIndex has the acknowledgements in force, by the components that they are about.
+type AckIndex map[Component][]acknowledged
+
+type acknowledged struct {
+	Fault
+	order int
+	says  string
+}
+
+// IndexAcks returns the index of those acknowledgements that have not expired.
+func IndexAcks(acks []actions.Ack, now time.Time) AckIndex {
+	index := AckIndex{}
+	for i, a := range acks {
+		if !a.Until.After(now) {
+			continue
+		}
+		if a.Members == nil {
+			a.Members = map[string]bool{a.Problem: a.Critical}
+		}
+
+		says := strings.TrimSuffix("acknowledged by "+a.By+": "+a.Note, ": ")
+		for id, critical := range a.Members {
+			f := FaultOf(id, critical)
+			index[f.Component] = append(index[f.Component], acknowledged{f, i, says})
+		}
+	}
+	return index
+}
+
+// Explain says who has acknowledged all of an Extent, and why. It returns "" if any part is new or worse.
+func (index AckIndex) Explain(extent map[string]bool) string {
+	var latest acknowledged
+	for id, critical := range extent {
+		f := FaultOf(id, critical)
+		known := index[f.Component]
+		i := slices.IndexFunc(known, func(a acknowledged) bool { return a.Includes(f) })
+		if i < 0 {
+			return ""
+		}
+		if known[i].order >= latest.order {
+			latest = known[i]
+		}
+	}
+	return latest.says
+}
+
+// Acknowledge sets Acked on the problems and members that acks cover.
+func Acknowledge(problems []Problem, acks []actions.Ack, now time.Time) {
+	if len(acks) == 0 {
+		return
+	}
+
+	acks = slices.Clone(acks)
+	for i, a := range acks {
+		if a.Members == nil {
+			acks[i].Members = inferMembers(a, problems)
+		}
+		if strings.HasPrefix(a.Problem, "bmc/") {
+			acks[i].Members = AddNamedParts(acks[i].Members, a.Text, problems...)
+		}
+	}
+
+	index := IndexAcks(acks, now)
+	for i := range problems {
+		p := &problems[i]
+		p.Acked, p.Members = index.Explain(p.Extent()), slices.Clone(p.Members)
+		for j, member := range p.Members {
+			p.Members[j].Acked = index.Explain(member.Extent())
+		}
+	}
+}
+
+// inferMembers returns what the author of an earlier release's acknowledgement saw. Its subject names
+// the hosts of a range; any other group must be unchanged.
+func inferMembers(a actions.Ack, problems []Problem) map[string]bool {
+	members := map[string]bool{a.Problem: a.Critical}
+	hosts, _ := fleet.Expand(a.Subject.Name) // only for a range
+	for _, p := range problems {
+		if !p.Is(a.Problem) {
+			continue
+		}
+		for _, single := range p.Singles() {
+			saw := p.Members == nil || p.Text == a.Text
+			if p.Subject.Kind == KindHosts {
+				saw = slices.Contains(hosts, single.Subject.Name)
+			}
+			for id := range single.Extent() {
+				if saw && !strings.Contains(id, partMark) {
+					members[id] = a.Critical
+				}
+			}
+		}
+	}
+	return members
+}

@@ -1,0 +1,141 @@
+// Package problem is the vocabulary of what needs attention: a problem, its severity and its ID, and how
+// problems are grouped and acknowledged. It imports no client; the rules that find problems are in monitoring.
+package problem
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"ringside/actions"
+	"ringside/backends/bmc/bmcstate"
+	"ringside/backends/endpoint"
+	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
+)
+
+// Severity is how serious a problem is.
+type Severity uint8
+
+// Severities, in increasing order.
+const (
+	Warning Severity = iota + 1
+	Critical
+)
+
+func (s Severity) String() string { return [...]string{"", "warning", "critical"}[s] }
+
+// Problem is something that needs an operator's attention.
+type Problem struct {
+	ID       string // stable for the life of the problem, and never made of its wording: "docker/unhealthy/ID"
+	Severity Severity
+	System   string // "docker"
+	Subject  fleet.Target
+	Text     string    // what is wrong, in a few words
+	Why      string    // the evidence
+	Do       string    // the suggested fix
+	Since    time.Time // zero if unknown
+	Cause    string    // ID of the problem that caused this one, or ""
+	Acked    string    // "acknowledged by mika: disk ordered"; "" if unacknowledged
+	Planned  string    // "planned: reboot web1, by mika", if a live run explains it; only for display
+	Scope    string    // the source that reported it, if different from its subject; see Onset
+
+	Advice *advice.Advice // the command that Do recommends, or nil
+
+	// Members are the problems of single targets that this one groups. Each has an ID that stays the
+	// same in any group.
+	Members []Problem
+	// Affects names what a problem of one target extends to, if that can grow: the hosts on which a change failed.
+	Affects []string
+	// Parts has the faults in a problem of a host's health.
+	Parts []bmcstate.Fault
+	// LacksMemory is set if a container's problem comes from an OOM kill.
+	LacksMemory bool
+	// MayBeJob is set if starting its container may repeat a job.
+	MayBeJob bool
+	// OnlyIfLeft marks the problem of a run that ends once nothing that it has left stands; see RateLeftovers.
+	OnlyIfLeft bool
+
+	Before   string // what changed just before it: "4 min earlier: deploy web 1.9.6"
+	Recalled bool   // it comes from the timeline, since this process cannot see it
+
+	// Suspect is the stop or failure that may explain a failing site. Before names it.
+	Suspect *Problem
+	// SharesAlert has the IDs of the problems that are probably the same outage.
+	SharesAlert []string
+
+	Probe     *Probe         // set if requests to an endpoint fail, or cannot be sent
+	DarkHosts []string       // hosts that this problem leaves without power
+	Left      []actions.Left // by the run that is its subject
+	FormerID  string         // the ID that earlier releases stored in acknowledgements, if it differs
+}
+
+// Is reports whether a stored ID means this problem.
+func (p Problem) Is(id string) bool {
+	return id == p.ID || id != "" && (id == p.FormerID || strings.HasPrefix(p.ID, id+"@"))
+}
+
+// Advise sets Do, and keeps the advice among args.
+func (p *Problem) Advise(format string, args ...any) {
+	p.Do, p.Advice = advice.Sprintf(format, args...)
+}
+
+// Line returns Text, marked if the problem is planned or acknowledged.
+func (p Problem) Line() string {
+	if p.Planned != "" {
+		return p.Planned + "; " + p.Text
+	}
+	if p.Acked != "" {
+		return "[ack] " + p.Text
+	}
+	return p.Text
+}
+
+// Urgency ranks problems by severity, and a failing site above all others.
+func (p Problem) Urgency() int {
+	if p.IsFailingSite() {
+		return int(Critical) + 1
+	}
+	return int(p.Severity)
+}
+
+// Sort orders problems by severity, then newest first, then by subject.
+func Sort(p []Problem) {
+	slices.SortStableFunc(p, func(a, b Problem) int {
+		if a.Severity != b.Severity {
+			return int(b.Severity) - int(a.Severity)
+		}
+		if c := b.Since.Compare(a.Since); c != 0 {
+			return c
+		}
+		return strings.Compare(a.Subject.String(), b.Subject.String())
+	})
+}
+
+// KindHosts is the subject kind of problems found over SSH. The subject's name is a host or
+// a range.
+const KindHosts = "hosts"
+
+// Probe is what a probe says about where a site's fault may be.
+type Probe struct {
+	Target           endpoint.Target
+	Connects         bool // something accepts its connections
+	MayBeServerFault bool // and not one of its DNS or its certificate
+}
+
+// IsFailingSite reports whether the problem is that an endpoint's users are not served.
+func (p Problem) IsFailingSite() bool { return p.Probe != nil && p.Severity == Critical }
+
+// IsUnreachableSite reports whether no connection to an endpoint succeeds, which may be this machine's fault.
+func (p Problem) IsUnreachableSite() bool { return p.Probe != nil && !p.Probe.Connects }
+
+func HoldSuffix(why string) string {
+	if why == "" {
+		return ""
+	}
+	return " (on hold: " + why + ")"
+}
+
+// GroupFrom is the minimum number of hosts in a rack or site that must share a problem for
+// it to be reported as a single problem.
+const GroupFrom = 4

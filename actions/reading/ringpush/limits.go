@@ -1,0 +1,16 @@
+package ringpush
+
+import (
+	"time"
+
+	"ringside/backends/swift"
+)
+
+// Alert thresholds for a Swift cluster. The replication and clock limits match the alert
+// rules published for large clusters.
+const (
+	PassLimit  = 3 * time.Hour      // age of the oldest completed replication pass
+	FullWithin = 3 * 24 * time.Hour // projected time until a disk is full
+	FullLimit  = swift.FullLimit    // fraction of a disk's size
+	DriftLimit = 5 * time.Second    // clock drift on a node; Swift orders writes by timestamp
+)

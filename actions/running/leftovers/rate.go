@@ -1,0 +1,128 @@
+package leftovers
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+
+	"ringside/actions"
+	"ringside/actions/planning/peers"
+	"ringside/actions/problem"
+	"ringside/actions/reading/deployed"
+	"ringside/backends/fleet"
+)
+
+// Notes of a maintenance's steps.
+const (
+	NoteWavesAhead = "ahead"   // of its first step: the wave in progress and those after it
+	NoteWaiting    = "waiting" // of any step
+	NoteOverdue    = "overdue" // of a step that waits: when that becomes a problem
+)
+
+// IsPaused reports whether a run has stopped partway, and somebody must resume it, roll it back or dismiss it.
+func IsPaused(run actions.RunRecord) bool {
+	takenOver := run.Status == actions.Interrupted && run.Ended.IsZero()
+	awaitsDecision := (run.Unfinished() && !takenOver) || (isPausedAtHost(run) && !run.Dismissed())
+	return awaitsDecision && slices.ContainsFunc(run.Steps, actions.StepRecord.Ran)
+}
+
+// isPausedAtHost reports whether a maintenance has paused, which it records as a failure during a wave.
+func isPausedAtHost(run actions.RunRecord) bool {
+	failed := run.Kind == "hosts.maintain" && run.Status == actions.Failed
+	return failed && len(run.Steps) > 0 && len(run.Steps[0].Notes[NoteWavesAhead]) > 0
+}
+
+// Describe returns words such as "web1 down, web[2-3] drained", or "".
+func Describe(left []actions.Left) string {
+	names := map[string][]string{}
+	for _, l := range left {
+		state := "broken"
+		switch {
+		case l.IsOver():
+			continue
+		case l.Down && l.IsOutOfPool():
+			state = "drained and down"
+		case l.Down:
+			state = "down"
+		case l.IsOutOfPool():
+			state = "drained"
+		}
+		names[state] = append(names[state], l.Target.String())
+	}
+
+	var parts []string
+	for _, state := range slices.Sorted(maps.Keys(names)) {
+		parts = append(parts, fleet.Fold(names[state])+" "+state)
+	}
+	return strings.Join(parts, ", ")
+}
+
+// Rate makes the problem of each run name what it has still left, with the severity of that harm.
+// It drops those that the world shows mended.
+func Rate(w deployed.Picture, problems []problem.Problem, quiet map[string]string) []problem.Problem {
+	groups := sync.OnceValue(func() peers.Groups { return peers.NewView(w.Fleet, w.State).Groups() })
+	out := map[string]bool{} // of their pools
+	for i := range problems {
+		p := &problems[i]
+		p.Left = findStillLeft(w, *p, problems)
+		for _, l := range p.Left {
+			out[l.Target.Name] = out[l.Target.Name] || (l.IsOutOfPool() && !l.NeedsProof)
+		}
+	}
+
+	for i := range problems {
+		p := &problems[i]
+		for _, l := range p.Left {
+			harmsUsers := l.Down || showsBroken(w, l) || (out[l.Target.Name] && groups().FindEmptied(l.Target.Name, out) != nil)
+			if harmsUsers && quiet[l.Target.Name] == "" {
+				p.Severity = max(p.Severity, rateLoss(l.Target, problems))
+			}
+			if l.Target.Kind == fleet.KindContainer && showsBroken(w, l) && slices.ContainsFunc(l.Broken, isSeenByUsers) {
+				p.Severity = problem.Critical
+			}
+		}
+
+		away := slices.DeleteFunc(slices.Clone(p.Left), func(l actions.Left) bool { return !l.Down && !l.IsOutOfPool() }) // Why says what is broken
+		if len(away) > 0 {
+			p.Text = strings.Replace(p.Text, ": ", " left "+Describe(away)+": ", 1)
+		}
+	}
+	return slices.DeleteFunc(problems, func(p problem.Problem) bool { return p.OnlyIfLeft && p.Left == nil })
+}
+
+// findStillLeft returns what the world leaves standing of a problem's leftovers.
+func findStillLeft(w deployed.Picture, p problem.Problem, all []problem.Problem) (standing []actions.Left) {
+	for _, l := range p.Left {
+		still := StillLeft(w, l)
+		if !p.OnlyIfLeft { // the run is a problem anyway, so its record need not be proven
+			still.Depooled = l.Depooled
+		} else if still.Down && !still.IsOutOfPool() {
+			still.Down = showsStoppedByRun(w, l) && rateProblemsOf(l.Target, all) == 0 // one cause is one line
+		}
+
+		if !still.IsOver() {
+			standing = append(standing, still)
+		}
+	}
+	return standing
+}
+
+func rateLoss(t fleet.Target, problems []problem.Problem) problem.Severity {
+	if fleet.IsProduction(t.Environment) || t.Kind == fleet.KindService { // as for a service's own problems
+		return problem.Critical
+	}
+	return max(problem.Warning, rateProblemsOf(t, problems))
+}
+
+// rateProblemsOf returns the severity of a target's worst problem, or 0.
+func rateProblemsOf(t fleet.Target, problems []problem.Problem) (worst problem.Severity) {
+	for _, group := range problems {
+		for _, p := range group.Singles() {
+			if p.Subject.String() == t.String() {
+				worst = max(worst, p.Severity)
+			}
+		}
+	}
+	return worst
+}

@@ -1,0 +1,81 @@
+// Package bmcstate is what a BMC has reported, without the client that asks it.
+package bmcstate
+
+import (
+	"slices"
+	"time"
+)
+
+// Power is a host's power state, independent of protocol and vendor. A state that could not
+// be read is Unknown, never Off.
+type Power string
+
+// Power states. TurningOn and TurningOff come from the BMC itself (Redfish "PoweringOn",
+// "PoweringOff"); IPMI has only on and off.
+const (
+	On         Power = "on"
+	Off        Power = "off"
+	TurningOn  Power = "turning_on"
+	TurningOff Power = "turning_off"
+	Unknown    Power = "unknown"
+)
+
+// Health is the host's health as reported by its BMC.
+type Health string
+
+// Health values; "" if not reported.
+const (
+	OK       Health = "ok"
+	Warning  Health = "warning"
+	Critical Health = "critical"
+)
+
+// Faulty reports whether h is Warning or Critical.
+func (h Health) Faulty() bool { return h == Warning || h == Critical }
+
+func (h Health) Rank() int { return slices.Index([]Health{OK, Warning, Critical}, h) }
+
+func Worse(a, b Health) Health {
+	if b.Rank() > a.Rank() {
+		return b
+	}
+	return a
+}
+
+// Facts is the immutable result of one cheap status poll.
+type Facts struct {
+	Host     string
+	Driver   string // the protocol in use: "ipmi" or "redfish"
+	Suite    int    // IPMI cipher suite, 0 for Redfish
+	Power    Power
+	Health   Health
+	Faults   []string   // "cooling fault", "main power fault", "chassis intrusion"
+	Parts    *Condition `json:",omitempty"` // nil until read; Health and Faults include it
+	Summary  Health     `json:",omitempty"` // the BMC's own, without the parts
+	Identify bool       // the identify light is on
+	Lights   bool       // the BMC reports the identify light's state
+	Insecure string     // why the connection is not verified, or ""
+	Watts    float64    // recent power draw; 0 if unknown
+
+	// Changed is when this process last saw the power state change, and Was is the previous
+	// state. Both are zero until the first change, so Changed is zero for a host that was
+	// already off.
+	Was     Power
+	Changed time.Time
+
+	InSelfTest bool `json:"-"`
+}
+
+// Verb is a power command for a BMC.
+type Verb string
+
+// Verbs, from IPMI v2.0 section 28.3 (Chassis Control) and Redfish DSP0268
+// ComputerSystem.Reset. Drivers map them to each vendor's terms.
+const (
+	TurnOn   Verb = "on"
+	SoftOff  Verb = "soft"    // ask the OS to shut down (ACPI); may never finish
+	ForceOff Verb = "off"     // cut the power
+	Cycle    Verb = "cycle"   // power off, pause, power on; refused when off
+	Reset    Verb = "reset"   // hard reset without cutting power; refused when off
+	Restart  Verb = "restart" // ask the OS to restart; refused when off
+)
