@@ -12,6 +12,7 @@ import (
 	"ringside/actions/running/health"
 	"ringside/backends/base/human"
 	"ringside/backends/base/retry"
+	"ringside/backends/base/shellquote"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh"
 	"ringside/backends/ssh/change"
@@ -117,10 +118,10 @@ func (x *hostStep) load(ctx context.Context, progress actions.Progress, v unitVe
 	units := []fleet.Unit{u}
 	command := v.command(units, facts, false)
 	if v == restart && u.Systemd != "" { // a crash loop has used up its starts
-		command = ssh.Quote("systemctl", "reset-failed", u.Systemd) + "; " + command
+		command = shellquote.Join("systemctl", "reset-failed", u.Systemd) + "; " + command
 	}
 	if sudo {
-		command = `if [ "$(id -u)" != 0 ]; then exec ` + ssh.Quote("sudo", "-n", "sh", "-c", command) + "; fi; " + command
+		command = `if [ "$(id -u)" != 0 ]; then exec ` + shellquote.Join("sudo", "-n", "sh", "-c", command) + "; fi; " + command
 	}
 
 	job := ssh.Job{Host: host.Host, ID: actions.NewID(x.env.Now())}

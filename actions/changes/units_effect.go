@@ -12,9 +12,9 @@ import (
 	"ringside/backends/base/evidence"
 	"ringside/backends/base/retry"
 	"ringside/backends/base/sanitize"
+	"ringside/backends/base/shellquote"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
-	"ringside/backends/ssh"
 	"ringside/backends/ssh/survey"
 )
 
@@ -91,13 +91,13 @@ func (v unitVerb) command(units []fleet.Unit, facts *survey.Facts, sudo bool) st
 	for _, u := range units {
 		switch {
 		case u.Systemd != "":
-			add(ssh.Quote("systemctl", v.verb, u.Systemd))
+			add(shellquote.Join("systemctl", v.verb, u.Systemd))
 		case v == start && slices.ContainsFunc(states, func(s survey.Unit) bool { return s.Name == u.Name && s.Life() != 0 }):
 			commands = append(commands, "true") // an init script may start a second daemon
 		default:
 			add(fmt.Sprintf(`"${RINGSIDE_ROOT-}"/etc/init.d/%s %s`, u.Name, v.verb))
 			if v == reload && !u.Workers { // nothing else records the time of the reload
-				add(ssh.Quote("touch", "-c", u.PIDFile))
+				add(shellquote.Join("touch", "-c", u.PIDFile))
 			}
 		}
 	}

@@ -282,7 +282,7 @@ func TestWhatAStartWroteStaysBehind(t *testing.T) {
 		echo "services: {server: {image: $registry/mail, network_mode: none, volumes: [/data]}}" >mail.yaml; compose mail up -d`)
 	hostname := s.must("docker exec mail-server-1 cat /etc/hostname")
 
-	s.says(1, "publish_mail 2; ringside projects recreate mail --dry-run", "/SET_UP (0 bytes)")
+	s.says(1, "publish_mail 2; ringside projects recreate mail --dry-run", "/SET_UP (0 B)")
 	s.must(update + "; ringside projects rollback mail" + yes)
 	s.prints("docker exec mail-server-1 cat /www/release /data/schema /etc/hostname", "mail 1\nmail 2\n"+hostname)
 

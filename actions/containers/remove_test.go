@@ -122,11 +122,11 @@ func TestRemovalNamesItsData(t *testing.T) {
 	}{
 		{"nothing", nil, "true", ""},
 		{"data and waste", map[string]int{"/shop/db/main": 2_000_000, "/shop/db/index": 500_000, "/tmp/junk": 1_500_000}, "false",
-			"warn data: loses up to 4 MB stored outside volumes: /shop"},
-		{"little", map[string]int{"/settings.json": 2000}, "false", "note data: loses 2 kB stored outside volumes: /settings.json"},
+			"warn data: loses up to 4.0 MB stored outside volumes: /shop"},
+		{"little", map[string]int{"/settings.json": 2000}, "false", "note data: loses 2.0 kB stored outside volumes: /settings.json"},
 		{"waste", map[string]int{"/tmp/junk": 1_500_000, "/run/app.pid": 4, "/var/log/app/today": 100, "/lib/__pycache__/a.pyc": 100}, "false", ""},
-		{"a volume that goes", map[string]int{"/vol/db": 2_000_000}, "true", "warn data: loses its anonymous volume at /vol: 2 MB"},
-		{"a volume that stays", map[string]int{"/vol/db": 2_000_000}, "false", "note data: its anonymous volume at /vol (2 MB) stays as "},
+		{"a volume that goes", map[string]int{"/vol/db": 2_000_000}, "true", "warn data: loses its anonymous volume at /vol: 2.0 MB"},
+		{"a volume that stays", map[string]int{"/vol/db": 2_000_000}, "false", "note data: its anonymous volume at /vol (2.0 MB) stays as "},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			anyEngine(t, func(t *testing.T, r *rig) {
@@ -145,7 +145,7 @@ func TestRemovalNamesItsData(t *testing.T) {
 // Data that the engine does not report is unknown, never zero.
 func TestRemovalOfUnknownData(t *testing.T) {
 	for pattern, want := range map[string]string{
-		"GET /containers/*/changes": "warn data: loses 2 MB stored outside volumes",
+		"GET /containers/*/changes": "warn data: loses 2.0 MB stored outside volumes",
 		"GET /system/df":            "warn data: loses its anonymous volume at /vol: size unknown",
 	} {
 		l, r := newLab(t)
@@ -176,7 +176,7 @@ func TestStopThatRemoves(t *testing.T) {
 				r.logged(t, target, "line 3")
 				r.write(t, target, map[string]int{"/shop": 2_000_000})
 				p := r.build(t, "container."+act, nil, target)
-				if strings.Contains(said(p.Findings), "loses 2 MB stored outside volumes: /shop") != gone || strings.Contains(p.Steps[0].Final, "--rm") != gone {
+				if strings.Contains(said(p.Findings), "loses 2.0 MB stored outside volumes: /shop") != gone || strings.Contains(p.Steps[0].Final, "--rm") != gone {
 					t.Errorf("%s; final: %s", said(p.Findings), p.Steps[0].Final)
 				}
 				id, err := r.Start(t.Context(), p, confirmed)

@@ -14,9 +14,9 @@ import (
 	"ringside/backends/base/redact"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/base/secrets"
+	"ringside/backends/base/shellquote"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
-	"ringside/backends/fleet/advice"
 )
 
 // IDs has the action for each kind of target.
@@ -162,7 +162,7 @@ func (c Call) masked() []string {
 
 // String returns the call as it would be typed, without passwords.
 func (c Call) String() string {
-	return sanitize.Line(strings.ReplaceAll(advice.Quote(c.masked()), "\n", `\n`))
+	return sanitize.Line(strings.ReplaceAll(shellquote.Join(c.masked()...), "\n", `\n`))
 }
 
 func (c Call) runRecorded(ctx context.Context, pr actions.Progress) error {

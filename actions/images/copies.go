@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"ringside/actions/planning/impact/stock"
+	"ringside/backends/base/imagename"
 	"ringside/backends/base/safe"
 	"ringside/backends/docker"
 )
@@ -64,7 +65,7 @@ func mayBeMissed(it *stock.Item) bool {
 func namesToAsk(img *docker.Image) []string {
 	names := slices.Clone(img.Digests)
 	for _, tag := range img.Tags {
-		name := tag[:max(0, strings.LastIndexByte(tag, ':'))] + "@" + img.ID
+		name := imagename.Parse(tag).Repository + "@" + img.ID
 		idIsDigest := slices.ContainsFunc(img.Digests, func(d string) bool { return strings.HasSuffix(d, "@"+img.ID) })
 		if idIsDigest && !slices.Contains(names, name) {
 			names = append(names, name)

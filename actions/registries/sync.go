@@ -101,27 +101,20 @@ func tell(pr actions.Progress, r registry.Result) {
 		pr.Detail("the target already has it: %s", registry.Short(r.Digest))
 		return
 	}
-	line := fmt.Sprintf("%s: %s sent in %s", registry.Short(r.Digest), megabytes(r.Sent), human.Count(r.Blobs, "blob"))
+	line := fmt.Sprintf("%s: %s sent in %s", registry.Short(r.Digest), human.Size(r.Sent), human.Count(r.Blobs, "blob"))
 	if r.Mounted > 0 {
-		line += fmt.Sprintf(", %s mounted from other repositories", megabytes(r.MountedBytes))
+		line += fmt.Sprintf(", %s mounted from other repositories", human.Size(r.MountedBytes))
 	}
 	if r.Present > 0 {
-		line += fmt.Sprintf(", %s already there", megabytes(r.PresentBytes))
+		line += fmt.Sprintf(", %s already there", human.Size(r.PresentBytes))
 	}
 	pr.Detail("%s; %d + %d requests", line, r.SourceRequests, r.TargetRequests)
 	if r.Retries > 0 {
-		pr.Log("%s retried, %s sent twice", human.Count(r.Retries, "transfer"), megabytes(r.Wasted))
+		pr.Log("%s retried, %s sent twice", human.Count(r.Retries, "transfer"), human.Size(r.Wasted))
 	}
 	if r.SourceMoved {
 		pr.Log("the tag changed at the source during the copy")
 	}
-}
-
-func megabytes(n int64) string {
-	if n < 1e5 {
-		return fmt.Sprintf("%.1f kB", float64(n)/1e3)
-	}
-	return fmt.Sprintf("%.1f MB", float64(n)/1e6)
 }
 
 // nothing returns the error for a plan with no steps.

@@ -190,7 +190,7 @@ func TestRun(t *testing.T) {
 	wants(t, "status", rec.Status, actions.Succeeded)
 	r.is(r.b, "team/web:2", two.Digest)
 	r.is(r.b, "team/api:1", api.Digest)
-	if out := strings.Join(rec.Steps[1].Output, "\n"); !strings.Contains(out, "MB sent in 4 blobs, 0.6 MB mounted from other repositories") && !strings.Contains(out, "sent in 4 blobs") || rec.Steps[1].Total < 1200<<10 || rec.Steps[1].Done != rec.Steps[1].Total {
+	if out := strings.Join(rec.Steps[1].Output, "\n"); !strings.Contains(out, "MB sent in 4 blobs, 600.0 kB mounted from other repositories") && !strings.Contains(out, "sent in 4 blobs") || rec.Steps[1].Total < 1200<<10 || rec.Steps[1].Done != rec.Steps[1].Total {
 		t.Errorf("step: %+v", rec.Steps[1])
 	}
 

@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"strings"
 
 	"ringside/actions"
 	"ringside/actions/reading/record"
 	"ringside/backends/base/human"
+	"ringside/backends/base/imagename"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/registry"
@@ -68,14 +68,11 @@ func findOrigins(f *docker.Facts) map[string]string {
 }
 
 func splitReference(ref string) (image, tag, digest string) {
-	ref, digest, _ = strings.Cut(ref, "@")
-	if image, tag, err := SplitTag(ref); err == nil {
-		return image, tag, digest
+	name := imagename.Parse(ref)
+	if name.Tag == "" && name.Digest == "" {
+		name.Tag = "latest"
 	}
-	if digest == "" {
-		tag = "latest"
-	}
-	return ref, tag, digest
+	return name.Repository, name.Tag, name.Digest
 }
 
 // strands returns the containers that name the tag. If its image is left with no tag, and so to

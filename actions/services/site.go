@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 
 	"ringside/actions/reading/deployed"
+	"ringside/backends/base/shellquote"
 	"ringside/backends/fleet"
-	"ringside/backends/fleet/advice"
 	"ringside/backends/traffic"
 )
 
@@ -65,5 +65,5 @@ func RedeployLine(f *fleet.Fleet, s fleet.Service) string {
 	if f.File != "" && filepath.Base(f.File) != fleet.FileName {
 		program = append(program, "--config", f.File)
 	}
-	return deployed.CatchUp(s).Line(advice.Quote(program))
+	return deployed.CatchUp(s).Line(shellquote.Join(program...))
 }

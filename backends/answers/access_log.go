@@ -9,7 +9,7 @@ import (
 	"math"
 	"strings"
 
-	"ringside/backends/fleet/advice"
+	"ringside/backends/base/shellquote"
 )
 
 // Mark is a place in a log. Runs store it.
@@ -107,7 +107,7 @@ func (r Requests) AreWorse() bool {
 // ListFailingPaths returns a shell command that counts the latest failures in a log by path, without queries.
 func ListFailingPaths(file string) string {
 	const failures, paths = `(\" |status\w*\W+|/[0-9]+ )[45][0-9]{2}\b`, `(\"[A-Z]+ |(ur.|path)\W+)/[^ ?\"]*`
-	return `tail -n 2000 ` + advice.Quote([]string{file}) + ` | grep -E "` + failures + `" | grep -oE "` + paths + `" | sort | uniq -c | sort -rn | head`
+	return `tail -n 2000 ` + shellquote.Join(file) + ` | grep -E "` + failures + `" | grep -oE "` + paths + `" | sort | uniq -c | sort -rn | head`
 }
 
 // chance is the one-sided p of Fisher's exact test.

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"ringside/backends/base/imagename"
 	"ringside/backends/base/lazyregexp"
 )
 
@@ -47,7 +48,7 @@ func ProgramIn(command, image string) string {
 			return name
 		}
 	}
-	if name, _, _ := strings.Cut(path.Base(image), ":"); readers[name] != nil {
+	if name := imagename.Parse(image).Base(); readers[name] != nil {
 		return name
 	}
 	return ""

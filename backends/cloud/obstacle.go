@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"ringside/backends/base/safe"
-	"ringside/backends/fleet/advice"
+	"ringside/backends/base/shellquote"
 )
 
 // Obstacle is a reason for which the cloud would refuse a verb. The zero value is none.
@@ -53,7 +53,7 @@ func (in Instance) AdviseOpenStack(verb string) string {
 	if in.osCloud != "" && in.osCloud != "envvars" {
 		words = append(words, "--os-cloud", in.osCloud)
 	}
-	return advice.Quote(words)
+	return shellquote.Join(words...)
 }
 
 // tasksBeforeReset are those that a hard reboot may interrupt: ALLOW_REBOOT in nova's task_states.py.

@@ -12,6 +12,7 @@ import (
 	"github.com/moby/moby/api/types/container"
 	"github.com/moby/moby/api/types/network"
 
+	"ringside/backends/base/imagename"
 	"ringside/backends/base/redact"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/docker/routes"
@@ -76,28 +77,15 @@ func ownName(names []string) string {
 	return ""
 }
 
-// splitImage splits "registry:5000/team/web:1.9@sha256:…" into repository and tag. An image
-// ID is returned as is, with no tag.
-func splitImage(ref string) (repository, tag string) {
-	if strings.HasPrefix(ref, "sha256:") {
-		return ref, ""
-	}
-	ref, _, _ = strings.Cut(ref, "@")
-	if i := strings.LastIndexByte(ref, ':'); i > strings.LastIndexByte(ref, '/') {
-		return ref[:i], ref[i+1:]
-	}
-	return ref, ""
-}
-
-// nameImage is like splitImage, but a bare name has the tag "latest", as it does for Docker. id is
+// nameImage splits a name. A bare one has the tag "latest", as it does for Docker. id is
 // that of the image, since any beginning of it may stand in for a name.
 func nameImage(ref, id string) (repository, tag string) {
-	repository, tag = splitImage(ref)
+	name := imagename.Parse(ref)
 	isID := strings.HasPrefix(ref, "sha256:") || strings.HasPrefix(strings.TrimPrefix(id, "sha256:"), ref) && len(ref) > 3
-	if repository == ref && ref != "" && !isID {
-		tag = "latest"
+	if name.Repository == ref && ref != "" && !isID {
+		name.Tag = "latest"
 	}
-	return repository, tag
+	return name.Repository, name.Tag
 }
 
 // isImageID reports whether a list entry shows the image's ID instead of its name. That

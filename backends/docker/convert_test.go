@@ -8,23 +8,6 @@ import (
 	"github.com/moby/moby/api/types/container"
 )
 
-func TestSplitImage(t *testing.T) {
-	for ref, want := range map[string][2]string{
-		"web":                                  {"web", ""},
-		"web:1.9":                              {"web", "1.9"},
-		"reg.example:5000/team/web":            {"reg.example:5000/team/web", ""},
-		"reg.example:5000/team/web:1.9":        {"reg.example:5000/team/web", "1.9"},
-		"reg.example:5000/web:1.9@sha256:0123": {"reg.example:5000/web", "1.9"},
-		"web@sha256:0123":                      {"web", ""},
-		"sha256:0123":                          {"sha256:0123", ""},
-		"":                                     {"", ""},
-	} {
-		if r, tag := splitImage(ref); r != want[0] || tag != want[1] {
-			t.Errorf("%q: %q %q", ref, r, tag)
-		}
-	}
-}
-
 func TestDigestOf(t *testing.T) {
 	both := []string{"<none>@<none>", "mirror/web@sha256:aa", "reg/web@sha256:bb"}
 	for repo, want := range map[string]string{"reg/web": "sha256:bb", "other": "sha256:aa"} {

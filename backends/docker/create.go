@@ -24,6 +24,7 @@ import (
 	"github.com/moby/moby/client/pkg/versions"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
+	"ringside/backends/base/imagename"
 	"ringside/backends/base/redact"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/base/secrets"
@@ -368,8 +369,8 @@ func (e *Engine) ImportEmpty(ctx context.Context, ref string) error {
 		return err
 	}
 	empty := strings.NewReader(strings.Repeat("\x00", 1024)) // an empty tar archive (POSIX ustar: two zero blocks)
-	repository, tag := splitImage(ref)
-	r, err := cl.ImageImport(ctx, client.ImageImportSource{Source: empty, SourceName: "-"}, repository, client.ImageImportOptions{Tag: tag})
+	name := imagename.Parse(ref)
+	r, err := cl.ImageImport(ctx, client.ImageImportSource{Source: empty, SourceName: "-"}, name.Repository, client.ImageImportOptions{Tag: name.Tag})
 	if err == nil {
 		_, err = io.Copy(io.Discard, r) // EOF means the import has finished
 		err = errors.Join(err, r.Close())

@@ -13,6 +13,7 @@ import (
 	"github.com/moby/moby/api/types/image"
 	"github.com/moby/moby/client"
 
+	"ringside/backends/base/imagename"
 	"ringside/backends/base/retry"
 	"ringside/backends/base/safe"
 	"ringside/backends/base/sanitize"
@@ -63,7 +64,7 @@ func (i *Image) Is(ref string) bool {
 		return strings.HasPrefix(i.ID, "sha256:"+hex) || slices.ContainsFunc(i.Digests, func(d string) bool { return strings.Contains(d, "@sha256:"+hex) })
 	}
 	ref = strings.TrimPrefix(strings.TrimPrefix(ref, "docker.io/"), "library/")
-	if _, tag := splitImage(ref); tag == "" {
+	if imagename.Parse(ref).Tag == "" {
 		ref += ":latest"
 	}
 	return slices.ContainsFunc(i.Tags, func(tag string) bool { return tag == ref || ShortImage(tag) == ref })
@@ -71,10 +72,8 @@ func (i *Image) Is(ref string) bool {
 
 // ShortImage returns an image reference without its registry.
 func ShortImage(ref string) string {
-	if host, rest, ok := strings.Cut(ref, "/"); ok && (strings.ContainsAny(host, ".:") || host == "localhost") {
-		return rest
-	}
-	return ref
+	_, rest := imagename.CutRegistry(ref)
+	return rest
 }
 
 const (

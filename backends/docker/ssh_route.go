@@ -14,6 +14,7 @@ import (
 
 	"ringside/backends/base/bound"
 	"ringside/backends/base/sanitize"
+	"ringside/backends/base/shellquote"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh"
 )
@@ -147,7 +148,7 @@ func (r *sshRoute) enter(ctx context.Context, way entrance, stderr io.Writer) (n
 func (way entrance) command() string {
 	command := cmp.Or(way.program, "docker")
 	if way.socket != "" {
-		command += " -H " + ssh.Quote("unix://"+way.socket)
+		command += " -H " + shellquote.Join("unix://"+way.socket)
 	}
 	return command
 }

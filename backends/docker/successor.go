@@ -18,6 +18,7 @@ import (
 	"github.com/moby/moby/client"
 	"github.com/moby/moby/client/pkg/versions"
 
+	"ringside/backends/base/imagename"
 	"ringside/backends/base/sanitize"
 )
 
@@ -77,8 +78,7 @@ func (o *Original) ImageGone() bool { return o.image == nil }
 
 // Pin returns the digest in the name of the container's image, or "".
 func (o *Original) Pin() string {
-	_, digest, _ := strings.Cut(o.in.Config.Image, "@")
-	return sanitize.Line(digest)
+	return sanitize.Line(imagename.Parse(o.in.Config.Image).Digest)
 }
 
 // Has reports whether the container has a variable.

@@ -17,7 +17,7 @@ import (
 	"ringside/backends/base/proc"
 	"ringside/backends/base/retry"
 	"ringside/backends/base/safe"
-	"ringside/backends/ssh"
+	"ringside/backends/base/shellquote"
 )
 
 // Cleanup is what a watchdog does to its containers.
@@ -115,7 +115,7 @@ func (e *Engine) openWatchdogShell(ctx context.Context, args []string) (io.ReadW
 
 	command := "exec sh"
 	for _, arg := range args {
-		command += " " + ssh.Quote(arg)
+		command += " " + shellquote.Join(arg)
 	}
 	way := *cmp.Or(r.found.Load(), &entrance{socket: r.socket})
 	shell, err := r.host.DialCommand(ctx, command+" "+way.command(), io.Discard)

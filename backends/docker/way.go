@@ -8,8 +8,8 @@ import (
 	"net/url"
 	"strconv"
 
+	"ringside/backends/base/shellquote"
 	"ringside/backends/fleet"
-	"ringside/backends/ssh"
 )
 
 // Way is how this machine reaches the ports that an engine publishes.
@@ -29,7 +29,7 @@ func (e *Engine) FindWay(ctx context.Context) Way {
 	case u.Scheme == "tcp" && fleet.IsLocalhost(u.Hostname()):
 		return Way{Host: u.Hostname()}
 	case u.Scheme == "tcp":
-		return Way{Host: u.Hostname(), login: ssh.Quote(u.Hostname())}
+		return Way{Host: u.Hostname(), login: shellquote.Join(u.Hostname())}
 	}
 
 	port, _ := strconv.Atoi(u.Port())
@@ -42,7 +42,7 @@ func (e *Engine) FindWay(ctx context.Context) Way {
 	if e.pool != nil {
 		route = e.pool.Route(ctx, to)
 	}
-	return Way{Host: cmp.Or(route.Host, to.Address), login: ssh.Quote(append(to.Options(), to.Address)...), isProxied: route.Via != ""}
+	return Way{Host: cmp.Or(route.Host, to.Address), login: shellquote.Join(append(to.Options(), to.Address)...), isProxied: route.Via != ""}
 }
 
 // TunnelTo returns the command that brings a port to the same port of this machine, or "" if it needs none.
@@ -56,5 +56,5 @@ func (w Way) TunnelTo(p Port) string {
 	if p.IP.IsValid() && !p.IP.IsUnspecified() {
 		host = p.IP.String()
 	}
-	return fmt.Sprintf("ssh -N -L %s %s", ssh.Quote(port+":"+net.JoinHostPort(host, port)), w.login)
+	return fmt.Sprintf("ssh -N -L %s %s", shellquote.Join(port+":"+net.JoinHostPort(host, port)), w.login)
 }

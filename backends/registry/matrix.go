@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"ringside/backends/base/imagename"
 	"ringside/backends/base/match"
 	"ringside/backends/fleet"
 )
@@ -207,7 +208,7 @@ func (c *Cell) learn(new Cell) {
 // SplitImage splits an image name, as an engine reports it, into a fleet registry and a
 // repository. registry is "" if the host is not in the fleet.
 func SplitImage(image string, registries []fleet.Registry) (registry, repository string) {
-	host, rest := splitImage(image)
+	host, rest := locateRepository(image)
 	for _, r := range registries {
 		if r.Address == host || slices.ContainsFunc(r.Names, func(n string) bool { return strings.EqualFold(n, host) }) {
 			return r.Name, rest
@@ -216,16 +217,16 @@ func SplitImage(image string, registries []fleet.Registry) (registry, repository
 	return "", rest
 }
 
-// splitImage splits an image name the way Docker does.
-func splitImage(image string) (host, repository string) {
-	host, repository, ok := strings.Cut(image, "/")
+// locateRepository returns where Docker looks for a repository.
+func locateRepository(image string) (host, repository string) {
+	host, repository = imagename.CutRegistry(image)
 	switch {
-	case !ok:
-		return hub, "library/" + image
-	case !strings.ContainsAny(host, ".:") && host != "localhost":
-		return hub, image
+	case host != "":
+		return strings.ToLower(host), repository
+	case strings.Contains(repository, "/"):
+		return hub, repository
 	}
-	return strings.ToLower(host), repository
+	return hub, "library/" + repository
 }
 
 // sourceOf maps a repository on either side of the sync to its source name.

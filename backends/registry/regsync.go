@@ -15,6 +15,7 @@ import (
 
 	"ringside/backends/base/bound"
 	"ringside/backends/base/cron"
+	"ringside/backends/base/imagename"
 	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/match"
 	"ringside/backends/base/sanitize"
@@ -314,10 +315,7 @@ func splitReference(s string, registry bool) (host, repository, tag string) {
 		host, repository, _ = strings.Cut(s, "/")
 		return host, repository, ""
 	}
-	s, _, _ = strings.Cut(s, "@")
-	if i := strings.LastIndexByte(s, ':'); i > strings.LastIndexByte(s, '/') {
-		s, tag = s[:i], s[i+1:]
-	}
-	host, repository = splitImage(s)
-	return host, repository, tag
+	name := imagename.Parse(s)
+	host, repository = locateRepository(name.Repository)
+	return host, repository, name.Tag
 }

@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/crypto/ssh/knownhosts"
 
+	"ringside/backends/base/shellquote"
 	"ringside/backends/fleet"
 )
 
@@ -57,5 +58,5 @@ func (h *Host) ForgetKeyCommand(ctx context.Context) string {
 	if len(keys) == 0 {
 		return ""
 	}
-	return Quote("ssh-keygen", "-R", knownhosts.Normalize(s.keyName()), "-f", keys[0].Filename)
+	return shellquote.Join("ssh-keygen", "-R", knownhosts.Normalize(s.keyName()), "-f", keys[0].Filename)
 }

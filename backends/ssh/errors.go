@@ -9,6 +9,7 @@ import (
 	"syscall"
 
 	"ringside/backends/base/sanitize"
+	"ringside/backends/base/shellquote"
 	"ringside/backends/fleet"
 )
 
@@ -51,7 +52,7 @@ func changedKey(name, file string) *reason {
 	if name == "" {
 		r.Hint += "ssh HOST shows how to remove the old key"
 	} else {
-		r.Hint += "run: " + Quote("ssh-keygen", "-R", name, "-f", file)
+		r.Hint += "run: " + shellquote.Join("ssh-keygen", "-R", name, "-f", file)
 	}
 	return r
 }

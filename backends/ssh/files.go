@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"ringside/backends/base/sanitize"
+	"ringside/backends/base/shellquote"
 	"ringside/backends/fleet"
 )
 
@@ -40,7 +41,7 @@ func (h *Host) ReadFile(ctx context.Context, path string, limit int) ([]byte, er
 func (h *Host) Fetch(ctx context.Context, path string, limit int) ([]byte, error) {
 	s := readScript(path, limit)
 	if h.spec.SSH.Sudo {
-		s.Text = `[ -r "$1" ] || exec ` + sudo + Quote("sh", "-c", s.Text, "sh") + ` "$1"` + "\n" + s.Text
+		s.Text = `[ -r "$1" ] || exec ` + sudo + shellquote.Join("sh", "-c", s.Text, "sh") + ` "$1"` + "\n" + s.Text
 	}
 	return h.Answer(ctx, s)
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"ringside/backends/base/evidence"
+	"ringside/backends/base/shellquote"
 )
 
 // Job is a command that runs detached on a host. It keeps running if the connection is lost
@@ -113,7 +114,7 @@ func (j Job) name() string { return j.ID + "." + j.Host.spec.Name }
 
 // DiscardOutput returns shell code that deletes the output of a finished job. The job stays on record.
 func (j Job) DiscardOutput() string {
-	return "(set -- " + Quote(j.name()) + "\n" + findJob + `[ -z "$d" ] || rm -f "$d/output" "$d/tail")` + "\n"
+	return "(set -- " + shellquote.Join(j.name()) + "\n" + findJob + `[ -z "$d" ] || rm -f "$d/output" "$d/tail")` + "\n"
 }
 
 // Start starts the job unless it has already been started. It is safe to call again.

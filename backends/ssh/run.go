@@ -13,6 +13,7 @@ import (
 
 	"ringside/backends/base/bound"
 	"ringside/backends/base/safe"
+	"ringside/backends/base/shellquote"
 )
 
 // Script is a POSIX shell script to run on a host.
@@ -80,7 +81,7 @@ const sudo = "sudo -n -H "
 // AsRoot wraps a job's command in sudo. The command goes ahead of the job's input, and not in an
 // argument, because sudo logs those and a command may contain a password.
 func AsRoot(command string) string {
-	return "{ printf %s " + Quote(asLine(command)) + "; cat; } 2>/dev/null | " + Script{Name: "job", Sudo: true}.command()
+	return "{ printf %s " + shellquote.Join(asLine(command)) + "; cat; } 2>/dev/null | " + Script{Name: "job", Sudo: true}.command()
 }
 
 // asLine encodes a script for the command that reads it.
@@ -91,7 +92,7 @@ func asLine(script string) string {
 func (s Script) withArgs() string {
 	text := "set --"
 	for _, arg := range s.Args {
-		text += " '" + strings.ReplaceAll(arg, "'", `'\''`) + "'"
+		text += " " + shellquote.Quote(arg)
 	}
 	return text + "\n" + s.Text
 }

@@ -18,6 +18,7 @@ import (
 	"golang.org/x/crypto/ssh/agent"
 	"golang.org/x/crypto/ssh/knownhosts"
 
+	"ringside/backends/base/shellquote"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh/sshtest"
 )
@@ -132,7 +133,7 @@ func TestFailuresAreToldApart(t *testing.T) {
 			spec.SSH = &to
 			if _, err := via(spec).Run(t.Context(), Script{Name: "test", Text: "echo yes >ran"}); fleet.TroubleOf(err) != want {
 				t.Errorf("want %s, got %s: %v", want, fleet.TroubleOf(err), err)
-			} else if hint := fmt.Sprintf("ssh-keygen -R '[%s]:%d' -f %s", to.Address, to.Port, Quote(to.KnownHosts)); want == ChangedKey && !strings.Contains(err.Error(), hint) {
+			} else if hint := fmt.Sprintf("ssh-keygen -R '[%s]:%d' -f %s", to.Address, to.Port, shellquote.Join(to.KnownHosts)); want == ChangedKey && !strings.Contains(err.Error(), hint) {
 				t.Errorf("no %q in %v", hint, err)
 			}
 		}

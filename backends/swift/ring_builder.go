@@ -14,6 +14,7 @@ import (
 	"ringside/backends/base/bound"
 	"ringside/backends/base/proc"
 	"ringside/backends/base/sanitize"
+	"ringside/backends/base/shellquote"
 	"ringside/backends/ssh"
 )
 
@@ -118,7 +119,7 @@ func (c *Cluster) RunBuilder(ctx context.Context, name string, builder []byte, c
 	for _, command := range commands {
 		var words []string
 		for _, word := range command {
-			words = append(words, quote(word))
+			words = append(words, shellquote.Quote(word))
 		}
 		args = append(args, strings.Join(words, " "))
 	}

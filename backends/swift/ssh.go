@@ -18,6 +18,7 @@ import (
 	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/proc"
 	"ringside/backends/base/sanitize"
+	"ringside/backends/base/shellquote"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh"
 )
@@ -40,7 +41,7 @@ var sumLine = lazyregexp.New(`^\\?([0-9a-f]{32}) [ *](.+)$`)
 func (r *remote) confPath() string { return cmp.Or(r.conf, path.Join(r.path, confName)) }
 
 func (r *remote) list(ctx context.Context) ([]file, error) {
-	out, err := r.run(ctx, "cd -- "+quote(r.path)+" || exit 9; md5sum -- *.ring.gz *.builder 2>/dev/null; md5sum -- "+quote(r.confPath())+" 2>/dev/null; ls backups 2>/dev/null | grep 'ring.gz$' | tail -n 2000; true", 1<<20)
+	out, err := r.run(ctx, "cd -- "+shellquote.Quote(r.path)+" || exit 9; md5sum -- *.ring.gz *.builder 2>/dev/null; md5sum -- "+shellquote.Quote(r.confPath())+" 2>/dev/null; ls backups 2>/dev/null | grep 'ring.gz$' | tail -n 2000; true", 1<<20)
 	if err != nil {
 		return nil, err
 	}
@@ -67,12 +68,12 @@ func (r *remote) read(ctx context.Context, names []string) (map[string]content, 
 	if len(names) == 0 {
 		return out, nil
 	}
-	command := "cd -- " + quote(r.path) + " || exit 9; tar -chf - --" // unreadable files are omitted
+	command := "cd -- " + shellquote.Quote(r.path) + " || exit 9; tar -chf - --" // unreadable files are omitted
 	for _, name := range names {
 		if name == confName {
 			name = r.confPath()
 		}
-		command += " " + quote(name)
+		command += " " + shellquote.Quote(name)
 	}
 	data, err := r.run(ctx, command+" || [ $? -lt 3 ]", maxTar)
 	if err != nil {
@@ -114,11 +115,8 @@ func (r *remote) listBackups(context.Context) ([]string, error) {
 }
 
 func (r *remote) readBackup(ctx context.Context, file string) ([]byte, error) {
-	return r.run(ctx, "cat -- "+quote(path.Join(r.path, "backups", file)), maxRingFile)
+	return r.run(ctx, "cat -- "+shellquote.Quote(path.Join(r.path, "backups", file)), maxRingFile)
 }
-
-// quote quotes s as a single shell word.
-func quote(s string) string { return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'" }
 
 // shareRings lets the cluster fetch its rings over a shared connection.
 func (c *Cluster) shareRings(pool *ssh.Pool) {
@@ -154,9 +152,9 @@ func (r *remote) missing() error {
 // addSudo makes a command run as root if the login cannot read the files, and sudo allows it.
 func (r *remote) addSudo(command string) string {
 	const isReadable = `readable() { for f; do [ -r "$f" ] || { [ ! -e "$f" ] && [ -x "${f%/*}" ]; } || return 1; done; }; `
-	files := quote(r.path) + "/*.ring.gz " + quote(r.path) + "/*.builder " + quote(r.confPath())
+	files := shellquote.Quote(r.path) + "/*.ring.gz " + shellquote.Quote(r.path) + "/*.builder " + shellquote.Quote(r.confPath())
 	script := isReadable + "readable " + files + ` || ! sudo -n sh -c : 2>/dev/null || exec sudo -n sh -c "$1"; eval "$1"`
-	return "sh -c " + quote(script) + " sh " + quote(command)
+	return "sh -c " + shellquote.Quote(script) + " sh " + shellquote.Quote(command)
 }
 
 // run runs a command on the host and returns up to limit bytes of output. RINGSIDE_SSH

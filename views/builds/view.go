@@ -12,7 +12,6 @@ import (
 	"ringside/views/kit"
 	"ringside/views/screen"
 	"ringside/views/screen/lists"
-	"ringside/views/screen/syncs"
 )
 
 var kind = lists.Kind[*Screen, *Item]{
@@ -105,7 +104,7 @@ func (it *Item) Facts(now time.Time) (out [][2]string) {
 	add("sha256", strings.TrimPrefix(it.Digest, "sha256:"))
 	for _, m := range it.Machines {
 		if add(m.Builder, m.ID); m.File != "" {
-			add(m.Builder, m.File+" ("+syncs.Size(m.Size)+")")
+			add(m.Builder, m.File+" ("+human.Size(m.Size)+")")
 			add("sha256", m.SHA256)
 		}
 	}

@@ -5,12 +5,12 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"ringside/actions"
 	"ringside/actions/store/accounts"
 	"ringside/actions/store/ledger"
 	"ringside/actions/store/timeline"
+	"ringside/backends/base/shellquote"
 	"ringside/backends/build"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -117,12 +117,10 @@ func (c *Config) SameFleet() string {
 	case c.Embedded != nil:
 		return c.Embedded.Command
 	case c.flags.Config != "":
-		return "ringside --config " + SingleQuoted(c.flags.Config)
+		return "ringside --config " + shellquote.Quote(c.flags.Config)
 	}
 	return "ringside"
 }
-
-func SingleQuoted(word string) string { return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'" }
 
 // settleLine returns the command that brings the proxies of a service into line.
 func (c *Config) settleLine(service string) string {

@@ -187,9 +187,6 @@ var StateStyles = map[string]kit.Style{
 // SomeNames lists at most six names and counts the rest.
 func SomeNames(names []string) string { return human.Few(names, 6) }
 
-// ByteSize formats a byte count in megabytes.
-func ByteSize(n int64) string { return fmt.Sprintf("%.1f MB", float64(n)/1e6) }
-
 func (w *Output) RunColumns() []Column[runs.Row] {
 	now := time.Now()
 	return []Column[runs.Row]{

@@ -137,7 +137,7 @@ func TestRealApplicationIsSavedBeforeItsAdoption(t *testing.T) {
 
 	b.shell("head -c 2000000 /dev/zero >www/assets/app-2.js && ringside deploy shop --swap --start-missing --yes")
 	b.expect("ls ../backups | wc -l", "2") // one was made before the migration
-	b.expect("ringside retire shop --dry-run | cat", "2 MB of assets")
+	b.expect("ringside retire shop --dry-run | cat", "2.0 MB of assets")
 	b.shell("ringside services replace shop db --yes") // a warning about the adopted container would fail it
 
 	b.withData("pg 'DROP TABLE t'; pg 'CREATE DATABASE later'")

@@ -12,6 +12,7 @@ import (
 	"ringside/actions/planning/identity"
 	"ringside/actions/reading/present"
 	"ringside/actions/store/ledger"
+	"ringside/backends/base/shellquote"
 	"ringside/backends/fleet/advice"
 	"ringside/backends/watch"
 	"ringside/views/cli"
@@ -65,7 +66,7 @@ func findHolds(ctx context.Context, a *cli.App, all []actions.Hold, arg string) 
 	switch {
 	case len(found) == 0 && others.Account != "":
 		return nil, cli.Usagef("the hold on %q belongs to %s, and only that account can remove it; ask its owner, or remove it after sudo -iu %s; "+
-			"to go ahead despite the hold, add --override WHY to the blocked command", arg, others.By, advice.Quote([]string{strings.Replace(others.Account, "uid ", "#", 1)}))
+			"to go ahead despite the hold, add --override WHY to the blocked command", arg, others.By, shellquote.Join(strings.Replace(others.Account, "uid ", "#", 1)))
 	case len(found) == 0:
 		return nil, cli.Usagef("there is no hold on %q; see %s", arg, advice.Command("hold list"))
 	case len(targets) > 1:

@@ -17,12 +17,12 @@ import (
 	"testing"
 	"time"
 
+	"ringside/backends/base/shellquote"
 	"ringside/backends/cloud"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/lab"
 	"ringside/backends/sandbox"
-	"ringside/views/cli"
 )
 
 // workplace is a working directory in which a shell can run this program as ringside.
@@ -37,7 +37,7 @@ func newWorkplace(t *testing.T, files map[string]string) workplace {
 		t.Fatal(err)
 	}
 	w := workplace{t, t.TempDir()}
-	files["ringside"] = "#!/bin/sh\nRINGSIDE_TEST_MAIN=1 exec " + cli.SingleQuoted(self) + ` "$@"`
+	files["ringside"] = "#!/bin/sh\nRINGSIDE_TEST_MAIN=1 exec " + shellquote.Quote(self) + ` "$@"`
 	for name, text := range files {
 		// Write the files from a shell, because an executable cannot be run while this process
 		// has it open for writing.

@@ -18,8 +18,8 @@ import (
 	"ringside/actions/services/oneoff"
 	"ringside/backends/base/human"
 	"ringside/backends/base/sanitize"
+	"ringside/backends/base/shellquote"
 	"ringside/backends/fleet"
-	"ringside/backends/fleet/advice"
 	"ringside/keymap"
 	"ringside/views/kit"
 	"ringside/views/screen"
@@ -413,5 +413,5 @@ func (pl *planner) commandLine(words ...string) string {
 	if pl.o.Shell == nil {
 		return ""
 	}
-	return pl.o.Shell.Program() + " " + advice.Quote(maskWords(words))
+	return pl.o.Shell.Program() + " " + shellquote.Join(maskWords(words)...)
 }

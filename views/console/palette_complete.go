@@ -8,7 +8,7 @@ import (
 
 	"ringside/actions"
 	"ringside/backends/base/sanitize"
-	"ringside/backends/fleet/advice"
+	"ringside/backends/base/shellquote"
 )
 
 // completedMsg brings the words that may end a query.
@@ -67,7 +67,7 @@ func (fd *finder) namesStarting(begun string) (choices []actions.Choice) {
 // applyCompletion types as much as all choices share, and lists them if there are several.
 func (p *palette) applyCompletion(choices []actions.Choice) {
 	head, _ := cutLastWord(p.query)
-	completed := func(c actions.Choice) string { return head + advice.Quote([]string{c.Value}) + " " }
+	completed := func(c actions.Choice) string { return head + shellquote.Join(c.Value) + " " }
 	if len(choices) == 1 {
 		p.setQuery(completed(choices[0]))
 		return

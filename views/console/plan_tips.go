@@ -9,6 +9,7 @@ import (
 	"ringside/actions"
 	"ringside/backends/base/human"
 	"ringside/backends/base/sanitize"
+	"ringside/backends/base/shellquote"
 	"ringside/backends/fleet/advice"
 	"ringside/views/kit"
 	"ringside/views/screen"
@@ -49,7 +50,7 @@ func (o operation) findTips(options []advice.Option, commands ...*actions.Advice
 	}
 
 	for _, a := range commands {
-		line := sanitize.Line(advice.Quote(a.Argv()))
+		line := sanitize.Line(shellquote.Join(a.Argv()...))
 		if a.Action != "" && len(a.Targets) > 0 && !seen[line] { // other commands may act without a plan
 			seen[line] = true
 			tips = append(tips, tip{"plan: " + line, func() tea.Cmd { return screen.Send(screen.ActOn(a)) }})

@@ -16,7 +16,7 @@ import (
 
 	"ringside/actions"
 	"ringside/backends/base/sanitize"
-	"ringside/backends/fleet/advice"
+	"ringside/backends/base/shellquote"
 	"ringside/views/screen"
 )
 
@@ -88,7 +88,7 @@ func (tc *typedCommands) run(words []string) tea.Cmd {
 
 	ctx, stop := context.WithCancel(life)
 	width := outputWidth(tc.display.w)
-	d := newOutputDialog(sanitize.Line(advice.Quote(maskWords(words))), tc.o.Keys, usage, stop)
+	d := newOutputDialog(sanitize.Line(shellquote.Join(maskWords(words)...)), tc.o.Keys, usage, stop)
 	d.run = func(out io.Writer) (screen.Request, int) { return shell.Run(ctx, words, out, width) }
 	d.subjects = findSubjects(tc.o.Fleet, words)
 	d.findSuspect = func() screen.NextStep { return tc.suspectFor(d, words) }

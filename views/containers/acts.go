@@ -2,10 +2,10 @@ package containers
 
 import (
 	"fmt"
-	"strings"
 
 	tea "charm.land/bubbletea/v2"
 
+	"ringside/backends/base/shellquote"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/keymap"
@@ -102,20 +102,9 @@ func dockerCommand(it *item) string {
 	where := ""
 	switch e := it.src.spec; {
 	case e.Context != "":
-		where = " --context " + quote(e.Context)
+		where = " --context " + shellquote.Join(e.Context)
 	case e.Address != "":
-		where = " -H " + quote(e.Address)
+		where = " -H " + shellquote.Join(e.Address)
 	}
-	return "docker" + where + " logs -f --tail 100 " + quote(it.c.Name)
-}
-
-// quote quotes s as a single word for a POSIX shell.
-func quote(s string) string {
-	safe := func(r rune) bool {
-		return r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune("-_./:@%+=,", r)
-	}
-	if s != "" && strings.IndexFunc(s, func(r rune) bool { return !safe(r) }) < 0 {
-		return s
-	}
-	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
+	return "docker" + where + " logs -f --tail 100 " + shellquote.Join(it.c.Name)
 }

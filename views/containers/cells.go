@@ -1,13 +1,13 @@
 package containers
 
 import (
-	"fmt"
 	"math"
 	"path"
 	"slices"
 	"strconv"
 	"strings"
 
+	"ringside/backends/base/human"
 	"ringside/backends/docker"
 	"ringside/views/kit"
 	"ringside/views/screen/lists"
@@ -273,17 +273,4 @@ func percent(p float64) string {
 }
 
 // size formats bytes in powers of 1024, in at most five columns: 512K, 3.4G.
-func size(n int64) string {
-	const units = "KMGTPE"
-	if n < 1024 {
-		return strconv.FormatInt(n, 10) + "B"
-	}
-	f, u := float64(n)/1024, 0
-	for f >= 1000 && u < len(units)-1 {
-		f, u = f/1024, u+1
-	}
-	if f < 9.95 {
-		return fmt.Sprintf("%.1f%c", f, units[u])
-	}
-	return fmt.Sprintf("%.0f%c", f, units[u])
-}
+func size(n int64) string { return human.ShortSize(n, 2) }

@@ -133,7 +133,7 @@ func engines(s screen.Snapshot) ([]summary.Row, census) {
 			r.Drawn = summary.Drawn{At: 4, Text: n.strip.text}
 			version, _, _ = strings.Cut(facts.Version, "+") // without the suffix of a distribution
 			if facts.CPUs > 0 {
-				size = fmt.Sprintf("%d cpu %s", facts.CPUs, bytes(facts.Memory))
+				size = fmt.Sprintf("%d cpu %s", facts.CPUs, human.ShortSize(facts.Memory, 1))
 			}
 		}
 		trouble, age := "", ""
@@ -170,14 +170,4 @@ func latest(e watch.Entry) time.Time {
 		return e.Since
 	}
 	return e.At
-}
-
-// bytes formats a size in binary units with at most three digits: 31G, 512M.
-func bytes(n int64) string {
-	units := "BKMGTP"
-	f, u := float64(n), 0
-	for f >= 1000 && u < len(units)-1 {
-		f, u = f/1024, u+1
-	}
-	return fmt.Sprintf("%.0f%c", f, units[u])
 }

@@ -95,9 +95,6 @@ func TestCopy(t *testing.T) {
 			t.Errorf("copy of %s gave %#v, want %q", id, r.Last(), want)
 		}
 	}
-	if got := quote("it's; rm -rf /"); got != `'it'\''s; rm -rf /'` {
-		t.Errorf("quoted as %s", got)
-	}
 }
 
 func TestShowGoesToASubject(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"ringside/backends/base/human"
+	"ringside/backends/base/shellquote"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/views/kit"
@@ -259,7 +260,7 @@ func (d *detail) processList() []string {
 func words(list []string) string {
 	out := make([]string, len(list))
 	for i, w := range list {
-		out[i] = quote(w)
+		out[i] = shellquote.Join(w)
 	}
 	return strings.Join(out, " ")
 }

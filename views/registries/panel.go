@@ -101,7 +101,7 @@ func (s *Screen) moveFacts(g *page, p *pair) {
 		if room := min(len(a.History), g.Width-60); room >= 4 {
 			text = s.look.Theme.Busy.Paint(s.look.Theme.Sparkline(a.History, room, 0)) + " " + text
 		}
-		g.Fact(look, "throughput", g.Dot(text, syncs.Size(a.Sent)+" sent since startup"))
+		g.Fact(look, "throughput", g.Dot(text, human.Size(a.Sent)+" sent since startup"))
 	}
 	for _, r := range p.Progress.Runs {
 		g.Fact(busy, "run", g.Dot(r.Title, s.whose(r)))
@@ -112,7 +112,7 @@ func (s *Screen) moveFacts(g *page, p *pair) {
 func (s *Screen) howFar(p syncs.Progress) string {
 	text := fmt.Sprintf("%d of %s", p.Ended, human.Count(p.Tags, "tag"))
 	if p.Total > 0 {
-		text += fmt.Sprintf(", %s of %s", syncs.Size(p.Done), syncs.Size(p.Total))
+		text += fmt.Sprintf(", %s of %s", human.Size(p.Done), human.Size(p.Total))
 	}
 	if p.LeftKnown {
 		text += ", " + kit.Age(p.Left) + " left"

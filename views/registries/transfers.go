@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/backends/base/human"
 	"ringside/backends/registry"
 	"ringside/views/kit"
-	"ringside/views/screen/syncs"
 )
 
 // transferLines adds a sync's progress, the tags that it is copying, and their blobs.
@@ -61,7 +61,7 @@ func (s *Screen) tagLines(g *page, p *pair, r *actions.RunRecord) {
 		case x.Status == actions.Failed:
 			g.Line("   " + g.Theme.Bad.Paint(g.Theme.Glyph.Bad+" "+name+" "+x.Error))
 		case x.Status == actions.Running && x.Total > 0:
-			g.Line("   " + s.bar(float64(x.Done)/float64(x.Total), true) + "  " + name + " " + syncs.Size(x.Done) + " of " + syncs.Size(x.Total))
+			g.Line("   " + s.bar(float64(x.Done)/float64(x.Total), true) + "  " + name + " " + human.Size(x.Done) + " of " + human.Size(x.Total))
 		case x.Status == actions.Running:
 			g.Line("   " + s.bar(0, false) + "  " + name + " reading manifests")
 		}
@@ -97,7 +97,7 @@ func (s *Screen) blobLines(g *page, a *registry.Activity) {
 		case registry.Retrying:
 			style = t.Warn
 		}
-		g.Line("   " + bar + "  " + style.Paint(kit.Fit(string(x.State), 9, false, "")) + kit.Fit(syncs.Size(x.Size), 9, true, "") + "  " +
+		g.Line("   " + bar + "  " + style.Paint(kit.Fit(string(x.State), 9, false, "")) + kit.Fit(human.Size(x.Size), 9, true, "") + "  " +
 			short(x.Digest) + " " + x.Repository + ":" + x.Tag + t.Dim.Paint(left))
 	}
 }

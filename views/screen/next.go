@@ -9,6 +9,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/problem"
 	"ringside/actions/store/timeline"
+	"ringside/backends/base/shellquote"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
 	"ringside/backends/ssh/survey"
@@ -101,7 +102,7 @@ func (all Systems) evidenceFor(f *fleet.Fleet, p problem.Problem) (NextStep, boo
 			measure = append(measure, "--inodes")
 		}
 		command := advice.Advice{Command: "hosts run", Targets: Concerned(f, p)}.Argv()
-		return NextStep{"what fills it", Command(append(command, "--", advice.Quote(measure)+" | sort -rh | head -n 20"))}, true
+		return NextStep{"what fills it", Command(append(command, "--", shellquote.Join(measure...)+" | sort -rh | head -n 20"))}, true
 	case strings.HasPrefix(id, "ssh///"+survey.KindMarker+"/"), // the marker may be right, and the configuration wrong
 		strings.HasPrefix(id, "docker/rejected-image/"), // its advice would bring the bad image back
 		strings.HasPrefix(id, "team/restored/"),         // its advice is for other bastions

@@ -3,11 +3,11 @@ package services
 import (
 	"cmp"
 	"fmt"
-	"path"
 	"slices"
 	"strings"
 
 	"ringside/actions/reading/deployed"
+	"ringside/backends/base/imagename"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/views/kit"
@@ -35,8 +35,7 @@ func memberParts(s *deployed.Service) (out []Part) {
 			Role:    c.Service,
 			Kind:    string(fleet.Singleton),
 		}
-		named, _, _ := strings.Cut(m.Named, "@")
-		_, p.Version, _ = strings.Cut(path.Base(named), ":")
+		p.Version = imagename.Parse(m.Named).Tag
 
 		if m.Job {
 			p.Kind = string(fleet.Job)

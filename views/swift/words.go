@@ -5,21 +5,12 @@ import (
 	"strconv"
 	"strings"
 
+	"ringside/backends/base/human"
 	"ringside/backends/swift"
 )
 
 // size formats n in binary units with at most three digits: 12.3T, 846G, 4K.
-func size(n int64) string {
-	const units = "BKMGTPE"
-	f, u := float64(n), 0
-	for f >= 999.5 && u < len(units)-1 {
-		f, u = f/1024, u+1
-	}
-	if u > 0 && f < 99.95 {
-		return fmt.Sprintf("%.1f%c", f, units[u])
-	}
-	return fmt.Sprintf("%.0f%c", f, units[u])
-}
+func size(n int64) string { return human.ShortSize(n, 3) }
 
 // percent formats a fraction in at most five columns: 96%, 3.1%.
 func percent(part float64) string {

@@ -11,8 +11,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/docker/go-units"
-
 	"ringside/actions"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/human"
@@ -187,8 +185,5 @@ func size(n int64) string {
 	if n < 0 {
 		return "size unknown"
 	}
-	if n == 1 {
-		return "1 byte"
-	}
-	return strings.Replace(units.CustomSize("%.1f %s", float64(n), 1000, []string{"bytes", "kB", "MB", "GB", "TB", "PB"}), ".0 ", " ", 1)
+	return human.Size(n)
 }

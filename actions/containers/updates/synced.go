@@ -3,10 +3,10 @@ package updates
 import (
 	"context"
 	"slices"
-	"strings"
 	"time"
 
 	"ringside/backends/base/bound"
+	"ringside/backends/base/imagename"
 	"ringside/backends/base/safe"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -62,8 +62,7 @@ func (k *Checker) digestsOf(ctx context.Context, e *docker.Engine, id string) (d
 	}
 	_, names, err := e.Image(ctx, id)
 	for _, name := range names {
-		_, digest, _ := strings.Cut(name, "@")
-		digests = append(digests, digest)
+		digests = append(digests, imagename.Parse(name).Digest)
 	}
 	if err == nil {
 		k.digests.Store(id, digests)

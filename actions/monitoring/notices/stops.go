@@ -7,6 +7,7 @@ import (
 
 	"ringside/actions/monitoring/rules/containerrules"
 	"ringside/actions/reading/deployed"
+	"ringside/backends/base/shellquote"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
@@ -109,12 +110,12 @@ func describeStoppedContainer(c *docker.Container, host string) Stop {
 		Since:   c.Finished,
 		Advice:  advice.Action("container.start", c.Target()),
 		Page:    listUnderEndpoints,
-		Dismiss: advice.Quote([]string{"docker", "update", "--restart", "no", c.Name}),
+		Dismiss: shellquote.Join("docker", "update", "--restart", "no", c.Name),
 	}
 	if c.State == docker.Paused {
 		stop.State, stop.Since = "paused", time.Time{}
 		stop.Advice = advice.Action("container.unpause", stop.Target)
-		stop.Dismiss = advice.Quote([]string{"docker", "stop", c.Name}) + " && " + stop.Dismiss
+		stop.Dismiss = shellquote.Join("docker", "stop", c.Name) + " && " + stop.Dismiss
 	}
 	return stop
 }

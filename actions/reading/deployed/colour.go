@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"ringside/actions/reading/record"
+	"ringside/backends/base/imagename"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/traffic"
@@ -105,9 +106,7 @@ func ReleaseOf(c *docker.Container) Release {
 	if r.Image == "" {
 		r.Image = strings.TrimSuffix(c.Image+":"+c.Tag, ":")
 	}
-	if i := strings.LastIndexByte(r.Image, ':'); i > strings.LastIndexByte(r.Image, '/') {
-		r.Version = r.Image[i+1:]
-	}
+	r.Version = imagename.Parse(r.Image).Tag
 	return r
 }
 

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"ringside/backends/base/shellquote"
 	"ringside/backends/fleet"
-	"ringside/backends/fleet/advice"
 	"ringside/backends/inventory"
 )
 
@@ -29,7 +29,7 @@ func (s *Sources) List(ctx context.Context, inventories []fleet.HostsFrom) (warn
 	for _, from := range inventories {
 		l := inventory.New(&fleet.Fleet{HostsFrom: []fleet.HostsFrom{from}}, "").Get(ctx, 0, false)
 		if trouble := cmp.Or(l.Warning, l.Gap()); trouble != "" {
-			warnings = append(warnings, fmt.Sprintf("%s; try it in %s: %s", trouble, from.Directory, advice.Quote(from.Command)))
+			warnings = append(warnings, fmt.Sprintf("%s; try it in %s: %s", trouble, from.Directory, shellquote.Join(from.Command...)))
 		}
 		if l.Warning != "" {
 			continue

@@ -13,6 +13,7 @@ import (
 	"ringside/backends/base/evidence"
 	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/sanitize"
+	"ringside/backends/base/shellquote"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
 	"ringside/backends/ssh/survey"
@@ -70,7 +71,7 @@ func (w *placeWatch) adviseStart(t thing) string {
 
 	command := advice.Command("containers start", t.Engine+"/"+t.Name).String()
 	if t.Engine == "" {
-		command = advice.Command("hosts run", w.place.Name).String() + " -- " + advice.Quote([]string{"docker", "start", t.Name})
+		command = advice.Command("hosts run", w.place.Name).String() + " -- " + shellquote.Join("docker", "start", t.Name)
 	}
 	return sanitize.Line("; it has no restart policy, so no rollback or resume starts it. To start it: " + command)
 }
@@ -80,7 +81,7 @@ func (w *placeWatch) adviseFailingPaths(t thing) string {
 	if t.Kind != kindTraffic {
 		return ""
 	}
-	return ". To see the paths: " + advice.Command("hosts run", w.place.Name).String() + " -- " + advice.Quote([]string{answers.ListFailingPaths(t.Name)})
+	return ". To see the paths: " + advice.Command("hosts run", w.place.Name).String() + " -- " + shellquote.Join(answers.ListFailingPaths(t.Name))
 }
 
 // aboutVisitor matches what nginx and Apache add to an error about the request that met it.

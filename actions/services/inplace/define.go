@@ -16,6 +16,7 @@ import (
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
 	"ringside/backends/base/databases"
+	"ringside/backends/base/imagename"
 	"ringside/backends/base/lazyregexp"
 	"ringside/backends/docker"
 	"ringside/backends/docker/compose"
@@ -116,28 +117,27 @@ func (d *definition) check(s fleet.Service) error {
 	return nil
 }
 
-// splitImage returns a repository as people write it, and the tag.
-func splitImage(image string) (repository, tag string) {
+// familiarName returns a repository as people write it, and the tag that Docker would pull. Both are empty
+// if the name is invalid.
+func familiarName(image string) (repository, tag string) {
 	named, err := reference.ParseNormalizedNamed(image)
 	if err != nil {
 		return "", ""
 	}
-	if tagged, ok := reference.TagNameOnly(named).(reference.Tagged); ok {
-		tag = tagged.Tag()
-	}
-	return reference.FamiliarName(named), tag
+	name := imagename.Parse(reference.FamiliarString(reference.TagNameOnly(named)))
+	return name.Repository, name.Tag
 }
 
 // nameImages gives the user's tag to every part with the web part's repository.
 func (d *definition) nameImages(s fleet.Service, image string) error {
 	web := d.part(s.Compose.Service)
-	repository, oldTag := splitImage(web.Image)
+	repository, oldTag := familiarName(web.Image)
 	if image != "" && repository == "" {
 		return refuseArgument("%s sets no image for %s, so a tag cannot be used: deploy without a tag", s.Compose.File, web.Name)
 	}
 
 	for i, part := range d.Parts {
-		switch own, tag := splitImage(part.Image); {
+		switch own, tag := familiarName(part.Image); {
 		case own == "" && !part.Built:
 			return fmt.Errorf("the image of %s, %q, is not a valid name: set the variables in it, or give a tag", part.Name, part.Image)
 		case image == "":

@@ -20,8 +20,8 @@ import (
 
 // judgeImage warns of an older version, unless the user has asked for it by its tag.
 func (l *planner) judgeImage(was, m record.Member) {
-	oldRepository, oldTag := splitImage(was.Named)
-	repository, tag := splitImage(m.Named)
+	oldRepository, oldTag := familiarName(was.Named)
+	repository, tag := familiarName(m.Named)
 	isOlder := repository == oldRepository && record.LowerVersion(tag, oldTag)
 
 	switch {

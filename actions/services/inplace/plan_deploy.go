@@ -84,7 +84,7 @@ func (l *planner) planDeploy(ctx context.Context) error {
 
 func (l *planner) describeRelease(ctx context.Context, d *definition) {
 	web := d.part(l.s.Compose.Service)
-	repository, tag := splitImage(web.Image)
+	repository, tag := familiarName(web.Image)
 	if web.Build != nil {
 		repository = cmp.Or(repository, l.s.Image)
 		tag = l.env.Now().UTC().Format("20060102-150405")

@@ -32,7 +32,7 @@ func (at server) pinImage(ctx context.Context, id string, m record.Member) (stri
 }
 
 func (at server) pinnedName(id string, m record.Member) string {
-	repository, tag := splitImage(m.Named)
+	repository, tag := familiarName(m.Named)
 	name := strings.Trim(notInImageNames.ReplaceAllString(strings.ToLower(path.Base(cmp.Or(repository, m.Name))), "-"), "-")
 	return fmt.Sprintf("%s%s:%.100s-%s", at.imagePrefix(), name, cmp.Or(tag, "build"), services.Short(id))
 }

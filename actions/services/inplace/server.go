@@ -18,6 +18,7 @@ import (
 	"ringside/actions/services"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/retry"
+	"ringside/backends/base/shellquote"
 	"ringside/backends/docker"
 	"ringside/backends/docker/compose"
 	"ringside/backends/docker/sharing"
@@ -154,7 +155,7 @@ elif docker-compose version --short 2>/dev/null | grep -q '^v*[2-9]'; then compo
 func (at server) prelude() string {
 	text := "unset COMPOSE_FILE COMPOSE_PROFILES COMPOSE_PROJECT_NAME COMPOSE_REMOVE_ORPHANS\nexport COMPOSE_IGNORE_ORPHANS=true\n" + FindCompose
 	if at.socket != "" {
-		text += "export DOCKER_HOST=" + ssh.Quote("unix://"+at.socket) + "\n"
+		text += "export DOCKER_HOST=" + shellquote.Join("unix://"+at.socket) + "\n"
 	}
 	if at.engine.Spec().Sudo {
 		text += `[ -z "$compose" ] || docker version >/dev/null 2>&1 || compose="sudo -n -E $compose"` + "\n"
@@ -184,7 +185,7 @@ var errNoCompose = errors.New("has no Docker Compose")
 func (at server) handOver(ctx context.Context, doc compose.Document, dir string, args ...string) (string, error) {
 	variables := ""
 	for name, value := range doc.Variables {
-		variables += "export " + ssh.Quote(name+"="+value) + "\n"
+		variables += "export " + shellquote.Join(name+"="+value) + "\n"
 	}
 	doc.Variables = nil
 	text, err := json.Marshal(doc)
@@ -192,12 +193,12 @@ func (at server) handOver(ctx context.Context, doc compose.Document, dir string,
 		return "", err
 	}
 
-	place := `d=$HOME/.ringside/compose/` + ssh.Quote(at.s.Name) + "\n"
+	place := `d=$HOME/.ringside/compose/` + shellquote.Join(at.s.Name) + "\n"
 	_, err = at.ask(ctx, place+`umask 077; mkdir -p "$d" && printf %s "$1" >"$d/variables" && cat >"$d/compose.json"`, bytes.NewReader(text), variables)
 
 	command := `compose -f "$d/compose.json" --env-file /dev/null`
 	for _, arg := range append([]string{"--project-name", doc.Name, "--project-directory", dir}, args...) {
-		command += " " + ssh.Quote(arg)
+		command += " " + shellquote.Join(arg)
 	}
 	return at.prelude() + place + `trap 'rm -rf "$d"' EXIT; . "$d/variables"` + "\n" + command, err
 }

@@ -119,7 +119,7 @@ func TestDeployReplaces(t *testing.T) {
 	rec := r.done(t, "service.deploy", actions.Args{"image": "3"})
 	l.Engine("tokyo-1").Log("web-green-"+rec.ID, "stderr", "no route to the database")
 	l.Engine("tokyo-1").Write("web-green-"+rec.ID, "/shop/orders", 5_000_000)
-	if back, err := runner.Rebuild(t.Context(), r.env, r.reg, rec, true); err != nil || !strings.Contains(said(back.Findings), "loses 5 MB stored outside volumes: /shop") {
+	if back, err := runner.Rebuild(t.Context(), r.env, r.reg, rec, true); err != nil || !strings.Contains(said(back.Findings), "loses 5.0 MB stored outside volumes: /shop") {
 		t.Errorf("the way back does not name the data that it removes: %v %+v", err, back)
 	}
 	const replaced = "live blue, settled true; blue on tokyo-1: 1 running; blue on tokyo-2: 1 running; green on tokyo-1: 3 running 2 exited; green on tokyo-2: 3 running 2 exited; 0 holds"

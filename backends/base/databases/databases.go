@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"ringside/backends/base/imagename"
 	"ringside/backends/base/lazyregexp"
 )
 
@@ -92,19 +93,21 @@ func ByProgram(program string) Product {
 
 // ByOfficialImage returns the product whose own image that is.
 func ByOfficialImage(ref string) Product {
-	name, _ := splitImage(ref)
+	name := imagename.Parse(ref).Base()
 	return find(func(p Product) bool { return p.Official == name })
 }
 
 // IsImage reports whether an image is that of any product.
 func IsImage(ref string) bool {
-	name, _ := splitImage(ref)
+	name := imagename.Parse(ref).Base()
 	return slices.ContainsFunc(Products, func(p Product) bool { return p.isTaggedByVersion(name) || slices.Contains(p.Bundles, name) })
 }
 
 // MajorVersion returns words such as "PostgreSQL 16", or "". The image's variables count before its tag.
 func MajorVersion(ref string, env []string) string {
-	name, tag := splitImage(ref)
+	image := imagename.Parse(ref)
+	name := image.Base()
+	tag := image.Tag
 	for _, p := range Products {
 		if p.Major == nil {
 			continue
@@ -129,10 +132,4 @@ func MajorVersion(ref string, env []string) string {
 
 func (p Product) isTaggedByVersion(image string) bool {
 	return image == p.Official || slices.Contains(p.Variants, image)
-}
-
-func splitImage(ref string) (name, tag string) {
-	ref, _, _ = strings.Cut(ref, "@")
-	name, tag, _ = strings.Cut(path.Base(ref), ":")
-	return name, tag
 }

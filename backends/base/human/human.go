@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"strings"
 	"time"
-
-	"github.com/docker/go-units"
 )
 
 // Span formats d for use in a sentence, rounded to at most two units: "250 ms",
@@ -69,17 +67,6 @@ func Few(names []string, most int) string {
 		return strings.Join(names, ", ")
 	}
 	return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
-}
-
-// Size formats bytes in decimal units, as Docker does: "12.3 GB".
-func Size(n int64) string {
-	switch {
-	case n < 0:
-		return "unknown"
-	case n < 1000:
-		return fmt.Sprintf("%d B", n)
-	}
-	return units.CustomSize("%.1f %s", float64(n), 1000, []string{"B", "kB", "MB", "GB", "TB", "PB"})
 }
 
 func Plural(n int, one, more string) string {

@@ -16,6 +16,7 @@ import (
 	"github.com/compose-spec/compose-go/v2/types"
 
 	"ringside/backends/base/databases"
+	"ringside/backends/base/imagename"
 	"ringside/backends/base/lazyregexp"
 	"ringside/backends/docker"
 	"ringside/backends/docker/dockerfile"
@@ -275,9 +276,8 @@ func IsProxyImage(image string) bool { return proxyImage.MatchString(image) }
 // same exact version.
 func SharesVersion(a, b string) bool {
 	split := func(image string) (maker, name, tag string) {
-		image, _, _ = strings.Cut(image, "@")
-		name, tag, _ = strings.Cut(path.Base(image), ":")
-		return path.Base(path.Dir(image)), name, cmp.Or(tag, "latest")
+		parsed := imagename.Parse(image)
+		return path.Base(path.Dir(parsed.Repository)), parsed.Base(), cmp.Or(parsed.Tag, "latest")
 	}
 	makerA, nameA, tagA := split(a)
 	makerB, nameB, tagB := split(b)

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"ringside/backends/base/bound"
+	"ringside/backends/base/shellquote"
 )
 
 //go:embed rights.sql
@@ -15,7 +16,7 @@ var rightsQuery string
 // printRights defines two functions for PostgreSQL. print_rights DATABASE KEEPS_OWNERS prints the SQL that
 // gives the accounts their present rights in a replacement, and grant_rights DATABASE runs that. It passes
 // over the objects that the replacement lacks.
-var printRights = `print_rights() { printf %s '` + strings.ReplaceAll(rightsQuery, `'`, `'\''`) + `' | sql -d "$1" -v keeps_owners="$2"; }
+var printRights = `print_rights() { printf %s ` + shellquote.Quote(rightsQuery) + ` | sql -d "$1" -v keeps_owners="$2"; }
 grant_rights() { sql -d "$1" -v ON_ERROR_STOP=0 2>/dev/null; }
 `
 

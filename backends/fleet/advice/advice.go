@@ -6,10 +6,10 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
+	"ringside/backends/base/shellquote"
 	"ringside/backends/fleet"
 )
 
@@ -78,23 +78,9 @@ func (a Advice) Argv() []string {
 	return slices.Concat(command, operands, flags)
 }
 
-var plainWord = regexp.MustCompile(`^[\w./:,@+-][\w./=:,@+-]*$`)
-
 // Line returns the command line for a shell. program is its beginning, already quoted, such as
 // "ringside --config tokyo.yaml".
-func (a Advice) Line(program string) string { return program + " " + Quote(a.Argv()) }
-
-// Quote returns arguments as they are typed into a shell.
-func Quote(argv []string) string {
-	var words []string
-	for _, word := range argv {
-		if !plainWord.MatchString(word) {
-			word = "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
-		}
-		words = append(words, word)
-	}
-	return strings.Join(words, " ")
-}
+func (a Advice) Line(program string) string { return program + " " + shellquote.Join(a.Argv()...) }
 
 func (a Advice) String() string { return a.Line("ringside") }
 

@@ -13,8 +13,8 @@ import (
 
 	"ringside/backends/base/human"
 	"ringside/backends/base/lazyregexp"
+	"ringside/backends/base/shellquote"
 	"ringside/backends/fleet"
-	"ringside/backends/ssh"
 )
 
 var (
@@ -70,11 +70,11 @@ func ansibleCommand(r Run) string {
 	if r.Preview {
 		args = append(args, "--check", "--diff")
 	}
-	return needs(program) + "printf %s " + ssh.Quote(inventory) + ` >"$out/inventory" && printf %s ` + ssh.Quote(string(text)) + ` >"$out/rules" || exit
+	return needs(program) + "printf %s " + shellquote.Join(inventory) + ` >"$out/inventory" && printf %s ` + shellquote.Join(string(text)) + ` >"$out/rules" || exit
 cat >"$out/ringside.py" <<'PYTHON' || exit
 ` + plugin + `PYTHON
 export LANG="${LANG:-C.UTF-8}" ANSIBLE_NOCOLOR=1 ANSIBLE_FORCE_COLOR=0 ANSIBLE_CALLBACK_PLUGINS="$out" RINGSIDE_OUT="$out"
-` + ssh.Quote(append(args, r.Change.Args...)...) + ` -i "$out/inventory" ` + ssh.Quote("./"+r.Change.Ansible)
+` + shellquote.Join(append(args, r.Change.Args...)...) + ` -i "$out/inventory" ` + shellquote.Join("./"+r.Change.Ansible)
 }
 
 // event is a line of the report that the plugin writes.

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"ringside/backends/base/shellquote"
 	"ringside/backends/ssh"
 )
 
@@ -58,10 +59,10 @@ done
 // keeping returns shell code that calls a function for each file to back up.
 func (r Run) keeping(function string) (code string) {
 	for _, path := range r.Keep {
-		code += function + " " + ssh.Quote(path) + "\n"
+		code += function + " " + shellquote.Join(path) + "\n"
 	}
 	for _, pattern := range r.Patterns {
-		code += "pattern=" + ssh.Quote(pattern) + "; IFS=; for f in $pattern; do " + function + ` "$f"; done; unset IFS` + "\n"
+		code += "pattern=" + shellquote.Join(pattern) + "; IFS=; for f in $pattern; do " + function + ` "$f"; done; unset IFS` + "\n"
 	}
 	return code
 }

@@ -21,6 +21,7 @@ import (
 	"ringside/backends/base/ownfile"
 	"ringside/backends/base/records"
 	"ringside/backends/base/sanitize"
+	"ringside/backends/base/shellquote"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh"
 )
@@ -294,7 +295,7 @@ func (b *Store) ByHand(host string, preview bool) string {
 	if preview {
 		args = append(args, "--check", "--diff")
 	}
-	return fmt.Sprintf("# This checks neither markers nor holds.\ncd %s && %s\n", ssh.Quote(b.Dir), ssh.Quote(append(args, "./"+b.Change.Playbook)...))
+	return fmt.Sprintf("# This checks neither markers nor holds.\ncd %s && %s\n", shellquote.Join(b.Dir), shellquote.Join(append(args, "./"+b.Change.Playbook)...))
 }
 
 // endTasks ends the processes that carry the tag of run $id, and their descendants. It prints those
@@ -315,7 +316,7 @@ for p in $(left); do echo "ringside:$p"; done
 
 // EndTasks ends what a stopped Ansible left running on the host, and confirms that it is gone.
 func (r Run) EndTasks(ctx context.Context) error {
-	left, err := r.answers(ctx, "stop", "id="+ssh.Quote(r.ID)+"\n"+endTasks)
+	left, err := r.answers(ctx, "stop", "id="+shellquote.Join(r.ID)+"\n"+endTasks)
 	if left != nil {
 		return fmt.Errorf("a task is still running as process %s, and the SSH user is not allowed to end it", strings.Join(left, ", "))
 	}

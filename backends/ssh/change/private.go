@@ -10,7 +10,7 @@ import (
 	"ringside/backends/base/human"
 	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/redact"
-	"ringside/backends/ssh"
+	"ringside/backends/base/shellquote"
 )
 
 var lettersOpenToOthers = lazyregexp.New(`(?:^|,)(?:\w*[oa]\w*)?[=+]\w*r`)
@@ -45,7 +45,7 @@ func (r Run) Conceal(ctx context.Context, effects []Effect) []Effect {
 		}
 	}
 	if asked != nil {
-		open, _ = r.answers(ctx, "readable", sayIfOpen+"for f in "+ssh.Quote(asked...)+`; do open "$f"; done`+"\n") // or they all count as private
+		open, _ = r.answers(ctx, "readable", sayIfOpen+"for f in "+shellquote.Join(asked...)+`; do open "$f"; done`+"\n") // or they all count as private
 	}
 
 	effects = slices.Clone(effects)

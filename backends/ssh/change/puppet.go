@@ -14,8 +14,8 @@ import (
 	"github.com/goccy/go-yaml"
 
 	"ringside/backends/base/lazyregexp"
+	"ringside/backends/base/shellquote"
 	"ringside/backends/fleet"
-	"ringside/backends/ssh"
 )
 
 var notInName = lazyregexp.New(`\W`)
@@ -83,7 +83,7 @@ func puppetCommand(r Run) string {
 		args = append(args, "--no-noop", "--no-show_diff")
 	}
 	name, chosen := option(r.Change.Args, "--environment")
-	environment := "env=" + ssh.Quote(notInName.ReplaceAllString(cmp.Or(name, strings.ToLower(r.Change.Environment)), "_")) + "\n"
+	environment := "env=" + shellquote.Join(notInName.ReplaceAllString(cmp.Or(name, strings.ToLower(r.Change.Environment)), "_")) + "\n"
 	if !chosen && fleet.SameEnvironment(r.Change.Environment, "production") { // "prod" only if the data calls it so
 		environment += `[ -n "$(find . -name "$env.yaml" -o -name "$env" -type d)" ] || env=production` + "\n"
 	}
@@ -93,7 +93,7 @@ func puppetCommand(r Run) string {
 			settings = append(settings, name, value)
 		}
 	}
-	environment += "chosen=" + ssh.Quote(name) + "\nsettings() { " + ssh.Quote(settings...) + ` "$@"; }` + "\n"
+	environment += "chosen=" + shellquote.Join(name) + "\nsettings() { " + shellquote.Join(settings...) + ` "$@"; }` + "\n"
 
 	// Puppet prints the diffs of private files too, and a job's output stays on the host.
 	output := ` >"$out/printed" </dev/null; code=$?; grep '^Error:' "$out/printed"; rm -f "$out/printed"; (exit $code)`
@@ -101,9 +101,9 @@ func puppetCommand(r Run) string {
 		output = ""
 	}
 	return needs(program) + `export RINGSIDE_REPORT="$out/report"
-mkdir "$out/manifests" && cp -RL ` + ssh.Quote("./"+r.Change.Puppet) + ` "$out/manifests/" || exit
-printf %s ` + ssh.Quote(holds+puppetPaths) + ` >"$out/manifests/zz-ringside-holds.pp" || exit
-` + environment + puppetEnvironment + ssh.Quote(program, "apply") + ` --environment "$env" "$@" ` + ssh.Quote(append(args, r.Change.Args...)...) +
+mkdir "$out/manifests" && cp -RL ` + shellquote.Join("./"+r.Change.Puppet) + ` "$out/manifests/" || exit
+printf %s ` + shellquote.Join(holds+puppetPaths) + ` >"$out/manifests/zz-ringside-holds.pp" || exit
+` + environment + puppetEnvironment + shellquote.Join(program, "apply") + ` --environment "$env" "$@" ` + shellquote.Join(append(args, r.Change.Args...)...) +
 		` --lastrunreport "$out/report" --lastrunfile "$out/summary" "$out/manifests"` + output
 }
 

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"ringside/backends/base/lazyregexp"
+	"ringside/backends/base/shellquote"
 	"ringside/backends/fleet"
-	"ringside/backends/ssh"
 )
 
 var (
@@ -92,7 +92,7 @@ func (r Run) chooseReadings(ctx context.Context, effects []Effect) ([]Effect, er
 	if readings == nil {
 		return effects, nil
 	}
-	existing, err := r.answers(ctx, "savable", "for f in "+ssh.Quote(readings...)+`; do if [ -e "$f" ] || [ -h "$f" ]; then printf 'ringside:%s\n' "$f"; fi; done`+"\n")
+	existing, err := r.answers(ctx, "savable", "for f in "+shellquote.Join(readings...)+`; do if [ -e "$f" ] || [ -h "$f" ]; then printf 'ringside:%s\n' "$f"; fi; done`+"\n")
 
 	effects = slices.Clone(effects)
 	for i, e := range effects {

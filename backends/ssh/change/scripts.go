@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"strings"
 
+	"ringside/backends/base/shellquote"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh"
 )
@@ -35,12 +36,12 @@ func asRoot(sudo bool, script string) string {
 	if !sudo {
 		return script
 	}
-	return "exec sudo -n -H sh -c " + ssh.Quote(script) + " sh\n"
+	return "exec sudo -n -H sh -c " + shellquote.Join(script) + " sh\n"
 }
 
 // places returns shell code that sets $files and $out.
 func (r Run) places() string {
-	return fmt.Sprintf("base=$HOME/.ringside/changes/%s\nfiles=$base/%s out=$base/%s\n", r.Change.Name, r.Revision, ssh.Quote(r.ID+"."+r.Host.Spec().Name))
+	return fmt.Sprintf("base=$HOME/.ringside/changes/%s\nfiles=$base/%s out=$base/%s\n", r.Change.Name, r.Revision, shellquote.Join(r.ID+"."+r.Host.Spec().Name))
 }
 
 // checkMarker repeats the Refusal check on the host, in case the commands are run by hand.
@@ -54,7 +55,7 @@ func (r Run) checkMarker() string {
 		names = append(names, "-e", "environment="+name)
 	}
 	return fmt.Sprintf(`tr -s ' \t' '\n\n' <"${RINGSIDE_ROOT-}%s" | grep -qixF %s || { echo "the marker does not match" >&2; exit 1; }`+"\n",
-		fleet.MarkerFile, ssh.Quote(append(names, "-e", "environment="+r.Change.Environment)...))
+		fleet.MarkerFile, shellquote.Join(append(names, "-e", "environment="+r.Change.Environment)...))
 }
 
 // NoMarker is the Refusal of a host without a marker.
@@ -117,7 +118,7 @@ func (r Run) Command() string {
 		keep = discardUnread
 	}
 	return fmt.Sprintf("# %s %s\n", verb, r.Change.Name) + asRoot(r.Change.Sudo, r.checkMarker()+r.places()+
-		fmt.Sprintf("export RINGSIDE_HOLDS=%s RINGSIDE_ENVIRONMENT=%s\n", ssh.Quote(strings.Join(held, " ")), ssh.Quote(r.Change.Environment))+
+		fmt.Sprintf("export RINGSIDE_HOLDS=%s RINGSIDE_ENVIRONMENT=%s\n", shellquote.Join(strings.Join(held, " ")), shellquote.Join(r.Change.Environment))+
 		`[ -d "$files" ] || { echo "the staged files are gone; preview the change again" >&2; exit 1; }
 mkdir "$out" || exit
 `+keep+`cd "$files" || exit
@@ -127,7 +128,7 @@ mkdir "$out" || exit
 // ByHand returns a script to run locally that is equivalent to Stage followed by Command.
 func (r Run) ByHand(dir string, unsent []string) string {
 	r.isByHand = true
-	login, exclude := ssh.Quote(r.Host.Login().Args...), []string{"--exclude", ".git", "--exclude", ".svn"}
+	login, exclude := shellquote.Join(r.Host.Login().Args...), []string{"--exclude", ".git", "--exclude", ".svn"}
 	for _, name := range unsent {
 		exclude = append(exclude, "--exclude", "./"+name)
 	}
@@ -135,24 +136,24 @@ func (r Run) ByHand(dir string, unsent []string) string {
 		exclude = append(exclude, "--exclude", strings.Trim(pattern, "/"))
 	}
 	return fmt.Sprintf("set -e\ntar -czf - %s -C %s . | %s %s\n%s sh <<'RINGSIDE'\n%sRINGSIDE\n",
-		ssh.Quote(exclude...), ssh.Quote(dir), login, ssh.Quote("sh -c "+ssh.Quote(r.stageScript())), login, r.Command())
+		shellquote.Join(exclude...), shellquote.Join(dir), login, shellquote.Join("sh -c "+shellquote.Join(r.stageScript())), login, r.Command())
 }
 
 // needs returns shell code that fails with a clear message if a program is missing.
 func needs(program string) string {
-	return fmt.Sprintf("command -v %s >/dev/null || { echo %s >&2; exit 127; }\n", ssh.Quote(program), ssh.Quote(program+" is not installed"))
+	return fmt.Sprintf("command -v %s >/dev/null || { echo %s >&2; exit 127; }\n", shellquote.Join(program), shellquote.Join(program+" is not installed"))
 }
 
 // scriptCommand calls the interpreter itself where the home directory forbids execution. A dry run
 // may print its changes on either stream.
 func scriptCommand(r Run) string {
-	script := ssh.Quote("./" + r.Change.Script)
+	script := shellquote.Join("./" + r.Change.Script)
 	start := `with=; [ -x ` + script + ` ] || { with=$(sed -n '1s/^#!//p' ` + script + "); with=${with:-sh}; }\n$with " + script + " "
 	if r.Preview {
-		return start + ssh.Quote(append([]string{r.Change.DryRun}, r.Change.Args...)...) + ` >"$out/report" 2>"$out/errors" </dev/null
+		return start + shellquote.Join(append([]string{r.Change.DryRun}, r.Change.Args...)...) + ` >"$out/report" 2>"$out/errors" </dev/null
 code=$?; cat "$out/errors" >&2; { echo; cat "$out/errors"; } >>"$out/report"; (exit $code)`
 	}
-	return start + ssh.Quote(r.Change.Args...)
+	return start + shellquote.Join(r.Change.Args...)
 }
 
 // maxReport limits the size of a report. Puppet writes about 1 KB per resource.
@@ -187,7 +188,7 @@ func (r Run) Healthy(ctx context.Context) error {
 	if r.Change.Health == "" {
 		return nil
 	}
-	result, err := r.Host.Run(ctx, ssh.Script{Name: "health", Text: asRoot(r.Change.Sudo, "{ sh -c "+ssh.Quote(r.Change.Health)+` 2>&1 </dev/null; echo "ringside:$?"; } | tail -n 20`)})
+	result, err := r.Host.Run(ctx, ssh.Script{Name: "health", Text: asRoot(r.Change.Sudo, "{ sh -c "+shellquote.Join(r.Change.Health)+` 2>&1 </dev/null; echo "ringside:$?"; } | tail -n 20`)})
 	output, code, _ := strings.Cut(string(result.Out), "ringside:")
 	if code = strings.TrimSpace(code); err != nil || code == "0" {
 		return err

@@ -7,6 +7,7 @@ import (
 
 	"ringside/backends/base/human"
 	"ringside/backends/base/lazyregexp"
+	"ringside/backends/base/shellquote"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
 )
@@ -37,9 +38,9 @@ func (u InactiveUnit) IsBroken() bool { return u.failed || (u.ByItself && u.live
 // Dismissal returns the command that tells the host that the unit need not run.
 func (u InactiveUnit) Dismissal() string {
 	if u.generated {
-		return advice.Quote([]string{"systemctl", "mask", u.Name})
+		return shellquote.Join("systemctl", "mask", u.Name)
 	}
-	return advice.Quote([]string{"systemctl", "disable", u.Name})
+	return shellquote.Join("systemctl", "disable", u.Name)
 }
 
 // Start returns the command that starts the unit, or nil.

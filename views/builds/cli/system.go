@@ -12,6 +12,7 @@ import (
 	"ringside/actions"
 	plans "ringside/actions/builds"
 	"ringside/actions/services/deploy"
+	"ringside/backends/base/human"
 	"ringside/backends/build"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
@@ -19,7 +20,6 @@ import (
 	"ringside/views/builds"
 	"ringside/views/cli"
 	"ringside/views/screen"
-	"ringside/views/screen/syncs"
 )
 
 // System returns the system's pages, actions and commands.
@@ -214,7 +214,7 @@ func buildsImages(a *cli.App) *cobra.Command {
 		return cli.Emit(a.Output, rows, []cli.Column[machineRow]{
 			{Title: "BUILD", Cell: cli.TextCell(func(r machineRow) string { return r.Build })},
 			{Title: "AGE", Right: true, Cell: cli.TextCell(func(r machineRow) string { return screen.Since(r.Built, time.Now()) })},
-			{Title: "SIZE", Right: true, Drop: 1, Cell: cli.TextCell(func(r machineRow) string { return syncs.Size(r.Size) })},
+			{Title: "SIZE", Right: true, Drop: 1, Cell: cli.TextCell(func(r machineRow) string { return human.Size(r.Size) })},
 			{Title: "SHA256", Cell: cli.TextCell(func(r machineRow) string { return r.SHA256 })},
 			{Title: "IMAGE", Flex: true, Cell: cli.TextCell(func(r machineRow) string { return r.File + r.ID })},
 		})

@@ -11,6 +11,7 @@ import (
 
 	"ringside/actions/reading/present"
 	syncs "ringside/actions/registries"
+	"ringside/backends/base/human"
 	"ringside/backends/base/match"
 	"ringside/backends/base/safe"
 	"ringside/backends/base/sanitize"
@@ -115,7 +116,7 @@ var tagColumns = []cli.Column[tagRow]{
 		if r.Bytes == nil {
 			return ""
 		}
-		return cli.ByteSize(*r.Bytes)
+		return human.Size(*r.Bytes)
 	})},
 }
 

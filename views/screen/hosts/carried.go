@@ -9,7 +9,6 @@ import (
 	"ringside/backends/base/human"
 	"ringside/backends/ssh/survey"
 	"ringside/views/kit"
-	"ringside/views/screen/syncs"
 )
 
 func addLoad(s *kit.Sheet, f *survey.Facts) {
@@ -17,7 +16,7 @@ func addLoad(s *kit.Sheet, f *survey.Facts) {
 		s.Add("load", fmt.Sprintf("%.2f %.2f %.2f", f.Load[0], f.Load[1], f.Load[2]))
 	}
 	if f.Memory > 0 {
-		s.Add("memory", fmt.Sprintf("%d%% of %s in use", 100-100*f.MemoryAvailable/f.Memory, syncs.Size(f.Memory)))
+		s.Add("memory", fmt.Sprintf("%d%% of %s in use", 100-100*f.MemoryAvailable/f.Memory, human.Size(f.Memory)))
 	}
 }
 

@@ -11,7 +11,6 @@ import (
 	"ringside/backends/ssh/survey"
 	"ringside/views/kit"
 	"ringside/views/screen"
-	"ringside/views/screen/syncs"
 )
 
 // Brief holds short summaries of a host's facts; all are "" until the host has answered.
@@ -160,7 +159,7 @@ func addDetails(s kit.Sheet, r *hostrules.Report, runs []string, now time.Time) 
 		if d.Full() >= survey.NearlyFull {
 			style = t.Warn
 		}
-		s.Text(style.Paint(fmt.Sprintf("%3d%% of %-6s %3d%% of inodes  %s", d.Used, syncs.Size(d.Size), d.Inodes, d.Mount)))
+		s.Text(style.Paint(fmt.Sprintf("%3d%% of %-6s %3d%% of inodes  %s", d.Used, human.Size(d.Size), d.Inodes, d.Mount)))
 	}
 
 	addBusiest(&s, f)

@@ -9,6 +9,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/reading/synced"
+	"ringside/backends/base/human"
 	"ringside/backends/fleet"
 	"ringside/backends/registry"
 	"ringside/backends/watch"
@@ -128,21 +129,5 @@ func (s Status) Look(t *kit.Theme) (glyph string, style kit.Style) {
 		[...]kit.Style{t.Unknown, t.Bad, t.Warn, t.Unknown, t.Warn, t.Busy, t.Good}[s.Kind]
 }
 
-// Size formats a byte count in decimal units, as is usual for networks: "18.2 MB".
-func Size(n int64) string {
-	if n < 1000 {
-		return fmt.Sprintf("%d B", n)
-	}
-	const units = "kMGTP"
-	f, u := float64(n)/1e3, 0
-	for f >= 999.5 && u < len(units)-1 {
-		f, u = f/1e3, u+1
-	}
-	if f < 99.95 {
-		return fmt.Sprintf("%.1f %cB", f, units[u])
-	}
-	return fmt.Sprintf("%.0f %cB", f, units[u])
-}
-
 // Speed formats a rate in bytes per second: "5.9 MB/s".
-func Speed(rate float64) string { return Size(int64(rate)) + "/s" }
+func Speed(rate float64) string { return human.Size(int64(rate)) + "/s" }

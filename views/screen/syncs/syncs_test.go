@@ -109,11 +109,3 @@ func TestSignsDifferInShape(t *testing.T) {
 		}
 	}
 }
-
-func TestSize(t *testing.T) {
-	for n, want := range map[int64]string{0: "0 B", 999: "999 B", 1000: "1.0 kB", 18_240_000: "18.2 MB", 99_960_000: "100 MB", 999_600_000: "1.0 GB", 5e15: "5.0 PB", 9e18: "9000 PB"} {
-		if got := Size(n); got != want {
-			t.Errorf("%d is %s, want %s", n, got, want)
-		}
-	}
-}

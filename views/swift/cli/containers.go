@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions/reading/present"
+	"ringside/backends/base/human"
 	"ringside/views/cli"
 )
 
@@ -52,7 +53,7 @@ Swift's order. The numbers come from Swift and can lag behind writes.`,
 		return cli.Emit(a.Output, rows, []cli.Column[swiftContainerRow]{
 			{Title: "CONTAINER", Cell: cli.TextCell(func(r swiftContainerRow) string { return r.Name })},
 			counted("OBJECTS", func(r swiftContainerRow) int { return int(r.Objects) }, nil),
-			{Title: "SIZE", Right: true, Cell: cli.TextCell(func(r swiftContainerRow) string { return cli.ByteSize(r.Bytes) })},
+			{Title: "SIZE", Right: true, Cell: cli.TextCell(func(r swiftContainerRow) string { return human.Size(r.Bytes) })},
 		})
 	})
 	return c

@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions/reading/ringpush"
+	"ringside/backends/base/human"
 	"ringside/backends/swift/ring"
 	"ringside/views/cli"
 )
@@ -337,7 +338,7 @@ func diffColumns(bytes bool) []cli.Column[DiffRow] {
 		cli.Column[DiffRow]{Title: "DISPERSION", Right: true, Drop: 4, Cell: cli.TextCell(func(r DiffRow) string { return fmt.Sprintf("%.2f to %.2f", r.OldDispersion, r.NewDispersion) })},
 	)
 	if bytes {
-		out = append(out, cli.Column[DiffRow]{Title: "EST. SIZE", Right: true, Cell: cli.TextCell(func(r DiffRow) string { return units.HumanSize(*r.Bytes) })})
+		out = append(out, cli.Column[DiffRow]{Title: "EST. SIZE", Right: true, Cell: cli.TextCell(func(r DiffRow) string { return human.Size(int64(*r.Bytes)) })})
 	}
 	return out
 }
