@@ -43,6 +43,19 @@ func (c *Controller) AddParts(ctx context.Context, f *bmcstate.Facts, depth Dept
 	return &examined
 }
 
+// AddPartsIfStale is a brief AddParts, unless the recorded parts can stand in.
+func (c *Controller) AddPartsIfStale(ctx context.Context, f *bmcstate.Facts) *bmcstate.Facts {
+	if CanSpareParts(f, time.Now()) {
+		return f
+	}
+	return c.AddParts(ctx, f, Brief)
+}
+
+// AddAllParts is AddParts at its whole depth.
+func (c *Controller) AddAllParts(ctx context.Context, f *bmcstate.Facts) *bmcstate.Facts {
+	return c.AddParts(ctx, f, Whole)
+}
+
 func (c *Controller) latestCondition() *bmcstate.Condition {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -135,7 +135,10 @@ func (s *Set) ProvideReadings(env *actions.Env, machines Machines) {
 	}
 
 	env.StateDir, env.SharedDir = s.records, s.shared
-	comparer := health.Comparer{Engines: s.Docker, Asked: s.SSH, BMCs: s.BMCs, Proxies: s.Traffic, Memory: &health.Memory{Dir: s.records}, Monitored: map[string]bool{}}
+	comparer := health.Comparer{Engines: s.Docker, Asked: s.SSH, Proxies: s.Traffic, Memory: &health.Memory{Dir: s.records}, Monitored: map[string]bool{}}
+	if s.BMCs != nil {
+		comparer.BMC = func(host string) (health.BMC, bool) { return s.BMCs.Controller(host) }
+	}
 	if machines == Simulated {
 		comparer.Asked = nil
 		comparer.LongestSettle = 200 * time.Millisecond

@@ -38,9 +38,9 @@ func (c Comparer) AskSites(ctx context.Context, host string, facts *survey.Facts
 		}
 	}
 
-	v := firstVisit{machine: m, visits: &visits{memory: c.Memory, place: host}, routes: map[answers.Site]bool{}}
+	v := firstVisit{machine: m, budget: &requestBudget{memory: c.Memory, place: host}, asksInside: map[answers.Site]bool{}}
 	for _, site := range m.sites {
-		v.routes[site] = !m.isOwnAddress(ctx, site.Bind)
+		v.asksInside[site] = !m.isOwnAddress(ctx, site.Bind)
 	}
 
 	found := peers.Sites{}
@@ -59,7 +59,7 @@ func (c Comparer) AskSites(ctx context.Context, host string, facts *survey.Facts
 func (v firstVisit) askAsPeer(ctx context.Context, site answers.Site) (_ answers.Answer, isKnown bool) {
 	const gap = 300 * time.Millisecond
 
-	denialsLeft, latest := v.visits.recall(site)
+	denialsLeft, latest := v.budget.recallDenials(site)
 	if latest.Status == 0 && denialsLeft < mostDenials {
 		return latest, false
 	}
@@ -68,7 +68,8 @@ func (v firstVisit) askAsPeer(ctx context.Context, site answers.Site) (_ answers
 	if answer.IsBroken() && answer.DialErr == nil && retry.Sleep(ctx, gap) == nil {
 		answer, unasked = v.askOnce(ctx, site)
 	}
-	if isRemembered := latest.IsDenial() && denialsLeft < mostDenials; isRemembered {
+	isRemembered := latest.IsDenial() && denialsLeft < mostDenials
+	if isRemembered {
 		answer.Why = fmt.Sprintf("last answered %d, so Ringside sends no request for up to %s, to avoid a ban", answer.Status, human.Span(denialWindow))
 	}
 

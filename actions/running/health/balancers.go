@@ -21,29 +21,29 @@ type poolMember struct {
 // longestLag limits the wait for a load balancer that seldom checks.
 const longestLag = 30 * time.Second
 
-// noteServers adds the servers on a host that its fronts have up.
+// noteServers adds the servers on a host that its proxies have up.
 func (n *neighbourhood) noteServers(ctx context.Context, place fleet.Target, s *snapshot) {
-	for _, t := range n.search(ctx, place) {
-		if !t.proxies[place.Name] || !t.front.HasStates() {
+	for _, client := range n.readUpstreamsAround(ctx, place) {
+		if !client.proxies[place.Name] || !client.front.HasStates() {
 			continue
 		}
-		states, err := n.readPoolStates(ctx, t.host, t.front.Sockets)
+		states, err := n.readPoolStates(ctx, client.host, client.front.Sockets)
 		if err != nil {
-			s.Unknown = append(s.Unknown, "whether "+t.host+" keeps this host in its pools: "+fleet.Reason(err))
+			s.Unknown = append(s.Unknown, "whether "+client.host+" keeps this host in its pools: "+fleet.Reason(err))
 			continue
 		}
 
-		for _, pool := range t.front.Pools {
+		for _, pool := range client.front.Pools {
 			for _, m := range pool.Members {
 				isUp := m.Name != "" && states.Of(m.Name) == answers.Up
 				if !isUp || m.HostIn(n.hostAt) != place.Name {
 					continue
 				}
-				s.add(thing{
+				s.add(component{
 					Kind:   kindServer,
-					Name:   m.Name + " on " + t.host,
+					Name:   m.Name + " on " + client.host,
 					Needs:  []string{fmt.Sprint(kindPort, " ", m.Port)},
-					Member: poolMember{Front: t.host, Name: m.Name, Sockets: t.front.Sockets, Lag: min(states.Lag(m), longestLag)},
+					Member: poolMember{Front: client.host, Name: m.Name, Sockets: client.front.Sockets, Lag: min(states.Lag(m), longestLag)},
 				})
 			}
 		}
@@ -56,55 +56,56 @@ func (c Comparer) readPoolStates(ctx context.Context, front string, sockets []st
 		return answers.PoolStates{}, errors.New("it has no SSH address")
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, 2*tiesLimit)
+	ctx, cancel := context.WithTimeout(ctx, 2*shortReadLimit)
 	defer cancel()
 	return answers.ReadPoolStates(ctx, h, sockets)
 }
 
-// readServers adds what the fronts think now of the servers of before.
+// readServers adds what the proxies think now of the servers of before.
 func (c Comparer) readServers(ctx context.Context, w *placeWatch, s *snapshot) {
-	if w.midway {
+	if w.want.isMidway {
 		return
 	}
 
-	states, errs := map[string]answers.PoolStates{}, map[string]error{}
-	for _, t := range w.before.sorted(func(t thing) bool { return t.Kind == kindServer }) {
+	states := map[string]answers.PoolStates{}
+	errs := map[string]error{}
+	for _, part := range w.want.before.filter(func(part component) bool { return part.Kind == kindServer }) {
 		s.markRead(kindServer)
-		if !w.hasSettled(s.At) { // an earlier answer would decide nothing
-			t.State, t.Says = pending, "must stay up"
-			s.add(t)
+		if !w.history.hasSettled(w.want, s.At) { // an earlier answer would decide nothing
+			part.setState(pending, "must stay up")
+			s.add(part)
 			continue
 		}
 
-		front := t.Member.Front
+		front := part.Member.Front
 		if _, isRead := states[front]; !isRead {
-			states[front], errs[front] = c.readPoolStates(ctx, front, t.Member.Sockets)
+			states[front], errs[front] = c.readPoolStates(ctx, front, part.Member.Sockets)
 		}
 
 		if errs[front] != nil {
-			t.State, t.Says = unread, "cannot be read: "+fleet.Reason(errs[front])
+			part.setState(unread, "cannot be read: "+fleet.Reason(errs[front]))
 		} else {
-			w.judgeServer(&t, states[front].Of(t.Member.Name), time.Since(w.began))
+			w.want.judgeServer(&part, states[front].Of(part.Member.Name), time.Since(w.history.began))
 		}
-		s.add(t)
+		s.add(part)
 	}
 }
 
-// judgeServer believes that a canary is up only once its front has had the time to check it.
-func (w *placeWatch) judgeServer(t *thing, state answers.MemberState, watched time.Duration) {
-	isFirstLook := !w.again && !w.glancing
+// judgeServer believes that a canary is up only once its proxy has had the time to check it.
+func (want *expectation) judgeServer(part *component, state answers.MemberState, watched time.Duration) {
+	isFirstLook := !want.isRecheck && !want.isGlance
 	switch {
 	case state == answers.Unlisted:
-		t.State, t.Says = unread, "is no longer in the configuration"
+		part.setState(unread, "is no longer in the configuration")
 	case state != answers.Up:
-		t.fail("is " + string(state) + " in the load balancer")
-	case w.isCanary && isFirstLook && watched < t.Member.Lag+t.Member.Lag/10:
-		t.State, t.Says = pending, "must pass its next health check"
+		part.fail("is " + string(state) + " in the load balancer")
+	case want.isCanary && isFirstLook && watched < part.Member.Lag+part.Member.Lag/10:
+		part.setState(pending, "must pass its next health check")
 	default:
-		t.State = works
+		part.State = works
 	}
 }
 
 func (s *snapshot) hasServerOn(front string) bool {
-	return s.sorted(func(t thing) bool { return t.Member.Front == front }) != nil
+	return s.hasAny(func(part component) bool { return part.Member.Front == front })
 }

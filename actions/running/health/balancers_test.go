@@ -19,8 +19,8 @@ func TestACanaryWaitsForItsHealthCheck(t *testing.T) {
 		{answers.Drained, time.Minute, missing},
 		{answers.Unlisted, time.Second, unread},
 	} {
-		server := thing{Member: poolMember{Lag: 2 * time.Second}}
-		(&placeWatch{isCanary: true}).judgeServer(&server, c.state, c.watched)
+		server := component{Member: poolMember{Lag: 2 * time.Second}}
+		(&expectation{isCanary: true}).judgeServer(&server, c.state, c.watched)
 		if server.State != c.want {
 			t.Errorf("%q after %s: got %q, want %q", c.state, c.watched, server.State, c.want)
 		}
@@ -28,18 +28,18 @@ func TestACanaryWaitsForItsHealthCheck(t *testing.T) {
 }
 
 func TestAFrontIsAskedOnceItsServerHasSettled(t *testing.T) {
-	server := thing{Kind: kindServer, Name: "shop/web1 on lb"}
-	w := &placeWatch{before: newSnapshot(), began: time.Now()}
-	w.Settle = 10 * time.Second
-	w.expects.Stirs = true
-	w.before.add(server)
+	server := component{Kind: kindServer, Name: "shop/web1 on lb"}
+	w := newPlaceWatch(&expectation{before: newSnapshot()}, nil)
+	w.want.Settle = 10 * time.Second
+	w.want.declared.Stirs = true
+	w.want.before.add(server)
 
-	// This front has no SSH address, so asking it leaves the server unread.
-	for watched, want := range map[time.Duration]condition{time.Second: pending, w.Settle: unread} {
+	// This proxy has no SSH address, so asking it leaves the server unread.
+	for watched, want := range map[time.Duration]condition{time.Second: pending, w.want.Settle: unread} {
 		now := newSnapshot()
-		now.At = w.began.Add(watched)
+		now.At = w.history.began.Add(watched)
 		Comparer{}.readServers(t.Context(), w, &now)
-		if got := now.Things[server.key()].State; got != want {
+		if got := now.Components[server.key()].State; got != want {
 			t.Errorf("after %s: got %q, want %q", watched, got, want)
 		}
 	}

@@ -22,14 +22,14 @@ func (c Comparer) Note(ctx context.Context, env *actions.Env, p *actions.Plan, p
 	c.Memory = cmp.Or(c.Memory, &Memory{})
 	watches := c.newWatches(p, places)
 	for _, w := range watches {
-		w.before = newSnapshot()
+		w.want.before = newSnapshot()
 		w.clients = nil
 	}
 
-	up := slices.DeleteFunc(slices.Clone(watches), func(w *placeWatch) bool { return w.expects.WasDown })
+	up := slices.DeleteFunc(slices.Clone(watches), func(w *placeWatch) bool { return w.want.declared.WasDown })
 	for i, s := range c.readAll(ctx, env, p, up, false) {
-		up[i].before = s
-		up[i].before.setAsideDenials()
+		up[i].want.before = s
+		up[i].want.before.setAsideDenials()
 	}
 
 	lastKnown := sync.OnceValue(func() *dependents {
@@ -41,49 +41,49 @@ func (c Comparer) Note(ctx context.Context, env *actions.Env, p *actions.Plan, p
 	safe.Each("ask a place", watches, safe.AllAtOnce, func(i int, w *placeWatch) {
 		place := &places[i]
 		place.Unread = ""
-		if login := w.before.login(); login.State != works {
-			place.Unread = "SSH " + login.Says
+		if login := w.want.before.login(); login.State != works {
+			place.Unread = "SSH " + login.Symptom
 		}
 
 		switch {
-		case w.expects.WasDown, place.Unread != "":
-			w.before = recall(env.State(), lastKnown(), w)
+		case w.want.declared.WasDown, place.Unread != "":
+			w.want.before = lastKnownSnapshot(env.State(), lastKnown(), w.want)
 		case place.Previous != "":
-			w.takeOver(decodeSnapshot(place.Previous), hostsOf(p))
+			w.want.continueFrom(decodeSnapshot(place.Previous), hostsOf(p))
 		case c.Asked != nil:
 			around().noteUsers(ctx, p, *place, w)
 		}
-		c.noteHardware(ctx, w)
+		c.noteHardware(ctx, w.want)
 		if env.Fleet.NoProbes {
-			w.before.Unknown = append(w.before.Unknown, actions.LimitNoProbes)
+			w.want.before.Unknown = append(w.want.before.Unknown, actions.LimitNoProbes)
 		}
 
 		for _, loss := range place.Losses {
-			w.before.inherit(loss, loss.Kind == p.Kind)
+			w.want.before.inheritLoss(loss, loss.Kind == p.Kind)
 		}
-		place.Before = w.before.encode()
+		place.Before = w.want.before.encode()
 	})
 }
 
 // noteUsers adds what the place's users get: its ports and sites, its visitors' traffic, and its clients.
 // A rollback spends no time on pauses, or on other hosts.
 func (n *neighbourhood) noteUsers(ctx context.Context, p *actions.Plan, place actions.Place, w *placeWatch) {
-	s := &w.before
-	m := n.findMachine(ctx, w.place, s)
+	s := &w.want.before
+	m := n.findMachine(ctx, w.want.place, s)
 	if m == nil {
 		return
 	}
-	from := n.noteUse(ctx, w.place, m, s)
+	from := n.noteUse(ctx, w.want.place, m, s)
 
 	var unknown []string
 	var wg safe.Group
-	if s.facts != nil && !w.back {
-		wg.Go("note the clients of "+w.place.Name, func() { s.Clients, unknown = n.noteClients(ctx, p, place, s.facts, from) })
+	if s.facts != nil && !w.want.isRollback {
+		wg.Go("note the clients of "+w.want.place.Name, func() { s.Clients, unknown = n.noteClients(ctx, p, place, s.facts, from) })
 	}
 
 	if !n.fleet.NoProbes {
-		visit := firstVisit{machine: m, visits: w.visits}
-		if !w.back {
+		visit := firstVisit{machine: m, budget: w.prober.budget}
+		if !w.want.isRollback {
 			visit.pause = answers.Pause
 		}
 		s.Unknown = append(s.Unknown, m.unknown...)
@@ -93,8 +93,8 @@ func (n *neighbourhood) noteUsers(ctx context.Context, p *actions.Plan, place ac
 	wg.Wait()
 	s.Unknown = append(s.Unknown, unknown...)
 
-	if s.facts != nil && !w.back && len(s.facts.LastingPorts()) > 0 {
-		n.noteServers(ctx, w.place, s)
+	if s.facts != nil && !w.want.isRollback && len(s.facts.LastingPorts()) > 0 {
+		n.noteServers(ctx, w.want.place, s)
 	}
 }
 
@@ -115,14 +115,14 @@ func (n *neighbourhood) noteUse(ctx context.Context, place fleet.Target, m *mach
 	return connections.From
 }
 
-// takeOver continues from the place's earlier wave. Of the run's own hosts, only the sites and the
-// trafficEvidence still count, since their units may have been changed on purpose.
-func (w *placeWatch) takeOver(previous snapshot, targets map[string]bool) {
-	s := &w.before
-	for _, t := range s.Things {
-		if t.Stays == unsteady {
-			t.Stays = previous.Things[t.key()].Stays
-			s.add(t)
+// continueFrom continues from the place's earlier wave. Of the run's own hosts, only the sites and the
+// evidence still count, since their units may have been changed on purpose.
+func (want *expectation) continueFrom(previous snapshot, targets map[string]bool) {
+	s := &want.before
+	for _, part := range s.Components {
+		if part.Lifetime == crashLooping {
+			part.Lifetime = previous.Components[part.key()].Lifetime
+			s.add(part)
 		}
 	}
 	s.takeAnswers(previous)
@@ -131,27 +131,29 @@ func (w *placeWatch) takeOver(previous snapshot, targets map[string]bool) {
 	s.Clients = previous.Clients
 	for name, client := range s.Clients {
 		if targets[name] {
-			maps.DeleteFunc(client.Things, func(_ string, t thing) bool { return !t.isAsked() && !t.isEvidence() })
+			maps.DeleteFunc(client.Components, func(_ string, part component) bool { return !part.isAsked() && !part.isEvidence() })
 			client.Read = nil
 		}
 	}
 }
 
-// recall returns what was last known of a host that does not answer.
-func recall(state *watch.State, lastKnown *dependents, w *placeWatch) snapshot {
-	s, f := newSnapshot(), lastKnown.fleet
-	s.facts = present.Host(f, state, w.place.Name).Facts
-	s.addCarried(f, w.place.Name, func(engine string) []*docker.Container {
+// lastKnownSnapshot returns what was last known of a host that does not answer.
+func lastKnownSnapshot(state *watch.State, lastKnown *dependents, want *expectation) snapshot {
+	f := lastKnown.fleet
+	s := newSnapshot()
+	s.facts = present.Host(f, state, want.place.Name).Facts
+	s.addCarried(f, want.place.Name, func(engine string) []*docker.Container {
 		return cmp.Or(present.Engine(f, state, engine).Facts, &docker.Facts{}).Containers
 	})
-	lastKnown.addTo(&s, w)
+	lastKnown.addTo(&s, want)
 
 	// Its own report of a unit stands. Whatever else should run there went down with it.
-	maps.DeleteFunc(s.Things, func(_ string, t thing) bool {
-		startedByHand := t.State == works && !t.Vital && !t.AtBoot
-		return startedByHand || (t.Vital && t.State != works && t.Kind != kindUnit)
+	maps.DeleteFunc(s.Components, func(_ string, part component) bool {
+		startedByHand := part.State == works && !part.Required && !part.AtBoot
+		wentDownWithHost := part.Required && part.State != works && part.Kind != kindUnit
+		return startedByHand || wentDownWithHost
 	})
-	s.Blind = true
+	s.Unreachable = true
 	s.Read = nil
 	s.Unknown = []string{"what worked before, since the host did not answer then"}
 	return s
@@ -159,36 +161,38 @@ func recall(state *watch.State, lastKnown *dependents, w *placeWatch) snapshot {
 
 // takeAnswers adds the ports and sites that another snapshot has asked, and its evidence.
 func (s *snapshot) takeAnswers(other snapshot) {
-	for _, t := range other.Things {
-		if t.isAsked() || t.isEvidence() || t.Kind == kindServer {
-			s.add(t)
-			s.markRead(t.Kind)
+	for _, part := range other.Components {
+		if part.isAsked() || part.isEvidence() || part.Kind == kindServer {
+			s.add(part)
+			s.markRead(part.Kind)
 		}
 	}
 }
 
-// inherit puts what an earlier run broke back as it last worked, so that it does not pass for noise. The
-// next attempt at that run must mend it. Any other run only says whether it has.
-func (s *snapshot) inherit(loss actions.Loss, isNextAttempt bool) {
-	s.Mends = append(s.Mends, loss.Run)
+// inheritLoss puts what an earlier run broke back as it last worked, so that it does not pass for noise. The
+// next attempt at that run must fix it. Any other run only says whether it has.
+func (s *snapshot) inheritLoss(loss actions.Loss, isNextAttempt bool) {
+	s.InheritedFrom = append(s.InheritedFrom, loss.Run)
 	last := decodeSnapshot(loss.Good)
-	s.inheritThings(last, isNextAttempt, func(t thing) bool { return t.Owed || loss.Things == nil || slices.Contains(loss.Things, t.key()) })
+	s.inheritComponents(last, isNextAttempt, func(part component) bool {
+		return part.Unresolved || loss.Things == nil || slices.Contains(loss.Things, part.key())
+	})
 
 	for name, client := range s.Clients {
 		if was := last.Clients[name]; was != nil {
-			client.inheritThings(*was, isNextAttempt, func(t thing) bool { return t.Owed || loss.Things == nil })
+			client.inheritComponents(*was, isNextAttempt, func(part component) bool { return part.Unresolved || loss.Things == nil })
 		}
 	}
 }
 
-func (s *snapshot) inheritThings(last snapshot, isNextAttempt bool, wasLost func(thing) bool) {
-	for key, good := range last.Things {
-		now, listed := s.Things[key]
-		seemsWell := listed && now.State == works && now.Stays != unsteady && (now.Full || !good.Full) && now.Answer.WorseThan(good.Answer) == ""
+func (s *snapshot) inheritComponents(last snapshot, isNextAttempt bool, wasLost func(component) bool) {
+	for key, good := range last.Components {
+		now, listed := s.Components[key]
+		seemsWell := listed && now.worksAsWellAs(good)
 
 		mustBeJudged := isNextAttempt || !seemsWell || good.isEvidence()
 		if wasLost(good) && good.State == works && mustBeJudged {
-			good.Left = !isNextAttempt
+			good.LeftBroken = !isNextAttempt
 			s.add(good)
 			s.Unknown = slices.DeleteFunc(s.Unknown, func(why string) bool { return strings.HasPrefix(why, key+": ") })
 		}

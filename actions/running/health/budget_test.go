@@ -37,11 +37,11 @@ func TestThreeRunsStayUnderABan(t *testing.T) {
 	for range 3 {
 		c := Comparer{Memory: &Memory{Dir: dir}}
 		w := c.newWatch(&actions.Plan{Compare: &actions.Comparing{Settle: 10 * time.Second}}, fleet.Target{Name: "web1"}, newSnapshot())
-		w.expects.Stirs = true
-		w.asking.machine = m
-		firstVisit{machine: m, visits: w.visits}.addSites(t.Context(), &w.before)
-		for second := time.Duration(0); !w.decided; second += time.Second {
-			now := snapshot{At: w.began.Add(second), Things: map[string]thing{}}
+		w.want.declared.Stirs = true
+		w.prober.machine = m
+		firstVisit{machine: m, budget: w.prober.budget}.addSites(t.Context(), &w.want.before)
+		for second := time.Duration(0); !w.latest.decided; second += time.Second {
+			now := snapshot{At: w.history.began.Add(second), Components: map[string]component{}}
 			c.askAgain(t.Context(), w, &now)
 			w.judge(now)
 		}

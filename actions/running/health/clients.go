@@ -57,18 +57,19 @@ func (n *neighbourhood) noteClients(ctx context.Context, p *actions.Plan, place 
 }
 
 func (n *neighbourhood) noteClient(ctx context.Context, p *actions.Plan, name string) snapshot {
-	s, place := newSnapshot(), fleet.Target{Kind: fleet.KindHost, Name: name}
+	s := newSnapshot()
+	place := fleet.Target{Kind: fleet.KindHost, Name: name}
 	n.readHost(ctx, n.fleet, name, survey.Detail{Containers: true}, &s)
 
 	if m := n.findMachine(ctx, place, &s); m != nil {
 		n.noteUse(ctx, place, m, &s)
 		if !n.fleet.NoProbes {
-			told := slices.Concat(s.Unknown, m.unknown)
+			unknownBefore := slices.Concat(s.Unknown, m.unknown)
 			s.addConnections(ctx, m) // only to choose the way to its sites
-			s.Unknown = told
+			s.Unknown = unknownBefore
 
 			turns := min(len(n.hostsAmong(m.pools)), mostTurns)
-			firstVisit{machine: m, visits: n.Memory.visitsTo(place, p), pause: answers.Pause / 2, turns: turns}.addSites(ctx, &s)
+			firstVisit{machine: m, budget: n.Memory.budgetFor(place, p), pause: answers.Pause / 2, turns: turns}.addSites(ctx, &s)
 		}
 	}
 	s.reduceToClient()
@@ -77,11 +78,11 @@ func (n *neighbourhood) noteClient(ctx context.Context, p *actions.Plan, name st
 
 // reduceToClient keeps what a change on another host can break.
 func (s *snapshot) reduceToClient() {
-	isItsOwnMatter := func(kind string) bool {
+	isIndependent := func(kind string) bool {
 		return !slices.Contains([]string{kindUnit, kindContainer, kindSite, kindTraffic, kindWork}, kind)
 	}
-	maps.DeleteFunc(s.Things, func(_ string, t thing) bool { return isItsOwnMatter(t.Kind) })
-	s.Read = slices.DeleteFunc(slices.Clone(s.Read), isItsOwnMatter)
+	maps.DeleteFunc(s.Components, func(_ string, part component) bool { return isIndependent(part.Kind) })
+	s.Read = slices.DeleteFunc(slices.Clone(s.Read), isIndependent)
 }
 
 // addClientWatches has each client judged once, with the last place that it uses. A later look leaves out
@@ -90,23 +91,26 @@ func (c Comparer) addClientWatches(p *actions.Plan, watches []*placeWatch) {
 	targets := sync.OnceValue(func() map[string]bool { return hostsOf(p) })
 	watched := map[string]bool{}
 	for _, w := range slices.Backward(watches) {
-		if isOutOfPool := p.TakesTurns() && !w.again; isOutOfPool || w.midway {
+		isOutOfPool := p.TakesTurns() && !w.want.isRecheck
+		if isOutOfPool || w.want.isMidway {
 			continue
 		}
 
-		for _, name := range slices.Sorted(maps.Keys(w.before.Clients)) {
-			before := w.before.Clients[name]
-			isOwed := before.sorted(func(t thing) bool { return t.Owed }) != nil
-			if isCovered := watched[name] || (w.again && targets()[name]); isCovered && !isOwed {
+		for _, name := range slices.Sorted(maps.Keys(w.want.before.Clients)) {
+			before := w.want.before.Clients[name]
+			hasUnresolved := before.hasAny(func(part component) bool { return part.Unresolved })
+			isCovered := watched[name] || (w.want.isRecheck && targets()[name])
+			if isCovered && !hasUnresolved {
 				continue
 			}
 
 			watched[name] = true
 			client := c.newWatch(p, fleet.Target{Kind: fleet.KindHost, Name: name}, *before)
-			client.server = w
-			client.again = true // nothing was started there, so one good reading is enough
-			client.isCanary = w.isCanary
-			client.expects.Retires = w.expects.Retires
+			client.want.server = w.want
+			client.logs.serverHistory = w.history
+			client.want.isRecheck = true // nothing was started there, so one good reading is enough
+			client.want.isCanary = w.want.isCanary
+			client.want.declared.Retires = w.want.declared.Retires
 			w.clients = append(w.clients, client)
 		}
 		addDelegatedStops(p, w.clients)
@@ -116,24 +120,24 @@ func (c Comparer) addClientWatches(p *actions.Plan, watches []*placeWatch) {
 // clientsToJudge returns the clients of the places that work themselves.
 func clientsToJudge(watches []*placeWatch) (clients []*placeWatch) {
 	for _, w := range watches {
-		if w.lost != nil || w.silent {
+		if w.latest.lost != nil || w.latest.silent {
 			w.clients = nil
 		}
 		for _, client := range w.clients {
-			client.began = time.Now()
-			client.Waiting = w.Waiting
+			client.history.began = time.Now()
+			client.want.Waiting = w.want.Waiting
 			clients = append(clients, client)
 		}
 	}
 	return clients
 }
 
-// nameOf returns a thing's key, with its host if that is only a client.
-func (w *placeWatch) nameOf(t thing) string {
-	if w.server == nil {
-		return t.key()
+// nameOf returns a component's key, with its host if that is only a client.
+func (want *expectation) nameOf(part component) string {
+	if want.server == nil {
+		return part.key()
 	}
-	return t.key() + onClient + w.place.Name
+	return part.key() + onClient + want.place.Name
 }
 
 // onClient is a part of keys that runs store.
@@ -148,26 +152,26 @@ func HasBrokenAClient(run actions.RunRecord) bool {
 
 // addClientResult adds what was found on a client to the result of its server.
 func (w *placeWatch) addClientResult(c *actions.Comparison) {
-	for _, t := range w.lost {
-		c.Lost = append(c.Lost, w.findingOf(t))
+	for _, part := range w.latest.lost {
+		c.Lost = append(c.Lost, w.want.findingOf(part))
 	}
-	if w.lost != nil || w.unmended {
+	if w.latest.lost != nil || w.latest.hasEarlierLoss {
 		c.Mended = nil
 	}
-	if !w.silent {
+	if !w.latest.silent {
 		c.Compared = append(c.Compared, "clients")
 	}
 
 	asked, unreached := w.describeAsked()
 	for _, name := range asked {
-		c.Asked = append(c.Asked, name+" on "+w.place.Name)
+		c.Asked = append(c.Asked, name+" on "+w.want.place.Name)
 	}
-	if w.balances() && !w.server.before.hasServerOn(w.place.Name) {
-		c.Uncompared = append(c.Uncompared, "errors that its proxy "+w.place.Name+" hides by trying another server")
+	if w.want.isBalancer() && !w.want.server.before.hasServerOn(w.want.place.Name) {
+		c.Uncompared = append(c.Uncompared, "errors that its proxy "+w.want.place.Name+" hides by trying another server")
 	}
-	c.Remarks = append(c.Remarks, w.remarks...)
-	c.Uncompared = slices.Concat(c.Uncompared, w.uncompared, unreached)
-	for _, what := range slices.Concat(w.before.Unknown, w.now.Unknown) {
-		c.Uncompared = append(c.Uncompared, "on its client "+w.place.Name+", "+what)
+	c.Remarks = append(c.Remarks, w.latest.remarks...)
+	c.Uncompared = slices.Concat(c.Uncompared, w.latest.uncompared, unreached)
+	for _, what := range slices.Concat(w.want.before.Unknown, w.latest.now.Unknown) {
+		c.Uncompared = append(c.Uncompared, "on its client "+w.want.place.Name+", "+what)
 	}
 }

@@ -24,7 +24,7 @@ func readColleagues(ctx context.Context, env *actions.Env, p *actions.Plan, watc
 	}
 
 	// A restart that is over excuses nothing: it may have been a failed attempt to mend the loss.
-	since := slices.MinFunc(watches, func(a, b *placeWatch) int { return a.before.At.Compare(b.before.At) }).before.At
+	since := slices.MinFunc(watches, func(a, b *placeWatch) int { return a.want.before.At.Compare(b.want.before.At) }).want.before.At
 	runs, _ := env.Ledger.Runs(ctx, actions.RunQuery{Since: since})
 	for _, run := range runs {
 		for _, s := range run.Steps {
@@ -43,7 +43,8 @@ func readColleagues(ctx context.Context, env *actions.Env, p *actions.Plan, watc
 
 	holds, _ := env.Ledger.Holds(ctx)
 	for _, h := range holds {
-		if isOwn := h.Purpose != "" && h.Purpose == p.HoldPurpose; h.Since.After(since) && !isOwn {
+		isOwn := h.Purpose != "" && h.Purpose == p.HoldPurpose
+		if h.Since.After(since) && !isOwn {
 			c.held = append(c.held, h.Target)
 		}
 	}
@@ -52,25 +53,42 @@ func readColleagues(ctx context.Context, env *actions.Env, p *actions.Plan, watc
 
 func leavesDown(e actions.Effect) bool { return e.Verb == actions.TakesDown && !e.BringsUp() }
 
-// covers reports whether a target is a thing at a place, or what that belongs to.
-func covers(target, place fleet.Target, t thing) bool {
+// covers reports whether a target is a component at a place, or what that belongs to.
+func covers(target, place fleet.Target, part component) bool {
 	switch target.Kind {
 	case fleet.KindUnit:
-		name := strings.TrimSuffix(target.Name, ".service")
-		isEngine := t.Kind == kindAccess && t.Name != "SSH" && t.Name != "systemd"
-		isUnit := (t.Kind == kindUnit || t.Kind == kindPort) && (name == t.Name || name == t.Alias)
-		return target.Scope == place.Name && (isUnit || (isEngine && survey.IsEngineUnit(name)))
+		return target.Scope == place.Name && part.belongsToUnit(strings.TrimSuffix(target.Name, ".service"))
 	case fleet.KindContainer:
-		if t.Kind == kindService {
-			return strings.HasSuffix(t.Name, " on "+target.Scope)
+		if part.Kind == kindService {
+			return strings.HasSuffix(part.Name, " on "+target.Scope)
 		}
-		onEngine := slices.Contains(t.Needs, kindAccess+" engine "+target.Scope)
-		return t.Kind == kindContainer && onEngine && path.Base(t.Name) == target.Name
+		onEngine := slices.Contains(part.Needs, kindAccess+" engine "+target.Scope)
+		return part.Kind == kindContainer && onEngine && path.Base(part.Name) == target.Name
 	case fleet.KindInstance:
-		return t.Kind == kindGuest && t.Name == target.Name
+		return part.Kind == kindGuest && part.Name == target.Name
 	case fleet.KindService, fleet.KindSandbox:
-		isPart := t.Kind == kindContainer || t.Kind == kindPage
-		return (isPart && t.Alias == target.Name) || (t.Kind == kindService && strings.HasPrefix(t.Name, target.Name+" "))
+		return part.belongsToService(target.Name)
+	}
+	return false
+}
+
+func (part component) belongsToUnit(unit string) bool {
+	switch part.Kind {
+	case kindUnit, kindPort:
+		return unit == part.Name || unit == part.Alias
+	case kindAccess:
+		isEngine := part.Name != "SSH" && part.Name != "systemd"
+		return isEngine && survey.IsEngineUnit(unit)
+	}
+	return false
+}
+
+func (part component) belongsToService(service string) bool {
+	switch part.Kind {
+	case kindContainer, kindPage:
+		return part.Alias == service
+	case kindService:
+		return strings.HasPrefix(part.Name, service+" ")
 	}
 	return false
 }

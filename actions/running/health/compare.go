@@ -3,7 +3,6 @@
 package health
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -12,7 +11,6 @@ import (
 	"ringside/actions"
 	"ringside/backends/base/retry"
 	"ringside/backends/base/safe"
-	"ringside/backends/bmc"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh"
@@ -35,7 +33,9 @@ type Comparer struct {
 	// ReadGuests, if set, reads the clouds that have guests on hosts.
 	ReadGuests func(context.Context, []fleet.Target) *watch.State
 
-	BMCs      *bmc.Set        // may be nil
+	// BMC, if set, returns the controller of a host.
+	BMC func(host string) (_ BMC, hasBMC bool)
+
 	Proxies   *traffic.Set    // may be nil
 	Monitored map[string]bool // the hosts that may be read as clients, although no plan names them
 	Memory    *Memory         // nil remembers nothing
@@ -54,7 +54,7 @@ func (c Comparer) Glance(ctx context.Context, env *actions.Env, p *actions.Plan,
 		all = append(all, w.clients...)
 	}
 	for _, w := range all {
-		w.glancing = true
+		w.want.isGlance = true
 	}
 
 	for _, some := range [][]*placeWatch{watches, all[len(watches):]} {
@@ -72,7 +72,10 @@ func (c Comparer) Glance(ctx context.Context, env *actions.Env, p *actions.Plan,
 // Compare implements actions.Comparer.
 func (c Comparer) Compare(ctx context.Context, env *actions.Env, p *actions.Plan, places []actions.Place, consent actions.Consent) []actions.Comparison {
 	watches := c.newWatches(p, places)
-	if c.follow(ctx, env, p, watches, consent) != nil || c.follow(ctx, env, p, clientsToJudge(watches), consent) != nil {
+	if c.follow(ctx, env, p, watches, consent) != nil {
+		return nil
+	}
+	if c.follow(ctx, env, p, clientsToJudge(watches), consent) != nil {
 		return nil
 	}
 
@@ -82,7 +85,7 @@ func (c Comparer) Compare(ctx context.Context, env *actions.Env, p *actions.Plan
 	var wg safe.Group
 	for i, w := range watches {
 		results[i] = w.result()
-		wg.Go("read logs on "+w.place.Name, func() { results[i].Report = c.report(ctx, w) })
+		wg.Go("read logs on "+w.want.place.Name, func() { results[i].Report = c.report(ctx, w) })
 	}
 	wg.Wait()
 	return results
@@ -91,95 +94,28 @@ func (c Comparer) Compare(ctx context.Context, env *actions.Env, p *actions.Plan
 // follow reads the places until each watch has decided.
 func (c Comparer) follow(ctx context.Context, env *actions.Env, p *actions.Plan, watches []*placeWatch, consent actions.Consent) error {
 	open := slices.Clone(watches)
-	for began, first := time.Now(), true; ; first = false {
+	began := time.Now()
+	for first := true; ; first = false {
 		snapshots := c.readAll(ctx, env, p, open, first)
 		others := sync.OnceValue(func() colleagues { return readColleagues(ctx, env, p, watches) })
 		for i, w := range open {
-			w.consent, w.others = consent, others
-			if w.judge(snapshots[i]); !w.decided && w.waitsFor != "" && w.Waiting != nil {
-				w.Waiting(w.waitsFor)
+			w.want.consent = consent
+			w.want.others = others
+			w.judge(snapshots[i])
+			if !w.latest.decided && w.latest.waitsFor != "" && w.want.Waiting != nil {
+				w.want.Waiting(w.latest.waitsFor)
 			}
 		}
 
-		open = slices.DeleteFunc(open, func(w *placeWatch) bool { return w.decided })
+		open = slices.DeleteFunc(open, func(w *placeWatch) bool { return w.latest.decided })
 		if len(open) == 0 {
 			return nil
 		}
-		pause := max(min(time.Second, open[0].Settle), 100*time.Millisecond, min(time.Since(began)/10, longestPause))
+
+		shortest := max(min(time.Second, open[0].want.Settle), 100*time.Millisecond)
+		pause := max(shortest, min(time.Since(began)/10, longestPause))
 		if err := retry.Sleep(ctx, pause); err != nil {
 			return err
-		}
-	}
-}
-
-func (c Comparer) newWatch(p *actions.Plan, place fleet.Target, before snapshot) *placeWatch {
-	w := &placeWatch{
-		Comparing: *p.Compare,
-		place:     place,
-		before:    before,
-		back:      p.Undo,
-		visits:    cmp.Or(c.Memory, &Memory{}).visitsTo(place, p),
-		began:     time.Now(),
-		lives:     map[string]*life{},
-		asking:    asking{heard: map[string]*hearing{}},
-	}
-	w.FindsSupervised = w.FindsSupervised || p.Recoveries != nil // a resumed update has no other judge
-	if c.LongestSettle > 0 {
-		w.Settle = min(w.Settle, c.LongestSettle)
-	}
-	return w
-}
-
-func (c Comparer) newWatches(p *actions.Plan, places []actions.Place) (watches []*placeWatch) {
-	for _, place := range places {
-		w := c.newWatch(p, place.Target, decodeSnapshot(place.Before))
-		watches = append(watches, w)
-		if w.back {
-			for _, i := range slices.Backward(place.Steps) {
-				w.effects = append(w.effects, p.Steps[i].UndoEffects...)
-			}
-			continue
-		}
-
-		w.Awaiting = place.Awaiting
-		w.again = place.Passed
-		w.midway = place.Midway
-		if place.Failed {
-			w.Patience = 0
-		}
-
-		first := &p.Steps[place.Steps[0]]
-		w.expects = first.Expects
-		w.isCanary = p.Waves && first.Stage < max(1, w.Canaries)
-		for _, i := range place.Steps {
-			w.effects = append(w.effects, p.Steps[i].Effects...)
-		}
-		for _, unit := range w.expects.Starts {
-			w.effects = append(w.effects, actions.Starts.On(fleet.Target{Kind: fleet.KindUnit, Scope: w.place.Name, Name: unit})...)
-		}
-	}
-
-	addDelegatedStops(p, watches)
-	c.addClientWatches(p, watches)
-	return watches
-}
-
-// addDelegatedStops tells each host of the units that the steps of other hosts stop there.
-func addDelegatedStops(p *actions.Plan, watches []*placeWatch) {
-	if len(watches) == 0 || p.Undo {
-		return
-	}
-
-	for i := range p.Steps {
-		for _, e := range p.Steps[i].Effects {
-			if e.Target.Kind != fleet.KindUnit || e.Target.Scope == p.Steps[i].Target.Name || !leavesDown(e) {
-				continue
-			}
-			for _, w := range watches {
-				if w.place.Name == e.Target.Scope {
-					w.effects = append(w.effects, e)
-				}
-			}
 		}
 	}
 }
@@ -194,15 +130,17 @@ func (c Comparer) readAll(ctx context.Context, env *actions.Env, p *actions.Plan
 
 	var around *dependents
 	var wg safe.Group
-	if slices.ContainsFunc(watches, func(w *placeWatch) bool { return !w.silent && w.server == nil }) { // not over and over while hosts boot
+	if slices.ContainsFunc(watches, func(w *placeWatch) bool { return !w.latest.silent && w.want.server == nil }) { // not over and over while hosts boot
 		wg.Go("read what depends on a wave", func() { around = c.readDependents(ctx, env, p, watches) })
 	}
 	safe.Each("read a place", watches, safe.AllAtOnce, func(i int, w *placeWatch) {
 		s := &snapshots[i]
-		if *s = newSnapshot(); w.place.Kind == fleet.KindHost {
-			c.readHost(ctx, f, w.place.Name, survey.Detail{Containers: true, NewLogin: (newLogin && !w.again) || w.silent}, s)
+		*s = newSnapshot()
+		if w.want.place.Kind == fleet.KindHost {
+			testsLogin := (newLogin && !w.want.isRecheck) || w.latest.silent
+			c.readHost(ctx, f, w.want.place.Name, survey.Detail{Containers: true, NewLogin: testsLogin}, s)
 		} else {
-			c.readEngines(ctx, f, w, s)
+			c.readEngines(ctx, f, w.want, s)
 		}
 
 		if s.login().State == works {
@@ -214,13 +152,13 @@ func (c Comparer) readAll(ctx context.Context, env *actions.Env, p *actions.Plan
 	wg.Wait()
 
 	for i, w := range watches {
-		if snapshots[i].login().State != works || w.server != nil {
+		if snapshots[i].login().State != works || w.want.server != nil {
 			continue
 		}
 		if around == nil {
 			around = c.readDependents(ctx, env, p, watches)
 		}
-		around.addTo(&snapshots[i], w)
+		around.addTo(&snapshots[i], w.want)
 	}
 	c.askServices(ctx, f, p, watches, snapshots)
 	return snapshots

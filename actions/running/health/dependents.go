@@ -37,16 +37,16 @@ func (c Comparer) readDependents(ctx context.Context, env *actions.Env, p *actio
 	d := &dependents{fleet: env.Fleet.WithEnginesPlaced(), hostAt: env.Fleet.Addresses()}
 	var targets []fleet.Target
 	for _, w := range watches {
-		switch w.place.Kind {
+		switch w.want.place.Kind {
 		case fleet.KindHost:
-			targets = append(targets, w.place)
+			targets = append(targets, w.want.place)
 		case fleet.KindEngine:
-			targets = append(targets, actions.TargetsOf(w.effects, func(e actions.Effect) bool { return e.Target.Kind == fleet.KindContainer })...)
+			targets = append(targets, actions.TargetsOf(w.want.effects, func(e actions.Effect) bool { return e.Target.Kind == fleet.KindContainer })...)
 		}
 	}
 
 	d.endpoints = slices.DeleteFunc(endpoint.Of(env.Fleet), func(e endpoint.Target) bool {
-		return !slices.ContainsFunc(watches, func(w *placeWatch) bool { return d.mayServe(w, e) && !w.before.isDeniedBy(e) })
+		return !slices.ContainsFunc(watches, func(w *placeWatch) bool { return d.mayServe(w.want, e) && !w.want.before.isDeniedBy(e) })
 	})
 	d.reports = make([]*endpoint.Report, len(d.endpoints))
 	var wg safe.Group
@@ -87,36 +87,39 @@ func (d *dependents) hostOf(place fleet.Target) string {
 }
 
 func (d *dependents) runsEngine(place fleet.Target, engine string) bool {
+	if place.Kind == fleet.KindEngine {
+		return engine == place.Name
+	}
 	e, _ := d.fleet.Engine(engine)
-	return (place.Kind == fleet.KindHost && e.Host == place.Name) || (place.Kind == fleet.KindEngine && engine == place.Name)
+	return place.Kind == fleet.KindHost && e.Host == place.Name
 }
 
 func (d *dependents) runsService(place fleet.Target, s fleet.Service) bool {
 	return slices.ContainsFunc(s.Engines, func(e string) bool { return d.runsEngine(place, e) }) ||
-		slices.ContainsFunc(s.Traffic, func(t fleet.Traffic) bool { return place.Kind == fleet.KindHost && t.SSH == place.Name })
+		slices.ContainsFunc(s.Traffic, func(proxy fleet.Traffic) bool { return place.Kind == fleet.KindHost && proxy.SSH == place.Name })
 }
 
 // mayServe reports whether an endpoint may depend on a place. One that names no service may depend on
 // anything in its environment and site.
-func (d *dependents) mayServe(w *placeWatch, e endpoint.Target) bool {
-	if service, named := d.fleet.Service(e.Service); named || w.place.Kind == fleet.KindService {
-		return d.runsService(w.place, service) || w.startsWhole(service.Name)
+func (d *dependents) mayServe(want *expectation, e endpoint.Target) bool {
+	if service, named := d.fleet.Service(e.Service); named || want.place.Kind == fleet.KindService {
+		return d.runsService(want.place, service) || want.startsWhole(service.Name)
 	}
 
-	where := w.place
+	where := want.place
 	if spec, isEngine := d.fleet.Engine(where.Name); isEngine && where.Kind == fleet.KindEngine {
 		where = spec.Target()
 	}
 	return e.Environment == where.Environment && (e.Site == "" || e.Site == where.Site)
 }
 
-func (d *dependents) addTo(s *snapshot, w *placeWatch) {
-	if w.place.Kind == fleet.KindHost {
-		d.addSwift(s, w.place.Name)
-		d.addGuests(s, &w.before, w.place.Name)
+func (d *dependents) addTo(s *snapshot, want *expectation) {
+	if want.place.Kind == fleet.KindHost {
+		d.addSwift(s, want.place.Name)
+		d.addGuests(s, &want.before, want.place.Name)
 	}
-	d.addServices(s, w.place)
-	d.addEndpoints(s, w)
+	d.addServices(s, want.place)
+	d.addEndpoints(s, want)
 }
 
 func (d *dependents) addSwift(s *snapshot, host string) {
@@ -126,17 +129,17 @@ func (d *dependents) addSwift(s *snapshot, host string) {
 		}
 
 		for _, n := range c.NodesOf(host) {
-			node := thing{Kind: kindSwift, Name: "node " + n.Name}
+			node := component{Kind: kindSwift, Name: "node " + n.Name}
 			s.addAnswer(kindSwift, node.Name, n.State == swift.Up, "does not answer")
 			addPart := func(name string, ok bool, otherwise string) {
-				part := thing{Kind: kindSwift, Name: name, Says: otherwise, AtBoot: true, Needs: []string{node.key()}}
+				part := component{Kind: kindSwift, Name: name, Symptom: otherwise, AtBoot: true, Needs: []string{node.key()}}
 				if !ok {
 					part.State = missing
 				}
 				s.add(part)
 			}
 			addPart("server group of "+n.Name, n.State == swift.Up && len(n.Dead()) == 0, fmt.Sprint("is not whole: ", n.Dead()))
-			s.setVital(kindSwift+" server group of "+n.Name, true)
+			s.setRequired(kindSwift+" server group of "+n.Name, true)
 			for _, disk := range n.Devices {
 				addPart("disk "+disk.Label(), disk.State == swift.DeviceOK, fmt.Sprint("is ", disk.State))
 			}
@@ -164,29 +167,29 @@ func (d *dependents) addServices(s *snapshot, place fleet.Target) {
 		if service.Live == "" {
 			continue
 		}
+
+		live := service.Colour(service.Live)
 		for _, engine := range service.Engines { // the others too, which may use a database here
-			s.addAnswer(kindService, service.Name+" on "+engine, slices.Contains(service.Colour(service.Live).Serving(), engine), "has no healthy live copy")
-			hasCopy := false
-			for _, e := range service.Colour(service.Live).Engines {
-				hasCopy = hasCopy || (e.Engine == engine && e.Container != nil)
-			}
-			s.setVital(kindService+" "+service.Name+" on "+engine, hasCopy && d.runsEngine(place, engine))
+			s.addAnswer(kindService, service.Name+" on "+engine, slices.Contains(live.Serving(), engine), "has no healthy live copy")
+
+			hasCopy := slices.ContainsFunc(live.Engines, func(e deployed.EngineColour) bool { return e.Engine == engine && e.Container != nil })
+			s.setRequired(kindService+" "+service.Name+" on "+engine, hasCopy && d.runsEngine(place, engine))
 		}
 	}
 }
 
 // addEndpoints judges each as a whole, and at the place's own addresses.
-func (d *dependents) addEndpoints(s *snapshot, w *placeWatch) {
-	for _, t := range w.before.Things {
-		if t.Kind == kindEndpoint && t.State == unread {
-			s.add(t)
+func (d *dependents) addEndpoints(s *snapshot, want *expectation) {
+	for _, part := range want.before.Components {
+		if part.Kind == kindEndpoint && part.State == unread {
+			s.add(part)
 			s.markRead(kindEndpoint)
 		}
 	}
 
 	for i, e := range d.endpoints {
 		report := d.reports[i]
-		if !d.mayServe(w, e) || w.before.isDeniedBy(e) {
+		if !d.mayServe(want, e) || want.before.isDeniedBy(e) {
 			continue
 		}
 		if report == nil {
@@ -194,16 +197,18 @@ func (d *dependents) addEndpoints(s *snapshot, w *placeWatch) {
 			continue
 		}
 
-		whole := thing{Kind: kindEndpoint, Name: e.Name, State: missing, Says: "has no address"}
+		whole := component{Kind: kindEndpoint, Name: e.Name, State: missing, Symptom: "has no address"}
 		for _, address := range report.Addresses {
-			t := legThing(address.Legs[0])
-			if host := d.hostAt[address.At.Addr().String()]; host != "" && host == d.hostOf(w.place) {
-				t.Name, t.Needs = e.Name+" at "+address.At.String(), []string{whole.key()}
-				s.add(t)
+			part := endpointComponent(address.Legs[0])
+			if host := d.hostAt[address.At.Addr().String()]; host != "" && host == d.hostOf(want.place) {
+				part.Name = e.Name + " at " + address.At.String()
+				part.Needs = []string{whole.key()}
+				s.add(part)
 			}
-			if whole.State != works || t.Full {
-				whole.State, whole.Full, whole.Says = t.State, t.Full, t.Says
-				whole.Answer = t.Answer
+			if whole.State != works || part.WorksFully {
+				whole.setState(part.State, part.Symptom)
+				whole.WorksFully = part.WorksFully
+				whole.Answer = part.Answer
 			}
 		}
 		s.add(whole)
@@ -211,30 +216,30 @@ func (d *dependents) addEndpoints(s *snapshot, w *placeWatch) {
 	}
 }
 
-func legThing(leg endpoint.Leg) thing {
-	t := thing{Kind: kindEndpoint, Says: fmt.Sprint("answers ", leg.Status), Answer: answers.Answer{Status: leg.Status}}
+func endpointComponent(leg endpoint.Leg) component {
+	part := component{Kind: kindEndpoint, Symptom: fmt.Sprint("answers ", leg.Status), Answer: answers.Answer{Status: leg.Status}}
 	switch {
 	case leg.Status == 0:
-		t.State, t.Says = missing, "does not answer: "+leg.Why
+		part.setState(missing, "does not answer: "+leg.Why)
 	case leg.Status >= 500:
-		t.State = missing
+		part.State = missing
 	case leg.EndsBadly:
-		t.State, t.Says = missing, leg.Why
+		part.setState(missing, leg.Why)
 	default:
-		t.Full = leg.Status < 400
+		part.WorksFully = leg.Status < 400
 	}
-	return t
+	return part
 }
 
 // setAsideDenials keeps the endpoints that deny requests from being asked again.
 func (s *snapshot) setAsideDenials() {
-	for _, t := range s.sorted(func(t thing) bool { return t.Kind == kindEndpoint && t.Answer.IsDenial() }) {
-		t.State = unread
-		s.add(t)
-		s.Unknown = append(s.Unknown, t.key()+": it only "+t.Says)
+	for _, part := range s.filter(func(part component) bool { return part.Kind == kindEndpoint && part.Answer.IsDenial() }) {
+		part.State = unread
+		s.add(part)
+		s.Unknown = append(s.Unknown, part.key()+": it only "+part.Symptom)
 	}
 }
 
 func (s *snapshot) isDeniedBy(e endpoint.Target) bool {
-	return s.Things[kindEndpoint+" "+e.Name].State == unread
+	return s.Components[kindEndpoint+" "+e.Name].State == unread
 }

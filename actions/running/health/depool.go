@@ -21,7 +21,7 @@ type sharedSite struct {
 	works func(context.Context) bool
 }
 
-// WatchSharedSites notes what users get through a host's fronts and endpoints. Call findFailing once the
+// WatchSharedSites notes what users get through a host's proxies and endpoints. Call findFailing once the
 // host is out of its pools: it names a site that has stopped working, or returns "".
 func (c Comparer) WatchSharedSites(ctx context.Context, env *actions.Env, host fleet.Target) (findFailing func(context.Context) string) {
 	c.Memory = cmp.Or(c.Memory, &Memory{})
@@ -34,7 +34,11 @@ func (c Comparer) WatchSharedSites(ctx context.Context, env *actions.Env, host f
 
 	pause := cmp.Or(c.LongestSettle, answers.Pause)
 	return func(ctx context.Context) string {
-		const looks, failuresInRow = 2, 3
+		const (
+			looks         = 2
+			failuresInRow = 3
+		)
+
 		for range looks {
 			failing := sites
 			for try := 0; try < failuresInRow && failing != nil; try++ {
@@ -71,7 +75,7 @@ func askSharedSites(ctx context.Context, sites []sharedSite) (working, failing [
 func findSharedEndpoints(f *fleet.Fleet, host fleet.Target) (sites []sharedSite) {
 	d := &dependents{fleet: f.WithEnginesPlaced(), hostAt: f.Addresses()}
 	for _, e := range endpoint.Of(f) {
-		if !d.mayServe(&placeWatch{place: host}, e) {
+		if !d.mayServe(&expectation{place: host}, e) {
 			continue
 		}
 
@@ -79,7 +83,7 @@ func findSharedEndpoints(f *fleet.Fleet, host fleet.Target) (sites []sharedSite)
 		sites = append(sites, sharedSite{kindEndpoint + " " + e.Name, func(ctx context.Context) bool {
 			report, _ := endpoint.Probe(ctx, e) // without a report, it does not work
 			for _, address := range cmp.Or(report, &endpoint.Report{}).Addresses {
-				if d.hostAt[address.At.Addr().String()] != host.Name && legThing(address.Legs[0]).Full {
+				if d.hostAt[address.At.Addr().String()] != host.Name && endpointComponent(address.Legs[0]).WorksFully {
 					return true
 				}
 			}
@@ -90,15 +94,16 @@ func findSharedEndpoints(f *fleet.Fleet, host fleet.Target) (sites []sharedSite)
 }
 
 func (n *neighbourhood) findFrontSites(ctx context.Context, p *actions.Plan, host fleet.Target) (sites []sharedSite) {
-	fronts := slices.DeleteFunc(slices.Clone(n.search(ctx, host)), func(t ties) bool { return !t.proxies[host.Name] || t.host == host.Name })
-	for _, t := range fronts[:min(len(fronts), mostClients)] {
-		sites = append(sites, n.findSharedPools(t, host.Name)...)
+	fronts := slices.DeleteFunc(slices.Clone(n.readUpstreamsAround(ctx, host)), func(client upstreams) bool { return !client.proxies[host.Name] || client.host == host.Name })
+	for _, client := range fronts[:min(len(fronts), mostClients)] {
+		sites = append(sites, n.findSharedPools(client, host.Name)...)
 
-		place := fleet.Target{Kind: fleet.KindHost, Name: t.host}
-		noted := n.noteClient(ctx, p, t.host)
-		m, visits := n.findMachine(ctx, place, &noted), n.Memory.visitsTo(place, p)
+		place := fleet.Target{Kind: fleet.KindHost, Name: client.host}
+		noted := n.noteClient(ctx, p, client.host)
+		m := n.findMachine(ctx, place, &noted)
+		budget := n.Memory.budgetFor(place, p)
 		if m != nil && !n.fleet.NoProbes {
-			sites = append(sites, m.listSharedSites(t.host, visits, noted)...)
+			sites = append(sites, m.listSharedSites(client.host, budget, noted)...)
 		}
 	}
 	return sites
@@ -106,41 +111,41 @@ func (n *neighbourhood) findFrontSites(ctx context.Context, p *actions.Plan, hos
 
 // listSharedSites includes the sites that failed or varied when they were noted. That is how a broken peer
 // looks that is still in the pool, and then the host may be the last that works.
-func (m *machine) listSharedSites(front string, v *visits, noted snapshot) (sites []sharedSite) {
+func (m *machine) listSharedSites(front string, budget *requestBudget, noted snapshot) (sites []sharedSite) {
 	for _, site := range m.sites[:min(len(m.sites), mostSites)] {
 		key := kindSite + " " + site.String()
-		was, isSteady := noted.Things[key]
-		if _, latest := v.recall(site); !isSteady && latest.IsFromCatchAll(site, m.sites) {
+		was, isSteady := noted.Components[key]
+		if _, latest := budget.recallDenials(site); !isSteady && latest.IsFromCatchAll(site, m.sites) {
 			continue
 		}
 
 		// The broken peer may have given all the refusals that were noted.
 		if !isSteady || was.Answer.Status >= http.StatusBadRequest {
-			sites = append(sites, sharedSite{key + " on " + front, func(ctx context.Context) bool { return m.servesSomeRequests(ctx, v, site) }})
+			sites = append(sites, sharedSite{key + " on " + front, func(ctx context.Context) bool { return m.servesSomeRequests(ctx, budget, site) }})
 		}
 		if !isSteady || was.Answer.IsDenial() {
 			continue
 		}
 		sites = append(sites, sharedSite{key + " on " + front, func(ctx context.Context) bool {
-			visitor := m.visitor(v, func(answers.Site) bool { return was.Inside })
-			return v.ask(ctx, visitor, site).WorseThan(was.Answer) == ""
+			visitor := m.newVisitor(budget, func(answers.Site) bool { return was.AskedInside })
+			return budget.ask(ctx, visitor, site).WorseThan(was.Answer) == ""
 		}})
 	}
 	return sites
 }
 
 // servesSomeRequests asks until one of the servers behind a site answers well.
-func (m *machine) servesSomeRequests(ctx context.Context, v *visits, site answers.Site) bool {
+func (m *machine) servesSomeRequests(ctx context.Context, budget *requestBudget, site answers.Site) bool {
 	const tries = 6
 	isInside := !m.isOwnAddress(ctx, site.Bind)
 	for range tries {
-		denialsLeft, latest := v.recall(site)
+		denialsLeft, latest := budget.recallDenials(site)
 		risksBan := denialsLeft <= spareDenials && (latest.IsDenial() || latest.Status == 0)
 		if risksBan || latest.Status == http.StatusUnauthorized {
 			return false
 		}
 
-		answer := v.ask(ctx, m.visitor(v, func(answers.Site) bool { return isInside }), site)
+		answer := budget.ask(ctx, m.newVisitor(budget, func(answers.Site) bool { return isInside }), site)
 		isGood := !answer.IsBroken() && answer.Status < http.StatusBadRequest
 		if isGood || answer.ProvesNothing() {
 			return true
@@ -151,15 +156,15 @@ func (m *machine) servesSomeRequests(ctx context.Context, v *visits, site answer
 }
 
 // findSharedPools covers what does not speak HTTP. A pool fails if it is seen to have no server left.
-func (n *neighbourhood) findSharedPools(t ties, host string) (sites []sharedSite) {
-	for _, pool := range t.front.Pools {
+func (n *neighbourhood) findSharedPools(client upstreams, host string) (sites []sharedSite) {
+	for _, pool := range client.front.Pools {
 		hosts := n.hostsAmong([]answers.Pool{pool})
 		if !hosts[host] || len(hosts) < 2 || pool.Members[0].Name == "" {
 			continue
 		}
 
-		sites = append(sites, sharedSite{"pool " + pool.Name + " on " + t.host, func(ctx context.Context) bool {
-			states, err := n.readPoolStates(ctx, t.host, t.front.Sockets)
+		sites = append(sites, sharedSite{"pool " + pool.Name + " on " + client.host, func(ctx context.Context) bool {
+			states, err := n.readPoolStates(ctx, client.host, client.front.Sockets)
 			return err != nil || slices.ContainsFunc(pool.Members, func(m answers.Member) bool { return states.Of(m.Name) == answers.Up })
 		}})
 	}

@@ -29,8 +29,8 @@ func TestADepoolIsWatchedBesideABrokenPeer(t *testing.T) {
 			m.inside = func(context.Context, netip.AddrPort) (net.Conn, error) {
 				return net.Dial("tcp", front.Listener.Addr().String())
 			}
-			v, noted := &visits{memory: &Memory{}}, newSnapshot()
-			firstVisit{machine: m, visits: v, turns: 2}.addSites(t.Context(), &noted)
+			v, noted := &requestBudget{memory: &Memory{}}, newSnapshot()
+			firstVisit{machine: m, budget: v, turns: 2}.addSites(t.Context(), &noted)
 			watched, _ := askSharedSites(t.Context(), m.listSharedSites("lb", v, noted))
 
 			isDepooled.Store(true)

@@ -43,42 +43,54 @@ func (c Comparer) listEngine(ctx context.Context, name string, chosen func(*dock
 
 // readEngines reads the containers that a plan on containers or a service may disturb. The others
 // on those engines are other people's business.
-func (c Comparer) readEngines(ctx context.Context, f *fleet.Fleet, w *placeWatch, s *snapshot) {
-	if w.place.Kind == fleet.KindEngine {
-		if w.FindsSupervised {
-			engine, _ := f.WithEnginesPlaced().Engine(w.place.Name)
-			s.front = engine.Host
-		}
+func (c Comparer) readEngines(ctx context.Context, f *fleet.Fleet, want *expectation, s *snapshot) {
+	if want.place.Kind == fleet.KindEngine {
+		c.readAroundContainers(ctx, f, want, s)
+	} else {
+		c.readAroundService(ctx, f, want, s)
+	}
+}
 
-		wasWatched := func(c *docker.Container) bool { return w.before.Things[kindContainer+" "+c.Name].Name != "" }
-		all := c.listEngine(ctx, w.place.Name, func(c *docker.Container) bool { return w.isTarget(c) || wasWatched(c) }, s)
-		for _, container := range withNeighbours(all, w.isTarget) {
-			s.add(containerThing(container))
-			if w.FindsSupervised {
-				container = c.withServerCommand(ctx, container)
-			}
-			s.containers = append(s.containers, container)
-		}
-		for _, container := range all { // those whose tie to a target has gone with it
-			if wasWatched(container) {
-				s.add(containerThing(container))
-			}
-		}
-		return
+// readAroundContainers reads the plan's containers on one engine, and their neighbours.
+func (c Comparer) readAroundContainers(ctx context.Context, f *fleet.Fleet, want *expectation, s *snapshot) {
+	if want.FindsSupervised {
+		engine, _ := f.WithEnginesPlaced().Engine(want.place.Name)
+		s.front = engine.Host
 	}
 
-	// A service's gate and watch judge its own containers and engines, and it may replace others.
-	service, _ := f.Service(w.place.Name)
+	wasWatched := func(c *docker.Container) bool { return want.before.Components[kindContainer+" "+c.Name].Name != "" }
+	all := c.listEngine(ctx, want.place.Name, func(c *docker.Container) bool { return want.isTarget(c) || wasWatched(c) }, s)
+	for _, container := range withNeighbours(all, want.isTarget) {
+		s.add(containerComponent(container))
+		if want.FindsSupervised {
+			container = c.withServerCommand(ctx, container)
+		}
+		s.containers = append(s.containers, container)
+	}
+	for _, container := range all { // those whose tie to a target has gone with it
+		if wasWatched(container) {
+			s.add(containerComponent(container))
+		}
+	}
+}
+
+// readAroundService reads only the neighbours of a service's containers, and lets them stop. Its gate and
+// watch judge its own containers and engines, and it may replace others.
+func (c Comparer) readAroundService(ctx context.Context, f *fleet.Fleet, want *expectation, s *snapshot) {
+	service, _ := f.Service(want.place.Name)
 	isOwn := func(c *docker.Container) bool { return c.Labels[fleet.LabelService] == service.Name }
 	for _, engine := range service.Engines {
-		for _, container := range slices.DeleteFunc(withNeighbours(c.listEngine(ctx, engine, isOwn, s), isOwn), isOwn) {
-			t := containerThing(container)
-			if t.Name = engine + "/" + t.Name; t.Stays == always || t.Stays == untilBoot {
-				t.Stays = onDemand
+		all := c.listEngine(ctx, engine, isOwn, s)
+		neighbours := slices.DeleteFunc(withNeighbours(all, isOwn), isOwn)
+		for _, container := range neighbours {
+			part := containerComponent(container)
+			part.Name = engine + "/" + part.Name
+			if part.Lifetime == always || part.Lifetime == untilBoot {
+				part.Lifetime = onDemand
 			}
-			s.add(t)
+			s.add(part)
 		}
-		delete(s.Things, kindAccess+" engine "+engine)
+		delete(s.Components, kindAccess+" engine "+engine)
 	}
 }
 
@@ -111,8 +123,8 @@ func (c Comparer) withServerCommand(ctx context.Context, container *docker.Conta
 	return container
 }
 
-func (w *placeWatch) isTarget(c *docker.Container) bool {
-	return slices.ContainsFunc(w.effects, func(e actions.Effect) bool { return e.Target.Kind == fleet.KindContainer && e.Target.Name == c.Name })
+func (want *expectation) isTarget(c *docker.Container) bool {
+	return slices.ContainsFunc(want.effects, func(e actions.Effect) bool { return e.Target.Kind == fleet.KindContainer && e.Target.Name == c.Name })
 }
 
 // withNeighbours returns the chosen containers, and those that share a project, a network of their
@@ -149,51 +161,59 @@ const (
 	bySIGTERM = 143
 )
 
-func containerThing(c *docker.Container) thing {
-	t := thing{
-		Kind: kindContainer, Name: c.Name, Engine: c.Engine, ID: c.ID, Stays: stayingOf(c), Restarts: c.Restarts,
-		Failures: c.Failures(), Recycles: c.Restarts > 0 && c.Failures() == 0,
-		Life:  strconv.FormatInt(c.Started.UnixMilli(), 36),
-		Alias: sanitize.Line(cmp.Or(c.Labels[fleet.LabelService], c.Labels[docker.LabelSandbox])),
-		Needs: []string{kindUnit + " docker", kindAccess + " engine " + c.Engine},
+func containerComponent(c *docker.Container) component {
+	part := component{
+		Kind:     kindContainer,
+		Name:     c.Name,
+		Engine:   c.Engine,
+		ID:       c.ID,
+		Lifetime: guessLifetime(c),
+		Restarts: c.Restarts,
+		Failures: c.Failures(),
+		Recycles: c.Restarts > 0 && c.Failures() == 0,
+		Life:     strconv.FormatInt(c.Started.UnixMilli(), 36),
+		Alias:    sanitize.Line(cmp.Or(c.Labels[fleet.LabelService], c.Labels[docker.LabelSandbox])),
+		Needs:    []string{kindUnit + " docker", kindAccess + " engine " + c.Engine},
 	}
 
 	endedCleanly := c.ExitCode == 0 || c.ExitCode == bySIGTERM
 	switch {
 	case c.State == docker.Running && c.Health == docker.Starting:
-		t.State, t.Says = starting, "is not healthy yet"
+		part.setState(starting, "is not healthy yet")
 	case c.State == docker.Running && c.Health == docker.Unhealthy:
-		t.State, t.Says = missing, "is unhealthy"
+		part.setState(missing, "is unhealthy")
 	case c.State == docker.Running:
+		part.State = works
 	case c.State == docker.Restarting:
-		t.State, t.Says = missing, "keeps restarting"
+		part.setState(missing, "keeps restarting")
 	case c.State == docker.Paused:
-		t.State, t.Says = failed, "is paused"
+		part.setState(failed, "is paused")
 	case c.OOM:
-		t.State, t.Says = failed, "was killed for lack of memory"
+		part.setState(failed, "was killed for lack of memory")
 	case endedCleanly:
-		t.State, t.Says = stopped, fmt.Sprint("has exited with code ", c.ExitCode)
+		part.setState(stopped, fmt.Sprint("has exited with code ", c.ExitCode))
 	default:
-		t.State, t.Says = failed, fmt.Sprint("has exited with code ", c.ExitCode)
+		part.setState(failed, fmt.Sprint("has exited with code ", c.ExitCode))
 	}
-	t.AtBoot = t.Stays == always
-	t.StaysDown = c.State == docker.Exited && cmp.Or(c.Policy, "no") == "no"
-	t.GaveUp = c.State == docker.Exited && c.ExitCode < bySignal && c.Labels["com.docker.compose.project"] == ""
-	return t
+
+	part.AtBoot = part.Lifetime == always
+	part.StaysDown = c.State == docker.Exited && cmp.Or(c.Policy, "no") == "no"
+	part.GaveUp = c.State == docker.Exited && c.ExitCode < bySignal && c.Labels["com.docker.compose.project"] == ""
+	return part
 }
 
-// stayingOf guesses whether a container is meant to keep running, which only a restart policy tells.
-func stayingOf(c *docker.Container) staying {
+// guessLifetime guesses whether a container is meant to keep running, which only a restart policy tells.
+func guessLifetime(c *docker.Container) lifetime {
 	age := time.Since(c.Started)
 	switch {
 	case c.Labels["com.docker.compose.oneoff"] == "True", c.Fleeting && len(c.Ports) == 0:
-		return briefly
+		return oneShot
 	case c.IsInCrashLoop(time.Now()):
-		return unsteady
+		return crashLooping
 	case c.Policy == "always", c.Policy == "unless-stopped":
 		return always
 	case age > 24*time.Hour, len(c.Ports) > 0 && !c.Fleeting:
 		return untilBoot
 	}
-	return perhaps
+	return perhapsJob
 }

@@ -12,13 +12,13 @@ import (
 
 // inquire calls judge every two seconds from the tenth on, and returns the result and its second.
 func inquire(q *inquiry, judge func(second int)) string {
-	q.is.State = pending
-	q.opened = started
-	q.is.Evidence.At = started
+	q.current.State = pending
+	q.openedAt = started
+	q.current.Evidence.At = started
 	for second := 10; second < 100; second += 2 {
-		q.read = started.Add(time.Duration(second) * time.Second)
-		if judge(second); q.is.State != pending {
-			return fmt.Sprint(cmp.Or(q.is.State, "works"), " at ", second)
+		q.readAt = started.Add(time.Duration(second) * time.Second)
+		if judge(second); q.current.State != pending {
+			return fmt.Sprint(cmp.Or(q.current.State, "works"), " at ", second)
 		}
 	}
 	return "no end"
@@ -44,14 +44,14 @@ func TestOnlyLastingErrorsOfVisitorsAreALoss(t *testing.T) {
 		got := inquire(q, func(second int) {
 			r := answers.LogReading{End: answers.Mark{Inode: 1, Size: int64(second * c.perMinute / 60)}}
 			r.Requests = answers.Requests{Earlier: c.perMinute, EarlierErrors: c.errorsBefore}
-			for n := q.is.Evidence.From.Size; n < r.End.Size; n++ {
+			for n := q.current.Evidence.From.Size; n < r.End.Size; n++ {
 				r.Total++
 				if r.SinceError++; c.fails(int(n)) {
 					r.Errors++
 					r.SinceError = 0
 				}
 			}
-			new(placeWatch).judgeTraffic(q, r)
+			newPlaceWatch(&expectation{}, nil).logs.judgeTraffic(q, r)
 		})
 		if got != c.want {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
@@ -72,13 +72,13 @@ func TestALostConnectionNeedsLastingErrors(t *testing.T) {
 		"it is idle":         {nil, func(second int) bool { return second == 0 }, "works at 10"},
 		"it always logs":     {nil, func(int) bool { return true }, "works at 10"},
 	} {
-		q := &inquiry{is: thing{Evidence: trafficEvidence{Sockets: []answers.Socket{{Peer: "db", Port: 1}}}}}
+		q := &inquiry{current: component{Evidence: trafficEvidence{Sockets: []answers.Socket{{Peer: "db", Port: 1}}}}}
 		got := inquire(q, func(second int) {
 			var sockets []answers.Socket
 			if c.port != nil {
 				sockets = []answers.Socket{{Peer: "db", Port: c.port(second)}}
 			}
-			_ = new(placeWatch).judgeWork(q, sockets, func(from, until time.Duration) (count int, _ error) {
+			_ = newPlaceWatch(&expectation{}, nil).logs.judgeWork(q, sockets, func(from, until time.Duration) (count int, _ error) {
 				for ago := until; ago < from; ago += time.Second {
 					if c.logsError(second - int(ago.Seconds())) {
 						count++
@@ -87,7 +87,7 @@ func TestALostConnectionNeedsLastingErrors(t *testing.T) {
 				return count, nil
 			})
 		})
-		if q.is.Remark != "" {
+		if q.current.Remark != "" {
 			got += ", with a remark"
 		}
 		if got != c.want {
@@ -99,23 +99,25 @@ func TestALostConnectionNeedsLastingErrors(t *testing.T) {
 func TestAFrontClearsAServerOnlyOnceItIsUsedAgain(t *testing.T) {
 	restart := []actions.Effect{{Verb: actions.TakesDown, Manner: actions.ByRestart}}
 	for name, c := range map[string]struct {
-		server          *placeWatch
+		server          *expectation
+		lastPortClosed  time.Time
 		usedFrom        int
 		errorsPerSecond int
 		want            string
 	}{
-		"a good canary":       {&placeWatch{isCanary: true, effects: restart}, 11, 0, "works at 14"},
-		"a bad canary":        {&placeWatch{isCanary: true, effects: restart}, 11, 2, "failed at 40"},
-		"a later wave":        {&placeWatch{effects: restart}, 11, 0, "works at 10"},
-		"a slow start":        {&placeWatch{effects: restart, lastClosed: started.Add(10 * time.Second)}, 21, 2, "failed at 42"},
-		"a rollback, in vain": {&placeWatch{back: true}, 11, 2, "failed at 40"},
+		"a good canary":       {&expectation{isCanary: true, effects: restart}, time.Time{}, 11, 0, "works at 14"},
+		"a bad canary":        {&expectation{isCanary: true, effects: restart}, time.Time{}, 11, 2, "failed at 40"},
+		"a later wave":        {&expectation{effects: restart}, time.Time{}, 11, 0, "works at 10"},
+		"a slow start":        {&expectation{effects: restart}, started.Add(10 * time.Second), 21, 2, "failed at 42"},
+		"a rollback, in vain": {&expectation{isRollback: true}, time.Time{}, 11, 2, "failed at 40"},
 	} {
-		front := &placeWatch{server: c.server, before: newSnapshot()}
-		front.before.add(thing{Kind: kindSite, Turns: 2})
+		front := newPlaceWatch(&expectation{server: c.server, before: newSnapshot()}, nil).logs
+		front.serverHistory = &history{lastPortClosed: c.lastPortClosed}
+		front.want.before.add(component{Kind: kindSite, Turns: 2})
 
 		q := &inquiry{}
 		got := inquire(q, func(second int) {
-			from := int(q.is.Evidence.From.Size)
+			from := int(q.current.Evidence.From.Size)
 			counts := answers.Requests{Earlier: 480, Total: 8 * (second - from), Errors: c.errorsPerSecond * max(0, second-max(from, c.usedFrom))}
 			front.judgeTraffic(q, answers.LogReading{End: answers.Mark{Inode: 1, Size: int64(second)}, Requests: counts})
 		})

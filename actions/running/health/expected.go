@@ -3,7 +3,6 @@ package health
 import (
 	"cmp"
 	"maps"
-	"path"
 	"slices"
 	"strings"
 
@@ -11,139 +10,109 @@ import (
 	"ringside/backends/fleet"
 )
 
-// expected returns what worked before, what the wave starts, and the daemons that have appeared.
-func (w *placeWatch) expected() (things []thing) {
-	all := map[string]thing{}
-	for key, t := range w.now.Things {
-		isNewDaemon := t.Kind == kindUnit && t.Stays != briefly && t.Journal != "" && w.before.hasRead(kindUnit)
-		if isNewDaemon || w.isStarted(t) {
-			all[key] = thing{Kind: t.Kind, Name: t.Name, Alias: t.Alias, Needs: t.Needs, Stays: onDemand}
-		}
-		if w.before.Blind && (t.Vital || (t.AtBoot && t.Stays == always)) {
-			all[key] = thing{Kind: t.Kind, Name: t.Name, Alias: t.Alias, Needs: t.Needs, Vital: t.Vital, AtBoot: t.AtBoot}
-		}
+// listExpected returns what worked before, what the wave starts, and the daemons that have appeared.
+func (j *readingJudge) listExpected() []component {
+	all := j.listNewcomers()
 
-		isStartedDaemon := t.Kind == kindUnit && t.Stays == always && w.isStarted(t) && (t.State == works || t.Vital)
-		if isStartedDaemon && !slices.ContainsFunc(w.cameUp, func(up thing) bool { return up.Name == t.Name }) {
-			w.cameUp = append(w.cameUp, thing{Kind: t.Kind, Name: t.Name, Alias: t.Alias, Journal: t.Journal})
-		}
-	}
-
-	for key, t := range w.before.Things {
-		switch started := w.isStarted(t); {
-		case started && (t.State != works || t.Stays == briefly):
-			t.Stays, t.Full = onDemand, false // it may be a job
-			t.State = works
-		case started && t.Stays == perhaps:
-			t.Stays = untilBoot
-		case t.State == stopped && !w.before.Blind:
+	for key, part := range j.want.before.Components {
+		started := j.want.isStarted(part)
+		wasNoDaemon := part.State != works || part.Lifetime == oneShot
+		switch {
+		case started && wasNoDaemon: // it may be a job
+			part.Lifetime = onDemand
+			part.WorksFully = false
+			part.State = works
+		case started && part.Lifetime == perhapsJob:
+			part.Lifetime = untilBoot
+		case part.State == stopped && !j.want.before.Unreachable: // it counts only as a newcomer
 			continue
-		case t.State != works, t.Stays == briefly:
+		case wasNoDaemon:
 			delete(all, key)
 			continue
 		}
-		all[key] = t
+		all[key] = part
 	}
 
-	for _, t := range w.cameUp {
-		if was, listed := all[t.key()]; !listed || was.Stays == onDemand {
-			all[t.key()] = t
+	for _, part := range j.history.startedDaemons {
+		if was, listed := all[part.key()]; !listed || was.Lifetime == onDemand {
+			all[part.key()] = part
 		}
 	}
-
-	return slices.SortedFunc(maps.Values(all), func(a, b thing) int {
-		return cmp.Or(slices.Index(kinds, a.Kind)-slices.Index(kinds, b.Kind), len(a.Needs)-len(b.Needs), strings.Compare(a.Name, b.Name))
-	})
+	return slices.SortedFunc(maps.Values(all), causesFirst)
 }
 
-func (w *placeWatch) hasEffect(t thing, matches func(actions.Effect) bool) bool {
-	return slices.ContainsFunc(w.effects, func(e actions.Effect) bool { return matches(e) && covers(e.Target, w.place, t) })
+func causesFirst(a, b component) int {
+	byKind := slices.Index(kinds, a.Kind) - slices.Index(kinds, b.Kind)
+	return cmp.Or(byKind, len(a.Needs)-len(b.Needs), strings.Compare(a.Name, b.Name))
 }
 
-func (w *placeWatch) isStarted(t thing) bool {
-	if w.again || (t.Kind != kindUnit && t.Kind != kindContainer) {
-		return false
+// listNewcomers returns, by key, what the reading shows and must work even if it did not before.
+func (j *readingJudge) listNewcomers() map[string]component {
+	all := map[string]component{}
+	for key, part := range j.now.Components {
+		shouldRunAfterBoot := part.Required || (part.AtBoot && part.Lifetime == always)
+		isDaemon := part.Kind == kindUnit && part.Lifetime != oneShot && part.Journal != ""
+		mayBeNewDaemon := isDaemon && j.want.before.hasRead(kindUnit)
+
+		wanted := component{Kind: part.Kind, Name: part.Name, Alias: part.Alias, Needs: part.Needs}
+		switch {
+		case j.want.before.Unreachable && shouldRunAfterBoot:
+			wanted.Required = part.Required
+			wanted.AtBoot = part.AtBoot
+		case mayBeNewDaemon || j.want.isStarted(part):
+			wanted.Lifetime = onDemand
+		default:
+			continue
+		}
+		all[key] = wanted
 	}
+	return all
+}
 
-	for _, e := range slices.Backward(w.effects) { // a playbook may restart a unit, and then stop it
-		if covers(e.Target, w.place, t) && (e.BringsUp() || (t.Kind == kindUnit && leavesDown(e))) {
-			return e.BringsUp()
+// rememberStartedDaemons keeps expecting a daemon that the wave has started, also if a later reading lacks it.
+func (j *readingJudge) rememberStartedDaemons() {
+	for _, part := range j.now.Components {
+		isStartedDaemon := part.Kind == kindUnit && part.Lifetime == always && j.want.isStarted(part)
+		mustStayUp := part.State == works || part.Required
+		isKnown := slices.ContainsFunc(j.history.startedDaemons, func(up component) bool { return up.Name == part.Name })
+		if isStartedDaemon && mustStayUp && !isKnown {
+			j.history.startedDaemons = append(j.history.startedDaemons, component{Kind: part.Kind, Name: part.Name, Alias: part.Alias, Journal: part.Journal})
 		}
 	}
-	return false
 }
 
-func (w *placeWatch) boots() bool {
-	return !w.again && w.Patience > 0 && slices.ContainsFunc(w.effects, actions.Effect.Boots)
-}
-
-// pardon changes the ruling on a thing that somebody meant to stop, or has accepted as lost.
-func (w *placeWatch) pardon(was thing, is *thing, r ruling) ruling {
-	stopsDaemon := slices.ContainsFunc(w.effects, func(e actions.Effect) bool { return leavesDown(e) && e.Interrupts() && !e.Awaited })
-	if (w.hasEffect(*is, leavesDown) && !w.isStarted(*is)) || (is.Kind == kindSwift && stopsDaemon) { // the guards have judged that
+// excuseIfIntended changes the ruling on a component that somebody meant to stop, or has accepted as lost.
+func (j *readingJudge) excuseIfIntended(was component, current *component, r ruling) ruling {
+	stopsDaemon := slices.ContainsFunc(j.want.effects, func(e actions.Effect) bool { return leavesDown(e) && e.Interrupts() && !e.Awaited })
+	isStoppedByPlan := j.want.hasEffect(*current, leavesDown) && !j.want.isStarted(*current)
+	if isStoppedByPlan || (current.Kind == kindSwift && stopsDaemon) { // the guards have judged that
 		return excused
 	}
 
-	isIt := func(t fleet.Target) bool {
-		return covers(t, w.place, *is) || (w.again && t.Key() == w.place.Key())
+	coversIt := func(part fleet.Target) bool {
+		return covers(part, j.want.place, *current) || (j.want.isRecheck && part.Key() == j.want.place.Key())
 	}
 	switch {
-	case w.isIntended(*is):
-		is.Says += ", as intended"
-	case w.isAccepted(*is):
-		is.Says += ", which was accepted"
-	case w.back && !was.Owed && w.isUndone(*is):
-		is.Says += " after the rollback"
-	case was.Left && !w.isStarted(was):
-		is.Says += " since an earlier run"
-		w.unmended = true
-	case w.others == nil:
+	case j.want.isIntended(*current):
+		current.Symptom += ", as intended"
+	case j.want.isAccepted(*current):
+		current.Symptom += ", which was accepted"
+	case j.want.isRollback && !was.Unresolved && j.want.isUndone(*current):
+		current.Symptom += " after the rollback"
+	case was.LeftBroken && !j.want.isStarted(was):
+		current.Symptom += " since an earlier run"
+		j.hasEarlierLoss = true
+	case j.want.others == nil:
 		return r
-	case slices.ContainsFunc(w.others().changed, isIt):
-		is.Says += " after another run"
-	case slices.ContainsFunc(w.others().held, isIt):
-		is.Says += " and on hold"
+	case slices.ContainsFunc(j.want.others().changed, coversIt):
+		current.Symptom += " after another run"
+	case slices.ContainsFunc(j.want.others().held, coversIt):
+		current.Symptom += " and on hold"
 	default:
 		return r
 	}
 	return remarked
 }
 
-// isUndone reports whether a rollback may be meant to end a thing. It takes away what its run has added.
-func (w *placeWatch) isUndone(is thing) bool {
-	onlyStops := slices.ContainsFunc(w.effects, leavesDown) && !slices.ContainsFunc(w.effects, actions.Effect.BringsUp)
-	mayBeOld := w.before.Blind && is.Kind != kindAccess
-	return onlyStops || ((is.mayBeIntended() || mayBeOld) && !w.isStarted(is))
-}
-
-// isIntended reports whether the step has declared that a thing goes, or removes its package.
-func (w *placeWatch) isIntended(is thing) bool {
-	declares := func(pattern string) bool {
-		matches, _ := path.Match(pattern, is.key())
-		return matches
-	}
-	isItsPackage := func(name string) bool { return stemOf(name) == stemOf(cmp.Or(is.Alias, is.Name)) }
-
-	hasEnded := (is.Kind == kindUnit || is.Kind == kindContainer) && is.State == stopped
-	return slices.ContainsFunc(w.expects.Retires, declares) ||
-		(hasEnded && !w.isStarted(is) && slices.ContainsFunc(w.expects.Packages, isItsPackage))
-}
-
-// stemOf returns what the names of a package and its units share: "postgresql" of "postgresql@15-main".
-func stemOf(name string) string { return name[:strings.IndexAny(name+"-", "-@.:")] }
-
-func (w *placeWatch) isAccepted(is thing) bool {
-	here, anywhere := w.findingOf(is), w.findingOf(is)
-	here.About = nil
-	anywhere.About = allPlaces
-	return w.consent.Covers(here) || (is.mayBeIntended() && w.consent.Covers(anywhere))
-}
-
 // allPlaces is the subject of a difference that is accepted for a whole run.
 var allPlaces = []string{"*"}
-
-// mayBeIntended is false for a crash: accepting one says nothing about the next host.
-func (t thing) mayBeIntended() bool {
-	mayHaveCrashed := t.Kind == kindUnit && t.Journal == "" // a pid file does not show that
-	return t.Altered || (t.State == stopped && !mayHaveCrashed)
-}

@@ -28,27 +28,29 @@ func (d *dependents) addGuests(s, before *snapshot, host string) {
 		s.markRead(kindGuest)
 	}
 	for _, g := range vms.GuestsOf(d.fleet, d.clouds, host) {
-		t := thing{Kind: kindGuest, Name: g.Name, ID: g.ID, Says: "is " + string(g.State)}
-		t.Rented = g.Cloud.OpenStack != ""
+		part := component{Kind: kindGuest, Name: g.Name, ID: g.ID, Symptom: "is " + string(g.State)}
+		part.Rented = g.Cloud.OpenStack != ""
 		if g.Foreign { // names are unique only within a project
-			t.Name += " (" + g.Project + ")"
+			part.Name += " (" + g.Project + ")"
 		}
 
 		switch g.State {
 		case cloud.Running:
+			part.State = works
 		case cloud.Stopped:
-			t.State = stopped
+			part.State = stopped
 		default:
-			t.State = missing
+			part.State = missing
 		}
-		s.add(t)
+		s.add(part)
 		s.markRead(kindGuest)
 	}
 }
 
 // isOwnersDoing reports whether a guest's end may have nothing to do with its host. It may have been moved
 // or deleted, and a cloud's tenants stop theirs at any time.
-func isOwnersDoing(guest thing, hostRebooted bool) bool {
+func isOwnersDoing(guest component, hostRebooted bool) bool {
 	isGone := guest.ID == ""
-	return isGone || (guest.Rented && guest.State == stopped && !hostRebooted)
+	isStoppedByTenant := guest.Rented && guest.State == stopped && !hostRebooted
+	return isGone || isStoppedByTenant
 }

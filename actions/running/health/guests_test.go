@@ -27,10 +27,10 @@ func TestGuestsMustComeBackWithTheirHost(t *testing.T) {
 		return s
 	}
 
-	w := &placeWatch{glancing: true}
-	w.before = read("first", map[string]cloud.State{"back": cloud.Running, "off": cloud.Running, "moved": cloud.Running, "spare": cloud.Stopped})
+	w := newPlaceWatch(&expectation{isGlance: true}, nil)
+	w.want.before = read("first", map[string]cloud.State{"back": cloud.Running, "off": cloud.Running, "moved": cloud.Running, "spare": cloud.Stopped})
 	w.judge(read("second", map[string]cloud.State{"back": cloud.Running, "off": cloud.Stopped, "spare": cloud.Stopped}))
-	if got, want := fmt.Sprint(w.result().Err(), w.remarks), "guest off is stopped [guest moved is gone]"; got != want {
+	if got, want := fmt.Sprint(w.result().Err(), w.latest.remarks), "guest off is stopped [guest moved is gone]"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -8,7 +8,6 @@ import (
 
 	"ringside/actions"
 	"ringside/backends/base/safe"
-	"ringside/backends/bmc"
 	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
 )
@@ -22,19 +21,25 @@ type hardware struct {
 
 const hardwareLimit = 20 * time.Second
 
-func (c Comparer) controllerOf(place fleet.Target) *bmc.Controller {
-	if c.BMCs == nil || place.Kind != fleet.KindHost {
-		return nil
+// BMC is a host's management controller. *bmc.Controller implements it.
+type BMC interface {
+	Status(context.Context) (*bmcstate.Facts, error)
+	AddPartsIfStale(context.Context, *bmcstate.Facts) *bmcstate.Facts
+	AddAllParts(context.Context, *bmcstate.Facts) *bmcstate.Facts
+}
+
+func (c Comparer) controllerOf(place fleet.Target) (_ BMC, hasBMC bool) {
+	if c.BMC == nil || place.Kind != fleet.KindHost {
+		return nil, false
 	}
-	controller, _ := c.BMCs.Controller(place.Name)
-	return controller
+	return c.BMC(place.Name)
 }
 
 // noteHardware notes the faults of a host that is about to restart. One that hangs gets no further delay.
-func (c Comparer) noteHardware(ctx context.Context, w *placeWatch) {
-	restarts := slices.ContainsFunc(w.effects, func(e actions.Effect) bool { return e.Boots() && e.Restarts() })
-	controller := c.controllerOf(w.place)
-	if controller == nil || !restarts {
+func (c Comparer) noteHardware(ctx context.Context, want *expectation) {
+	restarts := slices.ContainsFunc(want.effects, func(e actions.Effect) bool { return e.Boots() && e.Restarts() })
+	controller, hasBMC := c.controllerOf(want.place)
+	if !hasBMC || !restarts {
 		return
 	}
 
@@ -42,16 +47,16 @@ func (c Comparer) noteHardware(ctx context.Context, w *placeWatch) {
 	defer cancel()
 	f, err := controller.Status(ctx)
 	if err != nil {
-		w.before.Unknown = append(w.before.Unknown, "hardware, since its BMC did not answer")
+		want.before.Unknown = append(want.before.Unknown, "hardware, since its BMC did not answer")
 		return
 	}
-	if !w.before.Blind && !bmc.CanSpareParts(f, time.Now()) {
-		f = controller.AddParts(ctx, f, bmc.Brief)
+	if !want.before.Unreachable {
+		f = controller.AddPartsIfStale(ctx, f)
 	}
 
-	w.before.Hardware = &hardware{Health: f.Health, Whole: f.Examined(), Faults: map[string]bmcstate.Health{}}
+	want.before.Hardware = &hardware{Health: f.Health, Whole: f.Examined(), Faults: map[string]bmcstate.Health{}}
 	for _, fault := range f.ListFaults() {
-		w.before.Hardware.Faults[fault.Label] = fault.Health
+		want.before.Hardware.Faults[fault.Label] = fault.Health
 	}
 }
 
@@ -61,25 +66,25 @@ func (c Comparer) judgeHardware(ctx context.Context, watches []*placeWatch) {
 	defer cancel()
 
 	safe.Each("read a host's parts", watches, safe.AllAtOnce, func(_ int, w *placeWatch) {
-		controller := c.controllerOf(w.place)
-		if controller == nil || w.before.Hardware == nil || w.back {
+		controller, hasBMC := c.controllerOf(w.want.place)
+		if !hasBMC || w.want.before.Hardware == nil || w.want.isRollback {
 			return
 		}
 
 		if f, err := controller.Status(ctx); err != nil {
-			w.uncompared = append(w.uncompared, "hardware, since its BMC did not answer")
+			w.latest.uncompared = append(w.latest.uncompared, "hardware, since its BMC did not answer")
 		} else {
-			w.judgeFaults(controller.AddParts(ctx, f, bmc.Whole))
+			w.judgeFaults(controller.AddAllParts(ctx, f))
 		}
 	})
 }
 
 // judgeFaults takes a fault for a loss if it is new, or has become critical.
 func (w *placeWatch) judgeFaults(now *bmcstate.Facts) {
-	was := w.before.Hardware
-	w.now.markRead(kindHardware)
+	was := w.want.before.Hardware
+	w.latest.now.markRead(kindHardware)
 	if !now.Examined() {
-		w.uncompared = append(w.uncompared, "some hardware, which its BMC did not report")
+		w.latest.uncompared = append(w.latest.uncompared, "some hardware, which its BMC did not report")
 	}
 
 	faults := now.ListFaults()
@@ -89,17 +94,18 @@ func (w *placeWatch) judgeFaults(now *bmcstate.Facts) {
 
 	for _, fault := range faults {
 		earlier, isKnown := was.Faults[fault.Label]
-		if isKnown && (fault.Health == earlier || fault.Health != bmcstate.Critical) {
+		hasBecomeCritical := fault.Health == bmcstate.Critical && earlier != bmcstate.Critical
+		if isKnown && !hasBecomeCritical {
 			continue
 		}
 
 		detail := strings.TrimLeft(strings.TrimPrefix(fault.Text, fault.Label), ": ")
-		is := thing{Kind: kindHardware, Name: fault.Label, State: failed, Says: strings.TrimSuffix("is faulty after the restart: "+detail, ": ")}
+		current := component{Kind: kindHardware, Name: fault.Label, State: failed, Symptom: strings.TrimSuffix("is faulty after the restart: "+detail, ": ")}
 		mayBeOld := !isKnown && !was.Whole && was.Health.Faulty()
-		if !mayBeOld && !w.isAccepted(is) {
-			w.lost = append(w.lost, is)
+		if !mayBeOld && !w.want.isAccepted(current) {
+			w.latest.lost = append(w.latest.lost, current)
 		} else {
-			w.remarks = append(w.remarks, is.key()+" "+is.Says)
+			w.latest.remarks = append(w.latest.remarks, current.key()+" "+current.Symptom)
 		}
 	}
 }

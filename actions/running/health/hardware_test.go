@@ -17,10 +17,10 @@ func TestOnlyANewFaultIsALoss(t *testing.T) {
 		"perhaps not reached before": {hardware{Health: bmcstate.Critical}, 0},
 	} {
 		texts := []string{"drive 2: critical"}
-		w := &placeWatch{before: snapshot{Hardware: &c.was}}
+		w := newPlaceWatch(&expectation{before: snapshot{Hardware: &c.was}}, nil)
 		w.judgeFaults(&bmcstate.Facts{Faults: texts, Parts: &bmcstate.Condition{Faults: texts, Failed: []bmcstate.Fault{{Label: "drive 2", Text: texts[0], Health: bmcstate.Critical}}}})
-		if len(w.lost) != c.lost {
-			t.Errorf("%s: got %v, want %d losses", name, w.lost, c.lost)
+		if len(w.latest.lost) != c.lost {
+			t.Errorf("%s: got %v, want %d losses", name, w.latest.lost, c.lost)
 		}
 	}
 }

@@ -35,6 +35,7 @@ func (c Comparer) readHost(ctx context.Context, f *fleet.Fleet, name string, det
 	} else {
 		s.Unknown = append(s.Unknown, actions.LimitNoSSH)
 	}
+
 	every := func(*docker.Container) bool { return true }
 	s.addCarried(f, name, func(engine string) []*docker.Container { return c.listEngine(ctx, engine, every, s) })
 }
@@ -44,11 +45,11 @@ func (s *snapshot) addCarried(f *fleet.Fleet, host string, list func(engine stri
 	engines := slices.DeleteFunc(slices.Clone(f.Engines), func(e fleet.Engine) bool { return e.Host != host })
 	for _, e := range engines {
 		for _, container := range list(e.Name) {
-			t := containerThing(container)
+			part := containerComponent(container)
 			if len(engines) > 1 {
-				t.Name = e.Name + "/" + t.Name
+				part.Name = e.Name + "/" + part.Name
 			}
-			s.add(t)
+			s.add(part)
 			s.containers = append(s.containers, container)
 		}
 	}
@@ -76,9 +77,18 @@ func (s *snapshot) addOwnEngine(f *survey.Facts) {
 
 	s.markRead(kindContainer)
 	for _, c := range f.Containers.Items {
-		s.add(containerThing(&docker.Container{
-			ID: c.ID, Name: c.Name, State: docker.State(c.State), Health: docker.Health(c.Health), Started: c.Started,
-			ExitCode: c.ExitCode, OOM: c.OOM, Restarts: c.Restarts, Policy: c.Policy, Fleeting: c.Fleeting, Labels: c.Labels,
+		s.add(containerComponent(&docker.Container{
+			ID:       c.ID,
+			Name:     c.Name,
+			State:    docker.State(c.State),
+			Health:   docker.Health(c.Health),
+			Started:  c.Started,
+			ExitCode: c.ExitCode,
+			OOM:      c.OOM,
+			Restarts: c.Restarts,
+			Policy:   c.Policy,
+			Fleeting: c.Fleeting,
+			Labels:   c.Labels,
 		}))
 	}
 }
@@ -89,11 +99,11 @@ func (s *snapshot) addHost(f *survey.Facts) {
 	s.addPorts(f)
 
 	for _, m := range f.Mounts {
-		s.add(thing{Kind: kindMount, Name: m.At, AtBoot: true, Full: !m.ReadOnly, Says: "has become read-only"})
+		s.add(component{Kind: kindMount, Name: m.At, AtBoot: true, WorksFully: !m.ReadOnly, Symptom: "has become read-only"})
 		s.markRead(kindMount)
 	}
 	for _, address := range f.Addresses { // a floating one is meant to move
-		s.add(thing{Kind: kindAddress, Name: address, Stays: perhaps})
+		s.add(component{Kind: kindAddress, Name: address, Lifetime: perhapsJob})
 		s.markRead(kindAddress)
 	}
 }
@@ -112,52 +122,62 @@ func (s *snapshot) addUnits(f *survey.Facts) {
 	}
 
 	for _, u := range f.Units {
-		t := thing{Kind: kindUnit, Name: u.Name, Life: strconv.Itoa(u.Life()), Age: u.Age, Vital: true}
+		part := component{Kind: kindUnit, Name: u.Name, Life: strconv.Itoa(u.Life()), Age: u.Age, Required: true}
 		switch {
 		case u.State == survey.Frozen:
-			t.State, t.Says = failed, "is frozen"
+			part.setState(failed, "is frozen")
 		case u.Life() == 0:
-			t.State, t.Says = stopped, "is "+u.Status()
+			part.setState(stopped, "is "+u.Status())
 		}
-		s.add(t)
+		s.add(part)
 		s.markRead(kindUnit)
 	}
 	for _, service := range f.Services.Items {
-		if t := serviceThing(service, f.Uptime); s.Things[t.key()].State != failed {
-			s.add(t)
+		if part := unitComponent(service, f.Uptime); s.Components[part.key()].State != failed {
+			s.add(part)
 		}
 	}
 }
 
-func serviceThing(s survey.Service, uptime time.Duration) thing {
-	t := thing{
-		Kind: kindUnit, Name: cmp.Or(s.Listed, s.Name), Alias: s.Name, Journal: s.Name + ".service", Restarts: s.Restarts,
-		Vital: s.Listed != "", AtBoot: s.AtBoot,
-		Failures: s.Failures, Recycles: s.Restarts > 0 && s.Failures == 0 && !s.Failed(),
-		Life: strconv.FormatInt(s.Changed.Microseconds(), 36), Age: uptime - s.Changed, Full: s.Runs(), Says: "has no process left",
+func unitComponent(s survey.Service, uptime time.Duration) component {
+	part := component{
+		Kind:       kindUnit,
+		Name:       cmp.Or(s.Listed, s.Name),
+		Alias:      s.Name,
+		Journal:    s.Name + ".service",
+		Restarts:   s.Restarts,
+		Required:   s.Listed != "",
+		AtBoot:     s.AtBoot,
+		Failures:   s.Failures,
+		Recycles:   s.Restarts > 0 && s.Failures == 0 && !s.Failed(),
+		Life:       strconv.FormatInt(s.Changed.Microseconds(), 36),
+		Age:        uptime - s.Changed,
+		WorksFully: s.Runs(),
+		Symptom:    "has no process left",
 	}
 
 	switch {
 	case s.Active == "failed":
-		t.State, t.Says = failed, "has failed ("+s.Result+")"
+		part.setState(failed, "has failed ("+s.Result+")")
 	case strings.HasPrefix(s.Sub, "auto-restart"):
-		t.State, t.Says = missing, "is down, and waits to be restarted"
+		part.setState(missing, "is down, and waits to be restarted")
 	case s.Up():
+		part.State = works
 	case s.Queued || s.Active == "activating" || s.Active == "deactivating":
-		t.State, t.Says = starting, "is still starting"
+		part.setState(starting, "is still starting")
 	default:
-		t.State, t.Says = stopped, "is stopped"
+		part.setState(stopped, "is stopped")
 	}
 
 	switch {
 	case s.Nature == survey.Job:
-		t.Stays = briefly
+		part.Lifetime = oneShot
 	case exits.IsLoop(s.Failures, s.Age):
-		t.Stays = unsteady
+		part.Lifetime = crashLooping
 	case s.Nature == survey.OnDemand && s.Listed == "", s.Sub == "exited":
-		t.Stays = onDemand
+		part.Lifetime = onDemand
 	}
-	return t
+	return part
 }
 
 func (s *snapshot) addPorts(f *survey.Facts) {
@@ -168,18 +188,20 @@ func (s *snapshot) addPorts(f *survey.Facts) {
 
 	s.markRead(kindPort)
 	for _, p := range f.LastingPorts() {
-		if (survey.IsEngineUnit(p.Unit) || p.Process == "docker-proxy") && s.hasRead(kindContainer) {
+		isPublished := survey.IsEngineUnit(p.Unit) || p.Process == "docker-proxy"
+		if isPublished && s.hasRead(kindContainer) {
 			continue // it comes and goes with its container
 		}
 
-		t := thing{Kind: kindPort, Name: p.String(), Alias: cmp.Or(p.Unit, p.Process), Full: !p.Local, Says: "is now bound only to localhost"}
-		t.Needs = []string{kindUnit + " " + t.Alias}
+		part := component{Kind: kindPort, Name: p.String(), Alias: cmp.Or(p.Unit, p.Process), WorksFully: !p.Local, Symptom: "is now bound only to localhost"}
+		part.Needs = []string{kindUnit + " " + part.Alias}
 		if owner, known := f.Service(p.Unit); known {
-			unit := serviceThing(owner, f.Uptime)
-			t.Needs, t.Journal = []string{unit.key()}, unit.Journal
+			unit := unitComponent(owner, f.Uptime)
+			part.Needs = []string{unit.key()}
+			part.Journal = unit.Journal
 		}
-		if !s.Things[t.key()].Full {
-			s.add(t)
+		if !s.Components[part.key()].WorksFully {
+			s.add(part)
 		}
 	}
 }

@@ -5,9 +5,6 @@ import (
 	"maps"
 	"slices"
 	"time"
-
-	"ringside/actions"
-	"ringside/backends/fleet"
 )
 
 // How long a watch waits.
@@ -19,49 +16,31 @@ const (
 	startPatience   = 2 * time.Minute  // for what says that it is starting, unless the plan has a limit
 )
 
-// placeWatch follows one place after a wave, reading by reading.
-type placeWatch struct {
-	actions.Comparing
-	actions.Awaiting
-	place    fleet.Target
-	expects  actions.Expectation
-	effects  []actions.Effect // of the wave's steps there
-	before   snapshot
-	consent  actions.Consent
-	others   func() colleagues // may be nil
-	glancing bool              // the first reading decides
-	again    bool              // the place has passed, and this is a later look
-	midway   bool              // its ports and sites are not asked
-	isCanary bool
-	back     bool    // the run has been rolled back
-	visits   *visits // to the place, in this run
-
-	clients []*placeWatch // they are judged once the place itself has passed
-	server  *placeWatch   // set for a client
-
-	began      time.Time
-	lastBusy   time.Time // when something was last seen starting
-	lastClosed time.Time // when a port was last awaited
-	lives      map[string]*life
-	cameUp     []thing // the daemons that the wave has started, once they were seen to work
-	asking     asking
-	services   servicePages
-	inquiries  map[string]*inquiry // by key
-
-	// The result of the latest reading.
-	now        snapshot
-	silent     bool // the host did not answer
-	decided    bool
-	waitsFor   string
-	lost       []thing
-	owed       []thing // as they should be: the lost ones, and those that the loss has left open
-	unmended   bool    // an earlier run's loss is still there
-	doubts     []string
-	remarks    []string
-	uncompared []string
+// judgement is what one reading says about a place.
+type judgement struct {
+	now            snapshot
+	silent         bool // the host did not answer
+	decided        bool // no further reading is needed
+	waitsFor       string
+	lost           []component
+	unresolved     []component // as they should be: the lost ones, and those that the loss has left open
+	hasEarlierLoss bool        // an earlier run's loss is still there
+	doubts         []string
+	remarks        []string
+	uncompared     []string
 }
 
-// ruling is what one reading says about one thing.
+// readingJudge works out one judgement.
+type readingJudge struct {
+	want             *expectation
+	history          *history
+	needsMoreAnswers func(component) bool
+
+	down map[string]ruling // by key: what was judged so far and does not work, and so may explain the rest
+	judgement
+}
+
+// ruling is what one reading says about one component.
 type ruling int
 
 const (
@@ -73,191 +52,191 @@ const (
 	lost
 )
 
-// judge takes the next reading.
-func (w *placeWatch) judge(now snapshot) {
-	w.now = now
-	w.silent = now.login().State != works
-	w.lost, w.owed, w.remarks, w.doubts, w.uncompared = nil, nil, nil, nil, nil
-	w.waitsFor, w.unmended = "", false
+// judgeReading compares a reading with what is expected. It adds the starts that it sees to the history.
+func judgeReading(now snapshot, want *expectation, past *history, needsMoreAnswers func(component) bool) judgement {
+	j := &readingJudge{want: want, history: past, needsMoreAnswers: needsMoreAnswers, down: map[string]ruling{}}
+	j.now = now
+	j.silent = now.login().State != works
 
-	if w.OldBoot != "" && now.Boot == w.OldBoot {
-		w.now = snapshot{At: now.At, Things: map[string]thing{}}
-		w.now.addAnswer(kindAccess, "SSH", false, "shows that the host has not restarted")
+	if want.OldBoot != "" && now.Boot == want.OldBoot {
+		j.now = snapshot{At: now.At, Components: map[string]component{}}
+		j.now.addAnswer(kindAccess, "SSH", false, "shows that the host has not restarted")
 	}
 
-	down := map[string]ruling{}
-	for _, was := range w.expected() {
-		w.judgeThing(was, down)
+	j.rememberStartedDaemons()
+	for _, was := range j.listExpected() {
+		j.judgeComponent(was)
 	}
 
-	w.decided = !w.isTooEarly() && (w.waitsFor == "" || w.lost != nil)
+	j.decided = !j.isTooEarly() && (j.waitsFor == "" || j.lost != nil)
+	return j.judgement
 }
 
-// judgeThing rules on one thing. down has those before it that do not work, and so may explain it.
-func (w *placeWatch) judgeThing(was thing, down map[string]ruling) {
-	cause := down[kindAccess+" SSH"]
+// judgeComponent rules on one component. If something that it needs is down, it shares that ruling.
+func (j *readingJudge) judgeComponent(was component) {
+	cause := j.down[kindAccess+" SSH"]
 	for _, key := range was.Needs {
-		cause = max(cause, down[key])
+		cause = max(cause, j.down[key])
 	}
-	if cause != fine || !w.now.hasRead(was.Kind) {
-		if down[was.key()] = cause; cause == settling || cause == lost {
-			w.owed = append(w.owed, was)
+	if cause != fine || !j.now.hasRead(was.Kind) {
+		j.down[was.key()] = cause
+		if cause == settling || cause == lost {
+			j.unresolved = append(j.unresolved, was)
 		}
 		if cause == settling && was.Kind == kindPort { // its daemon is still starting
-			w.lastClosed = w.now.At
+			j.history.lastPortClosed = j.now.At
 		}
 		return
 	}
 
-	is, listed := w.now.Things[was.key()]
+	current, listed := j.now.Components[was.key()]
 	if !listed {
-		is = was.absent()
+		current = was.asAbsent()
 	}
-	if is.Remark != "" {
-		w.remarks = append(w.remarks, w.nameOf(is)+" "+is.Remark)
-	}
-	r := w.rule(was, &is)
-	if r == lost || (r == settling && is.State != works && is.State != pending) {
-		r = w.pardon(was, &is, r)
-	}
-	if r == settling && is.Kind == kindPort && is.State != works {
-		w.lastClosed = w.now.At
-	}
-	if r >= excused || is.State != works {
-		down[was.key()] = r
+	if current.Remark != "" {
+		j.remarks = append(j.remarks, j.want.nameOf(current)+" "+current.Remark)
 	}
 
-	switch says := w.nameOf(is) + " " + is.Says; r {
+	r := j.ruleOn(was, &current)
+	isDownForNow := r == settling && current.State != works && current.State != pending
+	if r == lost || isDownForNow {
+		r = j.excuseIfIntended(was, &current, r)
+	}
+	if r == settling && current.Kind == kindPort && current.State != works {
+		j.history.lastPortClosed = j.now.At
+	}
+	if r >= excused || current.State != works {
+		j.down[was.key()] = r
+	}
+	j.addRuling(was, current, r)
+}
+
+func (j *readingJudge) addRuling(was, current component, r ruling) {
+	text := j.want.nameOf(current) + " " + current.Symptom
+	switch r {
 	case settling:
-		if is.State == works {
-			says = w.nameOf(is) + " must keep working"
+		if current.State == works {
+			text = j.want.nameOf(current) + " must keep working"
 		}
-		w.waitsFor = cmp.Or(w.waitsFor, says)
-		if is.State != pending {
-			w.owed = append(w.owed, was)
+		j.waitsFor = cmp.Or(j.waitsFor, text)
+		if current.State != pending {
+			j.unresolved = append(j.unresolved, was)
 		}
 	case remarked:
-		w.remarks = append(w.remarks, says)
+		j.remarks = append(j.remarks, text)
 	case doubted:
-		w.doubts = append(w.doubts, says)
+		j.doubts = append(j.doubts, text)
 	case lost:
-		w.lost = append(w.lost, is)
-		w.owed = append(w.owed, was)
+		j.lost = append(j.lost, current)
+		j.unresolved = append(j.unresolved, was)
 	}
 }
 
-func (w *placeWatch) isTooEarly() bool {
-	switch watched := w.now.At.Sub(w.began); {
-	case w.lost != nil:
-		return watched < min(quietTime, w.Settle)
-	case w.again:
-		return false
-	case w.expects.Stirs:
-		return watched < w.Settle
-	default:
-		return w.now.hasRead(kindPort) && watched < min(quietTime, w.Settle)
-	}
-}
-
-// hasSettled reports whether the waits that the place has in any case are over.
-func (w *placeWatch) hasSettled(now time.Time) bool {
-	if w.again || w.glancing {
-		return true
-	}
-
-	for _, l := range w.lives {
-		if l.changes == 0 && now.Sub(l.since) < w.Settle {
-			return false
-		}
-	}
-	if w.expects.Stirs {
-		return now.Sub(w.began) >= w.Settle
-	}
-	return now.Sub(w.began) >= min(quietTime, w.Settle)
-}
-
-// rule compares a thing with itself. It may put what it finds into is.
-func (w *placeWatch) rule(was thing, is *thing) ruling {
-	if was.Full && !is.Full && is.State == works {
-		is.State = missing
-		is.Altered = is.Kind == kindPort
-		if is.Kind == kindMount || is.Kind == kindUnit {
-			is.State = failed
-		}
-	}
-
-	_, wasKnown := w.before.Things[was.key()]
-	isBetweenLives := is.Kind == kindUnit && is.State == missing && was.Recycles && is.Recycles
-	rebooted := w.now.Boot != w.before.Boot
+func (j *readingJudge) isTooEarly() bool {
+	watched := j.now.At.Sub(j.history.began)
 	switch {
-	case is.State == unread:
-		w.uncompared = append(w.uncompared, w.nameOf(*is)+", which "+is.Says)
+	case j.lost != nil:
+		return watched < min(quietTime, j.want.Settle)
+	case j.want.isRecheck:
+		return false
+	case j.want.declared.Stirs:
+		return watched < j.want.Settle
+	default:
+		return j.now.hasRead(kindPort) && watched < min(quietTime, j.want.Settle)
+	}
+}
+
+// ruleOn compares a component with how it was. It may refine the current state and symptom.
+func (j *readingJudge) ruleOn(was component, current *component) ruling {
+	isDegraded := was.WorksFully && !current.WorksFully && current.State == works
+	if isDegraded {
+		current.State = missing
+		current.Altered = current.Kind == kindPort
+		if current.Kind == kindMount || current.Kind == kindUnit {
+			current.State = failed
+		}
+	}
+
+	hasEnded := current.State == failed || current.State == stopped
+	switch {
+	case current.State == unread:
+		j.uncompared = append(j.uncompared, j.want.nameOf(*current)+", which "+current.Symptom)
 		return excused
-	case is.State == pending:
+	case current.State == pending:
 		return settling
-	case is.State == works && w.asking.owes(*is) && !w.glancing:
+	case current.State == works && j.needsMoreAnswers(*current) && !j.want.isGlance:
 		return settling
-	case was.Stays == unsteady && !w.isStarted(was) && is.State != failed && is.State != stopped:
-		w.uncompared = append(w.uncompared, w.nameOf(was)+", which kept restarting before the run")
+	case was.Lifetime == crashLooping && !j.want.isStarted(was) && !hasEnded:
+		j.uncompared = append(j.uncompared, j.want.nameOf(was)+", which kept restarting before the run")
 		return excused
-	case is.State == works:
-		return w.ruleOnLife(was, is)
-	case is.State == stopped && was.Stays == onDemand, isBetweenLives:
+	case current.State == works:
+		return j.ruleOnLife(was, current)
+	}
+	return j.ruleOnOutage(was, current)
+}
+
+// ruleOnOutage is for a component that does not work. The first explanation that fits decides.
+func (j *readingJudge) ruleOnOutage(was component, current *component) ruling {
+	_, wasListed := j.want.before.Components[was.key()]
+	mayHaveBeenDown := j.want.before.Unreachable && !wasListed && !was.Required
+	rebooted := j.now.Boot != j.want.before.Boot
+	mayFollowBoot := rebooted && (current.State == stopped || current.Kind == kindMount)
+
+	switch {
+	case current.isIdle(was):
 		return excused
-	case is.Kind == kindGuest && isOwnersDoing(*is, rebooted):
+	case current.Kind == kindGuest && isOwnersDoing(*current, rebooted):
 		return remarked
-	case is.State == starting:
-		return w.ruleOnStart(*is)
-	case w.before.Blind && !wasKnown && !was.Vital && !w.isStarted(was):
-		return w.ruleOnDoubt(*is)
-	case is.Kind == kindPort && w.hasMoved(is):
+	case current.State == starting:
+		return j.ruleOnStart(*current)
+	case mayHaveBeenDown && !j.want.isStarted(was):
+		return j.ruleOnDoubt(*current)
+	case current.Kind == kindPort && j.hasMoved(current):
 		return lost
-	case !rebooted && w.endedWithEngine(*is):
-		return w.wait(was)
-	case was.Stays == perhaps && (is.State == stopped || is.GaveUp || is.Kind == kindAddress):
+	case !rebooted && endedWithEngine(*current, &j.want.before, &j.now):
+		return j.waitUntilDeadline(was)
+	case current.mayHaveFinished(was, rebooted):
 		return remarked
-	case rebooted && (was.Stays == perhaps || was.Stays == untilBoot):
-		return remarked
-	case w.keepsCrashing(is):
+	case j.keepsCrashing(current):
 		return lost
-	case is.State == missing, rebooted && (is.State == stopped || is.Kind == kindMount):
-		return w.wait(was)
-	case is.Kind == kindUnit && is.Journal == "" && w.mayBeStarting(*is):
+	case current.State == missing || mayFollowBoot:
+		return j.waitUntilDeadline(was)
+	case current.hasOnlyPIDFile() && j.mayBeStarting(*current):
 		return settling
 	}
 	return lost
 }
 
-func (w *placeWatch) mayBeStarting(is thing) bool {
-	return !w.glancing && w.lives[is.key()] == nil && w.now.At.Sub(w.began) < pidFilePatience
+func (j *readingJudge) mayBeStarting(current component) bool {
+	return !j.want.isGlance && j.history.lives[current.key()] == nil && j.now.At.Sub(j.history.began) < pidFilePatience
 }
 
 // ruleOnDoubt is for what does not work on a host that was down before its wave.
-func (w *placeWatch) ruleOnDoubt(is thing) ruling {
+func (j *readingJudge) ruleOnDoubt(current component) ruling {
 	switch {
-	case is.State == stopped:
+	case current.State == stopped:
 		return excused
-	case w.wait(thing{}) == settling:
+	case j.waitUntilDeadline(component{}) == settling:
 		return settling
 	}
 	return doubted
 }
 
 // hasMoved reports whether a port's daemon listens elsewhere now, so that waiting is of no use.
-func (w *placeWatch) hasMoved(is *thing) bool {
-	if !w.glancing && w.now.At.Sub(w.began) < w.Settle { // it may bind its ports one by one
+func (j *readingJudge) hasMoved(current *component) bool {
+	if !j.want.isGlance && j.now.At.Sub(j.history.began) < j.want.Settle { // it may bind its ports one by one
 		return false
 	}
-	if _, onlyLocal := w.now.Things[is.key()]; onlyLocal {
+	if _, onlyLocal := j.now.Components[current.key()]; onlyLocal {
 		return true
 	}
 
-	for _, key := range slices.Sorted(maps.Keys(w.now.Things)) {
-		_, wasThere := w.before.Things[key]
-		if t := w.now.Things[key]; t.Kind == kindPort && !wasThere && t.Alias == is.Alias {
-			is.Says = "has moved to " + t.Name
-			if w.before.hasSiteOn(is.Name) {
-				w.uncompared = append(w.uncompared, "how the site answers on its new port "+t.Name)
+	for _, key := range slices.Sorted(maps.Keys(j.now.Components)) {
+		_, wasThere := j.want.before.Components[key]
+		if part := j.now.Components[key]; part.Kind == kindPort && !wasThere && part.Alias == current.Alias {
+			current.Symptom = "has moved to " + part.Name
+			if j.want.before.hasSiteOn(current.Name) {
+				j.uncompared = append(j.uncompared, "how the site answers on its new port "+part.Name)
 			}
 			return true
 		}
@@ -267,53 +246,35 @@ func (w *placeWatch) hasMoved(is *thing) bool {
 
 // endedWithEngine reports whether a container is down after a restart of Docker, and so has not just
 // finished its job.
-func (w *placeWatch) endedWithEngine(is thing) bool {
-	was, now := w.before.Things[kindUnit+" docker"], w.now.Things[kindUnit+" docker"]
-	return is.Kind == kindContainer && is.ID != "" && was.Life != now.Life
+func endedWithEngine(current component, before, after *snapshot) bool {
+	was := before.Components[kindUnit+" docker"]
+	now := after.Components[kindUnit+" docker"]
+	return current.Kind == kindContainer && current.ID != "" && was.Life != now.Life
 }
 
 // ruleOnStart waits for what says that it is starting. A health check may be set to begin much later.
-func (w *placeWatch) ruleOnStart(is thing) ruling {
-	switch overdue := w.glancing || w.now.At.Sub(w.began) >= cmp.Or(w.Patience, startPatience); {
-	case w.keepsCrashing(&is):
+func (j *readingJudge) ruleOnStart(current component) ruling {
+	overdue := j.want.isGlance || j.now.At.Sub(j.history.began) >= cmp.Or(j.want.Patience, startPatience)
+	switch {
+	case j.keepsCrashing(&current):
 		return lost
 	case !overdue:
-		w.lastBusy = w.now.At
+		j.history.lastStarting = j.now.At
 		return settling
-	case is.Kind == kindContainer && !w.boots():
-		w.uncompared = append(w.uncompared, "the health of "+is.key()+", which is still starting")
+	case current.Kind == kindContainer && !j.want.awaitsBoot():
+		j.uncompared = append(j.uncompared, "the health of "+current.key()+", which is still starting")
 		return excused
 	}
 	return lost
 }
 
-// wait gives a thing time to come back.
-func (w *placeWatch) wait(was thing) ruling {
-	if w.boots() && was.Kind == kindAccess {
-		w.lastBusy = w.now.At
+// waitUntilDeadline gives a component time to come back.
+func (j *readingJudge) waitUntilDeadline(was component) ruling {
+	if j.want.awaitsBoot() && was.Kind == kindAccess {
+		j.history.lastStarting = j.now.At
 	}
-	if w.glancing || !w.now.At.Before(w.deadlineOf(was)) {
+	if j.want.isGlance || !j.now.At.Before(j.history.deadlineOf(j.want, was)) {
 		return lost
 	}
 	return settling
-}
-
-// deadlineOf gives what a boot should start the plan's whole patience. For anything else, the time
-// counts from when the place last had something starting.
-func (w *placeWatch) deadlineOf(was thing) time.Time {
-	from := w.began
-	if w.lastBusy.After(from) {
-		from = w.lastBusy
-	}
-
-	deadline := from.Add(w.Settle + max(answerPatience, w.Patience/10))
-	switch {
-	case w.boots() && (was.Vital || was.AtBoot || was.Kind == kindAccess):
-		deadline = w.began.Add(w.Patience)
-	case was.Kind == kindServer: // it takes some good checks to come back
-		deadline = deadline.Add(3 * was.Member.Lag)
-	case was.Kind == kindSite && deadline.Sub(from) < sitePatience:
-		deadline = from.Add(sitePatience)
-	}
-	return deadline
 }

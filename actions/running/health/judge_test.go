@@ -56,7 +56,7 @@ func (h *host) crashAppEvery(seconds int) {
 }
 
 func (h *host) snapshot(began time.Time) snapshot {
-	s := snapshot{At: began.Add(time.Duration(h.second) * time.Second), Things: map[string]thing{}}
+	s := snapshot{At: began.Add(time.Duration(h.second) * time.Second), Components: map[string]component{}}
 	s.addAnswer(kindAccess, "SSH", true, "")
 	s.addOwnEngine(&h.Facts)
 	s.addHost(&h.Facts)
@@ -65,20 +65,20 @@ func (h *host) snapshot(began time.Time) snapshot {
 
 // follow reads the host every second until the watch has decided.
 func follow(t *testing.T, w *placeWatch, change func(*host)) string {
-	w.Settle, w.began, w.lives = 10*time.Second, time.Now(), map[string]*life{}
-	w.place = fleet.Target{Kind: fleet.KindHost, Name: "web1"}
-	stored, _ := json.Marshal(healthyHost(-5).snapshot(w.began))
-	if err := json.Unmarshal(stored, &w.before); err != nil {
+	w.want.Settle = 10 * time.Second
+	w.want.place = fleet.Target{Kind: fleet.KindHost, Name: "web1"}
+	stored, _ := json.Marshal(healthyHost(-5).snapshot(w.history.began))
+	if err := json.Unmarshal(stored, &w.want.before); err != nil {
 		t.Fatal(err)
 	}
 
-	for second := 0; !w.decided; second++ {
+	for second := 0; !w.latest.decided; second++ {
 		if second > 300 {
 			t.Fatal("the watch never ends")
 		}
 		h := healthyHost(second)
 		change(h)
-		w.judge(h.snapshot(w.began))
+		w.judge(h.snapshot(w.history.began))
 	}
 
 	result := w.result()
@@ -91,11 +91,11 @@ func follow(t *testing.T, w *placeWatch, change func(*host)) string {
 
 func TestWhatCountsAsLost(t *testing.T) {
 	app := fleet.Target{Kind: fleet.KindUnit, Scope: "web1", Name: "app"}
-	removal := placeWatch{expects: actions.Expectation{Packages: []string{"app-server"}}}
+	removal := expectation{declared: actions.Expectation{Packages: []string{"app-server"}}}
 	movePort := func(h *host) { h.Ports.Items[0].Number = 8080 }
 
 	for name, c := range map[string]struct {
-		watch  placeWatch
+		watch  expectation
 		change func(*host)
 		want   string
 	}{
@@ -118,17 +118,17 @@ func TestWhatCountsAsLost(t *testing.T) {
 			h.restartAppAt(h.second)
 			h.app().Restarts = h.second
 		}},
-		"a slow crash loop": {watch: placeWatch{again: true, before: snapshot{Since: time.Now().Add(-20 * time.Second)}}, want: "LOST unit app keeps restarting",
+		"a slow crash loop": {watch: expectation{isRecheck: true, before: snapshot{Since: time.Now().Add(-20 * time.Second)}}, want: "LOST unit app keeps restarting",
 			change: func(h *host) { h.crashAppEvery(20) }},
-		"one late crash": {watch: placeWatch{again: true}, want: "unit app crashed, and runs again", change: func(h *host) { h.crashAppEvery(1000) }},
-		"a client exits until its server is back": {watch: placeWatch{again: true, server: &placeWatch{}}, want: "unit app on its client web1 crashed, and runs again",
+		"one late crash": {watch: expectation{isRecheck: true}, want: "unit app crashed, and runs again", change: func(h *host) { h.crashAppEvery(1000) }},
+		"a client exits until its server is back": {watch: expectation{isRecheck: true, server: &expectation{}}, want: "unit app on its client web1 crashed, and runs again",
 			change: func(h *host) {
 				h.restartAppAt(min(h.second, 6))
 				h.app().Restarts = min(h.second, 6) + 1
 				h.app().Failures = h.app().Restarts
 			}},
-		"a rollback ends it":   {watch: placeWatch{back: true}, want: "unit app is stopped after the rollback", change: (*host).stopApp},
-		"a rollback breaks it": {watch: placeWatch{back: true}, want: "LOST unit app has failed (exit-code)", change: (*host).failApp},
+		"a rollback ends it":   {watch: expectation{isRollback: true}, want: "unit app is stopped after the rollback", change: (*host).stopApp},
+		"a rollback breaks it": {watch: expectation{isRollback: true}, want: "LOST unit app has failed (exit-code)", change: (*host).failApp},
 		"no process":           {want: "LOST unit app has no process left", change: func(h *host) { h.app().Sub = "exited" }},
 		"no port":              {want: "LOST port 80 is no longer bound by app", change: func(h *host) { h.Ports.Items = nil }},
 		"a local port":         {want: "LOST port 80 is now bound only to localhost", change: func(h *host) { h.Ports.Items[0].Local = true }},
@@ -143,20 +143,20 @@ func TestWhatCountsAsLost(t *testing.T) {
 		}},
 
 		"an undeclared stop": {want: "LOST unit app is stopped", change: (*host).stopApp},
-		"a declared stop":    {watch: placeWatch{effects: actions.TakesDown.On(app)}, change: (*host).stopApp},
+		"a declared stop":    {watch: expectation{effects: actions.TakesDown.On(app)}, change: (*host).stopApp},
 		"a moved port":       {want: "LOST port 80 has moved to 8080", change: movePort},
-		"a retired port": {watch: placeWatch{expects: actions.Expectation{Retires: []string{"port 80"}}}, change: func(h *host) { h.Ports.Items = nil },
+		"a retired port": {watch: expectation{declared: actions.Expectation{Retires: []string{"port 80"}}}, change: func(h *host) { h.Ports.Items = nil },
 			want: "port 80 is no longer bound by app, as intended"},
 		"a removed package":  {watch: removal, want: "unit app is stopped, as intended", change: (*host).stopApp},
 		"a crash on removal": {watch: removal, want: "LOST unit app has failed (exit-code)", change: (*host).failApp},
 		"a colleague's stop": {want: "unit app is stopped after another run", change: (*host).stopApp,
-			watch: placeWatch{others: func() colleagues { return colleagues{changed: []fleet.Target{app}} }}},
+			watch: expectation{others: func() colleagues { return colleagues{changed: []fleet.Target{app}} }}},
 		"a boot leaves it down": {want: "LOST unit app is stopped", change: func(h *host) {
 			h.BootID = "second"
 			h.stopApp()
 		}},
 	} {
-		if got := follow(t, &c.watch, c.change); got != c.want {
+		if got := follow(t, newPlaceWatch(&c.watch, nil), c.change); got != c.want {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}
 	}
@@ -168,14 +168,14 @@ func TestAContainerThatDockerLeavesDownGetsItsCommand(t *testing.T) {
 		{"no", "e1", "ringside containers start e1/by-hand"},
 		{"always", "", ""},
 	} {
-		w := &placeWatch{}
+		w := newPlaceWatch(&expectation{}, nil)
 		follow(t, w, func(h *host) {
 			h.Containers.Items[2].State, h.Containers.Items[2].Policy = "exited", c.policy
 			h.Services.Items[3].Changed = time.Hour
 		})
 
-		w.lost[0].Engine = c.engine
-		if _, got, _ := strings.Cut(w.adviseStart(w.lost[0]), "To start it: "); got != c.want {
+		w.latest.lost[0].Engine = c.engine
+		if _, got, _ := strings.Cut(w.adviseStart(w.latest.lost[0]), "To start it: "); got != c.want {
 			t.Errorf("%+v: got %q", c, got)
 		}
 	}

@@ -154,14 +154,17 @@ func (m *machine) addHost(ctx context.Context, h *ssh.Host, s *snapshot) (server
 
 	lasting := s.facts.LastingPorts()
 	for _, p := range lasting {
-		if t, judged := s.Things[kindPort+" "+p.String()]; judged && t.Full && p.Protocol == "tcp" && p.String() != sshPort {
-			m.ports[p.Number] = t.key()
+		part, judged := s.Components[kindPort+" "+p.String()]
+		isPublic := judged && part.WorksFully
+		if isPublic && p.Protocol == "tcp" && p.String() != sshPort {
+			m.ports[p.Number] = part.key()
 		}
 	}
 
 	find := func(list func(context.Context, answers.Shell) ([]answers.Server, error)) {
 		found, err := list(ctx, h)
-		if servers = append(servers, found...); err != nil {
+		servers = append(servers, found...)
+		if err != nil {
 			m.unknown = append(m.unknown, "sites: "+fleet.Reason(err))
 		}
 	}
@@ -178,9 +181,10 @@ func (m *machine) addHost(ctx context.Context, h *ssh.Host, s *snapshot) (server
 const firstRandomPort = 32768
 
 func (m *machine) addServer(ctx context.Context, server answers.Server, s *snapshot) {
-	owner := s.Things[kindContainer+" "+server.Container]
+	owner := s.Components[kindContainer+" "+server.Container]
 	server.Published = slices.DeleteFunc(slices.Clone(server.Published), func(p answers.Published) bool { return p.Public >= firstRandomPort })
-	if unpublished := server.Published != nil && len(server.Published) == 0; unpublished || owner.Stays == briefly {
+	unpublished := server.Published != nil && len(server.Published) == 0
+	if unpublished || owner.Lifetime == oneShot {
 		return
 	}
 
@@ -219,20 +223,25 @@ func (s *snapshot) runningLabels() (labels []map[string]string) {
 	return labels
 }
 
-// visitor returns one for a round of requests, in which a dead port is dialled only once.
-func (m *machine) visitor(v *visits, isInside func(answers.Site) bool) answers.Visitor {
+// newVisitor returns one for a round of requests, in which a dead port is dialled only once.
+func (m *machine) newVisitor(budget *requestBudget, isInside func(answers.Site) bool) answers.Visitor {
 	dead := map[int]error{}
-	return answers.Visitor{Address: cmp.Or(m.address, "localhost"), Sites: m.sites, Dial: func(ctx context.Context, site answers.Site) (conn net.Conn, _ error) {
-		v.requests.Add(1)
-		switch bind, _ := netip.ParseAddr(cmp.Or(site.Bind, "0.0.0.0")); {
-		case dead[site.Port] != nil:
-		case m.address == "" || isInside(site):
-			conn, dead[site.Port] = m.inside(ctx, netip.AddrPortFrom(bind, uint16(site.Port)))
-		default:
-			conn, dead[site.Port] = answers.DialOutside(ctx, m.address, site.Port)
+	dial := func(ctx context.Context, site answers.Site) (conn net.Conn, err error) {
+		budget.requests.Add(1)
+		if dead[site.Port] != nil {
+			return nil, dead[site.Port]
 		}
-		return conn, dead[site.Port]
-	}}
+
+		if m.address == "" || isInside(site) {
+			bind, _ := netip.ParseAddr(cmp.Or(site.Bind, "0.0.0.0"))
+			conn, err = m.inside(ctx, netip.AddrPortFrom(bind, uint16(site.Port)))
+		} else {
+			conn, err = answers.DialOutside(ctx, m.address, site.Port)
+		}
+		dead[site.Port] = err
+		return conn, err
+	}
+	return answers.Visitor{Address: cmp.Or(m.address, "localhost"), Sites: m.sites, Dial: dial}
 }
 
 // connect returns the result of a quiet connect to each port.

@@ -20,9 +20,9 @@ type Memory struct {
 
 // runMemory is what is read only once for a run, or counted over it.
 type runMemory struct {
-	used   time.Time
-	visits map[string]*visits // by place
-	ties   sync.Map           // by environment: a function that returns []ties
+	used      time.Time
+	budget    map[string]*requestBudget // by place
+	upstreams sync.Map                  // by environment: a function that returns []upstreams
 }
 
 // ofRun returns the memory of one execution. A resume or a rollback has its own plan, and so its own budget.
@@ -35,19 +35,19 @@ func (m *Memory) ofRun(run *actions.Plan) *runMemory {
 		m.runs = map[*actions.Plan]*runMemory{}
 	}
 	if m.runs[run] == nil {
-		m.runs[run] = &runMemory{visits: map[string]*visits{}}
+		m.runs[run] = &runMemory{budget: map[string]*requestBudget{}}
 	}
 	m.runs[run].used = time.Now()
 	return m.runs[run]
 }
 
-func (m *Memory) visitsTo(place fleet.Target, p *actions.Plan) *visits {
+func (m *Memory) budgetFor(place fleet.Target, p *actions.Plan) *requestBudget {
 	run := m.ofRun(p)
 
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if run.visits[place.Name] == nil {
-		run.visits[place.Name] = &visits{memory: m, place: place.Name}
+	if run.budget[place.Name] == nil {
+		run.budget[place.Name] = &requestBudget{memory: m, place: place.Name}
 	}
-	return run.visits[place.Name]
+	return run.budget[place.Name]
 }

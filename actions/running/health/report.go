@@ -31,25 +31,25 @@ func (c Comparer) report(ctx context.Context, w *placeWatch) (lines []string) {
 	ctx, cancel := context.WithTimeout(ctx, logTimeout)
 	defer cancel()
 
-	for i, t := range w.lost {
-		lines = append(lines, w.findingOf(t).Line()+w.adviseStart(t)+w.adviseFailingPaths(t))
-		if w.silent {
+	for i, part := range w.latest.lost {
+		lines = append(lines, w.want.findingOf(part).Line()+w.adviseStart(part)+w.want.adviseFailingPaths(part))
+		if w.latest.silent {
 			lines = append(lines, "  use the host's console: a rollback also needs an SSH login")
 		}
 		if i >= logsShown {
 			continue
 		}
 
-		output, err := c.lastLines(ctx, w, t)
+		output, err := c.readLastLines(ctx, w.want, part)
 		log := output.Lines
-		if i == 0 && t.Kind != kindSite { // a site's log names its visitors
-			output.Source = t.Name + " on " + w.place.Name
+		if i == 0 && part.Kind != kindSite { // a site's log names its visitors
+			output.Source = part.Name + " on " + w.want.place.Name
 			evidence.Keep(ctx, output)
 		}
 		if err != nil {
 			log = []string{"its log cannot be read: " + fleet.Reason(err)}
 		}
-		if t.Kind == kindSite {
+		if part.Kind == kindSite {
 			log = withoutVisitors(log)
 		}
 		for _, line := range log[max(0, len(log)-logLines):] {
@@ -63,25 +63,25 @@ func (c Comparer) report(ctx context.Context, w *placeWatch) (lines []string) {
 	return lines
 }
 
-// adviseStart returns the cure for a container that a restart of Docker has left down, or "".
-func (w *placeWatch) adviseStart(t thing) string {
-	if !t.StaysDown || !w.endedWithEngine(t) {
+// adviseStart returns the fix for a container that a restart of Docker has left down, or "".
+func (w *placeWatch) adviseStart(part component) string {
+	if !part.StaysDown || !endedWithEngine(part, &w.want.before, &w.latest.now) {
 		return ""
 	}
 
-	command := advice.Command("containers start", t.Engine+"/"+t.Name).String()
-	if t.Engine == "" {
-		command = advice.Command("hosts run", w.place.Name).String() + " -- " + shellquote.Join("docker", "start", t.Name)
+	command := advice.Command("containers start", part.Engine+"/"+part.Name).String()
+	if part.Engine == "" {
+		command = advice.Command("hosts run", w.want.place.Name).String() + " -- " + shellquote.Join("docker", "start", part.Name)
 	}
 	return sanitize.Line("; it has no restart policy, so no rollback or resume starts it. To start it: " + command)
 }
 
 // adviseFailingPaths offers a command, since Ringside itself takes only counts from an access log.
-func (w *placeWatch) adviseFailingPaths(t thing) string {
-	if t.Kind != kindTraffic {
+func (want *expectation) adviseFailingPaths(part component) string {
+	if part.Kind != kindTraffic {
 		return ""
 	}
-	return ". To see the paths: " + advice.Command("hosts run", w.place.Name).String() + " -- " + shellquote.Join(answers.ListFailingPaths(t.Name))
+	return ". To see the paths: " + advice.Command("hosts run", want.place.Name).String() + " -- " + shellquote.Join(answers.ListFailingPaths(part.Name))
 }
 
 // aboutVisitor matches what nginx and Apache add to an error about the request that met it.
@@ -95,17 +95,19 @@ func withoutVisitors(log []string) (lines []string) {
 	return slices.Compact(lines)
 }
 
-func (c Comparer) lastLines(ctx context.Context, w *placeWatch, t thing) (log evidence.Output, err error) {
-	switch host, hasSSH := c.Host(w.place.Name); {
-	case t.Kind == kindContainer && t.Engine != "":
-		e, _ := c.Engines.Engine(t.Engine)
-		return e.FailureLog(ctx, t.ID)
+func (c Comparer) readLastLines(ctx context.Context, want *expectation, part component) (log evidence.Output, err error) {
+	host, hasSSH := c.Host(want.place.Name)
+	switch {
+	case part.Kind == kindContainer && part.Engine != "":
+		e, _ := c.Engines.Engine(part.Engine)
+		return e.FailureLog(ctx, part.ID)
 	case !hasSSH:
-	case t.Kind == kindContainer && t.ID != "":
-		log.Lines, err = host.ContainerLog(ctx, t.ID, logLines)
-	case t.Journal != "":
-		query := survey.JournalQuery{Unit: t.Journal, Lines: logLines, Bare: true}
-		if noted := cmp.Or(w.before.Since, w.before.At); !noted.IsZero() { // older lines are about something else
+		return log, nil
+	case part.Kind == kindContainer && part.ID != "":
+		log.Lines, err = host.ContainerLog(ctx, part.ID, logLines)
+	case part.Journal != "":
+		query := survey.JournalQuery{Unit: part.Journal, Lines: logLines, Bare: true}
+		if noted := cmp.Or(want.before.Since, want.before.At); !noted.IsZero() { // older lines are about something else
 			query.Since = time.Since(noted) + logTimeout
 			query.Lines = evidence.MaxLines
 		}
@@ -116,33 +118,21 @@ func (c Comparer) lastLines(ctx context.Context, w *placeWatch, t thing) (log ev
 
 func (w *placeWatch) result() actions.Comparison {
 	asked, unreached := w.describeAsked()
-	c := actions.Comparison{Remarks: w.remarks, Doubts: w.doubts, Asked: asked, Good: w.lastGood().encode(),
-		Uncompared: slices.Concat(w.uncompared, unreached, w.describeBrokenPages(), w.before.Unknown, w.now.Unknown)}
+	c := actions.Comparison{
+		Remarks:    w.latest.remarks,
+		Doubts:     w.latest.doubts,
+		Asked:      asked,
+		Good:       w.lastGood().encode(),
+		Uncompared: slices.Concat(w.latest.uncompared, unreached, w.describeBrokenPages(), w.want.before.Unknown, w.latest.now.Unknown),
+	}
 
-	if w.lost == nil && !w.unmended {
-		c.Mended = w.before.Mends
+	if w.latest.lost == nil && !w.latest.hasEarlierLoss {
+		c.Mended = w.want.before.InheritedFrom
 	}
-	for _, t := range w.lost {
-		c.Lost = append(c.Lost, w.findingOf(t))
+	for _, part := range w.latest.lost {
+		c.Lost = append(c.Lost, w.want.findingOf(part))
 	}
-	for _, kind := range w.before.Read {
-		switch topic := strings.Replace(kind+"s", "Swifts", "Swift", 1); {
-		case slices.Contains([]string{kindAccess, kindAddress, kindConnection, kindSite, kindServer, kindPage, kindTraffic, kindWork}, kind):
-		case w.now.hasRead(kind):
-			c.Compared = append(c.Compared, topic)
-		case w.now.Unknown == nil:
-			c.Uncompared = append(c.Uncompared, topic+", which could not be read afterwards")
-		}
-	}
-	if w.now.sorted(func(t thing) bool { return t.Kind == kindServer && t.State != unread }) != nil {
-		c.Compared = append(c.Compared, "load balancers")
-	}
-	if w.now.hasRead(kindHardware) {
-		c.Compared = append(c.Compared, "hardware")
-	}
-	if !w.again && (w.hasJudgedTraffic() || slices.ContainsFunc(w.clients, (*placeWatch).hasJudgedTraffic)) {
-		c.Compared = append(c.Compared, "visitors' requests")
-	}
+	w.addTopics(&c)
 
 	for _, client := range w.clients {
 		client.addClientResult(&c)
@@ -152,21 +142,48 @@ func (w *placeWatch) result() actions.Comparison {
 	return c
 }
 
+// addTopics says which kinds of components were compared, and which could not be.
+func (w *placeWatch) addTopics(c *actions.Comparison) {
+	for _, kind := range w.want.before.Read {
+		topic := strings.Replace(kind+"s", "Swifts", "Swift", 1)
+		switch {
+		case slices.Contains([]string{kindAccess, kindAddress, kindConnection, kindSite, kindServer, kindPage, kindTraffic, kindWork}, kind):
+			// These are named one by one, or below, or not at all.
+		case w.latest.now.hasRead(kind):
+			c.Compared = append(c.Compared, topic)
+		case w.latest.now.Unknown == nil:
+			c.Uncompared = append(c.Uncompared, topic+", which could not be read afterwards")
+		}
+	}
+
+	if w.latest.now.hasAny(func(part component) bool { return part.Kind == kindServer && part.State != unread }) {
+		c.Compared = append(c.Compared, "load balancers")
+	}
+	if w.latest.now.hasRead(kindHardware) {
+		c.Compared = append(c.Compared, "hardware")
+	}
+	if !w.want.isRecheck && (w.hasJudgedTraffic() || slices.ContainsFunc(w.clients, (*placeWatch).hasJudgedTraffic)) {
+		c.Compared = append(c.Compared, "visitors' requests")
+	}
+}
+
 func (w *placeWatch) hasJudgedTraffic() bool {
-	return w.now.sorted(func(t thing) bool { return t.Kind == kindTraffic && (t.State == works || t.State == failed) }) != nil
+	return w.latest.now.hasAny(func(part component) bool {
+		return part.Kind == kindTraffic && (part.State == works || part.State == failed)
+	})
 }
 
 // describeAsked names the sites and ports that were asked, and the sites that gave no page.
 func (w *placeWatch) describeAsked() (names, unreached []string) {
 	for _, kind := range []string{kindPage, kindSite, kindConnection} {
-		for _, t := range w.now.sorted(func(t thing) bool { return t.Kind == kind && t.State != unread }) {
+		for _, part := range w.latest.now.filter(func(part component) bool { return part.Kind == kind && part.State != unread }) {
 			switch {
-			case kind == kindConnection, t.State != works, t.Answer.IsPage():
-				names = append(names, strings.Replace(t.Name, "on port", "the site on port", 1))
-			case t.Answer.Status < http.StatusBadRequest:
-				unreached = append(unreached, w.nameOf(t)+", which only redirects")
+			case kind == kindConnection, part.State != works, part.Answer.IsPage():
+				names = append(names, strings.Replace(part.Name, "on port", "the site on port", 1))
+			case part.Answer.Status < http.StatusBadRequest:
+				unreached = append(unreached, w.want.nameOf(part)+", which only redirects")
 			default:
-				unreached = append(unreached, w.nameOf(t)+", which only "+t.Answer.String())
+				unreached = append(unreached, w.want.nameOf(part)+", which only "+part.Answer.String())
 			}
 		}
 	}
@@ -178,43 +195,44 @@ func (w *placeWatch) lastGood() *snapshot {
 	for _, client := range w.clients {
 		good := client.lastGood()
 		good.reduceToClient()
-		w.before.Clients[client.place.Name] = good
+		w.want.before.Clients[client.want.place.Name] = good
 	}
 
-	if w.lost != nil || w.silent {
-		for _, t := range w.owed {
-			t.Owed = true
-			if q := w.inquiries[t.key()]; q != nil {
-				t.Evidence = q.is.Evidence
+	if w.latest.lost != nil || w.latest.silent {
+		for _, part := range w.latest.unresolved {
+			part.Unresolved = true
+			if q := w.logs.inquiries[part.key()]; q != nil {
+				part.Evidence = q.current.Evidence
 			}
-			w.before.add(t)
+			w.want.before.add(part)
 		}
-		return &w.before
+		return &w.want.before
 	}
 
-	good := w.now
-	good.Things = map[string]thing{}
+	good := w.latest.now
+	good.Components = map[string]component{}
 	good.Unknown = nil
-	good.Since = cmp.Or(w.before.Since, w.before.At)
-	good.Clients = w.before.Clients
-	for _, t := range w.now.Things {
-		t.Owed = false
-		if t.isEvidence() && t.State == unread { // the next look may have enough
-			t.State = works
+	good.Since = cmp.Or(w.want.before.Since, w.want.before.At)
+	good.Clients = w.want.before.Clients
+	for _, part := range w.latest.now.Components {
+		part.Unresolved = false
+		if part.isEvidence() && part.State == unread { // the next look may have enough
+			part.State = works
 		}
-		if isRead := !t.isAsked() && !t.isEvidence(); isRead || t.State == works {
-			good.add(w.keepHistory(t))
+		isRead := !part.isAsked() && !part.isEvidence()
+		if isRead || part.State == works {
+			good.add(w.want.keepCrashHistory(part))
 		}
 	}
-	if w.midway {
-		good.takeAnswers(w.before)
+	if w.want.isMidway {
+		good.takeAnswers(w.want.before)
 	}
 	return &good
 }
 
-func (w *placeWatch) findingOf(t thing) actions.Finding {
-	f := actions.NewFinding("compare/lost", actions.Warn, cmp.Or(w.server, w).place.Name, sanitize.Line(w.nameOf(t)+" "+t.Says)).Affecting(w.nameOf(t))
-	if w.isCanary && t.mayBeIntended() {
+func (want *expectation) findingOf(part component) actions.Finding {
+	f := actions.NewFinding("compare/lost", actions.Warn, want.ofChangedPlace().place.Name, sanitize.Line(want.nameOf(part)+" "+part.Symptom)).Affecting(want.nameOf(part))
+	if want.isCanary && part.mayBeIntended() {
 		f.About = allPlaces
 	}
 	return f

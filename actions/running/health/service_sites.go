@@ -26,18 +26,19 @@ func (c Comparer) askServices(ctx context.Context, f *fleet.Fleet, p *actions.Pl
 	safe.Each("ask a service", watches, safe.AllAtOnce, func(i int, w *placeWatch) {
 		s := &snapshots[i]
 		isFresh := s.At.Sub(w.services.at) < answers.Pause
-		hasPassed := !w.services.at.IsZero() && !slices.ContainsFunc(w.services.pages, func(t thing) bool { return t.State == missing })
-		if isDue := !isFresh && (!hasPassed || w.hasSettled(s.At)); isDue {
+		hasPassed := !w.services.at.IsZero() && !slices.ContainsFunc(w.services.pages, func(part component) bool { return part.State == missing })
+		isDue := !isFresh && (!hasPassed || w.history.hasSettled(w.want, s.At))
+		if isDue {
 			w.services = servicePages{at: s.At}
 			for _, service := range f.Services {
-				if w.comparesPartOf(service, s) {
-					w.services.pages = append(w.services.pages, c.askService(ctx, w, service)...)
+				if w.want.comparesPartOf(service, s) {
+					w.services.pages = append(w.services.pages, c.askService(ctx, w.want, service)...)
 				}
 			}
 		}
 
-		for _, t := range w.services.pages {
-			s.add(t)
+		for _, part := range w.services.pages {
+			s.add(part)
 			s.markRead(kindPage)
 		}
 	})
@@ -46,29 +47,31 @@ func (c Comparer) askServices(ctx context.Context, f *fleet.Fleet, p *actions.Pl
 // servicePages is a watch's latest round of requests to services.
 type servicePages struct {
 	at    time.Time
-	pages []thing
+	pages []component
 }
 
-func (w *placeWatch) comparesPartOf(service fleet.Service, now *snapshot) bool {
+func (want *expectation) comparesPartOf(service fleet.Service, now *snapshot) bool {
 	switch {
-	case w.server != nil, w.midway, now.login().State != works:
+	case want.server != nil, want.isMidway, now.login().State != works:
 		return false
-	case w.place.Kind == fleet.KindService:
-		return w.startsWhole(service.Name)
+	case want.place.Kind == fleet.KindService:
+		return want.startsWhole(service.Name)
 	}
 
-	isItsOwn := func(t thing) bool { return (t.Kind == kindContainer || t.Kind == kindPage) && t.Alias == service.Name }
-	return now.sorted(isItsOwn) != nil || w.before.sorted(isItsOwn) != nil
+	isItsOwn := func(part component) bool {
+		return (part.Kind == kindContainer || part.Kind == kindPage) && part.Alias == service.Name
+	}
+	return now.hasAny(isItsOwn) || want.before.hasAny(isItsOwn)
 }
 
 // startsWhole reports whether the steps start all of a service again, as a restore does.
-func (w *placeWatch) startsWhole(service string) bool {
+func (want *expectation) startsWhole(service string) bool {
 	startsIt := func(e actions.Effect) bool { return e.BringsUp() && e.Manner == actions.WithService }
-	return w.place.Kind == fleet.KindService && w.place.Name == service && slices.ContainsFunc(w.effects, startsIt)
+	return want.place.Kind == fleet.KindService && want.place.Name == service && slices.ContainsFunc(want.effects, startsIt)
 }
 
 // askService requests the front page and the gate's path through each proxy.
-func (c Comparer) askService(ctx context.Context, w *placeWatch, service fleet.Service) (pages []thing) {
+func (c Comparer) askService(ctx context.Context, want *expectation, service fleet.Service) (pages []component) {
 	var copies []string
 	for _, engine := range service.Engines {
 		copies = append(copies, kindService+" "+service.Name+" on "+engine)
@@ -80,44 +83,44 @@ func (c Comparer) askService(ctx context.Context, w *placeWatch, service fleet.S
 		}
 		for _, path := range slices.Compact([]string{cmp.Or(service.Gate.Path, "/"), "/"}) {
 			shown, _, _ := strings.Cut(path, "?")
-			t := thing{Kind: kindPage, Name: shown + " of " + service.Name, Alias: service.Name, Needs: copies}
+			part := component{Kind: kindPage, Name: shown + " of " + service.Name, Alias: service.Name, Needs: copies}
 			if len(service.Traffic) > 1 {
-				t.Name += " at " + proxy.Spec().Name
+				part.Name += " at " + proxy.Spec().Name
 			}
 
-			if was := w.before.Things[t.key()]; was.Answer.IsDenial() {
-				t = was
+			if was := want.before.Components[part.key()]; was.Answer.IsDenial() {
+				part = was
 			} else {
-				t.takeResponse(proxy.Visit(ctx, "", path))
+				part.takeResponse(proxy.Visit(ctx, "", path))
 			}
-			pages = append(pages, t)
+			pages = append(pages, part)
 		}
 	}
 	return pages
 }
 
-func (t *thing) takeResponse(a traffic.Answer, err error) {
-	t.Answer = answers.Answer{Status: a.Status}
+func (part *component) takeResponse(a traffic.Answer, err error) {
+	part.Answer = answers.Answer{Status: a.Status}
 	switch {
 	case errors.Is(err, traffic.ErrLoop):
-		t.fail(err.Error())
+		part.fail(err.Error())
 	case err != nil:
-		t.fail("does not answer: " + fleet.Reason(err))
-	case t.Answer.IsBroken():
-		t.fail(t.Answer.String())
-	case t.Answer.ProvesNothing():
-		t.State, t.Says = unread, "limits its requests"
+		part.fail("does not answer: " + fleet.Reason(err))
+	case part.Answer.IsBroken():
+		part.fail(part.Answer.String())
+	case part.Answer.ProvesNothing():
+		part.setState(unread, "limits its requests")
 	default:
-		t.Full = a.Status < http.StatusBadRequest
-		t.Says = t.Answer.String()
+		part.WorksFully = a.Status < http.StatusBadRequest
+		part.Symptom = part.Answer.String()
 	}
 }
 
 // describeBrokenPages names the pages that fail, and are no loss only because they did before.
 func (w *placeWatch) describeBrokenPages() (texts []string) {
-	for _, t := range w.services.pages {
-		if t.State == missing && w.before.Things[t.key()].State == missing {
-			texts = append(texts, t.key()+", which failed before the run and still "+t.Says)
+	for _, part := range w.services.pages {
+		if part.State == missing && w.want.before.Components[part.key()].State == missing {
+			texts = append(texts, part.key()+", which failed before the run and still "+part.Symptom)
 		}
 	}
 	return texts

@@ -60,7 +60,8 @@ func AwaitStarts(ctx context.Context, e *docker.Engine, starts ...Start) error {
 				left = append(left, w)
 			}
 		}
-		if open = left; open == nil {
+		open = left
+		if open == nil {
 			return nil
 		}
 
@@ -88,7 +89,7 @@ func (w *startWatch) read(ctx context.Context, e *docker.Engine) ruling {
 	c, err := e.Get(ctx, w.Container)
 	switch {
 	case err == nil:
-		r, how := w.rule(c, time.Now())
+		r, how := w.ruleOn(c, time.Now())
 		w.why = &StartError{Container: c, How: how, TimedOut: r == settling}
 
 		isUnready := c.Health == docker.Starting || c.Health == docker.Unhealthy
@@ -100,21 +101,24 @@ func (w *startWatch) read(ctx context.Context, e *docker.Engine) ruling {
 		return settling
 	}
 
-	if w.why = err; w.Patient && !docker.IsNotFound(err) {
+	w.why = err
+	if w.Patient && !docker.IsNotFound(err) {
 		return settling
 	}
 	return lost
 }
 
-func (w *startWatch) rule(c *docker.Container, now time.Time) (_ ruling, how string) {
-	is, exited := containerThing(c), fmt.Sprint("exited with code ", c.ExitCode)
+func (w *startWatch) ruleOn(c *docker.Container, now time.Time) (_ ruling, how string) {
+	current := containerComponent(c)
+	exited := fmt.Sprint("exited with code ", c.ExitCode)
 	if w.life == nil {
-		if w.life = new(life); !w.IsNew {
+		w.life = new(life)
+		if !w.IsNew {
 			w.life.restarts = c.Restarts
 		}
 	}
-	if w.life.id != is.Life || c.State != docker.Running {
-		w.life.id = is.Life
+	if w.life.id != current.Life || c.State != docker.Running {
+		w.life.id = current.Life
 		w.life.since = now
 	}
 
@@ -138,12 +142,12 @@ func (w *startWatch) rule(c *docker.Container, now time.Time) (_ ruling, how str
 		return lost, "exited and was restarted"
 	case c.State != docker.Running:
 		return notYet, "is " + string(c.State)
-	case is.State == starting:
+	case current.State == starting:
 		return settling, "has not passed its health check yet"
-	case is.State != works && w.MayMigrate:
-		return settling, is.Says
-	case is.State != works:
-		return notYet, is.Says
+	case current.State != works && w.MayMigrate:
+		return settling, current.Symptom
+	case current.State != works:
+		return notYet, current.Symptom
 	case now.Sub(w.life.since) < w.leastLife(c):
 		return settling, "has been up for less than " + human.Span(w.leastLife(c))
 	}

@@ -34,13 +34,15 @@ func (s *snapshot) addConnections(ctx context.Context, m *machine) {
 			closed = append(closed, name)
 			continue
 		}
-		s.add(thing{Kind: kindConnection, Name: name, Site: answers.Site{Port: ports[i]}, Needs: []string{m.ports[ports[i]]}})
+		s.add(component{Kind: kindConnection, Name: name, Site: answers.Site{Port: ports[i]}, Needs: []string{m.ports[ports[i]]}})
 	}
-	switch {
-	case closed == nil:
-	case ctx.Err() != nil:
+	if closed == nil {
+		return
+	}
+
+	if ctx.Err() != nil {
 		s.Unknown = append(s.Unknown, human.Few(closed, 4)+" from outside: the check before the run timed out")
-	default:
+	} else {
 		s.Unknown = append(s.Unknown, human.Few(closed, 4)+" from outside: unreachable from this machine before the run")
 	}
 }
@@ -48,11 +50,11 @@ func (s *snapshot) addConnections(ctx context.Context, m *machine) {
 // firstVisit finds the sites that later answers can be compared with.
 type firstVisit struct {
 	*machine
-	visits *visits
+	budget *requestBudget
 	pause  time.Duration // between the two rounds
-	turns  int           // see thing.Turns
+	turns  int           // see component.Turns
 
-	routes map[answers.Site]bool // whether each is asked from inside
+	asksInside map[answers.Site]bool // through SSH or the engine
 }
 
 // addSites asks twice, so that a site that fails now and then raises no alarm later. One that denies
@@ -63,61 +65,65 @@ func (v firstVisit) addSites(ctx context.Context, s *snapshot) {
 		s.Unknown = append(s.Unknown, human.Count(more, "more site")+": list the important ones as endpoints")
 	}
 
-	v.routes = map[answers.Site]bool{}
+	v.asksInside = map[answers.Site]bool{}
 	for _, site := range v.sites {
-		_, connects := s.Things[connectionKey(site)]
-		v.routes[site] = !v.isOwnAddress(ctx, site.Bind) || (answers.CanConnectQuietly && !connects)
+		_, connects := s.Components[connectionKey(site)]
+		isFirewalled := answers.CanConnectQuietly && !connects
+		v.asksInside[site] = !v.isOwnAddress(ctx, site.Bind) || isFirewalled
 	}
 
-	var answering []thing
+	var answering []component
 	for _, site := range sites {
 		answer, unasked := v.askOnce(ctx, site)
 		port := fmt.Sprint(kindPort, " ", site.Port)
-		t := thing{
-			Kind:    kindSite,
-			Name:    site.String(),
-			Site:    site,
-			Answer:  answer,
-			Inside:  v.routes[site],
-			Turns:   v.turns,
-			Needs:   []string{port, connectionKey(site), kindContainer + " " + site.Container},
-			Journal: s.Things[port].Journal,
+		part := component{
+			Kind:        kindSite,
+			Name:        site.String(),
+			Site:        site,
+			Answer:      answer,
+			AskedInside: v.asksInside[site],
+			Turns:       v.turns,
+			Needs:       []string{port, connectionKey(site), kindContainer + " " + site.Container},
+			Journal:     s.Components[port].Journal,
 		}
 
 		switch {
 		case unasked != "":
-			s.Unknown = append(s.Unknown, t.key()+": "+unasked)
+			s.Unknown = append(s.Unknown, part.key()+": "+unasked)
 		case answer.IsFromCatchAll(site, v.sites):
+			// No visitor asks for it.
 		case answer.IsBroken():
-			s.Unknown = append(s.Unknown, t.key()+": before the run, it already "+answer.String())
+			s.Unknown = append(s.Unknown, part.key()+": before the run, it already "+answer.String())
 		case answer.IsDenial():
-			s.add(t)
+			s.add(part)
 		default:
-			answering = append(answering, t)
+			answering = append(answering, part)
 		}
 	}
 	if answering == nil || retry.Sleep(ctx, v.pause) != nil {
 		return
 	}
 
-	for _, t := range answering {
+	for _, part := range answering {
 		var steady bool
-		if t.Answer, steady = answers.Steady(t.Answer, v.visits.askInTurn(ctx, v.newVisitor(), t)); steady {
-			s.add(t)
+		part.Answer, steady = answers.Steady(part.Answer, v.budget.askInTurn(ctx, v.newVisitor(), part))
+		if steady {
+			s.add(part)
 		} else {
-			s.Unknown = append(s.Unknown, t.key()+": its answers varied before the run")
+			s.Unknown = append(s.Unknown, part.key()+": its answers varied before the run")
 		}
 	}
 }
 
 func (v firstVisit) newVisitor() answers.Visitor {
-	return v.visitor(v.visits, func(site answers.Site) bool { return v.routes[site] })
+	return v.machine.newVisitor(v.budget, func(site answers.Site) bool { return v.asksInside[site] })
 }
 
 // askOnce returns a site's answer, or why it was not asked. It saves some denials for after the wave.
 func (v firstVisit) askOnce(ctx context.Context, site answers.Site) (_ answers.Answer, unasked string) {
-	switch denialsLeft, latest := v.visits.recall(site); {
-	case v.visits.isSpent():
+	denialsLeft, latest := v.budget.recallDenials(site)
+	switch {
+	case v.budget.isSpent():
 		return latest, "this run has reached its limit of requests to the host"
 	case latest.IsDenial() && denialsLeft < mostDenials:
 		return latest, ""
@@ -125,10 +131,10 @@ func (v firstVisit) askOnce(ctx context.Context, site answers.Site) (_ answers.A
 		return latest, "more denied requests could get this machine banned"
 	}
 
-	answer := v.visits.ask(ctx, v.newVisitor(), site)
-	if answer.DialErr != nil && !v.routes[site] {
-		v.routes[site] = true
-		answer = v.visits.ask(ctx, v.newVisitor(), site)
+	answer := v.budget.ask(ctx, v.newVisitor(), site)
+	if answer.DialErr != nil && !v.asksInside[site] {
+		v.asksInside[site] = true
+		answer = v.budget.ask(ctx, v.newVisitor(), site)
 	}
 	return answer, ""
 }
@@ -139,9 +145,13 @@ func connectionKey(site answers.Site) string {
 
 // isOwnAddress reports whether a site that listens on bind is the one at the machine's address.
 func (m *machine) isOwnAddress(ctx context.Context, bind string) bool {
-	if m.address == "" || bind == "" {
-		return m.address != ""
+	if m.address == "" {
+		return false
 	}
+	if bind == "" {
+		return true
+	}
+
 	ctx, cancel := context.WithTimeout(ctx, answers.Pause)
 	defer cancel()
 	addresses, _ := net.DefaultResolver.LookupHost(ctx, m.address) // otherwise it is asked through SSH
@@ -149,8 +159,8 @@ func (m *machine) isOwnAddress(ctx context.Context, bind string) bool {
 }
 
 func (s *snapshot) hasSiteOn(port string) bool {
-	for _, t := range s.Things {
-		if t.Kind == kindSite && fmt.Sprint(t.Site.Port) == port {
+	for _, part := range s.Components {
+		if part.Kind == kindSite && fmt.Sprint(part.Site.Port) == port {
 			return true
 		}
 	}

@@ -18,14 +18,14 @@ import (
 
 // Limits on the search for a host's clients.
 const (
-	mostSearched = 32 // hosts that are asked whom they use, once for a run
-	mostClients  = 4
-	mostTurns    = 4
-	tiesLimit    = 5 * time.Second
+	mostSearched   = 32 // hosts that are asked whom they use, once for a run
+	mostClients    = 4
+	mostTurns      = 4
+	shortReadLimit = 5 * time.Second
 )
 
-// ties is which hosts of the fleet one host uses.
-type ties struct {
+// upstreams is which hosts of the fleet one host uses.
+type upstreams struct {
 	host     string
 	connects map[string][]int // by host: the ports
 	proxies  map[string]bool
@@ -49,12 +49,13 @@ type neighbourhood struct {
 func (c Comparer) newNeighbourhood(f *fleet.Fleet, p *actions.Plan, wave []*placeWatch) *neighbourhood {
 	n := &neighbourhood{Comparer: c, fleet: f, run: c.Memory.ofRun(p), hostAt: f.Addresses(), targets: hostsOf(p), inWave: map[string]bool{}}
 	for _, w := range wave {
-		n.inWave[w.place.Name] = true
+		n.inWave[w.want.place.Name] = true
 	}
 
 	for address, host := range n.hostAt {
 		_, err := netip.ParseAddr(address)
-		if err == nil && !fleet.IsLocalhost(address) && (n.targets[host] || c.Monitored[host]) {
+		isRoutable := err == nil && !fleet.IsLocalhost(address)
+		if isRoutable && (n.targets[host] || c.Monitored[host]) {
 			n.addresses = append(n.addresses, address)
 		}
 	}
@@ -64,21 +65,22 @@ func (c Comparer) newNeighbourhood(f *fleet.Fleet, p *actions.Plan, wave []*plac
 func hostsOf(p *actions.Plan) map[string]bool {
 	hosts := map[string]bool{}
 	for i := range p.Steps {
-		if t := p.Steps[i].Target; t.Kind == fleet.KindHost {
-			hosts[t.Name] = true
+		if target := p.Steps[i].Target; target.Kind == fleet.KindHost {
+			hosts[target.Name] = true
 		}
 	}
 	return hosts
 }
 
-// search returns the ties of the monitored hosts of a place's environment. A connection may show at only
-// one of its ends, and a front without visitors has none.
-func (n *neighbourhood) search(ctx context.Context, place fleet.Target) []ties {
-	once, _ := n.run.ties.LoadOrStore(place.Environment, sync.OnceValue(func() []ties {
+// readUpstreamsAround returns the upstreams of the monitored hosts of a place's environment. A connection may show at only
+// one of its ends, and a proxy without visitors has none.
+func (n *neighbourhood) readUpstreamsAround(ctx context.Context, place fleet.Target) []upstreams {
+	once, _ := n.run.upstreams.LoadOrStore(place.Environment, sync.OnceValue(func() []upstreams {
 		var others, targets []fleet.Host
 		for _, h := range n.fleet.Hosts {
 			switch {
 			case !n.Monitored[h.Name], h.Environment != place.Environment:
+				continue
 			case !n.targets[h.Name]:
 				others = append(others, h)
 			case len(n.targets) > len(n.inWave):
@@ -87,32 +89,32 @@ func (n *neighbourhood) search(ctx context.Context, place fleet.Target) []ties {
 		}
 		hosts := append(present.MixKinds(others), present.MixKinds(targets)...)
 
-		found := make([]ties, min(len(hosts), mostSearched))
-		safe.Each("read whom a host uses", hosts[:len(found)], safe.AllAtOnce, func(i int, h fleet.Host) { found[i] = n.readTies(ctx, h) })
+		found := make([]upstreams, min(len(hosts), mostSearched))
+		safe.Each("read whom a host uses", hosts[:len(found)], safe.AllAtOnce, func(i int, h fleet.Host) { found[i] = n.readUpstreams(ctx, h) })
 		return found
 	}))
-	return once.(func() []ties)()
+	return once.(func() []upstreams)()
 }
 
-func (n *neighbourhood) readTies(ctx context.Context, host fleet.Host) ties {
-	ctx, cancel := context.WithTimeout(ctx, tiesLimit)
+func (n *neighbourhood) readUpstreams(ctx context.Context, host fleet.Host) upstreams {
+	ctx, cancel := context.WithTimeout(ctx, shortReadLimit)
 	defer cancel()
 
 	h := n.shellOf(host.Target())
 	connections, err := answers.ReadConnections(ctx, h, n.addresses)
-	t := ties{host: host.Name, connects: map[string][]int{}, unread: err != nil}
-	if t.unread {
-		return t
+	client := upstreams{host: host.Name, connects: map[string][]int{}, unread: err != nil}
+	if client.unread {
+		return client
 	}
 	for _, to := range connections.To {
-		t.connects[n.hostAt[to.Address]] = append(t.connects[n.hostAt[to.Address]], to.Port)
+		client.connects[n.hostAt[to.Address]] = append(client.connects[n.hostAt[to.Address]], to.Port)
 	}
 
 	// What this login may not read is left to the connections.
-	t.front = answers.FindFront(ctx, h)
-	t.proxies = n.hostsAmong(t.front.Pools)
-	t.unread = ctx.Err() != nil
-	return t
+	client.front = answers.FindFront(ctx, h)
+	client.proxies = n.hostsAmong(client.front.Pools)
+	client.unread = ctx.Err() != nil
+	return client
 }
 
 func (n *neighbourhood) hostsAmong(pools []answers.Pool) map[string]bool {
@@ -143,11 +145,11 @@ func (n *neighbourhood) findClients(ctx context.Context, place fleet.Target, fac
 			uses[n.hostAt[contact.Address]] = true
 		}
 	}
-	for _, t := range n.search(ctx, place) {
-		if t.proxies[place.Name] || slices.ContainsFunc(t.connects[place.Name], isServed) {
-			uses[t.host] = true
-		} else if t.unread && !uses[t.host] && !n.inWave[t.host] {
-			unread = append(unread, t.host)
+	for _, client := range n.readUpstreamsAround(ctx, place) {
+		if client.proxies[place.Name] || slices.ContainsFunc(client.connects[place.Name], isServed) {
+			uses[client.host] = true
+		} else if client.unread && !uses[client.host] && !n.inWave[client.host] {
+			unread = append(unread, client.host)
 		}
 	}
 

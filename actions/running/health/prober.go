@@ -1,0 +1,270 @@
+package health
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"net/http"
+	"slices"
+	"time"
+
+	"ringside/backends/answers"
+	"ringside/backends/ssh"
+)
+
+// prober requests the ports and sites that answered before the wave, and keeps their latest answers.
+type prober struct {
+	want    *expectation
+	history *history
+	budget  *requestBudget
+
+	at      time.Time // of the latest round
+	machine *machine
+	results map[string]*probeResult // by key
+}
+
+// probeResult is the latest answer of a port or a site.
+type probeResult struct {
+	current       component
+	at            time.Time
+	answersNeeded int // good ones, in a row
+	denied        bool
+}
+
+func (p *prober) needsMoreAnswers(part component) bool {
+	last := p.results[part.key()]
+	return last != nil && last.answersNeeded > 0
+}
+
+func (p *prober) hasResult(matches func(*probeResult) bool) bool {
+	return slices.ContainsFunc(slices.Collect(maps.Values(p.results)), matches)
+}
+
+func (last *probeResult) hasFailed() bool { return last.current.State == missing }
+
+// askAgain adds how the ports and sites of before answer now.
+func (c Comparer) askAgain(ctx context.Context, w *placeWatch, s *snapshot) {
+	earlier := w.want.before.filter(component.isAsked)
+	if earlier == nil || w.want.isMidway {
+		return
+	}
+
+	due := slices.DeleteFunc(slices.Clone(earlier), func(part component) bool { return !w.prober.isDue(part, s.At) })
+	if len(due) > 0 {
+		if w.prober.machine == nil || w.prober.hasResult((*probeResult).hasFailed) {
+			w.prober.machine = c.findMachine(ctx, w.want.place, s)
+		}
+		if w.prober.machine == nil {
+			s.Unknown = append(s.Unknown, "whether ports and sites answer")
+			return
+		}
+
+		w.prober.at = s.At
+		w.prober.connectAgain(ctx, due)
+		w.prober.visitAgain(ctx, due, earlier)
+	}
+
+	for _, part := range earlier {
+		if last := w.prober.results[part.key()]; last != nil {
+			part = last.current
+		}
+		s.add(part)
+		s.markRead(part.Kind)
+	}
+}
+
+// isDue says when a component is asked: at once, and when the place has settled. One that fails is asked at
+// growing intervals, and when its time is up.
+func (p *prober) isDue(was component, now time.Time) bool {
+	last := p.results[was.key()]
+	switch {
+	case last == nil && was.Answer.IsDenial() && !was.Unresolved: // only to see that it still asks for its password
+		denialsLeft, _ := p.budget.recallDenials(was.Site)
+		isWorthIt := was.Answer.Status == http.StatusUnauthorized && denialsLeft > spareDenials
+		return isWorthIt && !p.want.isRecheck && p.history.hasSettled(p.want, now)
+	case last == nil:
+		isRoutine := was.Kind == kindSite && p.want.ofChangedPlace().isRecheck && !was.Unresolved
+		return !isRoutine || p.budget.requests.Load() < routineRequests
+	case was.Kind == kindConnection:
+		return now.Sub(last.at) >= answers.Pause
+	case !last.hasFailed():
+		return last.answersNeeded > 0 && now.Sub(last.at) >= answers.Pause && p.history.hasSettled(p.want, now)
+	}
+	return p.isRetryDue(was, last, now)
+}
+
+// isRetryDue spaces out the requests to a site that fails. If it denies them, the few that cannot get this
+// machine banned are spread over its time.
+func (p *prober) isRetryDue(was component, last *probeResult, now time.Time) bool {
+	pause := max(answers.Pause, now.Sub(p.history.began)/4)
+	if last.denied {
+		denialsLeft, _ := p.budget.recallDenials(was.Site)
+		if denialsLeft <= 0 {
+			return false
+		}
+		pause = sitePatience / time.Duration(denialsLeft)
+		if last.at.Sub(p.history.began) >= sitePatience/mostDenials { // one early try is enough
+			pause = sitePatience
+		}
+	}
+
+	deadline := p.history.deadlineOf(p.want, was)
+	if !now.Before(deadline) {
+		return last.at.Before(deadline)
+	}
+	return now.Sub(last.at) >= pause
+}
+
+// recordAnswer records an answer. A site must answer well twice in a row, or once on a later look.
+func (p *prober) recordAnswer(current component) *probeResult {
+	last := p.results[current.key()]
+	if last == nil {
+		last = &probeResult{}
+		if current.Kind == kindSite && !p.want.isRecheck {
+			last.answersNeeded = 2
+		}
+		p.results[current.key()] = last
+	}
+
+	last.current = current
+	last.at = p.at
+	switch {
+	case last.hasFailed() && current.Turns > 1: // visitors take turns too, so luck may pass a broken server by
+		last.answersNeeded = 4
+	case last.hasFailed():
+		last.answersNeeded = 2
+	case current.Answer.IsDenial():
+		last.answersNeeded = 0
+	default:
+		last.answersNeeded--
+	}
+	return last
+}
+
+func (p *prober) connectAgain(ctx context.Context, due []component) {
+	var ports []int
+	due = slices.DeleteFunc(slices.Clone(due), func(part component) bool { return part.Kind != kindConnection })
+	for _, part := range due {
+		ports = append(ports, part.Site.Port)
+	}
+
+	if m := p.machine; m.address != "" && answers.CanConnectQuietly {
+		for i, err := range m.connect(ctx, ports) {
+			if err != nil {
+				due[i].fail("fails from outside: " + err.Error())
+				due[i].Altered = true
+			}
+		}
+	} else { // another machine has resumed the run
+		for i := range due {
+			due[i].setState(unread, "cannot be tested from here")
+		}
+	}
+	for _, part := range due {
+		p.recordAnswer(part)
+	}
+}
+
+// visitAgain asks the sites that are due. While one keeps failing, it stands for the others that fail.
+func (p *prober) visitAgain(ctx context.Context, due, earlier []component) {
+	var asked component
+	visitor := p.machine.newVisitor(p.budget, func(site answers.Site) bool {
+		if i := slices.IndexFunc(earlier, func(part component) bool { return part.Kind == kindSite && part.Site == site }); i >= 0 {
+			return earlier[i].AskedInside
+		}
+		return asked.AskedInside
+	})
+
+	keepsFailing := false
+	for _, asked = range due {
+		if asked.Kind != kindSite {
+			continue
+		}
+
+		last := p.results[asked.key()]
+		hadFailed := last != nil && last.hasFailed()
+		canWait := keepsFailing && p.at.Before(p.history.deadlineOf(p.want, asked))
+		if hadFailed && (canWait || p.whyUnasked(asked) != "") {
+			last.at = p.at
+			continue
+		}
+
+		last = p.visit(ctx, visitor, asked, earlier)
+		if hadFailed && last.hasFailed() {
+			keepsFailing = true
+		}
+	}
+}
+
+// whyUnasked returns why the budget allows no request to a site, or "". Until a site newly denies one,
+// those that have worked are asked whatever the count of denials.
+func (p *prober) whyUnasked(was component) string {
+	denialsLeft, _ := p.budget.recallDenials(was.Site)
+	switch {
+	case p.budget.isSpent():
+		return "was not checked: this run has reached its limit of requests to the host"
+	case denialsLeft <= 0 && p.hasResult(func(last *probeResult) bool { return last.denied }):
+		return "was not checked: more denied requests could get this machine banned"
+	}
+	return ""
+}
+
+func (p *prober) visit(ctx context.Context, visitor answers.Visitor, part component, earlier []component) *probeResult {
+	m := p.machine
+	isConfigured := slices.ContainsFunc(m.sites, func(s answers.Site) bool {
+		anyNameWillDo := !p.want.isRollback || part.Unresolved // a rollback may remove a name that its run has added
+		return s.Port == part.Site.Port && (anyNameWillDo || s.Name == part.Site.Name)
+	})
+	denialsLeft, _ := p.budget.recallDenials(part.Site)
+
+	var answer answers.Answer
+	why := p.whyUnasked(part)
+	switch {
+	case !isConfigured && m.unknown == nil:
+		part.fail("is no longer in the configuration of a running web server")
+		part.Altered = true
+	case why != "":
+		part.setState(unread, why)
+	case part.Answer.IsDenial() && !part.Unresolved && denialsLeft <= spareDenials:
+		// Its earlier denial stands, and the last ones are kept for a site that breaks.
+	default:
+		answer = p.budget.askInTurn(ctx, visitor, part)
+		part.judgeAnswer(answer, earlier)
+		if part.State == works {
+			part.Answer.Status = answer.Status
+		}
+	}
+
+	last := p.recordAnswer(part)
+	if answer.Content.IsSlowerThan(part.Answer.Content) && p.at.Before(p.history.deadlineOf(p.want, part)) {
+		last.answersNeeded = max(last.answersNeeded, 2)
+	}
+	last.denied = answer.IsDenial() && last.hasFailed()
+	return last
+}
+
+// judgeAnswer compares a site's answer with its earlier one, and with the pages of the other sites.
+func (part *component) judgeAnswer(current answers.Answer, others []component) {
+	hasItsPage := func(other component) bool {
+		isAnotherSite := part.Site.Name != "" && other.Site.Name != part.Site.Name
+		hasNewPage := current.Page != "" && current.Page != part.Answer.Page
+		return isAnotherSite && hasNewPage && current.Page == other.Answer.Page
+	}
+
+	part.Altered = !current.IsBroken() && (current.Certificate == nil || current.Certificate.Current)
+
+	worse := current.WorseThan(part.Answer)
+	owner := slices.IndexFunc(others, hasItsPage)
+	switch {
+	case errors.Is(current.DialErr, ssh.ErrNoForwarding):
+		part.setState(unread, "cannot be checked without SSH forwarding")
+	case worse != "":
+		part.fail(worse)
+	case current.ProvesNothing():
+		part.setState(unread, "limits its requests")
+	case owner >= 0 && part.Answer.Status < http.StatusMultipleChoices && !part.Answer.Redirected:
+		part.fail("serves the page of " + others[owner].key())
+	case part.Answer.IsPage() && !current.IsPage():
+		part.Remark = "served a page, and now only redirects"
+	}
+}
