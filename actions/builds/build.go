@@ -147,7 +147,7 @@ func (x Set) renew(ctx context.Context, env *actions.Env, targets []fleet.Target
 func (x Set) prepare(ctx context.Context, env *actions.Env, kind string, orders []order, tag string, swap bool) (*actions.Plan, error) {
 	p := params{Kind: kind, Run: actions.NewID(env.Now()), Swap: swap}
 	stamp := timeTag(env)
-	var t services.Tell
+	var t services.Findings
 	var sides *actions.Sides
 	for _, o := range orders {
 		b := o.build
@@ -178,13 +178,13 @@ func (x Set) prepare(ctx context.Context, env *actions.Env, kind string, orders 
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", o.service.Name, err)
 		}
-		p.Deploys, t.Findings, sides = append(p.Deploys, plannedDeploy{b.Name, o.service.Name, plan.Params}), append(t.Findings, plan.Findings...), plan.Sides
+		p.Deploys, t, sides = append(p.Deploys, plannedDeploy{b.Name, o.service.Name, plan.Params}), append(t, plan.Findings...), plan.Sides
 	}
 	plan, err := x.plan(env, p)
 	if err != nil {
 		return nil, err
 	}
-	if plan.Findings = t.Findings; len(p.Deploys) == 1 {
+	if plan.Findings = t; len(p.Deploys) == 1 {
 		plan.Sides = sides
 	}
 	return plan, nil
@@ -199,7 +199,7 @@ func unbuilt(f *fleet.Fleet, b fleet.Build, run, tag string) deploy.Unbuilt {
 }
 
 // judge adds the findings for one build.
-func (x Set) judge(ctx context.Context, env *actions.Env, t *services.Tell, kind string, b fleet.Build, tag string) error {
+func (x Set) judge(ctx context.Context, env *actions.Env, t *services.Findings, kind string, b fleet.Build, tag string) error {
 	sources, err := x.Store().Check(ctx, b)
 	if err != nil {
 		return err

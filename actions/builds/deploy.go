@@ -53,7 +53,7 @@ func (x Set) prepareDeploy(ctx context.Context, env *actions.Env, kind, service 
 		return nil, &actions.ArgumentError{Err: err}
 	}
 
-	var t services.Tell
+	var t services.Findings
 	tag := cmp.Or(b.Tag, timeTag(env))
 	if err := x.judge(ctx, env, &t, kind, b, tag); err != nil {
 		return nil, fmt.Errorf("cannot build %s: %w", b.Name, err)
@@ -65,7 +65,7 @@ func (x Set) prepareDeploy(ctx context.Context, env *actions.Env, kind, service 
 
 	plan, err := x.planDeploy(env, kind, checked.Params)
 	if err == nil {
-		plan.Findings, plan.Sides = append(t.Findings, checked.Findings...), checked.Sides
+		plan.Findings, plan.Sides = append(t, checked.Findings...), checked.Sides
 	}
 	return plan, err
 }

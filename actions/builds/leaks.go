@@ -13,7 +13,7 @@ import (
 )
 
 // judgeLeaks compares the private files in a build's image with those that are live, or else with its last image.
-func (x Set) judgeLeaks(ctx context.Context, env *actions.Env, t *services.Tell, b fleet.Build, leaks build.Leaks, records []build.Record) {
+func (x Set) judgeLeaks(ctx context.Context, env *actions.Env, t *services.Findings, b fleet.Build, leaks build.Leaks, records []build.Record) {
 	if leaks.Files == nil && leaks.Arguments == nil {
 		return
 	}

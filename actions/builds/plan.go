@@ -9,6 +9,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/services"
+	"ringside/actions/services/lock"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
 )
@@ -82,7 +83,7 @@ func (x Set) plan(env *actions.Env, p params) (*actions.Plan, error) {
 			plan.Steps = append(plan.Steps, s)
 		}
 		plan.Moves = append(plan.Moves, part.Moves...)
-		plan.Targets, locks = append(plan.Targets, part.Targets...), append(locks, part.Mutex.(services.Lock))
+		plan.Targets, locks = append(plan.Targets, part.Targets...), append(locks, part.Mutex.(lock.Lock))
 		plan.Parallel, plan.Restored, plan.Mutex = max(plan.Parallel, part.Parallel), part.Restored, locks
 	}
 	if len(p.Deploys) == 0 {
@@ -122,7 +123,7 @@ func (p params) title() string {
 }
 
 // mutexes locks several services together: either all of them or none.
-type mutexes []services.Lock
+type mutexes []lock.Lock
 
 // claim returns the step that claims the locks after the builds. Until it runs, the locks
 // yield to a rollback.
@@ -149,7 +150,7 @@ func (all mutexes) Lock(ctx context.Context, run actions.RunRecord) error {
 
 // KeepAlive implements actions.LapsingMutex. The loss of one lock ends the run.
 func (all mutexes) KeepAlive(ctx context.Context, run actions.RunRecord) error {
-	return services.KeepAlive(ctx, run, all...)
+	return lock.KeepAlive(ctx, run, all...)
 }
 
 func (all mutexes) Unlock(ctx context.Context, run actions.RunRecord) (err error) {

@@ -10,7 +10,7 @@ import (
 
 // noteExposure names the database ports that a new sandbox opens, and what its builds leave in their images.
 func (b *planner) noteExposure(s *sandbox.Sandbox, recipe sandbox.Recipe) {
-	var t services.Tell
+	var t services.Findings
 	for _, m := range recipe.Members() {
 		if m.Number > 1 {
 			continue
@@ -20,7 +20,7 @@ func (b *planner) noteExposure(s *sandbox.Sandbox, recipe sandbox.Recipe) {
 		}
 		exposure.NoteBuild(b.ctx, &t, s.Target().String(), m.Supply.Build, nil, "")
 	}
-	b.findings = append(b.findings, t.Findings...)
+	b.findings = append(b.findings, t...)
 }
 
 // noteCompleted names the containers that stay stopped.

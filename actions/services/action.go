@@ -40,18 +40,3 @@ func Rebuilding[P any](w World, plan func(P, *actions.Env, World, fleet.Service)
 		return plan(p, env, w, s)
 	}
 }
-
-// Into adds the findings to a plan, unless that could not be made.
-func (t *Tell) Into(p *actions.Plan, err error) (*actions.Plan, error) {
-	if err != nil {
-		return nil, err
-	}
-	p.Findings = append(p.Findings, t.Findings...)
-	return p, nil
-}
-
-// Refuse adds a block that no override passes.
-func (t *Tell) Refuse(id, subject, format string, args ...any) {
-	t.Add(id, actions.Block, subject, format, args...)
-	t.Findings[len(t.Findings)-1].Firm = true
-}

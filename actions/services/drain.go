@@ -64,15 +64,15 @@ func sessions(ctx context.Context, proxies []*traffic.Proxy, c fleet.Colour) (su
 	return sum, ""
 }
 
-// Cut warns about the requests and streams that removing a colour will cut off.
-func (t *Tell) Cut(st deployed.Service, c *deployed.ColourState) {
+// CheckOpenSessions warns about the requests and streams that removing a colour will cut off.
+func CheckOpenSessions(st deployed.Service, c *deployed.ColourState) (found Findings) {
 	runs := func(p deployed.EngineColour) bool { return p.Container != nil && p.Container.State == docker.Running }
 	if c.Sessions == 0 || !slices.ContainsFunc(c.Engines, runs) {
-		return
+		return found
 	}
 	if c.Sessions > 0 {
-		t.Add("sessions/open", actions.Warn, st.Name, "%s still open on %s will be closed", human.Count(c.Sessions, "session"), c.Colour)
-		return
+		found.Add("sessions/open", actions.Warn, st.Name, "%s still open on %s will be closed", human.Count(c.Sessions, "session"), c.Colour)
+		return found
 	}
 	for _, p := range st.Proxies {
 		why := fmt.Sprint(p.Err)
@@ -82,6 +82,7 @@ func (t *Tell) Cut(st deployed.Service, c *deployed.ColourState) {
 			}
 			why = cmp.Or(p.View.Unseen, "the proxy does not report them")
 		}
-		t.Add("sessions/unknown", actions.Warn, st.Name+"/"+p.Name, "any streams still open on %s will be closed; cannot count them: %s", c.Colour, why)
+		found.Add("sessions/unknown", actions.Warn, st.Name+"/"+p.Name, "any streams still open on %s will be closed; cannot count them: %s", c.Colour, why)
 	}
+	return found
 }

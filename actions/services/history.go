@@ -114,10 +114,11 @@ func Unproven(runs []actions.RunRecord, s deployed.Service) string {
 	return ""
 }
 
-// LastGood warns a plan that removes the idle colour, if users left it in a swap that did not finish.
+// CheckUnproven warns a plan that removes the idle colour, if users left it in a swap that did not finish.
 // Only a finished swap puts the old colour on hold.
-func (t *Tell) LastGood(ctx context.Context, env *actions.Env, s deployed.Service, idle *deployed.ColourState) {
+func CheckUnproven(ctx context.Context, env *actions.Env, s deployed.Service, idle *deployed.ColourState) (found Findings) {
 	if id := Unproven(Runs(ctx, env, s.Service), s); id != "" && !idle.Empty() {
-		t.Add("hold/unproven", actions.Warn, s.Name, "%s may be the last good release: run %s moved users, but its watch did not pass; resume it or roll it back first", idle.Colour, id)
+		found.Add("hold/unproven", actions.Warn, s.Name, "%s may be the last good release: run %s moved users, but its watch did not pass; resume it or roll it back first", idle.Colour, id)
 	}
+	return found
 }

@@ -5,12 +5,19 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"io"
+	"os"
 	"slices"
+	"strings"
 	"time"
 
 	"ringside/actions"
 	"ringside/actions/reading/deployed"
+	"ringside/backends/base/bound"
+	"ringside/backends/base/evidence"
 	"ringside/backends/base/human"
+	"ringside/backends/base/proc"
+	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
 )
 
@@ -84,7 +91,7 @@ func (e Event) call(ctx context.Context, pr actions.Progress, s fleet.Service, l
 	defer cancel()
 	input, err := e.input(s)
 	if err == nil {
-		err = local(limited, pr, argv, bytes.NewReader(append(input, '\n')))
+		err = RunLocally(limited, pr, argv, bytes.NewReader(append(input, '\n')))
 	}
 	if err != nil && limited.Err() != nil && ctx.Err() == nil {
 		err = fmt.Errorf("timed out after %s", human.Span(limit))
@@ -96,10 +103,23 @@ func (e Event) call(ctx context.Context, pr actions.Progress, s fleet.Service, l
 	return err
 }
 
-// Stays makes a rollback leave the step's effect in place.
-func Stays(s actions.Step) actions.Step {
-	s.Final = ""
-	s.Undo = func(context.Context, actions.Progress) error { return nil }
-	s.Undone = func(context.Context) (bool, error) { return true, nil }
-	return s
+// RunLocally runs a command of the user on this machine, and logs the end of its output.
+func RunLocally(ctx context.Context, p actions.Progress, argv []string, input io.Reader, env ...string) error {
+	out, tail := bound.NewOutput(1<<20), new(evidence.Tail)
+	both := io.MultiWriter(tail, out)
+	cmd := proc.Command(ctx, argv[0], argv[1:]...)
+	cmd.Stdin, cmd.Stdout, cmd.Stderr, cmd.Env = input, both, both, append(os.Environ(), env...)
+	err := proc.Run(cmd)
+	if err != nil {
+		evidence.Keep(ctx, evidence.Output{Source: argv[0], Lines: tail.Lines()})
+	}
+
+	said := strings.TrimSpace(sanitize.Lines(out.String())) // redact before truncating: half a secret would not be recognized
+	said = strings.ToValidUTF8(said[max(0, len(said)-2000):], "")
+	if _, long := out.All(); long != nil {
+		p.Log("%s %v", argv[0], long)
+	} else if said != "" {
+		actions.LogToolOutput(p, said)
+	}
+	return err
 }

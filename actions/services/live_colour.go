@@ -30,14 +30,14 @@ type Present struct {
 
 // Now reads a service's current state and determines which proxies are reliable.
 func Now(ctx context.Context, env *actions.Env, w World, s fleet.Service) Present {
-	return NowWithin(ctx, env, w, s, readLimit)
+	return NowWithin(ctx, env, w, s, ReadLimit)
 }
 
 // NowWithin is like Now, for plans that should wait for an engine rather than proceed
 // without it.
 func NowWithin(ctx context.Context, env *actions.Env, w World, s fleet.Service, engineLimit time.Duration) Present {
 	missed := missedBy(ctx, env, s.Name)
-	p := Present{Service: look(ctx, w, s, engineLimit)}
+	p := Present{Service: LookWithin(ctx, w, s, engineLimit)}
 	for _, e := range s.Engines {
 		if p.EngineErr(e) != nil {
 			p.Deaf = append(p.Deaf, e)
@@ -72,7 +72,7 @@ func NowWithin(ctx context.Context, env *actions.Env, w World, s fleet.Service, 
 		if !x.View.Only(p.Meant) {
 			p.Behind = append(p.Behind, x.Name)
 		} else if i := slices.IndexFunc(w.Proxies(s.Name), func(y *traffic.Proxy) bool { return y.Spec().Name == x.Name }); i >= 0 {
-			_ = Switched(env, s, w.Proxies(s.Name)[i], p.Meant, nil) // it has caught up; remove it from the list
+			_ = RecordSwitch(env, s, w.Proxies(s.Name)[i], p.Meant, nil) // it has caught up; remove it from the list
 		}
 	}
 	return p
@@ -95,9 +95,9 @@ func missedBy(ctx context.Context, env *actions.Env, service string) map[string]
 	return out
 }
 
-// Stranded returns an error if a proxy that missed a switch may still send users to c. The
+// CheckNotStranded returns an error if a proxy that missed a switch may still send users to c. The
 // error is a LeftOut, so a step that would remove the colour is skipped.
-func Stranded(ctx context.Context, env *actions.Env, s fleet.Service, c fleet.Colour) error {
+func CheckNotStranded(ctx context.Context, env *actions.Env, s fleet.Service, c fleet.Colour) error {
 	for _, x := range s.Traffic {
 		if missedBy(ctx, env, s.Name)[x.Name] == c.Other() {
 			return actions.LeftOut(advice.Errorf("keeping %s: %s may still send users to it; once that proxy is back, run: %s", c, x.Name, advice.Action("service.retire", s.Target())))
@@ -106,15 +106,15 @@ func Stranded(ctx context.Context, env *actions.Env, s fleet.Service, c fleet.Co
 	return nil
 }
 
-// Used returns an error if any reachable proxy sends users to c, or may do so. Such a colour must not be
+// CheckUnused returns an error if any reachable proxy sends users to c, or may do so. Such a colour must not be
 // stopped or removed.
-func Used(ctx context.Context, w World, s fleet.Service, c fleet.Colour) error {
-	_, err := Users(ctx, w, s, c)
+func CheckUnused(ctx context.Context, w World, s fleet.Service, c fleet.Colour) error {
+	_, err := FindUsers(ctx, w, s, c)
 	return err
 }
 
-// Users is like Used, and also names the proxies that do not answer.
-func Users(ctx context.Context, w World, s fleet.Service, c fleet.Colour) (silent []string, err error) {
+// FindUsers is like Used, and also names the proxies that do not answer.
+func FindUsers(ctx context.Context, w World, s fleet.Service, c fleet.Colour) (silent []string, err error) {
 	proxies := w.Proxies(s.Name)
 	for i, v := range present.ReadRoutes(ctx, proxies) {
 		switch {
@@ -135,10 +135,10 @@ func Users(ctx context.Context, w World, s fleet.Service, c fleet.Colour) (silen
 // concurrently. The service lock excludes other processes.
 var switched sync.Mutex
 
-// Switched records that a proxy's users should now be on the colour want. If why is
+// RecordSwitch records that a proxy's users should now be on the colour want. If why is
 // non-nil, the proxy is added to the list of late proxies; otherwise it is removed. The
 // other late proxies are updated to follow the same colour.
-func Switched(env *actions.Env, s fleet.Service, x *traffic.Proxy, want fleet.Colour, why error) error {
+func RecordSwitch(env *actions.Env, s fleet.Service, x *traffic.Proxy, want fleet.Colour, why error) error {
 	if env.Ledger == nil {
 		return nil
 	}
@@ -195,17 +195,6 @@ func (w Without) Proxies(service string) (out []*traffic.Proxy) {
 	return out
 }
 
-// Silent adds a finding for each unreachable proxy. effect describes the impact on users:
-// "its users stay on green until it is back".
-func (t *Tell) Silent(p Present, level actions.Level, effect string) {
-	for _, x := range p.Proxies {
-		if x.View == nil {
-			t.Add("proxy/unread", level, p.Name+"/"+x.Name, "does not answer: %s (%v)", effect, x.Err)
-			t.Findings[len(t.Findings)-1].Unchecked = level == actions.Block // otherwise the effect is known
-		}
-	}
-}
-
 // Mark annotates services with information from the ledger: releases that failed a
 // trial, runs that have not ended, and late proxies. A proxy known to be late is ignored when determining the live
 // colour.
@@ -215,7 +204,7 @@ func Mark(list []deployed.Service, late []actions.MissedSwitch, runs []actions.R
 		s.History = record.Merge(s.History, HistoryIn(runs, s.Service))
 		s.MarkFailures()
 
-		if s.Mover != nil && ledger.HasEnded(heldBy(s.Service, s.Mover).Actor) {
+		if s.Mover != nil && ledger.HasEnded(record.LockOf(s.Service, s.Mover).Actor) {
 			s.Moving = false
 		}
 		for _, r := range slices.Backward(runs) {
@@ -243,3 +232,12 @@ func Mark(list []deployed.Service, late []actions.MissedSwitch, runs []actions.R
 		}
 	}
 }
+
+// proxyless is a World in which no proxy is asked.
+type proxyless struct{ World }
+
+// Proxies implements World.
+func (proxyless) Proxies(string) []*traffic.Proxy { return nil }
+
+// WithoutProxies returns such a World.
+func WithoutProxies(w World) World { return proxyless{w} }

@@ -13,19 +13,19 @@ import (
 	"ringside/backends/fleet"
 )
 
-// noteInconclusive marks a failed step that says nothing about the release. It is stored with runs.
-const noteInconclusive = "inconclusive"
+// NoteInconclusive marks a failed step that says nothing about the release. It is stored with runs.
+const NoteInconclusive = "inconclusive"
 
-type inconclusive struct{ error }
+type InconclusiveError struct{ error }
 
-func (e inconclusive) Unwrap() error { return e.error }
+func (e InconclusiveError) Unwrap() error { return e.error }
 
 // Inconclusive marks the error of a trial that could not judge the release.
-func Inconclusive(err error) error { return inconclusive{err} }
+func Inconclusive(err error) error { return InconclusiveError{err} }
 
 // trialOf returns the trial that a step has decided, or "".
 func trialOf(s actions.StepRecord) record.Trial {
-	failed := s.Status == actions.Failed && s.Notes[noteInconclusive] == nil
+	failed := s.Status == actions.Failed && s.Notes[NoteInconclusive] == nil
 	switch {
 	case !failed && s.Status != actions.Succeeded:
 	case s.Key == StepGate, failed && s.Key == StepHealthy:
@@ -80,16 +80,16 @@ func concerns(r actions.RunRecord, s fleet.Service) bool {
 	return slices.ContainsFunc(r.Targets, func(t fleet.Target) bool { return t.Kind == fleet.KindService && t.Name == s.Name })
 }
 
-// FailedBefore warns of a release, or a digest, that has failed a trial.
-func (t *Tell) FailedBefore(st deployed.Service, runs []actions.RunRecord, r deployed.Release) {
+// CheckEarlierFailure warns of a release, or a digest, that has failed a trial.
+func CheckEarlierFailure(st deployed.Service, runs []actions.RunRecord, r deployed.Release) (found Findings) {
 	failure := st.History.Failure(r.Run, r.Digest)
 	if failure == nil {
-		return
+		return found
 	}
 
 	if failure.Trial == record.Rollback {
-		t.RolledBackBefore(st, r, actions.Warn)
-		return
+		found.Include(CheckEarlierRollback(st, r, actions.Warn))
+		return found
 	}
 
 	why := ""
@@ -100,18 +100,18 @@ func (t *Tell) FailedBefore(st deployed.Service, runs []actions.RunRecord, r dep
 			}
 		}
 	}
-	t.Add(string(failure.Trial)+"/failed-before", actions.Warn, st.Name, "release %s failed its %s at %s, in run %s%s", cmp.Or(r.Version, Short(r.Digest)), failure.Trial,
+	found.Add(string(failure.Trial)+"/failed-before", actions.Warn, st.Name, "release %s failed its %s at %s, in run %s%s", cmp.Or(r.Version, Short(r.Digest)), failure.Trial,
 		time.UnixMilli(failure.At).Local().Format(time.DateTime), failure.Run, why)
+	return found
 }
 
-// BeforeContract adds a finding if a release is older than a contract migration. level applies while
+// CheckContract adds a finding if a release is older than a contract migration. level applies while
 // the data has that migration, as far as is known.
-func (t *Tell) BeforeContract(st deployed.Service, r deployed.Release, level actions.Level) {
+func CheckContract(st deployed.Service, r deployed.Release, level actions.Level) (found Findings) {
 	h, contract := st.History, st.History.Contract()
 	live, _ := st.Colour(st.Live).Release()
-	alreadySaid := actions.HasFinding(t.Findings, "migration/live")
-	if contract == nil || alreadySaid || r.Digest == live.Digest || !h.Predates(r.Digest, r.Version, *contract) {
-		return
+	if contract == nil || r.Digest == live.Digest || !h.Predates(r.Digest, r.Version, *contract) {
+		return found
 	}
 
 	if livesWithIt := h.Predates(live.Digest, live.Version, *contract); livesWithIt && live.Run > contract.Run {
@@ -119,8 +119,9 @@ func (t *Tell) BeforeContract(st deployed.Service, r deployed.Release, level act
 	} else if livesWithIt {
 		level = actions.Warn
 	}
-	t.Add("migration/earlier", level, st.Name, "release %s may no longer work: it is older than the contract migration of %s (run %s)",
+	found.Add("migration/earlier", level, st.Name, "release %s may no longer work: it is older than the contract migration of %s (run %s)",
 		cmp.Or(r.Version, Short(r.Digest)), cmp.Or(contract.Version, Short(contract.Digest)), contract.Run)
+	return found
 }
 
 // movesWork reports whether a run has begun to move users or work.

@@ -205,7 +205,7 @@ func capturePart(ctx context.Context, e *docker.Engine, s fleet.Service, r recor
 	if err != nil {
 		return part, err
 	}
-	spec := original.Successor(pinnedImage(c.Container), nil)
+	spec := original.Successor(PinnedImage(c.Container), nil)
 	if spec.IsNamedAfter(c.ID) {
 		spec.Config.Hostname = "" // it is no setting of the release
 	}
@@ -216,15 +216,15 @@ func capturePart(ctx context.Context, e *docker.Engine, s fleet.Service, r recor
 	}
 	spec.SetLabel(fleet.LabelImage, r.Image)
 
-	today, _ := defineToday(ctx, e, s, r, part) // without it, more values are withheld
+	today, _ := DefineToday(ctx, e, s, r, part) // without it, more values are withheld
 	spec.Files = today.Files
 	part.Settings = record.Seal(spec, r.Run, today.Written)
 	part.Volumes, err = UnnamedVolumes(ctx, e, c.ID)
 	return part, err
 }
 
-// pinnedImage returns a name for a container's image that no later pull or build can move.
-func pinnedImage(c *docker.Container) string {
+// PinnedImage returns a name for a container's image that no later pull or build can move.
+func PinnedImage(c *docker.Container) string {
 	if c.Digest == "" || c.Labels[fleet.LabelDigest] != "" || strings.HasPrefix(c.Image, "sha256:") {
 		return c.ImageID
 	}

@@ -79,11 +79,12 @@ func wasWatched(r *actions.RunRecord) bool {
 	})
 }
 
-// RolledBackBefore adds a finding if a person has rolled the release back.
-func (t *Tell) RolledBackBefore(st deployed.Service, r deployed.Release, level actions.Level) {
+// CheckEarlierRollback adds a finding if a person has rolled the release back.
+func CheckEarlierRollback(st deployed.Service, r deployed.Release, level actions.Level) (found Findings) {
 	if o := st.History.RolledBack(r.Run); o != nil {
-		t.Add("rollback/repeated", level, st.Name, "release %s %s", cmp.Or(r.Version, Short(r.Digest)), DescribeRollback(*o))
+		found.Add("rollback/repeated", level, st.Name, "release %s %s", cmp.Or(r.Version, Short(r.Digest)), DescribeRollback(*o))
 	}
+	return found
 }
 
 // DescribeRollback says who rolled a release back, when and why.

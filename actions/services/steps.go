@@ -8,6 +8,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/containers/remains"
+	"ringside/actions/reading/record"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/retry"
 	"ringside/backends/docker"
@@ -24,7 +25,7 @@ func FindContainer(ctx context.Context, e *docker.Engine, t fleet.Target) (*dock
 	if ref == "" {
 		ref = t.Name
 	}
-	ctx, cancel := bound.Silence(ctx, readLimit)
+	ctx, cancel := bound.Silence(ctx, ReadLimit)
 	defer cancel()
 	c, err := e.Get(ctx, ref)
 	if docker.IsNotFound(err) {
@@ -59,7 +60,7 @@ func Stop(w World, e *docker.Engine, s fleet.Service, c fleet.Colour, t fleet.Ta
 			return true, nil
 		},
 		Do: func(ctx context.Context, pr actions.Progress) error {
-			if err := Used(ctx, w, s, c); err != nil {
+			if err := CheckUnused(ctx, w, s, c); err != nil {
 				return actions.NothingDone(err)
 			}
 			if err := Drain(ctx, pr, w.Proxies(s.Name), c, s.Drain); err != nil {
@@ -106,7 +107,7 @@ func awaitHealthCheck(ctx context.Context, pr actions.Progress, e *docker.Engine
 		if err != nil || c == nil || c.Health == "" || c.Health == docker.Healthy {
 			return
 		}
-		if c.Health != docker.Starting || !retry.Rest(waiting, gatePace, nil) {
+		if c.Health != docker.Starting || !retry.Rest(waiting, healthPace, nil) {
 			pr.Log("%s runs again, but its health check has not passed", t)
 			return
 		}
@@ -198,3 +199,42 @@ func Repeatable(s fleet.Service, key, name string, do func(context.Context, acti
 			return err
 		}})
 }
+
+// Check returns a read-only step. It has nothing to undo and is repeated on resume.
+func Check(s actions.Step, do func(context.Context, actions.Progress) error) actions.Step {
+	passed := false // used by a single lane, so no race
+	s.Looks = true
+	s.Done = func(context.Context) (bool, error) { return passed, nil }
+	s.Do = func(ctx context.Context, p actions.Progress) error {
+		err := do(ctx, p)
+		passed = err == nil
+		cutShort := errors.Is(ctx.Err(), context.Canceled)
+		if !passed && (cutShort || errors.As(err, new(InconclusiveError))) {
+			p.Note(actions.Notes{NoteInconclusive: {"true"}})
+		}
+		return actions.NothingDone(err)
+	}
+	s.Undo = func(context.Context, actions.Progress) error { return nil }
+	s.Undone = func(context.Context) (bool, error) { return true, nil }
+	return s
+}
+
+// Stays makes a rollback leave the step's effect in place.
+func Stays(s actions.Step) actions.Step {
+	s.Final = ""
+	s.Undo = func(context.Context, actions.Progress) error { return nil }
+	s.Undone = func(context.Context) (bool, error) { return true, nil }
+	return s
+}
+
+// noteStop records that a web container is about to be stopped, so that a rollback which takes over
+// sends no user there. Its restart policy cannot show that, since no label says what it was.
+func noteStop(ctx context.Context, e *docker.Engine, s fleet.Service, t fleet.Target) {
+	if c, _ := FindContainer(ctx, e, t); c != nil {
+		_ = Amend(ctx, e, s.Name, func(h *record.History) { h.Stopping = map[string]time.Time{c.ID: c.Started} }) // the rollback's watch remains
+	}
+}
+
+// GraceLimit is the timeout of a step that stops workers. The engine applies their own grace
+// periods, and a stop ends early if the engine hangs.
+const GraceLimit = 24 * time.Hour

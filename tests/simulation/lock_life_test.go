@@ -8,6 +8,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/services"
+	"ringside/actions/services/lock"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/traffic"
@@ -24,29 +25,29 @@ func TestALockOfAnotherMachineLastsAsLongAsItsRun(t *testing.T) {
 		ctx := context.Background()
 		w := oneEngine{docker.New(fleet.Engine{Name: "e1", Address: c.lab.Engine("e1").Address()})}
 		defer w.engine.Close()
-		lock := services.Lock{World: w, Service: fleet.Service{Name: "web", Engines: []string{"e1"}}}
+		mutex := lock.Lock{World: w, Service: fleet.Service{Name: "web", Engines: []string{"e1"}}}
 		expect := func(want actions.Level, when string) (takeover []string) {
-			var told services.Tell
-			takeover = told.Locks(ctx, &actions.Env{}, w, lock.Service)
-			if len(told.Findings) != 1 || told.Findings[0].Level != want {
-				c.fail("lock", "%s: got %v, want a %v", when, told.Findings, want)
+			var told services.Findings
+			takeover = lock.Check(ctx, &told, &actions.Env{}, w, mutex.Service)
+			if len(told) != 1 || told[0].Level != want {
+				c.fail("lock", "%s: got %v, want a %v", when, told, want)
 			}
 			return takeover
 		}
 
 		sleeper := actions.RunRecord{ID: actions.NewID(time.Now()), Actor: actions.Actor{Host: "runner", Machine: "another"}}
 		steps := []actions.Step{{Do: func(context.Context, actions.Progress) error { return nil }}}
-		lock.Yield(sleeper.ID, steps)
-		must(lock.Lock(ctx, sleeper))
+		mutex.Yield(sleeper.ID, steps)
+		must(mutex.Lock(ctx, sleeper))
 
 		awake, sleep := context.WithCancel(ctx)
-		go lock.KeepAlive(awake, sleeper)
+		go mutex.KeepAlive(awake, sleeper)
 		time.Sleep(5 * time.Minute)
 		expect(actions.Block, "while it runs")
 
 		sleep()
 		time.Sleep(2 * time.Minute)
-		next, taker := lock, actions.RunRecord{ID: actions.NewID(time.Now())}
+		next, taker := mutex, actions.RunRecord{ID: actions.NewID(time.Now())}
 		next.Takeover = expect(actions.Note, "once it is silent")
 		must(errors.Join(next.Lock(ctx, taker), next.Unlock(ctx, taker)))
 

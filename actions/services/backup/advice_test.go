@@ -27,9 +27,9 @@ func TestOnlyLastingGapsMayBeExcepted(t *testing.T) {
 
 func TestARestoreNamesTheCommitToDeploy(t *testing.T) {
 	for _, live := range []Release{{}, {Version: "2"}} {
-		var tell services.Tell
+		var tell services.Findings
 		new(restoring).judgeFit(&tell, nil, fleet.Service{}, live, Manifest{Release: Release{Version: "1", Commit: "c0ffee"}})
-		if got := tell.Findings[0].Text; !strings.Contains(got, "commit c0ffee") {
+		if got := tell[0].Text; !strings.Contains(got, "commit c0ffee") {
 			t.Errorf("with %+v live: got %q, want the commit", live, got)
 		}
 	}

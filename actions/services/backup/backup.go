@@ -134,8 +134,8 @@ func (find ProjectFinder) buildBackup(ctx context.Context, env *actions.Env, w s
 		return nil, err
 	}
 
-	var t services.Tell
-	t.UnfinishedRestore(s, found.History)
+	var t services.Findings
+	t.Include(services.CheckRestore(s, found.History))
 	if found.History.Restore.Unfinished {
 		p.Despite = found.History.Restore.Run
 	}

@@ -22,7 +22,7 @@ const planLimit = 20 * time.Second
 const momentTables = 50e6
 
 // PlanBeforeMigration describes the backup of Step in a deploy's plan, and returns those that it replaces.
-func PlanBeforeMigration(ctx context.Context, t *services.Tell, env *actions.Env, w services.World, found *data.List, dir string) (expired []string) {
+func PlanBeforeMigration(ctx context.Context, t *services.Findings, env *actions.Env, w services.World, found *data.List, dir string) (expired []string) {
 	judgeStalls(ctx, t, found)
 	if found.Backups.Keep == 0 {
 		return nil
@@ -35,7 +35,7 @@ func PlanBeforeMigration(ctx context.Context, t *services.Tell, env *actions.Env
 }
 
 // judgeStalls says in a plan what a backup's users will notice.
-func judgeStalls(ctx context.Context, t *services.Tell, found *data.List) {
+func judgeStalls(ctx context.Context, t *services.Findings, found *data.List) {
 	ctx, cancel := context.WithTimeout(ctx, planLimit)
 	defer cancel()
 
@@ -72,7 +72,7 @@ func mayBeUnknownDatabase(found *data.List, s data.Source) bool {
 	return isLongLived && found.IsInUse(s) && len(found.FindWriters(s)) == 1
 }
 
-func judgeLocks(ctx context.Context, t *services.Tell, found *data.List, s data.Source) {
+func judgeLocks(ctx context.Context, t *services.Findings, found *data.List, s data.Source) {
 	subject := found.Name + "/" + s.Part
 	tables, size, err := dump.Server{Engine: found.On(s.Engine).Engine, Container: s.Container, Kind: s.Kind}.FindLocked(ctx)
 	switch {
@@ -86,7 +86,7 @@ func judgeLocks(ctx context.Context, t *services.Tell, found *data.List, s data.
 }
 
 // judgeGaps notes what the backup will lack, as far as a plan can tell. It warns of none, so that the rest is saved.
-func judgeGaps(ctx context.Context, t *services.Tell, found *data.List, dir string) {
+func judgeGaps(ctx context.Context, t *services.Findings, found *data.List, dir string) {
 	ctx, cancel := context.WithTimeout(ctx, planLimit)
 	defer cancel()
 

@@ -9,6 +9,7 @@ import (
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
 	"ringside/actions/services/data"
+	"ringside/actions/services/lock"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
@@ -29,12 +30,12 @@ func checkNotBetweenReleases(found *data.List) error {
 }
 
 // judgeClosedSite blocks the backup of such data, unless that run is alive: then the backup waits for its turn.
-func (p *saving) judgeClosedSite(ctx context.Context, t *services.Tell, env *actions.Env, w services.World, found *data.List) {
+func (p *saving) judgeClosedSite(ctx context.Context, t *services.Findings, env *actions.Env, w services.World, found *data.List) {
 	unsound := checkNotBetweenReleases(found)
 	if unsound == nil {
 		return
 	}
-	if holder, _ := services.Busy(ctx, env, w, found.Service); holder == "" {
+	if holder, _ := lock.FindHolder(ctx, env, w, found.Service); holder == "" {
 		t.Add("in-place/unfinished", actions.Block, found.Name, "%v", unsound)
 		p.Despite = cmp.Or(p.Despite, found.History.Change.Run)
 	}

@@ -14,6 +14,7 @@ import (
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
 	"ringside/actions/services/data"
+	"ringside/actions/services/lock"
 	"ringside/backends/base/human"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/docker"
@@ -73,7 +74,7 @@ func buildRestore(ctx context.Context, env *actions.Env, w services.World, s fle
 		return nil, fmt.Errorf("restore: %w", err)
 	}
 
-	var t services.Tell
+	var t services.Findings
 	p := restoring{Run: actions.NewID(env.Now()), Service: s.Name, Dir: from.dir, Sum: from.sums[manifestFile], Earlier: found.History.Restore}
 	if from.Missing == nil {
 		p.Jobs = from.Jobs
@@ -113,7 +114,7 @@ func buildRestore(ctx context.Context, env *actions.Env, w services.World, s fle
 		t.Add("restore/saved", actions.Note, s.Name, "its current data is saved first, in %s", p.Safety)
 	}
 
-	p.Takeover = t.Locks(ctx, env, w, s)
+	p.Takeover = lock.Check(ctx, &t, env, w, s)
 	plan, err := p.plan(env, w, s)
 	if err != nil {
 		return nil, err
@@ -138,7 +139,7 @@ func findBackup(s fleet.Service, dir string) (*folder, error) {
 	return openFolder(dir)
 }
 
-func (p *restoring) judgeOrigin(t *services.Tell, from *folder, s fleet.Service, accepted string) {
+func (p *restoring) judgeOrigin(t *services.Findings, from *folder, s fleet.Service, accepted string) {
 	origin := sanitize.Line(from.Service + " in " + cmp.Or(from.Environment, "no environment"))
 	sameEnvironment := from.Environment == s.Environment || fleet.SameEnvironment(from.Environment, s.Environment)
 	if p.IsCopy = from.Service != s.Name || !sameEnvironment; !p.IsCopy {
@@ -155,7 +156,7 @@ func (p *restoring) judgeOrigin(t *services.Tell, from *folder, s fleet.Service,
 }
 
 // inheritWriters adds the containers that an unfinished restore has stopped, so that this one starts them.
-func (p *restoring) inheritWriters(t *services.Tell, found *data.List) {
+func (p *restoring) inheritWriters(t *services.Findings, found *data.List) {
 	if !p.Earlier.Unfinished {
 		return
 	}

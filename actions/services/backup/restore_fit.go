@@ -52,7 +52,7 @@ func readLiveRelease(ctx context.Context, w services.World, s fleet.Service) (r 
 }
 
 // judgeFit says whether the live release is the one that wrote the backup's data, and what follows if not.
-func (p *restoring) judgeFit(t *services.Tell, f *fleet.Fleet, s fleet.Service, live Release, from Manifest) {
+func (p *restoring) judgeFit(t *services.Findings, f *fleet.Fleet, s fleet.Service, live Release, from Manifest) {
 	isKnown := from.Release != Release{} && live != Release{}
 	hasItsJobs := !slices.ContainsFunc(slices.Collect(maps.Values(from.Jobs)), func(digest string) bool { return digest != from.Release.Digest })
 	if p.Fits = isKnown && live.is(from.Release) && hasItsJobs; p.Fits {

@@ -16,7 +16,7 @@ import (
 )
 
 // matchItems finds the place for each item of the backup.
-func (p *restoring) matchItems(ctx context.Context, t *services.Tell, from *folder, found *data.List) error {
+func (p *restoring) matchItems(ctx context.Context, t *services.Findings, from *folder, found *data.List) error {
 	for i, it := range from.Items {
 		to, ok := findPlaceFor(found, it.Source, from.Manifest)
 		if !ok || slices.ContainsFunc(p.places(), to.Is) {
@@ -156,7 +156,7 @@ func findReleasesOn(on services.EngineEstate, place data.Source) []*docker.Conta
 }
 
 // refuseOtherEnvironments keeps a restore out of data that another environment writes to, whether that runs or not.
-func (p *restoring) refuseOtherEnvironments(t *services.Tell, f *fleet.Fleet, found *data.List, from *folder) {
+func (p *restoring) refuseOtherEnvironments(t *services.Findings, f *fleet.Fleet, found *data.List, from *folder) {
 	for _, c := range findSharers(found, p.places()) {
 		owner, environment := data.FindOwner(f, found.On(c.Engine).Picture, c)
 		isOriginal := p.IsCopy && owner == from.Service

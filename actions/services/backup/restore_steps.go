@@ -14,6 +14,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/services"
 	"ringside/actions/services/data"
+	"ringside/actions/services/lock"
 	"ringside/actions/services/swap"
 	"ringside/backends/base/human"
 	"ringside/backends/base/sanitize"
@@ -44,7 +45,7 @@ func (p restoring) plan(env *actions.Env, w services.World, s fleet.Service) (*a
 
 	raw, err := json.Marshal(p)
 	plan := &actions.Plan{ID: p.Run, Kind: RestoreID, Title: "restore " + s.Name + " from " + sanitize.Line(filepath.Base(p.Dir)), Params: raw,
-		Targets: []fleet.Target{s.Target()}, Parallel: 1, Mutex: services.Lock{World: w, Service: s, Takeover: p.Takeover}}
+		Targets: []fleet.Target{s.Target()}, Parallel: 1, Mutex: lock.Lock{World: w, Service: s, Takeover: p.Takeover}}
 	plan.Outcome = "Users of " + s.Name + " get no answer during the restore. They lose everything written since the backup."
 	r := &restorer{restoring: p, copier: copier{w, env, s}, plan: plan, halfLoaded: map[string]bool{}, loaded: map[string]bool{}}
 	r.writers = writerGroup{p.downtime, r.copier}

@@ -146,7 +146,7 @@ func (f *folder) measureSaved(source string) (size int64) {
 }
 
 // planRetention returns the names of the backups that a planned one replaces, if all goes well.
-func planRetention(t *services.Tell, s fleet.Service, planned *folder, hoped record.Verification) (names []string) {
+func planRetention(t *services.Findings, s fleet.Service, planned *folder, hoped record.Verification) (names []string) {
 	if s.Backups.Keep == 0 {
 		return nil
 	}

@@ -79,7 +79,7 @@ func playRetention(t *testing.T, r *rand.Rand) {
 		b := drawBackup(r, s, night)
 		var planned []string
 		if !b.isForeign {
-			planned = planRetention(new(services.Tell), s, &b.folder, record.Verified)
+			planned = planRetention(new(services.Findings), s, &b.folder, record.Verified)
 		}
 		b.write(t)
 
@@ -143,7 +143,7 @@ func TestBackupsOfAnEmptyServerLeaveTheLastWithData(t *testing.T) {
 		b.dir, _ = NewDir(s, "7k2p", b.Began)
 		dirs = append(dirs, b.dir)
 
-		planned := planRetention(new(services.Tell), s, &b.folder, record.Verified)
+		planned := planRetention(new(services.Findings), s, &b.folder, record.Verified)
 		b.write(t)
 		if _, err := deleteExpired(b.dir, s.Backups.Keep, planned); err != nil {
 			t.Fatal(err)

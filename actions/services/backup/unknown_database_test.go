@@ -25,11 +25,11 @@ func TestAnUnknownDatabaseIsNoted(t *testing.T) {
 		on.Picture.Containers = on.LongLived
 		change(&source, &on)
 
-		var told services.Tell
+		var told services.Findings
 		judgeStalls(t.Context(), &told, &data.List{Estate: services.Estate{Service: fleet.Service{Engines: []string{"a"}}, Engines: []services.EngineEstate{on}}, Sources: []data.Source{source}})
-		isNoted := slices.ContainsFunc(told.Findings, func(f actions.Finding) bool { return f.ID() == "backup/plain-files" && f.Leads })
+		isNoted := slices.ContainsFunc(told, func(f actions.Finding) bool { return f.ID() == "backup/plain-files" && f.Leads })
 		if want := name == "unknown"; isNoted != want {
-			t.Errorf("%s: got %v, want the note: %v", name, told.Findings, want)
+			t.Errorf("%s: got %v, want the note: %v", name, told, want)
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
 	"ringside/actions/services/data"
+	"ringside/actions/services/lock"
 	"ringside/backends/base/human"
 	"ringside/backends/docker"
 	"ringside/backends/docker/dump"
@@ -31,7 +32,7 @@ type Upgrade struct {
 }
 
 // PlanUpgrade finds the server's writers, and says what will happen.
-func PlanUpgrade(ctx context.Context, t *services.Tell, env *actions.Env, found *data.List, server data.Source, move record.Upgrade) *Upgrade {
+func PlanUpgrade(ctx context.Context, t *services.Findings, env *actions.Env, found *data.List, server data.Source, move record.Upgrade) *Upgrade {
 	u := &Upgrade{Upgrade: move, Server: server, Old: data.Targets(found.Service, server)[0], Earlier: found.History.Restore}
 	u.Server.Inner = nil // a database that needs no backup still has to move
 	u.chooseWriters(t, env.Fleet, found, []data.Source{server})
@@ -43,7 +44,7 @@ func PlanUpgrade(ctx context.Context, t *services.Tell, env *actions.Env, found 
 }
 
 // measure sets the size, which the run compares with the new volume's disk.
-func (u *Upgrade) measure(ctx context.Context, t *services.Tell, found *data.List) {
+func (u *Upgrade) measure(ctx context.Context, t *services.Findings, found *data.List) {
 	ctx, cancel := context.WithTimeout(ctx, planLimit)
 	defer cancel()
 
@@ -104,7 +105,7 @@ func (u Upgrade) AddTo(plan *actions.Plan, env *actions.Env, w services.World, s
 
 	plan.Steps = append(steps, x.openStep(), x.siteStep())
 	plan.Restored = s.Name + " runs with its old database, which was not changed."
-	plan.Mutex = services.Lock{World: w, Service: s, Takeover: u.Takeover}
+	plan.Mutex = lock.Lock{World: w, Service: s, Takeover: u.Takeover}
 	return nil
 }
 
@@ -255,12 +256,12 @@ func (x *upgrader) siteStep() actions.Step {
 // UpgradeGuard blocks the rollback of an upgrade whose writers have started.
 func UpgradeGuard() actions.Guard {
 	return actions.Guard{Name: "upgrade", Check: func(_ context.Context, _ *actions.Env, p *actions.Plan) actions.Answer {
-		var t services.Tell
+		var t services.Findings
 		for _, late := range actions.DetailsOf[lateWrites](p) {
 			if x := late.upgrade; x.hasOpened() {
 				t.Add("upgrade/writes", actions.Block, x.service.Name, "goes back to the data from before %s; data written since then stays in %s", x.Version, x.To)
 			}
 		}
-		return actions.FoundIfAny(t.Findings)
+		return actions.FoundIfAny(t)
 	}}
 }

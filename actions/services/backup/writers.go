@@ -13,6 +13,7 @@ import (
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
 	"ringside/actions/services/data"
+	"ringside/actions/services/gate"
 	"ringside/backends/base/safe"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -32,7 +33,7 @@ const (
 )
 
 // chooseWriters lists the containers to stop, and blocks if the data is also somebody else's.
-func (d *downtime) chooseWriters(t *services.Tell, f *fleet.Fleet, found *data.List, places []data.Source) {
+func (d *downtime) chooseWriters(t *services.Findings, f *fleet.Fleet, found *data.List, places []data.Source) {
 	for _, place := range places {
 		if place.Database != "" {
 			d.Servers = append(d.Servers, place.Owner.ID)
@@ -147,7 +148,7 @@ func (g writerGroup) start(ctx context.Context, _ actions.Progress) error {
 }
 
 func (g writerGroup) awaitHealth(ctx context.Context, e *docker.Engine, c *docker.Container) error {
-	return services.Healthy(ctx, e, c.Name, g.service.Gate.Within)
+	return services.AwaitHealthy(ctx, e, c.Name, g.service.Gate.Within)
 }
 
 func (g writerGroup) areAll(ctx context.Context, wanted func(*docker.Container) bool) (bool, error) {
@@ -184,7 +185,7 @@ func (g writerGroup) checkSite(ctx context.Context) ([]string, error) {
 
 	unchecked := "no colour is live"
 	if live != "" {
-		unchecked, err = services.AwaitSite(ctx, g.world, g.service, live)
+		unchecked, err = gate.AwaitSite(ctx, g.world, g.service, live)
 	}
 	if err != nil && g.Writers == nil {
 		return nil, fmt.Errorf("it was stopped before this run, and still is: %w", err)

@@ -13,6 +13,7 @@ import (
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
 	"ringside/actions/services/data"
+	"ringside/actions/services/gate"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/human"
 	"ringside/backends/docker"
@@ -64,7 +65,7 @@ func (l adoptionCheck) judgeStranger(ctx context.Context, project string) {
 		webs = append(webs, slices.DeleteFunc(slices.Clone(members), func(c *docker.Container) bool { return c.Service != l.s.Compose.Service })...)
 	}
 	if len(webs) > 0 && !slices.ContainsFunc(webs, func(c *docker.Container) bool { return l.servesThisSite(ctx, c) }) {
-		JudgeAdoptedData(ctx, &l.Tell, l.World, l.s, project)
+		JudgeAdoptedData(ctx, &l.Findings, l.World, l.s, project)
 	}
 }
 
@@ -77,15 +78,15 @@ func (l adoptionCheck) servesThisSite(ctx context.Context, c *docker.Container) 
 	ctx, cancel := bound.Silence(ctx, askLimit)
 	defer cancel()
 	e, _ := l.Engine(c.Engine)
-	return services.Taken(ctx, e, l.s, l.st.Live, 1) != nil || slices.ContainsFunc(l.World.Proxies(l.s.Name), func(x *traffic.Proxy) bool {
+	return gate.CheckPortFree(ctx, e, l.s, l.st.Live, 1) != nil || slices.ContainsFunc(l.World.Proxies(l.s.Name), func(x *traffic.Proxy) bool {
 		a, err := x.Probe(ctx, l.s.Gate.Path)
 		return err == nil && l.s.Gate.Accepts(a.Status)
 	})
 }
 
 // JudgeAdoptedData warns that a service would take over a Compose project, if that has any data.
-func JudgeAdoptedData(ctx context.Context, t *services.Tell, w services.World, s fleet.Service, project string) {
-	if actions.HasFinding(t.Findings, findingSandbox) {
+func JudgeAdoptedData(ctx context.Context, t *services.Findings, w services.World, s fleet.Service, project string) {
+	if actions.HasFinding(*t, findingSandbox) {
 		return
 	}
 

@@ -8,6 +8,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/services"
+	"ringside/actions/services/gate"
 	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/docker"
@@ -81,7 +82,7 @@ var ownAsset = lazyregexp.New(`(?:src|href)=["']?(/?[\w.-]+(?:/[\w.-]+)*?[/._-](
 // hashLike tells 3f9a1c0e and BkXwTzQa from bootstrap5, html5shiv and dataTables.
 var hashLike = lazyregexp.New(`^[0-9a-f]+$|\d\D+\d|^(?:[a-z_]{0,3}[A-Z\d]){3,}[a-z_]{0,3}$`)
 
-func noteUnsharedAssets(t *services.Tell, s fleet.Service, front services.FrontPage) {
+func noteUnsharedAssets(t *services.Findings, s fleet.Service, front gate.FrontPage) {
 	if file := findHashedAsset(string(front.Page)); file != "" && s.Assets == "" {
 		t.Lead("assets/unshared", s.Name, "after a swap, pages open in a browser may fail to load files such as %s; set assets: to their directory in the image", file)
 	}

@@ -15,6 +15,8 @@ import (
 	"ringside/actions/reading/record"
 	syncs "ringside/actions/registries"
 	"ringside/actions/services"
+	"ringside/actions/services/gate"
+	"ringside/actions/services/lock"
 	"ringside/actions/services/swap"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
@@ -32,7 +34,7 @@ type params struct {
 	Sync      []syncs.Bring    `json:"sync,omitempty"`      // tags to copy to registries first
 	Places    []place          `json:"places"`
 	Rivals    []fleet.Target   `json:"rivals,omitempty"` // replaced containers of the live colour that would start at boot
-	Ways      []services.Way   `json:"ways,omitempty"`   // how the gate reaches the release
+	Ways      []gate.Way       `json:"ways,omitempty"`   // how the gate reaches the release
 	Swap      *swap.Params     `json:"swap,omitempty"`   // nil to deploy without swapping
 	Takeover  []string         `json:"takeover,omitempty"`
 	Silent    []string         `json:"silent,omitempty"` // proxies unreachable at planning time
@@ -157,8 +159,8 @@ func (d *deployment) plan(env *actions.Env, s fleet.Service, p params) (*actions
 	for _, pl := range p.Places {
 		p.drafts[pl.Engine] = &record.History{}
 	}
-	lock := services.Lock{World: d.World, Service: s, Takeover: p.Takeover, To: p.Colour, Deploys: true, Moves: p.Swap != nil}
-	lock.CheckLive = func(ctx context.Context, run actions.RunRecord) error { return p.checkLive(ctx, d.World, s, run) }
+	mutex := lock.Lock{World: d.World, Service: s, Takeover: p.Takeover, To: p.Colour, Deploys: true, Moves: p.Swap != nil}
+	mutex.CheckLive = func(ctx context.Context, run actions.RunRecord) error { return p.checkLive(ctx, d.World, s, run) }
 
 	verb := "deploy"
 	if p.Swap != nil {
@@ -166,7 +168,7 @@ func (d *deployment) plan(env *actions.Env, s fleet.Service, p params) (*actions
 	}
 	plan := &actions.Plan{ID: p.Run, Kind: "service.deploy", Params: raw, Targets: []fleet.Target{s.Target()}, Parallel: max(len(p.Places), len(p.Sync)),
 		Title: fmt.Sprintf("%s %s %s in %s", verb, s.Name, named(p.Release), p.Colour),
-		Mutex: lock, Compare: &actions.Comparing{}}
+		Mutex: mutex, Compare: &actions.Comparing{}}
 	for _, b := range p.Sync {
 		st, err := b.Step(d.registries)
 		if err != nil {
@@ -206,9 +208,9 @@ func (d *deployment) plan(env *actions.Env, s fleet.Service, p params) (*actions
 		st.Stage = stageStart
 		plan.Steps = append(plan.Steps, st)
 	}
-	gate := services.Gate{World: services.Without{World: d.World, Silent: p.Silent}, Service: s, Colour: p.Colour, Digest: p.Release.Digest, Times: s.Gate.Times, Ways: p.Ways, Fresh: true, Partial: p.TakeOut != nil}
+	test := gate.Gate{World: services.Without{World: d.World, Silent: p.Silent}, Service: s, Colour: p.Colour, Digest: p.Release.Digest, Times: s.Gate.Times, Ways: p.Ways, Fresh: true, Partial: p.TakeOut != nil}
 	if !p.Headless {
-		plan.Steps = append(plan.Steps, gate.Step(stageGate))
+		plan.Steps = append(plan.Steps, test.Step(stageGate))
 	}
 	p.declareMigrationAtStart(s, plan.Steps)
 	next, err := d.addRoles(env, s, p, plan)
@@ -249,7 +251,7 @@ func (d *deployment) plan(env *actions.Env, s fleet.Service, p params) (*actions
 	}
 	services.Outline(plan, p.move(s))
 	p.addVerdict(s, plan.Steps)
-	lock.Yield(p.Run, plan.Steps)
+	mutex.Yield(p.Run, plan.Steps)
 	return plan, nil
 }
 
@@ -269,7 +271,7 @@ func (p params) checkLive(ctx context.Context, w services.World, s fleet.Service
 
 	live, isUniform := st.Colour(st.Live).Release()
 	if isUniform && live.Run != "" && live.Run != p.Was.Run {
-		return services.ChangedSincePlan(s, live.Run)
+		return lock.ChangedSincePlan(s, live.Run)
 	}
 	return nil
 }

@@ -56,7 +56,7 @@ func (l differenceCheck) judgeDifferences(ctx context.Context) {
 			l.data.judgeWriters(l.engines[i], role.Storage())
 		}
 	}
-	outsideCheck{l.env.Fleet, l.World, l.s, l.tenants}.judge(ctx, &l.Tell, specs)
+	outsideCheck{l.env.Fleet, l.World, l.s, l.tenants}.judge(ctx, &l.Findings, specs)
 }
 
 // findLiveRecord makes one from what runs, if the live release has none on an engine.

@@ -94,7 +94,7 @@ func (l repeatCheck) judgeRepeat(ctx context.Context) {
 	}
 	earlier := h.Releases[at]
 	l.p.Origin.Repeats = h.Original(earlier.Run)
-	l.RolledBackBefore(l.st, deployed.Release{Run: earlier.Run, Version: earlier.Version, Digest: earlier.Digest}, level)
+	l.Include(services.CheckEarlierRollback(l.st, deployed.Release{Run: earlier.Run, Version: earlier.Version, Digest: earlier.Digest}, level))
 }
 
 func (l repeatCheck) hasImageOf(r record.Release) bool {

@@ -26,7 +26,7 @@ func (p *params) checkIdle(ctx context.Context, env *actions.Env, w services.Wor
 	var silent []string
 	s, err := services.Find(env, fleet.Target{Name: p.Service})
 	if err == nil {
-		silent, err = services.Users(ctx, services.Without{World: w, Silent: p.Behind}, s, p.Colour) // the plan itself switches the proxies that missed a switch
+		silent, err = services.FindUsers(ctx, services.Without{World: w, Silent: p.Behind}, s, p.Colour) // the plan itself switches the proxies that missed a switch
 	}
 	if err != nil {
 		return actions.Found(actions.NewFinding("live", actions.Block, p.Service, err.Error()))

@@ -12,6 +12,8 @@ import (
 	"ringside/actions/reading/record"
 	syncs "ringside/actions/registries"
 	"ringside/actions/services"
+	"ringside/actions/services/gate"
+	"ringside/actions/services/lock"
 	"ringside/actions/services/swap"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/safe"
@@ -26,7 +28,7 @@ const askLimit = 20 * time.Second
 
 // look holds what has been read for a blue-green deploy, and the plan so far. Each kind of check has its own type.
 type look struct {
-	services.Tell
+	services.Findings
 	*deployment
 	env      *actions.Env
 	s        fleet.Service
@@ -117,7 +119,7 @@ func (d *deployment) prepare(ctx context.Context, env *actions.Env, s fleet.Serv
 		return nil, fmt.Errorf("deploy: %w", err)
 	}
 	l := &look{deployment: d, env: env, s: s, st: now.Service, args: args, tenants: around}
-	l.Proxies(now)
+	l.Include(services.CheckProxies(now, false))
 	if now.Live == "" {
 		return nil, swap.Undecided("deploy", now, l.Findings)
 	}
@@ -144,9 +146,9 @@ func (d *deployment) prepare(ctx context.Context, env *actions.Env, s fleet.Serv
 	l.st, l.want = now.Service, want
 
 	if now.Colour(l.colour).Empty() {
-		l.Silent(now, actions.Warn, "no test requests go through it, and its users stay where they are until it is back")
+		l.Include(services.CheckSilentProxies(now, actions.Warn, "no test requests go through it, and its users stay where they are until it is back"))
 	} else {
-		l.Silent(now, actions.Block, fmt.Sprintf("its users may still be on %s, which this deploy replaces", l.colour))
+		l.Include(services.CheckSilentProxies(now, actions.Block, fmt.Sprintf("its users may still be on %s, which this deploy replaces", l.colour)))
 	}
 	l.p = params{Run: run, Service: s.Name, Colour: l.colour, Migration: args["contract-migration"] == "true",
 		Release: deployed.Release{Image: want.asked(s.Image), Version: want.tag, By: env.Actor.User, At: env.Now()}}
@@ -168,7 +170,7 @@ func (d *deployment) prepare(ctx context.Context, env *actions.Env, s fleet.Serv
 		return nil, err
 	}
 	l.p.Setups = setups
-	setups.Judge(ctx, &l.Tell, d.World, s, run, args["start-missing"] == "true")
+	setups.Judge(ctx, &l.Findings, d.World, s, run, args["start-missing"] == "true")
 	l.judgeSiblings()
 	l.judgeUnapplied(ctx, whole)
 	volumeCheck{l}.judgeVolumes(ctx)
@@ -176,36 +178,38 @@ func (d *deployment) prepare(ctx context.Context, env *actions.Env, s fleet.Serv
 	repeatCheck{l}.judgeRepeat(ctx)
 	engineCheck{l}.judgeEngines(ctx, whole)
 	engineCheck{l}.judgeWithout(whole)
-	SharedNames(ctx, &l.Tell, s)
+	SharedNames(ctx, &l.Findings, s)
 
 	sameImage := want.live || l.p.Was.Digest != "" && l.p.Was.Digest == l.p.Release.Digest
 	if !sameImage {
-		l.FailedBefore(l.st, runs, l.p.Release)
+		l.Include(services.CheckEarlierFailure(l.st, runs, l.p.Release))
 	}
 
-	front := l.VisitFrontPage(ctx, env, d.World, now)
-	noteUnsharedAssets(&l.Tell, s, front)
+	front := gate.VisitFrontPage(ctx, &l.Findings, env, d.World, now)
+	noteUnsharedAssets(&l.Findings, s, front)
 	if args["swap"] == "true" {
 		sw := swap.Prepare(env, now, l.p.Run)
 		sw.Will, sw.Contract = l.p.Release, l.p.Migration
 		sw.Without, sw.Partial = without, l.p.TakeOut != nil
-		if err := sw.AddCanary(&l.Tell, now, args[swap.CanaryArg.Name]); err != nil {
+		if err := sw.AddCanary(&l.Findings, now, args[swap.CanaryArg.Name]); err != nil {
 			return nil, err
 		}
 		sw.Carries = l.p.Carries
-		sw.NoteOverlap(&l.Tell, l.st)
-		sw.Survey(ctx, env, &l.Tell)
+		sw.NoteOverlap(&l.Findings, l.st)
+		sw.Survey(ctx, env, &l.Findings)
 		sw.NoteFrontPage(front)
 		l.p.Swap = &sw
-		swap.Migrations(&l.Tell, l.st, l.p.Migration, s.Has(fleet.Job) && !roles.older || sameImage)
-		l.BeforeContract(l.st, l.p.Release, actions.Block)
-		l.Costs(l.st)
+		swap.Migrations(&l.Findings, l.st, l.p.Migration, s.Has(fleet.Job) && !roles.older || sameImage)
+		if !actions.HasFinding(l.Findings, "migration/live") {
+			l.Include(services.CheckContract(l.st, l.p.Release, actions.Block))
+		}
+		l.Include(services.CheckSwitchCosts(l.st, false))
 	} else {
-		l.BeforeContract(l.st, l.p.Release, actions.Warn)
+		l.Include(services.CheckContract(l.st, l.p.Release, actions.Warn))
 	}
-	l.p.Ways = l.Gate(ctx, services.Without{World: d.World, Silent: now.Silent}, l.st, actions.Warn)
-	l.UnfinishedRestore(s, l.st.History)
-	l.p.Takeover = l.Locks(ctx, env, d.World, s)
+	l.p.Ways = gate.ChooseWays(ctx, &l.Findings, services.Without{World: d.World, Silent: now.Silent}, l.st, actions.Warn)
+	l.Include(services.CheckRestore(s, l.st.History))
+	l.p.Takeover = lock.Check(ctx, &l.Findings, env, d.World, s)
 	if err := cmp.Or(l.replaced(ctx), l.planUpkeep(ctx)); err != nil {
 		return nil, err
 	}
@@ -376,7 +380,7 @@ func (l *look) planPlaces() error {
 			open = append(open, l.engines[i])
 		}
 	}
-	l.Addresses(l.st, l.colour, open...)
+	l.Include(services.CheckAddresses(l.st, l.colour, open...))
 	return nil
 }
 
@@ -417,8 +421,8 @@ func (l *look) replaced(ctx context.Context) error {
 	if old.Empty() {
 		return nil
 	}
-	l.Cut(l.st, old)
-	l.LastGood(ctx, l.env, l.st, old)
+	l.Include(services.CheckOpenSessions(l.st, old))
+	l.Include(services.CheckUnproven(ctx, l.env, l.st, old))
 	if l.env.Ledger == nil {
 		return nil
 	}

@@ -13,7 +13,7 @@ import (
 
 // SharedNames adds a finding for each way in which the idle colour would be reached under the
 // same name as the live one, past the proxy and the gate.
-func SharedNames(ctx context.Context, t *services.Tell, s fleet.Service) {
+func SharedNames(ctx context.Context, t *services.Findings, s fleet.Service) {
 	if s.Headless() || s.InPlace {
 		return
 	}
@@ -23,14 +23,14 @@ func SharedNames(ctx context.Context, t *services.Tell, s fleet.Service) {
 		if err != nil || also != nil {
 			return // the caller reports a file that cannot be read
 		}
-		before := len(t.Findings)
-		if sharedNames(t, s.Name, blue, green); len(t.Findings) > before {
+		before := len(*t)
+		if sharedNames(t, s.Name, blue, green); len(*t) > before {
 			return // one fix covers all engines
 		}
 	}
 }
 
-func sharedNames(t *services.Tell, subject string, blue, green docker.Spec) {
+func sharedNames(t *services.Findings, subject string, blue, green docker.Spec) {
 	const untested = "other containers would reach the idle colour, even if it fails its gate"
 	for _, network := range blue.NetworkNames() {
 		if green.Networks[network] == nil {

@@ -38,14 +38,14 @@ func TestSharedNames(t *testing.T) {
 		if err != nil || also != nil {
 			t.Fatal(err, also)
 		}
-		var tell services.Tell
+		var tell services.Findings
 		SharedNames(t.Context(), &tell, s)
 		got := strings.Fields(ownHostname(blue, green, fleet.Blue))
-		for _, f := range tell.Findings {
+		for _, f := range tell {
 			got = append(got, f.Level.String(), f.ID())
 		}
 		if strings.Join(got, " ") != want {
-			t.Errorf("%s: %v", keys, tell.Findings)
+			t.Errorf("%s: %v", keys, tell)
 		}
 	}
 }

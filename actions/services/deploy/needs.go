@@ -221,8 +221,8 @@ func (l needing) check(ctx context.Context, engine string, d docker.Need, f foun
 			l.Add("compose/unreachable", actions.Warn, l.s.Name, "%s cannot reach the host %s: each release gives its containers new names; use the proxy, or strategy: in-place", n.Service, web)
 		}
 		l.judgeRoomFor(n, in)
-		exposure.JudgePorts(&l.Tell, l.s.Name+"/"+n.Service, in.OpenDatabasePorts, nil)
-		exposure.JudgeBuild(ctx, &l.Tell, l.s.Name, in.Build, e, nil)
+		exposure.JudgePorts(&l.Findings, l.s.Name+"/"+n.Service, in.OpenDatabasePorts, nil)
+		exposure.JudgeBuild(ctx, &l.Findings, l.s.Name, in.Build, e, nil)
 		n.Sum = in.Sum(l.p.Run)
 		if err := n.followUpgrade(l.st.History, &in); err != nil {
 			l.Refuse("data/upgraded", l.s.Name+"/"+n.Service, "%v", err)
@@ -272,7 +272,7 @@ func (d *deployment) needStep(s fleet.Service, p params, n need) (actions.Step, 
 			if n.Condition == isCompleted {
 				return n.awaitExit(ctx, e, list[0].ID)
 			}
-			if err := services.Healthy(ctx, e, list[0].Name, s.Gate.Within); err != nil {
+			if err := services.AwaitHealthy(ctx, e, list[0].Name, s.Gate.Within); err != nil {
 				c, _ := e.Get(ctx, list[0].ID)
 				hasFailed = c != nil && c.Restarts > 0
 				return err

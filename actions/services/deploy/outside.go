@@ -24,7 +24,7 @@ type outsideCheck struct {
 }
 
 // judge takes the containers that a release starts. It asks nothing unless they name an outside database.
-func (o outsideCheck) judge(ctx context.Context, t *services.Tell, specs []docker.Spec) {
+func (o outsideCheck) judge(ctx context.Context, t *services.Findings, specs []docker.Spec) {
 	ctx, cancel := bound.Silence(ctx, askLimit)
 	defer cancel()
 

@@ -41,14 +41,14 @@ func (l *look) pinProject(ctx context.Context) {
 		l.Lead("data/project", l.s.Name, "%s", why)
 	}
 	for _, engine := range l.s.Engines {
-		JudgeSandbox(&l.Tell, engine, project, l.tenants[engine].Containers)
+		JudgeSandbox(&l.Findings, engine, project, l.tenants[engine].Containers)
 	}
 }
 
 const findingSandbox = "data/sandbox"
 
 // JudgeSandbox blocks a release whose Compose project is a sandbox on an engine.
-func JudgeSandbox(t *services.Tell, engine, project string, containers []*docker.Container) {
+func JudgeSandbox(t *services.Findings, engine, project string, containers []*docker.Container) {
 	for _, c := range containers {
 		if name, _ := sandbox.Of(c); name != "" && record.OfProject(c, project) {
 			t.AddOnce(findingSandbox, actions.Block, engine, "the Compose project %s is a sandbox, and its data would be deleted when it expires; "+

@@ -19,9 +19,9 @@ func TestASandboxIsNotAdopted(t *testing.T) {
 	}
 
 	for project, want := range map[string]bool{"blog": true, "shop": false, "wiki": false, "": false} {
-		var tell services.Tell
+		var tell services.Findings
 		JudgeSandbox(&tell, "a", project, containers)
-		if got := (&actions.Plan{Findings: tell.Findings}).Blocked(); got != want {
+		if got := (&actions.Plan{Findings: tell}).Blocked(); got != want {
 			t.Errorf("project %q: got blocked %v, want %v", project, got, want)
 		}
 	}

@@ -51,7 +51,7 @@ func (x proxySetup) pending() bool { return x.Routes || x.Start != nil }
 
 // CheckProxies is for a service that was never deployed. It changes now as the first deploy will change
 // the proxies, and adds findings for what is in the way.
-func CheckProxies(ctx context.Context, t *services.Tell, w services.World, now *services.Present) error {
+func CheckProxies(ctx context.Context, t *services.Findings, w services.World, now *services.Present) error {
 	if !now.Blue.Empty() || !now.Green.Empty() {
 		return nil
 	}
@@ -143,7 +143,7 @@ var entryPoint = regexp.MustCompile(`(?i)^--entrypoints\.[^.]+\.address=([\d.]*)
 
 // findObstacles adds a finding for what the server lacks, for each port that is taken, and
 // for a domain that does not exist.
-func (x proxySetup) findObstacles(ctx context.Context, t *services.Tell) {
+func (x proxySetup) findObstacles(ctx context.Context, t *services.Findings) {
 	x.judgeServer(ctx, t)
 
 	ctx, cancel := bound.Silence(ctx, present.AnswerLimit)
@@ -166,7 +166,7 @@ func (x proxySetup) findObstacles(ctx context.Context, t *services.Tell) {
 }
 
 // Judge adds the findings about the set-up, and notes what a run has to create.
-func (setups ProxySetups) Judge(ctx context.Context, t *services.Tell, w services.World, s fleet.Service, run string, mayStart bool) {
+func (setups ProxySetups) Judge(ctx context.Context, t *services.Findings, w services.World, s fleet.Service, run string, mayStart bool) {
 	for _, x := range w.Proxies(s.Name) {
 		if at := x.Locate(ctx).Elsewhere; at != "" {
 			t.Add("proxy/elsewhere", actions.Note, x.Domain(), "resolves to %s, not to %s; users get this release only if that address forwards requests, as a CDN does", at, x.Spec().SSH)

@@ -32,18 +32,18 @@ func TestDomainMustBeInDNS(t *testing.T) {
 			now.Proxies[0].View = &traffic.View{Live: fleet.Blue}
 		}
 
-		var tell services.Tell
+		var tell services.Findings
 		if err := CheckProxies(t.Context(), &tell, smallWorld{proxies: []*traffic.Proxy{proxy}}, &now); err != nil {
 			t.Fatal(err)
 		}
 		got := ""
-		for _, f := range tell.Findings {
+		for _, f := range tell {
 			if text, _, _ := strings.Cut(f.Text, ";"); f.Level == actions.Block {
 				got += text
 			}
 		}
 		if got != c.want {
-			t.Errorf("%+v: got %v", c, tell.Findings)
+			t.Errorf("%+v: got %v", c, tell)
 		}
 	}
 }

@@ -187,7 +187,7 @@ func (l imageCheck) judgeImage(sync bool) error {
 // noteRelease says which release follows which.
 func (l imageCheck) noteRelease() {
 	was, _ := l.st.Colour(l.st.Live).Release()
-	l.Lead("digest/release", l.s.Name, "%s on %s; %s becomes %s", l.liveIs(), services.Holds(l.st.Live, was), l.colour, services.Named(l.p.Release))
+	l.Lead("digest/release", l.s.Name, "%s on %s; %s becomes %s", l.liveIs(), services.DescribeColour(l.st.Live, was), l.colour, services.Named(l.p.Release))
 
 	now := l.p.Release
 	if isSameTag := now.Version != "" && now.Version == was.Version; isSameTag && was.Digest != "" && now.Digest != was.Digest {

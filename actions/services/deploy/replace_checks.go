@@ -23,7 +23,7 @@ import (
 
 // replaceCheck collects the findings of a replacement.
 type replaceCheck struct {
-	services.Tell
+	services.Findings
 	s      fleet.Service
 	engine *docker.Engine
 	old    *docker.Container
@@ -40,8 +40,8 @@ func (l *replaceCheck) judge(ctx context.Context, env *actions.Env, w services.W
 	ctx, cancel := bound.Silence(ctx, searchLimit)
 	defer cancel()
 
-	exposure.JudgePorts(&l.Tell, l.subject(), l.in.OpenDatabasePorts, l.old)
-	exposure.JudgeBuild(ctx, &l.Tell, l.s.Name, l.in.Build, l.engine, l.old)
+	exposure.JudgePorts(&l.Findings, l.subject(), l.in.OpenDatabasePorts, l.old)
+	exposure.JudgeBuild(ctx, &l.Findings, l.s.Name, l.in.Build, l.engine, l.old)
 
 	versions := checkMajorVersion(ctx, l.engine, l.old, l.in.Image)
 	change, isChange := errors.AsType[versionChange](versions)
@@ -60,7 +60,7 @@ func (l *replaceCheck) judge(ctx context.Context, env *actions.Env, w services.W
 	}
 
 	if isUpgrade {
-		l.UnfinishedRestore(l.s, l.found.History)
+		l.Include(services.CheckRestore(l.s, l.found.History))
 		versions = l.planUpgrade(ctx, env, w, p, change.will)
 	} else if versions == nil {
 		versions = p.Part.followUpgrade(l.found.History, &l.in)

@@ -188,12 +188,12 @@ func (l dataCheck) judgePasswords(ctx context.Context) {
 			continue // judgeUnapplied says what cannot be read
 		}
 
-		JudgePassword(ctx, &l.Tell, e, l.s, c, in)
+		JudgePassword(ctx, &l.Findings, e, l.s, c, in)
 	}
 }
 
 // JudgePassword warns if a definition gives a database another password, which its image only reads once.
-func JudgePassword(ctx context.Context, t *services.Tell, e *docker.Engine, s fleet.Service, c *docker.Container, in compose.Container) {
+func JudgePassword(ctx context.Context, t *services.Findings, e *docker.Engine, s fleet.Service, c *docker.Container, in compose.Container) {
 	if has, gets, err := readLogins(ctx, e, sharing.ServerIn(c), c, in); err == nil && has.ChangesPassword(gets) {
 		t.Add("data/password", actions.Warn, s.Name, "%s still has its old password, and may refuse this release; to set the new one, first run: %s",
 			c.Service, advice.Command("services replace", s.Name, c.Service))

@@ -14,6 +14,7 @@ import (
 	"ringside/actions/services"
 	"ringside/actions/services/backup"
 	"ringside/actions/services/data"
+	"ringside/actions/services/lock"
 	"ringside/backends/base/databases"
 	"ringside/backends/docker"
 	"ringside/backends/docker/compose"
@@ -119,7 +120,7 @@ func (l *replaceCheck) planUpgrade(ctx context.Context, env *actions.Env, w serv
 
 	p.Part.MovedAt = move.Path
 	p.Part.MovedTo = move.To
-	p.Upgrade = backup.PlanUpgrade(ctx, &l.Tell, env, l.found, l.server, move)
-	p.Upgrade.Takeover = l.Locks(ctx, env, w, l.s)
+	p.Upgrade = backup.PlanUpgrade(ctx, &l.Findings, env, l.found, l.server, move)
+	p.Upgrade.Takeover = lock.Check(ctx, &l.Findings, env, w, l.s)
 	return nil
 }

@@ -16,6 +16,7 @@ import (
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
 	"ringside/actions/services/exposure"
+	"ringside/actions/services/workers"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/docker"
 	"ringside/backends/docker/compose"
@@ -81,7 +82,7 @@ func (l *look) ours(image string, f found) bool {
 
 // judgeRoles adds the containers of the roles to the plan, with the findings about them.
 func (l *roleCheck) judgeRoles(ctx context.Context, args actions.Args) error {
-	l.Working(l.st, l.st.Colour(l.colour), l.worksInstead)
+	l.Include(workers.CheckIdleRoles(l.st, l.st.Colour(l.colour), l.worksInstead))
 	l.older = l.s.Has(fleet.Job) && l.cameBefore(ctx) && !slices.ContainsFunc(l.s.Roles, func(r fleet.Role) bool { return l.isOnRestoredData(r.Name) })
 	var jobs []string
 	for _, role := range l.s.Roles {
@@ -156,9 +157,9 @@ func (l *roleCheck) readOwnImage(ctx context.Context, in *part, i int) (hasOne b
 	in.Container, err = w.read(ctx)
 
 	if l.p.Was.Run == "" {
-		exposure.JudgeBuild(ctx, &l.Tell, l.s.Name, in.Build, l.found[i].engine, nil)
+		exposure.JudgeBuild(ctx, &l.Findings, l.s.Name, in.Build, l.found[i].engine, nil)
 	} else {
-		exposure.NoteBuild(ctx, &l.Tell, l.s.Name, in.Build, l.found[i].engine, in.Image)
+		exposure.NoteBuild(ctx, &l.Findings, l.s.Name, in.Build, l.found[i].engine, in.Image)
 	}
 	return true, err
 }

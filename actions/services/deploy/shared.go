@@ -20,25 +20,25 @@ import (
 // The checks that a deploy in place has too.
 
 // PinProject returns the Compose project of a service's next release, or "" to leave it to the file.
-func PinProject(ctx context.Context, t *services.Tell, env *actions.Env, w services.World, st deployed.Service) string {
+func PinProject(ctx context.Context, t *services.Findings, env *actions.Env, w services.World, st deployed.Service) string {
 	l := &look{deployment: &deployment{World: w}, env: env, s: st.Service, st: st, tenants: readTenants(ctx, w, st.Service)}
 	l.pinProject(ctx)
-	t.Findings = append(t.Findings, l.Findings...)
+	*t = append(*t, l.Findings...)
 	return l.s.Compose.Project
 }
 
 // JudgeWriters blocks a service on one engine from becoming the second that writes to some storage.
-func JudgeWriters(t *services.Tell, env *actions.Env, st deployed.Service, on sharing.Picture, storage []docker.Storage) {
+func JudgeWriters(t *services.Findings, env *actions.Env, st deployed.Service, on sharing.Picture, storage []docker.Storage) {
 	l := &look{env: env, s: st.Service, st: st, tenants: tenants{st.Engines[0]: {Picture: on}}}
 	dataCheck{l}.judgeWriters(st.Engines[0], storage)
-	t.Findings = append(t.Findings, l.Findings...)
+	*t = append(*t, l.Findings...)
 }
 
 // JudgeCheckout returns the commit of the Compose file, and warns if it is older than the live one.
-func JudgeCheckout(ctx context.Context, t *services.Tell, st deployed.Service, live deployed.Release) record.Origin {
+func JudgeCheckout(ctx context.Context, t *services.Findings, st deployed.Service, live deployed.Release) record.Origin {
 	l := &look{s: st.Service, st: st, args: actions.Args{"image": ComposeImage}, p: params{Was: live}}
 	differenceCheck{look: l}.judgeCommit(ctx)
-	t.Findings = append(t.Findings, l.Findings...)
+	*t = append(*t, l.Findings...)
 	return l.p.Origin
 }
 
@@ -67,7 +67,7 @@ func ParseTag(s fleet.Service, image string) (string, error) {
 }
 
 // JudgeOutside warns if the variables of a service on one engine name another environment's database.
-func JudgeOutside(ctx context.Context, t *services.Tell, env *actions.Env, w services.World, s fleet.Service, on sharing.Picture, specs []docker.Spec) {
+func JudgeOutside(ctx context.Context, t *services.Findings, env *actions.Env, w services.World, s fleet.Service, on sharing.Picture, specs []docker.Spec) {
 	outsideCheck{env.Fleet, w, s, tenants{s.Engines[0]: {Picture: on}}}.judge(ctx, t, specs)
 }
 

@@ -12,6 +12,7 @@ import (
 	"ringside/actions/containers/remains"
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
+	"ringside/actions/services/gate"
 	"ringside/backends/docker"
 	"ringside/backends/docker/compose"
 	"ringside/backends/fleet"
@@ -365,7 +366,7 @@ func (o on) start() actions.Step {
 		Do: func(ctx context.Context, pr actions.Progress) error {
 			c, err := o.mine(ctx)
 			if err == nil && c != nil && c.State != docker.Running && slices.Contains(c.Networks, "host") {
-				err = services.Taken(ctx, o.Engine, o.s, o.p.Colour, o.place.Nth)
+				err = gate.CheckPortFree(ctx, o.Engine, o.s, o.p.Colour, o.place.Nth)
 			}
 			if err != nil {
 				return actions.NothingDone(err)
@@ -408,17 +409,17 @@ func (o on) start() actions.Step {
 // unused fails if users are on the colour, or might be reaching it through an unreachable
 // proxy.
 func (o on) unused(ctx context.Context) error {
-	if err := services.Stranded(ctx, o.env, o.s, o.p.Colour); err != nil {
+	if err := services.CheckNotStranded(ctx, o.env, o.s, o.p.Colour); err != nil {
 		return err
 	}
-	return actions.NothingDone(services.Used(ctx, o.World, o.s, o.p.Colour))
+	return actions.NothingDone(services.CheckUnused(ctx, o.World, o.s, o.p.Colour))
 }
 
 // healthy waits until the container is healthy.
 func (o on) healthy() actions.Step {
 	return services.Check(actions.Step{Key: services.StepHealthy, Name: o.target().String() + " is healthy", Timeout: o.s.Gate.Within + 10*time.Second},
 		func(ctx context.Context, pr actions.Progress) error {
-			err := services.Healthy(ctx, o.Engine, o.name(), o.s.Gate.Within)
+			err := services.AwaitHealthy(ctx, o.Engine, o.name(), o.s.Gate.Within)
 			if err != nil {
 				o.endCrashLoops(ctx, pr)
 			}

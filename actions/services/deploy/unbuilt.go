@@ -145,5 +145,5 @@ func (l imageCheck) judgeUnbuilt(image Unbuilt) {
 		}
 	}
 	was, _ := l.st.Colour(l.st.Live).Release()
-	l.Lead("digest/release", l.s.Name, "%s on %s; %s gets the new image, by digest", l.liveIs(), services.Holds(l.st.Live, was), l.colour)
+	l.Lead("digest/release", l.s.Name, "%s on %s; %s gets the new image, by digest", l.liveIs(), services.DescribeColour(l.st.Live, was), l.colour)
 }

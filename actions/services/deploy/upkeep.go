@@ -35,7 +35,7 @@ func (l *look) planUpkeep(ctx context.Context) (err error) {
 	if l.s.Backups.BeforeMigration && migrates && hasData {
 		l.p.Backup, err = backup.NewDir(l.s, l.p.Run, l.env.Now())
 		if found, unread := data.Read(ctx, l.World, l.s); unread == nil { // otherwise its step fails, and stalls nobody
-			l.p.Expired = backup.PlanBeforeMigration(ctx, &l.Tell, l.env, l.World, found, l.p.Backup)
+			l.p.Expired = backup.PlanBeforeMigration(ctx, &l.Findings, l.env, l.World, found, l.p.Backup)
 		}
 	}
 	return err

@@ -24,7 +24,7 @@ import (
 const askLimit = 20 * time.Second
 
 // JudgeFiles warns of the private files that an image gains, and blocks one that would have a backup in it.
-func JudgeFiles(t *services.Tell, subject string, leaks build.Leaks, wasThere func(build.Leak) bool) {
+func JudgeFiles(t *services.Findings, subject string, leaks build.Leaks, wasThere func(build.Leak) bool) {
 	var backups, standing, fresh []build.Leak
 	for _, leak := range leaks.Files {
 		switch {
@@ -48,7 +48,7 @@ func JudgeFiles(t *services.Tell, subject string, leaks build.Leaks, wasThere fu
 }
 
 // JudgeBuild is JudgeFiles for one part of a Compose file. Its build and its live container may be nil.
-func JudgeBuild(ctx context.Context, t *services.Tell, subject string, b *docker.Build, e *docker.Engine, live *docker.Container) {
+func JudgeBuild(ctx context.Context, t *services.Findings, subject string, b *docker.Build, e *docker.Engine, live *docker.Container) {
 	if b == nil {
 		return
 	}
@@ -64,7 +64,7 @@ func JudgeBuild(ctx context.Context, t *services.Tell, subject string, b *docker
 
 // NoteBuild is JudgeBuild for an image that stays on its engine, and has no live container to compare it
 // with. A warning would come back in every plan, so only a backup gets one. earlier is as in NoteArguments.
-func NoteBuild(ctx context.Context, t *services.Tell, subject string, b *docker.Build, e *docker.Engine, earlier string) {
+func NoteBuild(ctx context.Context, t *services.Findings, subject string, b *docker.Build, e *docker.Engine, earlier string) {
 	if b == nil {
 		return
 	}
@@ -82,7 +82,7 @@ func NoteBuild(ctx context.Context, t *services.Tell, subject string, b *docker.
 }
 
 // NoteArguments names the secret arguments that an image's history gains over an earlier image, which may be "".
-func NoteArguments(ctx context.Context, t *services.Tell, subject string, leaks build.Leaks, e *docker.Engine, earlier string) {
+func NoteArguments(ctx context.Context, t *services.Findings, subject string, leaks build.Leaks, e *docker.Engine, earlier string) {
 	ctx, cancel := bound.Silence(ctx, askLimit)
 	defer cancel()
 

@@ -13,7 +13,7 @@ import (
 )
 
 // JudgePorts warns of the database ports that a part opens to everyone, unless its live container has them open.
-func JudgePorts(t *services.Tell, subject string, open []int, live *docker.Container) {
+func JudgePorts(t *services.Findings, subject string, open []int, live *docker.Container) {
 	for _, port := range open {
 		isSame := func(p docker.Port) bool {
 			return int(p.Private) == port && p.Public != 0 && compose.IsOpenAddress(p.IP)

@@ -35,7 +35,7 @@ func (l *planner) findComposeDirectory() string {
 
 // planAdoption makes what "docker compose up" has started the release before.
 func (l *planner) planAdoption(ctx context.Context) {
-	deploy.JudgeSandbox(&l.Tell, l.s.Engines[0], l.p.Project, l.now.picture.Containers)
+	deploy.JudgeSandbox(&l.Findings, l.s.Engines[0], l.p.Project, l.now.picture.Containers)
 
 	web := l.now.predecessorOf(l.s, l.s.Compose.Service, l.p.Was.Run)
 	isStored := l.now.Change.IsUnfinished() && l.now.layoutOf(l.p.Was.Run) != nil // by the run that was cut short
@@ -45,7 +45,7 @@ func (l *planner) planAdoption(ctx context.Context) {
 
 	isDecided := l.present.Compose.Project != "" || l.now.Releases != nil
 	if !isDecided && l.present.Colour(l.p.From).Engines[0].Unadopted == nil {
-		deploy.JudgeAdoptedData(ctx, &l.Tell, l.world, l.s, l.p.Project)
+		deploy.JudgeAdoptedData(ctx, &l.Findings, l.world, l.s, l.p.Project)
 	}
 
 	l.p.Was = deployed.Release{}

@@ -8,6 +8,7 @@ import (
 	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
+	"ringside/actions/services/lock"
 )
 
 // checkAsPlanned fails if another run has changed the live release since the plan was made.
@@ -33,7 +34,7 @@ func (r *run) checkAsPlanned(now state) error {
 		isAsPlanned = r.isRollback() && isSameRelease
 	}
 	if !isAsPlanned {
-		return services.ChangedSincePlan(r.s, c.Run)
+		return lock.ChangedSincePlan(r.s, c.Run)
 	}
 	return nil
 }
@@ -55,7 +56,7 @@ func ResumeGuard() actions.Guard {
 			return actions.DoesNotApply
 		}
 
-		var t services.Tell
+		var t services.Findings
 		now, err := r.read(ctx)
 		if err != nil {
 			t.Unseen("engine/unread", actions.Note, r.s.Engines[0], "does not answer: %v", err)
@@ -68,8 +69,8 @@ func ResumeGuard() actions.Guard {
 			}
 		}
 		if failure := now.Failure(r.Will.Run, ""); failure != nil && failure.Trial == record.Watch {
-			t.FailedBefore(deployed.Service{Service: r.s, History: now.History}, []actions.RunRecord{*plan.Origin}, r.Will)
+			t.Include(services.CheckEarlierFailure(deployed.Service{Service: r.s, History: now.History}, []actions.RunRecord{*plan.Origin}, r.Will))
 		}
-		return actions.FoundIfAny(t.Findings)
+		return actions.FoundIfAny(t)
 	}}
 }

@@ -13,6 +13,8 @@ import (
 	"ringside/actions"
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
+	"ringside/actions/services/lock"
+	"ringside/actions/services/workers"
 	"ringside/backends/base/human"
 	"ringside/backends/base/retry"
 	"ringside/backends/base/safe"
@@ -59,7 +61,7 @@ func (r *run) amendHistory(ctx context.Context, change func(*record.History)) er
 	var overtaken error
 	err := services.Amend(ctx, r.engine, r.s.Name, func(h *record.History) {
 		if other := h.Change.Run; other != r.Run && other != "" {
-			overtaken = services.ChangedSincePlan(r.s, other)
+			overtaken = lock.ChangedSincePlan(r.s, other)
 			return
 		}
 		serial := h.Change.Serial
@@ -76,7 +78,7 @@ func (r *run) reach(ctx context.Context, phase record.Phase) error {
 // close stops the site. The proxy keeps sending users to the old port, where nothing listens.
 func (r *run) close(ctx context.Context, pr actions.Progress) error {
 	if r.Rival != "" {
-		_ = retry.Sleep(ctx, services.YieldTime) // the next call fails too
+		_ = retry.Sleep(ctx, lock.YieldTime) // the next call fails too
 	}
 	now, to, err := r.load(ctx, r.Will.Run)
 	if err == nil {
@@ -212,7 +214,7 @@ func (r *run) stopFor(ctx context.Context, to *record.Layout, others ...*record.
 func (r *run) stop(ctx context.Context, containers []*docker.Container) error {
 	errs := make([]error, len(containers))
 	safe.Each("stop a part of "+r.s.Name, containers, safe.AllAtOnce, func(i int, c *docker.Container) {
-		errs[i] = services.Halt(ctx, r.engine, c.ID)
+		errs[i] = workers.Halt(ctx, r.engine, c.ID)
 	})
 	return errors.Join(errs...)
 }

@@ -75,10 +75,10 @@ func (l *planner) judgeExposure(ctx context.Context, d *definition) {
 	for _, m := range l.p.Layout.Members {
 		part, live := d.part(m.Name), l.now.predecessorOf(l.s, m.Name, l.p.Was.Run)
 		if m.Public {
-			exposure.JudgePorts(&l.Tell, l.s.Name+"/"+m.Name, part.OpenDatabasePorts, live)
+			exposure.JudgePorts(&l.Findings, l.s.Name+"/"+m.Name, part.OpenDatabasePorts, live)
 		}
 		if m.Image == "" { // otherwise it keeps its image
-			exposure.JudgeBuild(ctx, &l.Tell, l.s.Name, part.Build, l.engine, live)
+			exposure.JudgeBuild(ctx, &l.Findings, l.s.Name, part.Build, l.engine, live)
 		}
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
 	"ringside/actions/services/deploy"
+	"ringside/actions/services/gate"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
 	"ringside/backends/ssh"
@@ -137,7 +138,7 @@ type params struct {
 	Hooks     []fleet.Hook       `json:"hooks,omitempty"`
 	Setups    deploy.ProxySetups `json:"setups,omitempty"`
 	Takeover  []string           `json:"takeover,omitempty"`
-	Ways      []services.Way     `json:"ways,omitempty"`
+	Ways      []gate.Way         `json:"ways,omitempty"`
 	FrontAt   string             `json:"front_page_at,omitempty"` // see swap.Params
 	Stops     []string           `json:"stops,omitempty"`         // names of containers
 	Databases []string           `json:"databases,omitempty"`     // those that keep running

@@ -12,6 +12,7 @@ import (
 	"ringside/actions/reading/record"
 	"ringside/actions/running/health"
 	"ringside/actions/services"
+	"ringside/actions/services/gate"
 	"ringside/actions/services/swap"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/human"
@@ -44,12 +45,12 @@ func (l launch) test(ctx context.Context, pr actions.Progress) error {
 		return services.Inconclusive(err)
 	}
 	release := describe(now.Release(l.release))
-	gate := services.Gate{World: l.world, Service: l.s, Colour: l.colour, Digest: release.Digest, Times: l.s.Gate.Times, Ways: l.Ways, Fresh: true, Brief: true}
+	test := gate.Gate{World: l.world, Service: l.s, Colour: l.colour, Digest: release.Digest, Times: l.s.Gate.Times, Ways: l.Ways, Fresh: true, Brief: true}
 	if isWayBack := l.isRollback() || l.release != l.Will.Run; isWayBack {
-		gate.World = services.WithoutProxies(l.world)
-		gate.Service.Gate.Command = nil
+		test.World = services.WithoutProxies(l.world)
+		test.Service.Gate.Command = nil
 	}
-	if err := gate.Step(0).Do(ctx, pr); err != nil {
+	if err := test.Step(0).Do(ctx, pr); err != nil {
 		return err
 	}
 
@@ -153,9 +154,9 @@ func (l launch) awaitPart(ctx context.Context, c part) error {
 // watch judges the release under its users, and then every part.
 func (r *run) watch(ctx context.Context, pr actions.Progress) (err error) {
 	if r.Ways != nil && !r.isRollback() { // the whole sample, for which there was no time before
-		gate := services.Gate{World: r.world, Service: r.s, Colour: r.To, Times: r.s.Gate.Times, Ways: r.Ways}
-		gate.Service.Gate.Command = nil
-		if err := gate.Step(0).Do(ctx, pr); err != nil {
+		test := gate.Gate{World: r.world, Service: r.s, Colour: r.To, Times: r.s.Gate.Times, Ways: r.Ways}
+		test.Service.Gate.Command = nil
+		if err := test.Step(0).Do(ctx, pr); err != nil {
 			return err
 		}
 	}

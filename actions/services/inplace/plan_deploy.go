@@ -78,7 +78,7 @@ func (l *planner) planDeploy(ctx context.Context) error {
 	l.judgeProxies(ctx, d, live)
 	l.judgeNeighbours(ctx, d)
 	l.judgeExposure(ctx, d)
-	l.p.Setups.Judge(ctx, &l.Tell, l.world, l.s, l.p.Run, l.args["start-missing"] == "true")
+	l.p.Setups.Judge(ctx, &l.Findings, l.world, l.s, l.p.Run, l.args["start-missing"] == "true")
 	return l.planOptions(ctx)
 }
 
@@ -99,7 +99,7 @@ func (l *planner) describeRelease(ctx context.Context, d *definition) {
 	l.p.Colour = l.p.To
 
 	if l.args["image"] == deploy.ComposeImage {
-		l.p.Origin = deploy.JudgeCheckout(ctx, &l.Tell, l.present.Service, l.p.Was)
+		l.p.Origin = deploy.JudgeCheckout(ctx, &l.Findings, l.present.Service, l.p.Was)
 	}
 	l.p.Origin.Project = l.p.Project
 	l.p.Origin.Environment = l.s.Environment
@@ -125,7 +125,7 @@ func (l *planner) planOptions(ctx context.Context) (err error) {
 	if l.s.Backups.BeforeMigration && l.p.Was.Run != "" { // any start may migrate
 		l.p.Backup, err = backup.NewDir(l.s, l.p.Run, l.env.Now())
 		if found, unread := data.Read(ctx, l.world, l.s); unread == nil { // otherwise its step fails, and stalls nobody
-			l.p.Expired = backup.PlanBeforeMigration(ctx, &l.Tell, l.env, l.world, found, l.p.Backup)
+			l.p.Expired = backup.PlanBeforeMigration(ctx, &l.Findings, l.env, l.world, found, l.p.Backup)
 		}
 	}
 	return err
@@ -236,7 +236,7 @@ func (l *planner) judgeRepeat() {
 	for _, r := range l.now.Releases {
 		isVersion := r.Version == l.p.Will.Version && strings.ContainsAny(r.Version, "0123456789")
 		if isVersion && r.Layout != nil && slices.EqualFunc(r.Layout.Members, l.p.Layout.Members, isSame) {
-			l.FailedBefore(l.present.Service, nil, deployed.Release{Run: r.Run, Version: r.Version})
+			l.Include(services.CheckEarlierFailure(l.present.Service, nil, deployed.Release{Run: r.Run, Version: r.Version}))
 			return
 		}
 	}
@@ -248,7 +248,7 @@ func (l *planner) judgeData(ctx context.Context, d *definition) {
 	for _, m := range l.p.Layout.Members {
 		storage = append(storage, d.Document.Storage(m.Name)...)
 	}
-	deploy.JudgeWriters(&l.Tell, l.env, l.present.Service, l.now.picture, storage)
+	deploy.JudgeWriters(&l.Findings, l.env, l.present.Service, l.now.picture, storage)
 	if l.p.Was.Run == "" && l.now.Change.Run != "" {
 		return // no release has worked yet
 	}
@@ -295,10 +295,10 @@ func (l *planner) judgeDatabases(ctx context.Context, d *definition) {
 		} else if err := deploy.CheckMajorVersion(ctx, l.engine, c, base); err != nil {
 			l.Refuse("replace/major", l.s.Name+"/"+m.Name, "%v", err)
 		} else if dump.Knows(sharing.ServerIn(c)) {
-			deploy.JudgePassword(ctx, &l.Tell, l.engine, l.s, c, compose.Container{Spec: d.specOf(m.Name)})
+			deploy.JudgePassword(ctx, &l.Findings, l.engine, l.s, c, compose.Container{Spec: d.specOf(m.Name)})
 		}
 	}
-	deploy.JudgeOutside(ctx, &l.Tell, l.env, l.world, l.s, l.now.picture, specs)
+	deploy.JudgeOutside(ctx, &l.Findings, l.env, l.world, l.s, l.now.picture, specs)
 }
 
 // judgeProxies asks the project's own proxies whether they could start again, unless the release changes them.

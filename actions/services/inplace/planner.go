@@ -12,6 +12,8 @@ import (
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
 	"ringside/actions/services/deploy"
+	"ringside/actions/services/gate"
+	"ringside/actions/services/lock"
 	"ringside/actions/services/swap"
 	"ringside/backends/base/human"
 	"ringside/backends/docker/compose"
@@ -22,8 +24,9 @@ import (
 
 // planner reads a service, and fills in the parameters and the findings of a plan.
 type planner struct {
-	services.Tell
+	services.Findings
 	server
+	Back    bool // the plan is a rollback
 	env     *actions.Env
 	args    actions.Args
 	present services.Present
@@ -50,7 +53,7 @@ func (x Strategy) newPlanner(ctx context.Context, env *actions.Env, s fleet.Serv
 		if l.p.Setups, err = deploy.PresumeProxies(ctx, l.world, &l.present); err != nil {
 			return nil, err
 		}
-		l.s.Compose.Project = deploy.PinProject(ctx, &l.Tell, env, l.world, l.present.Service)
+		l.s.Compose.Project = deploy.PinProject(ctx, &l.Findings, env, l.world, l.present.Service)
 	}
 	if l.now, err = l.read(ctx); err != nil {
 		return nil, err
@@ -93,10 +96,10 @@ func (l *planner) findLive() error {
 	}
 	if l.Back {
 		l.p.From = cmp.Or(l.p.From, colour)
-		l.Silent(l.present, actions.Warn, "its users reach the release only when this proxy is back; then resume the run")
+		l.Include(services.CheckSilentProxies(l.present, actions.Warn, "its users reach the release only when this proxy is back; then resume the run"))
 	} else {
-		l.Proxies(l.present)
-		l.Silent(l.present, actions.Block, "Ringside would be unable to reopen the site")
+		l.Include(services.CheckProxies(l.present, false))
+		l.Include(services.CheckSilentProxies(l.present, actions.Block, "Ringside would be unable to reopen the site"))
 	}
 	if l.p.From == "" {
 		return swap.Undecided(l.s.Name, l.present, l.Findings)
@@ -142,7 +145,7 @@ func (l *planner) planSwap(context.Context) error {
 	if l.p.Was.Run == "" && l.now.members != nil { // its deploy has adopted them
 		l.p.Was = describe(l.now.Release(newest.Layout.Previous))
 	}
-	l.FailedBefore(l.present.Service, nil, l.p.Will)
+	l.Include(services.CheckEarlierFailure(l.present.Service, nil, l.p.Will))
 	l.p.Hooks = services.Hooks(l.s, fleet.BeforeSwap, fleet.AfterSwap, fleet.AfterRollback)
 	return nil
 }
@@ -186,13 +189,13 @@ func (l *planner) planRollback(ctx context.Context) error {
 		l.Lead("data/restored", l.s.Name, "its data is restored too, unless users could reach the site after the data was saved")
 	default:
 		l.Lead("job/stays", l.s.Name, "the data is not restored; if %s cannot start on it, users get %s again", l.p.newName(), l.p.oldName())
-		swap.Migrations(&l.Tell, l.present.Service, false, false)
+		swap.Migrations(&l.Findings, l.present.Service, false, false)
 	}
 
 	if !l.p.Ends && !withData {
 		l.judgeReturn(l.now.layoutOf(l.p.Was.Run))
 	}
-	l.p.Rival = l.TakeOver(ctx, l.env, l.s, services.Runs(ctx, l.env, l.s), services.ReadLocks(ctx, l.world, l.s)).Run
+	l.p.Rival = lock.FindRival(ctx, &l.Findings, l.env, l.s, services.Runs(ctx, l.env, l.s), lock.Read(ctx, l.world, l.s)).Run
 	l.p.Hooks = services.Hooks(l.s, fleet.BeforeRollback, fleet.AfterRollback)
 	return nil
 }
@@ -228,9 +231,9 @@ func (l *planner) finish(ctx context.Context) (*actions.Plan, error) {
 		l.planDowntime()
 		l.judgeWebPort()
 		l.planGate(ctx)
-		l.UnfinishedRestore(l.s, record.History{Restore: l.now.Restore}) // it completes that of a change itself
+		l.Include(services.CheckRestore(l.s, record.History{Restore: l.now.Restore})) // it completes that of a change itself
 	}
-	l.p.Takeover = l.Locks(ctx, l.env, l.world, l.s)
+	l.p.Takeover = lock.Lock{World: l.world, Service: l.s, Back: l.Back, Rival: l.p.Rival}.Check(ctx, &l.Findings, l.env)
 
 	plan, err := newRun(l.server, l.p).plan(l.env)
 	if err != nil {
@@ -288,7 +291,7 @@ func (l *planner) planDowntime() {
 	if open != nil && !l.Back {
 		l.Add("in-place/open", actions.Note, l.s.Name, "users can reach %s before the test, so a failed release is rolled back without restoring the data", human.Few(open, 4))
 	}
-	swap.Migrations(&l.Tell, l.present.Service, l.p.Migration, true)
+	swap.Migrations(&l.Findings, l.present.Service, l.p.Migration, true)
 }
 
 // judgeWebPort finds a container that has taken the idle colour's port. Nothing holds that between releases.
@@ -312,14 +315,14 @@ func (l *planner) planGate(ctx context.Context) {
 		return
 	}
 	if _, err := traffic.GateHeaders(ctx, l.s.Gate); err == nil {
-		l.p.Ways = []services.Way{{Engine: l.s.Engines[0]}}
+		l.p.Ways = []gate.Way{{Engine: l.s.Engines[0]}}
 	} else if !l.Back {
 		l.Add("gate/headers", actions.Block, l.s.Name, "the release cannot be tested: %v", err)
 	}
 
 	if !l.Back {
-		l.Addresses(l.present.Service, l.p.To)
-		l.p.FrontAt = l.VisitFrontPage(ctx, l.env, l.world, l.present).WorksAt()
+		l.Include(services.CheckAddresses(l.present.Service, l.p.To))
+		l.p.FrontAt = gate.VisitFrontPage(ctx, &l.Findings, l.env, l.world, l.present).WorksAt()
 		l.p.AsksFront = l.mayAskFrontPage(ctx)
 	}
 }

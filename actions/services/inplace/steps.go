@@ -14,6 +14,7 @@ import (
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
 	"ringside/actions/services/backup"
+	"ringside/actions/services/lock"
 	"ringside/actions/services/swap"
 	"ringside/backends/base/human"
 	"ringside/backends/docker/compose"
@@ -93,13 +94,13 @@ func (r *run) plan(env *actions.Env) (*actions.Plan, error) {
 	}
 	swap.DeclareWorkOn(env, r.s, steps)
 
-	lock := services.Lock{World: r.world, Service: r.s, Takeover: r.Takeover, Back: r.isRollback(), Deploys: r.Kind == deployID, Moves: r.movesUsers(), Rival: r.Rival}
+	mutex := lock.Lock{World: r.world, Service: r.s, Takeover: r.Takeover, Back: r.isRollback(), Deploys: r.Kind == deployID, Moves: r.movesUsers(), Rival: r.Rival}
 	if r.movesUsers() && r.Rival == "" {
-		lock.CheckLive = r.checkLive
+		mutex.CheckLive = r.checkLive
 	}
 	if !r.isRollback() {
-		lock.To = r.To
-		lock.Yield(r.Run, steps)
+		mutex.To = r.To
+		mutex.Yield(r.Run, steps)
 	}
 
 	plan := &actions.Plan{
@@ -110,7 +111,7 @@ func (r *run) plan(env *actions.Env) (*actions.Plan, error) {
 		Targets:       []fleet.Target{r.s.Target()},
 		Steps:         steps,
 		Parallel:      1,
-		Mutex:         lock,
+		Mutex:         mutex,
 		Tidy:          r.store.release,
 		Urgent:        r.isRollback() && r.Restore == "",
 		WhyUncompared: "its own watch covers the site and every part",

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"ringside/actions/running/health"
-	"ringside/actions/services"
+	"ringside/actions/services/gate"
 	"ringside/backends/base/human"
 	"ringside/backends/docker"
 	"ringside/backends/docker/compose"
@@ -31,7 +31,7 @@ func (at server) visit(ctx context.Context, address, scheme, path string) (traff
 	routes := serverRoutes{engine: at.engine}
 	defer routes.close()
 
-	v := traffic.Visitor{Site: scheme + "://" + cmp.Or(at.s.Gate.Host, services.UserHost(at.s, address))}
+	v := traffic.Visitor{Site: scheme + "://" + cmp.Or(at.s.Gate.Host, gate.UserHost(at.s, address))}
 	v.Header, _ = traffic.GateHeaders(ctx, at.s.Gate) // only a rollback gets here without them
 	v.Dial = func(ctx context.Context) (net.Conn, error) { return routes.dial(ctx, address) }
 
@@ -103,7 +103,7 @@ func (r *run) askGatePage(ctx context.Context, address, scheme string) error {
 func (r *run) tolerateLogin(status int) {
 	isFirst := r.Was.Run == "" || (r.Unfinished != nil && r.Unfinished.WasFirst)
 	isWayBack := r.hasGoneBack || r.isStandIn
-	if line := services.DescribeLogin(r.s.Gate, status); line != "" && (isFirst || isWayBack) {
+	if line := gate.DescribeLogin(r.s.Gate, status); line != "" && (isFirst || isWayBack) {
 		r.s.Gate.ToleratesLogin = true
 		r.loginAdvice = line
 	}
@@ -155,7 +155,7 @@ var errOnlyHTTP = errors.New("the site answers without HTTPS: give its proxy a c
 func (l launch) awaitAnswer(ctx context.Context, ask func(context.Context) error) error {
 	began := time.Now()
 	w := startWatch{launch: l, patience: map[string]*health.Patience{}}
-	unready := services.Wait{Ask: ask, Within: l.s.Gate.Within, Extend: w.mayBeStarting}.UntilAnswered(ctx)
+	unready := gate.Wait{Ask: ask, Within: l.s.Gate.Within, Extend: w.mayBeStarting}.UntilAnswered(ctx)
 	if w.failure != nil {
 		return w.failure
 	}

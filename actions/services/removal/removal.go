@@ -15,6 +15,7 @@ import (
 	"ringside/actions/services/data"
 	"ringside/actions/services/deploy"
 	"ringside/actions/services/inplace"
+	"ringside/actions/services/lock"
 	"ringside/backends/base/human"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -70,7 +71,7 @@ func build(ctx context.Context, env *actions.Env, w services.World, s fleet.Serv
 		return nil, fmt.Errorf("remove: %w", err)
 	}
 
-	var t services.Tell
+	var t services.Findings
 	p := params{Run: actions.NewID(env.Now()), Service: s.Name, Project: estate.Project, DeleteData: args["delete-data"] == "true"}
 	for _, on := range estate.Engines {
 		if len(on.CoOwners) > 0 && p.Project != "" {
@@ -87,7 +88,7 @@ func build(ctx context.Context, env *actions.Env, w services.World, s fleet.Serv
 	p.addStores(&t, estate.History)
 
 	forgetsRecord := p.DeleteData && estate.History.Releases != nil
-	if len(p.Routes)+len(p.Containers)+len(p.Volumes) == 0 && !forgetsRecord && t.Findings == nil {
+	if len(p.Routes)+len(p.Containers)+len(p.Volumes) == 0 && !forgetsRecord && t == nil {
 		return nil, fmt.Errorf("remove: %w: %s has no containers", actions.ErrNothingToDo, s.Name)
 	}
 
@@ -95,7 +96,7 @@ func build(ctx context.Context, env *actions.Env, w services.World, s fleet.Serv
 	if err := p.judgeDeleted(ctx, &t, env, estate); err != nil {
 		return nil, fmt.Errorf("remove: %w", err)
 	}
-	p.Takeover = t.Locks(ctx, env, w, s)
+	p.Takeover = lock.Check(ctx, &t, env, w, s)
 	return t.Into(p.plan(env, w, s))
 }
 
@@ -105,7 +106,7 @@ func (p *params) keep(format string, args ...any) {
 	}
 }
 
-func (p *params) addEngine(ctx context.Context, t *services.Tell, estate services.Estate, on services.EngineEstate) error {
+func (p *params) addEngine(ctx context.Context, t *services.Findings, estate services.Estate, on services.EngineEstate) error {
 	s := estate.Service
 	going := slices.Clone(on.Releases)
 	if p.Project != "" {
@@ -186,7 +187,7 @@ func (p *params) addEngine(ctx context.Context, t *services.Tell, estate service
 }
 
 // addStores covers what releases in place keep on the server: copies of the data, and Compose files with their secrets.
-func (p *params) addStores(t *services.Tell, h record.History) {
+func (p *params) addStores(t *services.Findings, h record.History) {
 	for _, r := range h.Releases {
 		if r.Layout == nil || slices.Contains(p.Directories, r.Layout.Directory) {
 			continue
@@ -208,7 +209,7 @@ func hasLooseData(ctx context.Context, e *docker.Engine, c *docker.Container) bo
 		slices.ContainsFunc(remains.Behind(ctx, e, c).Findings, func(f actions.Finding) bool { return f.Level > actions.Note })
 }
 
-func (p *params) addRoutes(ctx context.Context, t *services.Tell, w services.World) {
+func (p *params) addRoutes(ctx context.Context, t *services.Findings, w services.World) {
 	for _, proxy := range w.Proxies(p.Service) {
 		if !proxy.OwnsFile() {
 			p.keep("its route in %s: remove the lines that you added there, or users will reach the next program that uses its ports", proxy.Spec())
@@ -223,7 +224,7 @@ func (p *params) addRoutes(ctx context.Context, t *services.Tell, w services.Wor
 	}
 }
 
-func (p params) describe(t *services.Tell) {
+func (p params) describe(t *services.Findings) {
 	if p.Containers != nil {
 		t.Add("remove/down", actions.Warn, p.Service, "goes down permanently, with %s", human.Count(len(p.Containers), "container"))
 	}
@@ -233,7 +234,7 @@ func (p params) describe(t *services.Tell) {
 }
 
 // judgeDeleted says which data goes, and warns again of whatever no good backup has.
-func (p params) judgeDeleted(ctx context.Context, t *services.Tell, env *actions.Env, estate services.Estate) error {
+func (p params) judgeDeleted(ctx context.Context, t *services.Findings, env *actions.Env, estate services.Estate) error {
 	if p.Volumes == nil {
 		return nil
 	}

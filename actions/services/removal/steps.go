@@ -11,6 +11,7 @@ import (
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
 	"ringside/actions/services/inplace"
+	"ringside/actions/services/lock"
 	"ringside/actions/services/swap"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -33,7 +34,7 @@ func (p params) plan(env *actions.Env, w services.World, s fleet.Service) (*acti
 		return nil, err
 	}
 	plan := &actions.Plan{ID: p.Run, Kind: ID, Title: "remove " + s.Name, Params: raw, Targets: []fleet.Target{s.Target()}, Parallel: 8,
-		Mutex: services.Lock{World: w, Service: s, Takeover: p.Takeover}}
+		Mutex: lock.Lock{World: w, Service: s, Takeover: p.Takeover}}
 	plan.Outcome = "Users lose " + s.Name + " permanently. Its volumes stay."
 	if p.DeleteData {
 		plan.Title += " and delete its data"

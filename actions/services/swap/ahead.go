@@ -94,7 +94,7 @@ func removed(ctx context.Context, env *actions.Env, st services.Present, idle de
 
 // forward blocks a rollback that would send users to a newer release, and suggests
 // alternatives.
-func forward(t *services.Tell, st services.Present, next deployed.Release) {
+func forward(t *services.Findings, st services.Present, next deployed.Release) {
 	now, _ := st.Colour(st.Live).Release()
 	to := st.Live.Other()
 	text := fmt.Sprintf("not a rollback: %s %s was deployed after live %s %s", to, version(next), st.Live, version(now))

@@ -31,7 +31,7 @@ type Stages struct {
 
 // AddCanary gives a swap the stages that were asked for, or else the service's default. Call
 // it after setting Contract.
-func (p *Params) AddCanary(t *services.Tell, st services.Present, asked string) error {
+func (p *Params) AddCanary(t *services.Findings, st services.Present, asked string) error {
 	c := st.Canary.Limits()
 	if asked != "" {
 		c.Shares, _ = fleet.ParseShares(asked) // checked by CanaryArg

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"ringside/actions"
-	"ringside/actions/services"
+	"ringside/actions/services/gate"
 	"ringside/backends/lab/labtest"
 )
 
@@ -24,7 +24,7 @@ func TestLiveColourIsEmpty(t *testing.T) {
 	if got := said(r.build(t, "service.deploy", actions.Args{"image": "2"}).Findings); !strings.Contains(got, "users are on blue, which is empty; green becomes 2 ") {
 		t.Error(got)
 	}
-	if _, blind := services.Ways(t.Context(), r.world, r.look(t)); blind["haproxy"] != "GET /healthz returns 503; the blue container may be missing" {
+	if _, blind := gate.FindWays(t.Context(), r.world, r.look(t)); blind["haproxy"] != "GET /healthz returns 503; the blue container may be missing" {
 		t.Errorf("%q", blind)
 	}
 }

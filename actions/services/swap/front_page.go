@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"ringside/actions/services"
+	"ringside/actions/services/gate"
 	"ringside/backends/base/retry"
 	"ringside/backends/traffic"
 )
@@ -20,7 +20,7 @@ const (
 
 // NoteFrontPage records what "/" gives before the swap. A health page says little about the others, and a
 // quiet site has too few users for the watch to judge by.
-func (p *Params) NoteFrontPage(front services.FrontPage) {
+func (p *Params) NoteFrontPage(front gate.FrontPage) {
 	p.FrontPageAt = front.WorksAt()
 	if front.Status/100 != 4 || !front.Proxy.CountsProbes() {
 		return

@@ -7,6 +7,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/services"
+	"ringside/actions/services/gate"
 	"ringside/backends/fleet"
 	"ringside/backends/lab"
 )
@@ -31,9 +32,9 @@ func TestAPlanSaysThatTheFrontPageGaveNoAnswer(t *testing.T) {
 	expired, cancel := context.WithTimeout(t.Context(), 0)
 	defer cancel()
 
-	var tell services.Tell
-	tell.VisitFrontPage(expired, r.env, r.world, now)
-	if !actions.HasFinding(tell.Findings, "gate/front-page") || tell.Findings[0].Level != actions.Note || tell.Findings[0].Unchecked {
-		t.Errorf("got %+v, want a note that never becomes a warning", tell.Findings)
+	var tell services.Findings
+	gate.VisitFrontPage(expired, &tell, r.env, r.world, now)
+	if !actions.HasFinding(tell, "gate/front-page") || tell[0].Level != actions.Note || tell[0].Unchecked {
+		t.Errorf("got %+v, want a note that never becomes a warning", tell)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/reading/deployed"
 	"ringside/actions/services"
+	"ringside/actions/services/gate"
 	"ringside/backends/fleet"
 	"ringside/backends/lab"
 	"ringside/backends/lab/labtest"
@@ -64,12 +65,12 @@ func TestGateAsksTheReleaseItself(t *testing.T) {
 func TestGateThatCannotAsk(t *testing.T) {
 	t.Parallel()
 	_, r := newLabOf(t, shape{}, func(f *fleet.Fleet) { f.Services[0].Traffic[0].URL = "" })
-	var plan services.Tell
-	ways := plan.Gate(t.Context(), services.Without{World: r.world, Deaf: r.s.Engines}, r.look(t), actions.Warn)
-	if want := "warn gate: web green on tokyo-1 and tokyo-2 goes live untested, because test requests cannot reach it: "; !strings.Contains(said(plan.Findings), want) {
-		t.Errorf("no %q in\n%s", want, said(plan.Findings))
+	var plan services.Findings
+	ways := gate.ChooseWays(t.Context(), &plan, services.Without{World: r.world, Deaf: r.s.Engines}, r.look(t), actions.Warn)
+	if want := "warn gate: web green on tokyo-1 and tokyo-2 goes live untested, because test requests cannot reach it: "; !strings.Contains(said(plan), want) {
+		t.Errorf("no %q in\n%s", want, said(plan))
 	}
-	if step := (services.Gate{Service: r.s, Colour: fleet.Green, Ways: ways}).Step(0); step.Name != "gate of green: responses not checked" {
+	if step := (gate.Gate{Service: r.s, Colour: fleet.Green, Ways: ways}).Step(0); step.Name != "gate of green: responses not checked" {
 		t.Errorf("the step is called %q", step.Name)
 	}
 }

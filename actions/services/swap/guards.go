@@ -61,18 +61,19 @@ func (m move) checkWayBack(ctx context.Context) actions.Answer {
 	}
 
 	st.Live = m.To
-	var t services.Tell
+	var t services.Findings
 	if now, _ := st.Colour(m.From).Release(); now.Digest != "" && now.Digest != m.Was.Digest {
 		t.Add("back/replaced", actions.Block, m.Service, "users would not get their old release back: %s now has %s, not %s. Roll back the later deploy first: %s",
 			m.From, version(now), cmp.Or(version(m.Was), "nothing"), advice.Command("runs rollback", now.Run))
 	}
 	judge(ctx, m.world, &t, st, Params{Back: true, Wakes: m.Stop != nil && isAsleep(m.service, st.Colour(m.From))})
+	t.Include(services.CheckSwitchCosts(st.Service, false))
 	contractOnRecord(ctx, m.env, &t, st, m.Contract)
-	t.RolledBackBefore(st.Service, m.Was, actions.Warn)
+	t.Include(services.CheckEarlierRollback(st.Service, m.Was, actions.Warn))
 	if !m.plan.Underway() {
 		m.judgeReturn(ctx, &t, st)
 	}
-	return actions.Found(unblocked(t.Findings)...)
+	return actions.Found(unblocked(t)...)
 }
 
 // checkDestination blocks a run that would go on to move users to a colour that is stopped, or away
@@ -88,7 +89,7 @@ func (m move) checkDestination(ctx context.Context) actions.Answer {
 		defer markers.Wait()
 	}
 
-	var t services.Tell
+	var t services.Findings
 	st := services.Now(traffic.WithoutCounts(ctx), m.env, m.reachable(), m.service)
 	checkLeaving := func(c fleet.Colour, planned deployed.Release) {
 		if now, _ := st.Colour(c).Release(); now.Run == planned.Run {
@@ -113,22 +114,22 @@ func (m move) checkDestination(ctx context.Context) actions.Answer {
 		if _, why := to.Up(); mustBeRunning && stopped(to) && !stopped(from) {
 			t.Add("health/not-ready", actions.Block, m.Service, "%s is not ready for users: %s", m.To, why)
 		} else if m.passedGate() {
-			t.Findings = append(t.Findings, m.findChangesSinceGate(to)...)
+			t = append(t, m.findChangesSinceGate(to)...)
 		}
 	}
-	return actions.FoundIfAny(t.Findings)
+	return actions.FoundIfAny(t)
 }
 
 // warnOfOwnFailure warns of a resume that sends users to a release that has failed them in this run.
 // A failed gate needs no warning, since it is repeated before users move.
-func (m move) warnOfOwnFailure(t *services.Tell, st deployed.Service) {
+func (m move) warnOfOwnFailure(t *services.Findings, st deployed.Service) {
 	if m.Back || m.plan.Origin == nil || m.plan.Underway() {
 		return
 	}
 
 	failure := st.History.Failure(m.Will.Run, m.Will.Digest)
 	if failure != nil && failure.Run == m.plan.ID && (failure.Trial == record.Watch || failure.Trial == record.Canary) {
-		t.FailedBefore(st, []actions.RunRecord{*m.plan.Origin}, m.Will)
+		t.Include(services.CheckEarlierFailure(st, []actions.RunRecord{*m.plan.Origin}, m.Will))
 	}
 }
 
@@ -185,7 +186,7 @@ func (m move) checkMarkers(ctx context.Context) actions.Answer {
 type markersKey struct{ service string }
 
 func (m move) compareMarkers(ctx context.Context) actions.Answer {
-	var t services.Tell
+	var t services.Findings
 	var asked []string
 	for _, x := range (services.Without{World: m.world, Silent: m.Silent}).Proxies(m.Service) {
 		host := x.Spec().SSH
@@ -195,7 +196,7 @@ func (m move) compareMarkers(ctx context.Context) actions.Answer {
 
 		asked = append(asked, host)
 		if conflict, err := x.MarkerConflict(ctx); err != nil {
-			t.Findings = append(t.Findings, actions.NotChecked("marker/unread", host, "cannot read its marker: "+fleet.Reason(err)))
+			t = append(t, actions.NotChecked("marker/unread", host, "cannot read its marker: "+fleet.Reason(err)))
 		} else if conflict != "" {
 			t.Add("marker/conflict", actions.Block, host, "this may not be the intended proxy: its %s", conflict)
 		}
@@ -204,7 +205,7 @@ func (m move) compareMarkers(ctx context.Context) actions.Answer {
 	if asked == nil {
 		return actions.DoesNotApply
 	}
-	return actions.Found(t.Findings...).Or("marker/agrees", "no proxy's host has a marker that contradicts the configuration", time.Now())
+	return actions.Found(t...).Or("marker/agrees", "no proxy's host has a marker that contradicts the configuration", time.Now())
 }
 
 // checkStopForRollback warns of a rollback that stops a whole service, as that of a finished restore does.

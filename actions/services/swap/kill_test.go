@@ -19,7 +19,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/services"
+	"ringside/actions/services/lock"
 	"ringside/backends/fleet"
 	"ringside/backends/lab"
 	"ringside/backends/lab/labtest"
@@ -340,7 +340,7 @@ func TestRollbackAfterKilledSwap(t *testing.T) {
 	if want := "note service lock: web"; p.Blocked() || !strings.Contains(said(p.Findings), want) {
 		t.Fatalf("want only %q of\n%s", want, said(p.Findings))
 	}
-	if holder, err := services.Busy(t.Context(), r.env, r.world, r.s); holder != "" || err != nil {
+	if holder, err := lock.FindHolder(t.Context(), r.env, r.world, r.s); holder != "" || err != nil {
 		t.Errorf("busy: %q, %v", holder, err)
 	}
 	id, err := r.Start(t.Context(), p, confirmed)

@@ -34,7 +34,7 @@ func endpointsOf(env *actions.Env, name string) []endpoint.Target {
 // plan. The legs are probed again just before the switch; this record is for a run that is
 // resumed after the switch. A rollback never calls Survey, so no probe can delay or block a
 // rollback.
-func (p *Params) Survey(ctx context.Context, env *actions.Env, tell *services.Tell) {
+func (p *Params) Survey(ctx context.Context, env *actions.Env, tell *services.Findings) {
 	ctx, cancel := context.WithTimeout(ctx, 5*surveyLimit)
 	defer cancel()
 	targets := endpointsOf(env, p.Service)

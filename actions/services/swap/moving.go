@@ -68,7 +68,7 @@ func (m *moving) switchStep(x *traffic.Proxy) actions.Step {
 			case err != nil:
 				return false, err
 			case v.Only(want):
-				_ = services.Switched(m.env, m.s, x, want, nil) // on failure, the next plan removes it from the list
+				_ = services.RecordSwitch(m.env, m.s, x, want, nil) // on failure, the next plan removes it from the list
 				return true, nil
 			case v.Live == want && v.Splits():
 				return false, actions.Observed(fmt.Sprintf("%s sends %d %% to %s", name, v.Canary.Percent, v.Canary.To))
@@ -93,7 +93,7 @@ func (m *moving) switchStep(x *traffic.Proxy) actions.Step {
 			case errors.As(err, &moved):
 				err = actions.NothingDone(err)
 			case free && m.force(ctx, x, to):
-				_ = services.Switched(m.env, m.s, x, to, err)
+				_ = services.RecordSwitch(m.env, m.s, x, to, err)
 				return actions.LeftOut(advice.Errorf("users are on %s, but reloading %s would switch them back; once that is fixed, run: %s: %w", to, name, advice.Action("service.settle", m.s.Target()), err))
 			case free:
 				m.late(pr, x, to, err)
@@ -164,7 +164,7 @@ func (m *moving) late(pr actions.Progress, x *traffic.Proxy, to fleet.Colour, wh
 	if x.Leave(to) == nil {
 		pr.Log("%s will start with %s: its saved config was updated", name, to)
 	}
-	if err := services.Switched(m.env, m.s, x, to, why); err != nil {
+	if err := services.RecordSwitch(m.env, m.s, x, to, why); err != nil {
 		pr.Log("users of %s may stay on %s; once it is back, run: %s. Could not record this: %v", name, to.Other(), advice.Action("service.settle", m.s.Target()), err)
 		return
 	}

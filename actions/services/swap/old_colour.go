@@ -13,6 +13,7 @@ import (
 	"ringside/actions/reading/present"
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
+	"ringside/actions/services/gate"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 )
@@ -24,7 +25,7 @@ type oldContainer struct {
 }
 
 // NoteOverlap says what becomes of the colour that users leave, unless the plan stops it.
-func (p Params) NoteOverlap(t *services.Tell, s deployed.Service) {
+func (p Params) NoteOverlap(t *services.Findings, s deployed.Service) {
 	isUnread := slices.ContainsFunc(s.Colour(p.From).Engines, func(at deployed.EngineColour) bool { return at.Err != nil })
 	if mayRun := len(p.Keep) > 0 || isUnread; mayRun && !s.StopOld {
 		t.Add("hold/both-run", actions.Note, s.Name, "two releases run until %s is retired, so their timers run twice; set stop_old: true to stop it after the watch", p.From)
@@ -90,7 +91,7 @@ func wake(ctx context.Context, e *docker.Engine, s fleet.Service, c *docker.Cont
 	if err := e.Start(ctx, c.ID); err != nil {
 		return err
 	}
-	if err := services.Healthy(ctx, e, c.Name, s.Gate.Within); err != nil {
+	if err := services.AwaitHealthy(ctx, e, c.Name, s.Gate.Within); err != nil {
 		return err
 	}
 	return services.SetPolicy(ctx, e, fleet.Target{ID: c.ID}, policy)
@@ -124,7 +125,7 @@ func awaitAnswer(ctx context.Context, w services.World, s fleet.Service, c fleet
 		}
 		return failure
 	}
-	return services.Wait{Ask: ask, Within: s.Gate.Within}.UntilAnswered(ctx)
+	return gate.Wait{Ask: ask, Within: s.Gate.Within}.UntilAnswered(ctx)
 }
 
 // hasCopies reports whether a web container writes to a copy of a relative directory.

@@ -7,6 +7,7 @@ import (
 	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
+	"ringside/actions/services/workers"
 	"ringside/backends/fleet"
 )
 
@@ -46,7 +47,7 @@ func (p Params) beforeGate(w services.World, s fleet.Service) (steps []actions.S
 		steps = append(steps, p.wakeStep(w, s))
 	}
 	if p.LostWeb != "" && !p.recreatesLate() {
-		steps = append(steps, services.Repeatable(s, services.StepRecreateWeb, "recreate the web containers of "+string(p.To), services.WorkersOf(w, s, p.To, p.Will.Run).RecreateWeb))
+		steps = append(steps, services.Repeatable(s, services.StepRecreateWeb, "recreate the web containers of "+string(p.To), workers.Of(w, s, p.To, p.Will.Run).RecreateWeb))
 	}
 	return steps
 }

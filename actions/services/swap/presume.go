@@ -18,7 +18,7 @@ func unknown(x deployed.ProxyState) bool { return x.View != nil && x.View.Unknow
 // presume picks the colour that a rollback leaves, if the proxies do not say which is live.
 // The rollback puts users on the other one wherever they are now, so a wrong guess could only
 // send them forward, which ahead prevents.
-func presume(ctx context.Context, env *actions.Env, t *services.Tell, st *services.Present) {
+func presume(ctx context.Context, env *actions.Env, t *services.Findings, st *services.Present) {
 	switch {
 	case st.Headless():
 	case len(st.Silent) == len(st.Proxies):
@@ -115,7 +115,7 @@ func recorded(ctx context.Context, env *actions.Env, st services.Present) (out l
 }
 
 // forwardOnRecord is like forward, for an idle colour whose engines do not answer.
-func forwardOnRecord(ctx context.Context, env *actions.Env, t *services.Tell, st services.Present) {
+func forwardOnRecord(ctx context.Context, env *actions.Env, t *services.Findings, st services.Present) {
 	if r := recorded(ctx, env, st); r.ahead != "" && r.live == st.Live && len(st.Behind) == 0 {
 		t.Add("back/recorded", actions.Block, st.Name, "not a rollback: run %s left the newer release in %s, and users on the older one in %s", r.ahead, st.Live.Other(), st.Live)
 	}
@@ -123,7 +123,7 @@ func forwardOnRecord(ctx context.Context, env *actions.Env, t *services.Tell, st
 
 // contractOnRecord is like Migrations, for a live colour whose engines do not answer. planned is
 // set if the run that is being undone knew of one.
-func contractOnRecord(ctx context.Context, env *actions.Env, t *services.Tell, st services.Present, planned bool) {
+func contractOnRecord(ctx context.Context, env *actions.Env, t *services.Findings, st services.Present, planned bool) {
 	if live := st.Colour(st.Live); !live.Empty() || known(live) {
 		return
 	}
@@ -137,7 +137,7 @@ func contractOnRecord(ctx context.Context, env *actions.Env, t *services.Tell, s
 // reloadTo returns the colour with which settle reloads the proxies whose live colour is
 // unknown: that of the other proxies, or else the saved one. The reload may move users, so
 // it is blocked if anything speaks against that colour.
-func reloadTo(ctx context.Context, env *actions.Env, t *services.Tell, st services.Present) fleet.Colour {
+func reloadTo(ctx context.Context, env *actions.Env, t *services.Findings, st services.Present) fleet.Colour {
 	to, some := told(st)
 	if !some {
 		to = cmp.Or(st.Meant, savedColour(st))

@@ -140,7 +140,7 @@ services:
 
 // first runs release 1 in blue.
 func first(ctx context.Context, e *docker.Engine, s fleet.Service) error {
-	name := services.Container(s.Name, fleet.Blue, "1")
+	name := services.ContainerName(s.Name, fleet.Blue, "1")
 	spec, err := deploy.Describe(ctx, s, e.Spec().Name, fleet.Blue)
 	if err == nil {
 		_, err = e.Pull(ctx, s.Image+":1", nil)
@@ -156,7 +156,7 @@ func first(ctx context.Context, e *docker.Engine, s fleet.Service) error {
 		err = e.Start(ctx, name)
 	}
 	if err == nil {
-		err = services.Healthy(ctx, e, name, patience)
+		err = services.AwaitHealthy(ctx, e, name, patience)
 	}
 	return err
 }

@@ -13,6 +13,8 @@ import (
 	"ringside/actions/reading/present"
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
+	"ringside/actions/services/lock"
+	"ringside/actions/services/workers"
 	"ringside/backends/base/bound"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -92,14 +94,14 @@ func replacedRoles(place deployed.EngineColour) []deployed.Role {
 
 func buildRetire(ctx context.Context, env *actions.Env, w services.World, s fleet.Service, args actions.Args) (*actions.Plan, error) {
 	st := services.Now(ctx, env, w, s)
-	var t services.Tell
-	t.Proxies(st)
+	var t services.Findings
+	t.Include(services.CheckProxies(st, false))
 	if st.Live == "" {
-		return nil, Undecided("retire", st, t.Findings)
+		return nil, Undecided("retire", st, t)
 	}
 	old := st.Colour(st.Live.Other())
 	if !old.Empty() {
-		t.Silent(st, actions.Block, fmt.Sprintf("its users may still be on %s and would lose service", old.Colour))
+		t.Include(services.CheckSilentProxies(st, actions.Block, fmt.Sprintf("its users may still be on %s and would lose service", old.Colour)))
 	}
 	p := retired{Run: actions.NewID(env.Now()), Service: s.Name, Live: st.Live, Silent: st.Silent, Behind: st.Behind}
 	p.Release, _ = old.Release()
@@ -151,13 +153,13 @@ func buildRetire(ctx context.Context, env *actions.Env, w services.World, s flee
 			break
 		}
 	}
-	t.LastGood(ctx, env, st.Service, old)
-	t.Cut(st.Service, old)
-	t.Working(st.Service, old, nil)
-	p.Takeover = t.Locks(ctx, env, w, s)
+	t.Include(services.CheckUnproven(ctx, env, st.Service, old))
+	t.Include(services.CheckOpenSessions(st.Service, old))
+	t.Include(workers.CheckIdleRoles(st.Service, old, nil))
+	p.Takeover = lock.Check(ctx, &t, env, w, s)
 	plan, err := planRetire(env, w, s, p)
 	if err == nil {
-		plan.Findings = t.Findings
+		plan.Findings = t
 	}
 	return plan, err
 }
@@ -174,7 +176,7 @@ func planRetire(env *actions.Env, w services.World, s fleet.Service, p retired) 
 	plan := &actions.Plan{ID: p.Run, Kind: "service.retire", Params: raw, Targets: []fleet.Target{s.Target()}, Parallel: 8,
 		Outcome: "Users stay on the live release. You cannot roll back to the retired one.",
 		Title:   fmt.Sprintf("retire %s %s %s", s.Name, p.Live.Other(), version(p.Release)),
-		Mutex:   services.Lock{World: w, Service: s, Takeover: p.Takeover}}
+		Mutex:   lock.Lock{World: w, Service: s, Takeover: p.Takeover}}
 	before, err := Follow(env, w, s, p.Behind, p.Live)
 	if err != nil {
 		return nil, err
@@ -191,7 +193,7 @@ func planRetire(env *actions.Env, w services.World, s fleet.Service, p retired) 
 		if c.Running {
 			st := services.Stop(w, e, s, p.Live.Other(), c.Target, c.Policy, "stop "+c.String())
 			if c.Role {
-				st = services.StopRole(e, c.Target)
+				st = workers.StopRole(e, c.Target)
 			}
 			st.Stage = stage + 1
 			plan.Steps = append(plan.Steps, st)
@@ -224,7 +226,7 @@ func checkRetiredEngines(ctx context.Context, _ *actions.Env, plan *actions.Plan
 		return actions.DoesNotApply
 	}
 
-	var t services.Tell
+	var t services.Findings
 	for _, e := range actions.DetailsOf[retiredOn](plan) {
 		ctx, cancel := bound.Silence(ctx, present.AnswerLimit)
 		if _, _, err := e.Ping(ctx); err != nil {
@@ -232,7 +234,7 @@ func checkRetiredEngines(ctx context.Context, _ *actions.Env, plan *actions.Plan
 		}
 		cancel()
 	}
-	return actions.FoundIfAny(t.Findings)
+	return actions.FoundIfAny(t)
 }
 
 // stillLive checks that the live colour has not changed since planning, so that a colour is

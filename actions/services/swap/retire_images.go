@@ -37,7 +37,7 @@ type oldImage struct {
 
 // findOldImages adds the images of all but the newest releases. It leaves those that a remaining
 // container uses, and those that no deploy has recorded with a digest.
-func (p *retired) findOldImages(ctx context.Context, w services.World, t *services.Tell, st deployed.Service, keep int) {
+func (p *retired) findOldImages(ctx context.Context, w services.World, t *services.Findings, st deployed.Service, keep int) {
 	live, _ := st.Colour(st.Live).Release()
 	seen, old := map[string]bool{live.Digest: true}, map[string]string{} // versions, by digest
 	for _, r := range st.History.Releases {
@@ -175,9 +175,9 @@ func PruneImages(env *actions.Env, w services.World, s fleet.Service, keep int) 
 		}
 
 		var old retired
-		var t services.Tell
+		var t services.Findings
 		old.findOldImages(ctx, w, &t, st, keep)
-		for _, f := range t.Findings {
+		for _, f := range t {
 			pr.Log("%s", f.Line())
 		}
 

@@ -14,6 +14,7 @@ import (
 	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
+	"ringside/actions/services/lock"
 	"ringside/backends/base/human"
 	"ringside/backends/base/safe"
 	"ringside/backends/base/sanitize"
@@ -70,7 +71,7 @@ func askServers(ctx context.Context, x *traffic.Proxy, addresses []string, path 
 }
 
 // judgeReturn asks the same for the rollback of a run.
-func (m move) judgeReturn(ctx context.Context, t *services.Tell, st services.Present) {
+func (m move) judgeReturn(ctx context.Context, t *services.Findings, st services.Present) {
 	proxies := m.world.Proxies(m.Service)
 	for i, p := range st.Proxies {
 		if p.View == nil || p.View.Live != m.To {
@@ -83,14 +84,14 @@ func (m move) judgeReturn(ctx context.Context, t *services.Tell, st services.Pre
 	}
 }
 
-// readLocksAndVariables is Tell.Locks. A rollback reads the variables beside it, so that they cost no round trip.
-func readLocksAndVariables(ctx context.Context, env *actions.Env, w services.World, t *services.Tell, st services.Present) (takeover []string) {
+// readLocksAndVariables checks the locks. A rollback reads the variables beside it, so that they cost no round trip.
+func (p Params) readLocksAndVariables(ctx context.Context, env *actions.Env, w services.World, t *services.Findings, st services.Present) (takeover []string) {
 	var names []string
 	var reading safe.Group
-	if t.Back {
+	if p.Back {
 		reading.Go("compare the variables of "+st.Name, func() { names = findReturningVariables(ctx, w, st) })
 	}
-	takeover = t.Locks(ctx, env, w, st.Service.Service)
+	takeover = lock.Lock{World: w, Service: st.Service.Service, Back: p.Back, Rival: p.Rival}.Check(ctx, t, env)
 	reading.Wait()
 
 	if names != nil {

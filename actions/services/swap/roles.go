@@ -12,6 +12,7 @@ import (
 	"ringside/actions/reading/present"
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
+	"ringside/actions/services/workers"
 	"ringside/backends/base/human"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -36,7 +37,7 @@ func has(c *deployed.ColourState, kind fleet.RoleKind) bool {
 }
 
 // judgeRoles adds the findings about the roles of both colours.
-func judgeRoles(t *services.Tell, st services.Present, plan Params) {
+func judgeRoles(t *services.Findings, st services.Present, plan Params) {
 	to, back := st.Colour(st.Live.Other()), plan.Back
 	var lost []string
 	expected := slices.Clone(to.Record().LeftOut)
@@ -80,14 +81,14 @@ func judgeRoles(t *services.Tell, st services.Present, plan Params) {
 
 // judgeUnlistedEngines names where the live release has workers that this configuration does not know.
 // It is no warning, which would hold up a rollback.
-func judgeUnlistedEngines(t *services.Tell, st services.Present, plan Params) {
+func judgeUnlistedEngines(t *services.Findings, st services.Present, plan Params) {
 	live := st.Colour(st.Live)
 	for _, engine := range live.Record().Engines {
 		if has(live, fleet.Worker) && !slices.Contains(st.Engines, engine) && !slices.Contains(plan.Without, engine) {
 			f := actions.NewFinding("role/unlisted-engine", actions.Note, engine,
 				fmt.Sprintf("keeps running the workers of %s, since this ringside.yaml does not list it for %s; stop them there", st.Live, st.Name))
 			f.Leads = true
-			t.Findings = append(t.Findings, f)
+			*t = append(*t, f)
 		}
 	}
 }
@@ -99,14 +100,14 @@ type shift struct {
 	missed error // why some of the work has not moved; used by one stage at a time
 }
 
-func (s *shift) from() services.Workers {
-	return services.WorkersOf(s.World, s.s, s.p.From, s.p.Was.Run)
+func (s *shift) from() workers.Workers {
+	return workers.Of(s.World, s.s, s.p.From, s.p.Was.Run)
 }
 
-func (s *shift) to() services.Workers {
-	workers := services.WorkersOf(s.World, s.s, s.p.To, s.p.Will.Run)
-	workers.Unrecorded = s.p.Unrecorded
-	return workers
+func (s *shift) to() workers.Workers {
+	next := workers.Of(s.World, s.s, s.p.To, s.p.Will.Run)
+	next.Unrecorded = s.p.Unrecorded
+	return next
 }
 
 // free reports whether a failure must not stop the plan, or undo it.
@@ -157,7 +158,7 @@ func (s *shift) giveBack(ctx context.Context, pr actions.Progress) error {
 }
 
 // handOver leaves all the work with one release.
-func handOver(ctx context.Context, pr actions.Progress, to services.Workers, fromRun string) error {
+func handOver(ctx context.Context, pr actions.Progress, to workers.Workers, fromRun string) error {
 	return errors.Join(to.Start(ctx, pr, fleet.Worker, fromRun), to.StopOthers(ctx, pr, fleet.Singleton),
 		to.Start(ctx, pr, fleet.Singleton, fromRun), to.StopOthers(ctx, pr, fleet.Worker))
 }

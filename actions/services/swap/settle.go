@@ -10,6 +10,7 @@ import (
 	"ringside/actions/monitoring/rules/servicerules"
 	"ringside/actions/reading/deployed"
 	"ringside/actions/services"
+	"ringside/actions/services/lock"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
 )
@@ -51,7 +52,7 @@ func settle(w services.World) actions.Action {
 			}
 			st := services.Now(ctx, env, w, s)
 			p := settled{Run: actions.NewID(env.Now()), Service: s.Name, Live: st.Meant}
-			var t services.Tell
+			var t services.Findings
 			for _, x := range st.Proxies {
 				switch {
 				case x.View == nil:
@@ -79,16 +80,16 @@ func settle(w services.World) actions.Action {
 			if idle && !servicerules.RolesInOrder(&st.Service) {
 				return nil, advice.Errorf("settle: %w for the proxies; to fix the workers of %s, run: %s", actions.ErrNothingToDo, s.Name, deployed.SettleRoles(s))
 			}
-			if idle && len(t.Findings) > 0 {
-				return nil, fmt.Errorf("settle: nothing was changed: %s %s", t.Findings[0].Subject, t.Findings[0].Text)
+			if idle && len(t) > 0 {
+				return nil, fmt.Errorf("settle: nothing was changed: %s %s", t[0].Subject, t[0].Text)
 			}
 			if idle {
 				return nil, fmt.Errorf("settle: %w: all saved configs of %s match the live colour", actions.ErrNothingToDo, s.Name)
 			}
-			p.Takeover = t.Locks(ctx, env, w, s)
+			p.Takeover = lock.Check(ctx, &t, env, w, s)
 			plan, err := planSettle(env, w, s, p)
 			if err == nil {
-				plan.Findings = t.Findings
+				plan.Findings = t
 			}
 			return plan, err
 		},
@@ -119,7 +120,7 @@ func planSettle(env *actions.Env, w services.World, s fleet.Service, p settled) 
 		steps[len(p.Behind)+i].Name = fmt.Sprintf("reload %s with %s", name, p.Live)
 	}
 	plan := &actions.Plan{ID: p.Run, Kind: "service.settle", Params: raw, Targets: []fleet.Target{s.Target()}, Parallel: 1, Title: "save the live colour of " + s.Name, Steps: steps,
-		Mutex: services.Lock{World: w, Service: s, Takeover: p.Takeover, Back: true}}
+		Mutex: lock.Lock{World: w, Service: s, Takeover: p.Takeover, Back: true}}
 	plan.Outcome = fmt.Sprintf("All users and workers of %s will be on its live colour, also after a restart.", s.Name)
 	var last []actions.Step
 	if p.Roles != nil {

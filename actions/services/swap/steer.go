@@ -10,6 +10,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/reading/present"
 	"ringside/actions/services"
+	"ringside/actions/services/lock"
 	"ringside/backends/base/retry"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
@@ -79,9 +80,9 @@ func buildAbort(env *actions.Env, w services.World, st services.Present) (*actio
 		}
 	}
 	p.Proxies = append(p.Proxies, st.Silent...)
-	t := services.Tell{Back: true}
+	var t services.Findings
 	t.Add("canary/abort", actions.Note, st.Name, "the %d %% of users on %s return to %s", share.Percent, share.To, share.To.Other())
-	t.Silent(st, actions.Note, fmt.Sprintf("some of its users may stay on %s until it is back", share.To))
+	t.Include(services.CheckSilentProxies(st, actions.Note, fmt.Sprintf("some of its users may stay on %s until it is back", share.To)))
 	for _, x := range st.Proxies {
 		if x.View == nil {
 			continue
@@ -92,14 +93,14 @@ func buildAbort(env *actions.Env, w services.World, st services.Present) (*actio
 	}
 	plan, err := p.plan(env, w, Abort)
 	if err == nil {
-		plan.Findings = actions.Fold(t.Findings)
+		plan.Findings = actions.Fold(t)
 	}
 	return plan, err
 }
 
 func buildPromote(ctx context.Context, env *actions.Env, w services.World, st services.Present) (*actions.Plan, error) {
 	share := st.Share()
-	if holder, err := services.Busy(ctx, env, w, st.Service.Service); err == nil && holder == "" {
+	if holder, err := lock.FindHolder(ctx, env, w, st.Service.Service); err == nil && holder == "" {
 		return nil, advice.Errorf("promote: %w: no run is watching the canary of %s; resume its run first, or end it: %s", actions.ErrNoWay, st.Name, advice.Action("service.rollback", st.Target()))
 	}
 	p := steered{Service: st.Name, Colour: share.To, Percent: share.Percent}
@@ -108,11 +109,11 @@ func buildPromote(ctx context.Context, env *actions.Env, w services.World, st se
 			p.Proxies = []string{x.Name}
 		}
 	}
-	var t services.Tell
+	var t services.Findings
 	t.Add("canary/promote", actions.Note, st.Name, "all users move to %s without further stages; the swap still watches it, and rolls back if it fails", share.To)
 	plan, err := p.plan(env, w, Promote)
 	if err == nil {
-		plan.Findings = t.Findings
+		plan.Findings = t
 	}
 	return plan, err
 }

@@ -16,6 +16,9 @@ import (
 	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
+	"ringside/actions/services/gate"
+	"ringside/actions/services/lock"
+	"ringside/actions/services/workers"
 	"ringside/backends/docker"
 	"ringside/backends/endpoint"
 	"ringside/backends/fleet"
@@ -54,7 +57,7 @@ type Params struct {
 	Will     deployed.Release `json:"will"`
 	Proxies  []string         `json:"proxies"`        // names, in switch order
 	Times    int              `json:"times"`          // test requests required by the gate
-	Ways     []services.Way   `json:"ways,omitempty"` // routes for the test requests
+	Ways     []gate.Way       `json:"ways,omitempty"` // routes for the test requests
 	Verify   time.Duration    `json:"verify"`         // nanoseconds, like the other durations
 	Drain    time.Duration    `json:"drain"`
 	Hold     time.Duration    `json:"hold"`
@@ -111,7 +114,7 @@ func (a *way) action() actions.Action {
 	if a.hold {
 		x.Args = []actions.Arg{CanaryArg}
 	} else {
-		x.TakesOver = services.GivesWay
+		x.TakesOver = lock.GivesWay
 	}
 	return x
 }
@@ -152,17 +155,18 @@ func (a *way) build(ctx context.Context, env *actions.Env, targets []fleet.Targe
 	if err != nil {
 		return nil, err
 	}
-	st, locks := services.NowWithLocks(ctx, env, a.World, s)
-	t := services.Tell{Back: !a.hold}
-	if t.Back && st.Share().Percent > 0 {
+	st, locks := lock.NowWithLocks(ctx, env, a.World, s)
+	var t services.Findings
+	isRollback := !a.hold
+	if isRollback && st.Share().Percent > 0 {
 		return buildAbort(env, a.World, st)
 	}
 
 	runs := services.Runs(ctx, env, s)
 	st.History = record.Merge(st.History, services.HistoryIn(runs, s))
-	var rival services.Rival
-	if t.Back {
-		rival = t.TakeOver(ctx, env, s, runs, locks)
+	var rival lock.Rival
+	if isRollback {
+		rival = lock.FindRival(ctx, &t, env, s, runs, locks)
 		presume(ctx, env, &t, &st)
 	}
 	seen := st.Live
@@ -170,14 +174,14 @@ func (a *way) build(ctx context.Context, env *actions.Env, targets []fleet.Targe
 		st.Live = rival.To
 	}
 
-	t.Proxies(st)
+	t.Include(services.CheckProxies(st, isRollback))
 	if st.Live == "" {
-		return nil, Undecided(a.verb, st, t.Findings)
+		return nil, Undecided(a.verb, st, t)
 	}
-	t.Silent(st, actions.Warn, fmt.Sprintf("its users stay on %s until it is back; Ringside will then switch it", st.Live))
+	t.Include(services.CheckSilentProxies(st, actions.Warn, fmt.Sprintf("its users stay on %s until it is back; Ringside will then switch it", st.Live)))
 	to := st.Live.Other()
 	st.Colour(to).Recall()
-	without := leaveOut(&st, t.Back)
+	without := leaveOut(&st, isRollback)
 	if st.Colour(to).Empty() && known(st.Colour(to)) {
 		return nil, advice.Errorf("nothing to %s to; %w: users are on %s, and %s is empty. Deploy first: %s", map[string]string{"swap": "swap", "rollback": "roll back"}[a.verb], actions.ErrNoWay, st.Live, to, advice.Action("service.deploy", s.Target()).Needing("image"))
 	}
@@ -185,7 +189,7 @@ func (a *way) build(ctx context.Context, env *actions.Env, targets []fleet.Targe
 	p.Will, _ = st.Colour(to).Release()
 	p.Rival, p.Replaces = rival.Run, rival.To == to
 	p.Without, p.TakenOut = without, st.Colour(to).Record().TakenOut
-	p.LostWeb, p.Unrecorded = findLostWeb(st.Colour(to)), services.Unrecorded(runs, st.Service, to)
+	p.LostWeb, p.Unrecorded = findLostWeb(st.Colour(to)), workers.FindUnrecorded(runs, st.Service, to)
 	p.Wakes = isAsleep(s, st.Colour(to))
 	p.Carries = hasCopies(st.Service)
 	p.Planned = deployedIn(st.Colour(to))
@@ -201,6 +205,7 @@ func (a *way) build(ctx context.Context, env *actions.Env, targets []fleet.Targe
 	p.Partial = !known(st.Colour(to)) || p.TakenOut != nil
 
 	judge(ctx, a.World, &t, st, p)
+	t.Include(services.CheckSwitchCosts(st.Service, isRollback))
 	if p.Back {
 		contractOnRecord(ctx, env, &t, st, false)
 	}
@@ -215,25 +220,25 @@ func (a *way) build(ctx context.Context, env *actions.Env, targets []fleet.Targe
 	if stays {
 		sayUsersStay(&t, p)
 	} else {
-		t.FailedBefore(st.Service, runs, p.Will)
+		t.Include(services.CheckEarlierFailure(st.Service, runs, p.Will))
 	}
 
 	if !p.Back {
 		if err := p.AddCanary(&t, st, args[CanaryArg.Name]); err != nil {
 			return nil, err
 		}
-		p.Ways = t.Gate(ctx, services.Without{World: a.World, Silent: p.Silent, Deaf: p.Deaf}, st.Service, actions.Warn)
+		p.Ways = gate.ChooseWays(ctx, &t, services.Without{World: a.World, Silent: p.Silent, Deaf: p.Deaf}, st.Service, actions.Warn)
 		p.NoteOverlap(&t, st.Service)
 		p.Survey(ctx, env, &t)
-		p.NoteFrontPage(t.VisitFrontPage(ctx, env, a.World, st))
+		p.NoteFrontPage(gate.VisitFrontPage(ctx, &t, env, a.World, st))
 	}
-	t.UnfinishedRestore(s, st.History)
-	p.Takeover = readLocksAndVariables(ctx, env, services.Without{World: a.World, Deaf: p.Deaf}, &t, st)
+	t.Include(services.CheckRestore(s, st.History))
+	p.Takeover = p.readLocksAndVariables(ctx, env, services.Without{World: a.World, Deaf: p.Deaf}, &t, st)
 	plan, err := a.plan(env, s, p)
 	if err == nil {
-		plan.Findings = t.Findings
+		plan.Findings = t
 		if p.Back {
-			plan.Findings = unblocked(t.Findings)
+			plan.Findings = unblocked(t)
 		}
 	}
 	return plan, err
@@ -294,7 +299,7 @@ func Prepare(env *actions.Env, st services.Present, run string) Params {
 
 // judge adds the findings for moving users to an idle colour that is already running. In
 // a rollback, a partly healthy colour is acceptable.
-func judge(ctx context.Context, w services.World, t *services.Tell, st services.Present, p Params) {
+func judge(ctx context.Context, w services.World, t *services.Findings, st services.Present, p Params) {
 	back := p.Back
 	from, to := st.Colour(st.Live), st.Colour(st.Live.Other())
 	was, _ := from.Release()
@@ -335,10 +340,11 @@ func judge(ctx context.Context, w services.World, t *services.Tell, st services.
 
 	migrated := !back && newest(to) > newest(from) && has(to, fleet.Job)
 	Migrations(t, st.Service, to.Migration(), migrated || will.Digest != "" && will.Digest == was.Digest)
-	t.BeforeContract(st.Service, will, actions.Block)
+	if !actions.HasFinding(*t, "migration/live") {
+		t.Include(services.CheckContract(st.Service, will, actions.Block))
+	}
 	judgeRoles(t, st, p)
-	t.Addresses(st.Service, to.Colour)
-	t.Costs(st.Service)
+	t.Include(services.CheckAddresses(st.Service, to.Colour))
 }
 
 // holding is like services.Holds, but does not call a colour empty if it was not seen.
@@ -346,7 +352,7 @@ func holding(c *deployed.ColourState, r deployed.Release) string {
 	if c.Empty() && !known(c) {
 		return string(c.Colour) + " (release unknown)"
 	}
-	return services.Holds(c.Colour, r)
+	return services.DescribeColour(c.Colour, r)
 }
 
 // serving returns the engines on which a colour is healthy. If there are none, it returns
@@ -373,7 +379,7 @@ func serving(st services.Present, c *deployed.ColourState) (out []string) {
 // release that includes one, whether that is the new release or the live one. contract is
 // set if the new release includes one, and migrated if its job has brought the data forward
 // from the live release's, or it has the same image.
-func Migrations(t *services.Tell, st deployed.Service, contract, migrated bool) {
+func Migrations(t *services.Findings, st deployed.Service, contract, migrated bool) {
 	if contract {
 		t.Add("migration/new", actions.Warn, st.Name, "rollback will not be safe: the new release includes a contract migration, so users stay on it even if it fails")
 	}
@@ -430,7 +436,7 @@ func (a *way) plan(env *actions.Env, s fleet.Service, p Params) (*actions.Plan, 
 		return nil, err
 	}
 	if !p.Headless {
-		first = append(first, gate(a.World, s, p))
+		first = append(first, gateStep(a.World, s, p))
 	}
 	for i := range first {
 		first[i].Stage = i
@@ -447,15 +453,15 @@ func (a *way) plan(env *actions.Env, s fleet.Service, p Params) (*actions.Plan, 
 	if p.Back {
 		locked = services.Without{World: locked, Deaf: p.Deaf}
 	}
-	lock := services.Lock{World: locked, Service: s, Takeover: p.Takeover, Back: p.Back, Moves: true, Rival: p.Rival}
+	mutex := lock.Lock{World: locked, Service: s, Takeover: p.Takeover, Back: p.Back, Moves: true, Rival: p.Rival}
 	if !p.Back {
-		lock.To = p.To
-		lock.Yield(p.Run, more)
+		mutex.To = p.To
+		mutex.Yield(p.Run, more)
 	}
 
 	plan := &actions.Plan{ID: p.Run, Kind: a.id, Urgent: p.Back, Sides: Sides(p), Restored: Restored(p), Params: raw, Targets: []fleet.Target{s.Target()}, Parallel: max(1, len(p.Silent)), Steps: more,
 		Title: fmt.Sprintf("%s %s from %s to %s", a.verb, s.Name, labelled(p.From, p.Was), labelled(p.To, p.Will)),
-		Mutex: lock, Compare: &actions.Comparing{}}
+		Mutex: mutex, Compare: &actions.Comparing{}}
 	services.Outline(plan, p.Move())
 	return plan, nil
 }
@@ -472,11 +478,11 @@ func (p Params) Move() actions.Move {
 	return m
 }
 
-// gate returns the check that the new colour must pass: the full gate for a swap, or a quick
+// gateStep returns the check that the new colour must pass: the full gate for a swap, or a quick
 // check for a rollback.
-func gate(w services.World, s fleet.Service, p Params) actions.Step {
+func gateStep(w services.World, s fleet.Service, p Params) actions.Step {
 	if !p.Back {
-		g := services.Gate{World: services.Without{World: w, Silent: p.Silent}, Service: s, Colour: p.To, Digest: p.Will.Digest, Times: p.Times, Ways: p.Ways, Partial: p.Partial}
+		g := gate.Gate{World: services.Without{World: w, Silent: p.Silent}, Service: s, Colour: p.To, Digest: p.Will.Digest, Times: p.Times, Ways: p.Ways, Partial: p.Partial}
 		return g.Step(0)
 	}
 	return (&moving{World: w, s: s, p: p}).upStep()

@@ -8,6 +8,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/reading/deployed"
 	"ringside/actions/services"
+	"ringside/actions/services/lock"
 	"ringside/backends/base/retry"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
@@ -15,7 +16,7 @@ import (
 
 // undoes reports whether a rollback returns to where users were before the rival. If not, that is a
 // deploy which has yet to replace the previous release, and users go back to it as usual.
-func undoes(rival services.Rival, st services.Present) bool {
+func undoes(rival lock.Rival, st services.Present) bool {
 	if rival.Run == "" {
 		return false
 	}
@@ -41,9 +42,9 @@ func staysUp(c *deployed.ColourState) (bool, string) {
 }
 
 // sayUsersStay corrects the findings of a rollback that stops a run before it has moved anybody.
-func sayUsersStay(t *services.Tell, p Params) {
-	t.Findings = slices.DeleteFunc(t.Findings, func(f actions.Finding) bool { return f.Guard == "digest" || f.Guard == "health" })
-	t.Add("digest/release", actions.Note, p.Service, "%s stays live: run %s stops before it moves on to %s", services.Holds(p.To, p.Will), p.Rival, p.From)
+func sayUsersStay(t *services.Findings, p Params) {
+	*t = slices.DeleteFunc(*t, func(f actions.Finding) bool { return f.Guard == "digest" || f.Guard == "health" })
+	t.Add("digest/release", actions.Note, p.Service, "%s stays live: run %s stops before it moves on to %s", services.DescribeColour(p.To, p.Will), p.Rival, p.From)
 }
 
 // awaitRival returns the step that lets the run that was taken over come to rest. If that was about to
@@ -51,7 +52,7 @@ func sayUsersStay(t *services.Tell, p Params) {
 func (p Params) awaitRival(w services.World, s fleet.Service) actions.Step {
 	step := actions.Step{Target: s.Target(), Key: services.StepAwaitRival, Name: "wait for run " + p.Rival + " to stop"}
 	return services.Check(step, func(ctx context.Context, _ actions.Progress) error {
-		if err := retry.Sleep(ctx, services.YieldTime); err != nil || !p.Replaces {
+		if err := retry.Sleep(ctx, lock.YieldTime); err != nil || !p.Replaces {
 			return err
 		}
 

@@ -12,6 +12,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/services"
+	"ringside/actions/services/workers"
 	"ringside/backends/base/evidence"
 	"ringside/backends/base/human"
 	"ringside/backends/base/safe"
@@ -187,7 +188,7 @@ func (v *verifying) look(ctx context.Context, last bool) error {
 		return nil // as long as users are being served, do not send them back to the release they left
 	}
 	if len(v.p.Roles) > 0 {
-		if err := services.WorkersOf(v.World, v.s, v.p.To, v.p.Will.Run).Failing(ctx, v.roles, len(v.p.Deaf) > 0); err != nil || v.p.Headless {
+		if err := workers.Of(v.World, v.s, v.p.To, v.p.Will.Run).Failing(ctx, v.roles, len(v.p.Deaf) > 0); err != nil || v.p.Headless {
 			return err
 		}
 	}

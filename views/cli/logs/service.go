@@ -128,7 +128,7 @@ func (f *following) follow(ctx context.Context, st deployed.Service, roles []str
 		st = services.Look(ctx, f.a, st.Service)
 		if now := st.LiveWhereRead(); now != "" && now != live {
 			release, _ := st.Colour(now).Release()
-			f.say("%s is live now", services.Holds(now, release))
+			f.say("%s is live now", services.DescribeColour(now, release))
 			live = now
 		}
 	}

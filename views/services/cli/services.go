@@ -18,6 +18,7 @@ import (
 	"ringside/actions/services"
 	"ringside/actions/services/backup"
 	"ringside/actions/services/deploy"
+	"ringside/actions/services/lock"
 	"ringside/actions/services/removal"
 	"ringside/backends/base/human"
 	"ringside/backends/base/retry"
@@ -133,7 +134,7 @@ func waitFor(ctx context.Context, a *cli.App, s fleet.Service, limit time.Durati
 	over := time.Now().Add(limit)
 	told := ""
 	for {
-		holder, err := services.Busy(ctx, env, a, s)
+		holder, err := lock.FindHolder(ctx, env, a, s)
 		switch {
 		case err != nil:
 			return err

@@ -18,6 +18,7 @@ import (
 	"ringside/actions/services/backup"
 	"ringside/actions/services/deploy"
 	"ringside/actions/services/exposure"
+	"ringside/actions/services/gate"
 	"ringside/actions/services/inplace"
 	"ringside/actions/services/oneoff"
 	"ringside/actions/services/removal"
@@ -43,7 +44,7 @@ func System(a *cli.App) cli.System {
 	s.Actions = slices.Concat(deploys, swap.Actions(a), []actions.Action{oneoff.Action(a)}, backup.Actions(a, deploy.FindProject), []actions.Action{deploy.Replace(a), removal.Action(a)})
 	s.Actions = inPlace(a).Extend(s.Actions)
 	s.Guards = append(deploy.Guards(a), swap.Guards(a)...)
-	s.Guards = append(s.Guards, services.RestoreGuard(a), backup.UpgradeGuard(), inplace.ResumeGuard())
+	s.Guards = append(s.Guards, backup.RestoreGuard(a), backup.UpgradeGuard(), inplace.ResumeGuard())
 	s.Checks = serviceChecks(a)
 	return cli.System{
 		System:   s,
@@ -119,23 +120,23 @@ func checkService(ctx context.Context, a *cli.App, s fleet.Service) (string, err
 		}
 	}
 	st := services.Now(ctx, a.Stores.LatestEnv, a, s)
-	var t services.Tell
+	var t services.Findings
 	if err := deploy.CheckProxies(ctx, &t, a, &st); err != nil {
 		errs = append(errs, err)
 	}
-	t.Silent(st, actions.Block, "a swap would not move its users")
-	t.Proxies(st)
+	t.Include(services.CheckSilentProxies(st, actions.Block, "a swap would not move its users"))
+	t.Include(services.CheckProxies(st, false))
 	deploy.SharedNames(ctx, &t, s)
 	for _, c := range fleet.Colours {
-		t.Addresses(st.Service, c, open...)
+		t.Include(services.CheckAddresses(st.Service, c, open...))
 	}
-	for _, f := range t.Findings {
+	for _, f := range t {
 		if f.Level == actions.Block && f.Guard != "canary" {
 			errs = append(errs, fmt.Errorf("%s %s", f.Subject, f.Text))
 		}
 	}
 	mend := ""
-	for _, f := range t.Findings {
+	for _, f := range t {
 		isEngines := f.Key == survey.GapBoot || f.Key == survey.GapEngine // its own check says that
 		if f.Guard == deploy.ReadinessGuard && !isEngines {
 			mend += fmt.Sprintf(". %s: %s", f.Subject, f.Text)
@@ -183,7 +184,7 @@ func checkService(ctx context.Context, a *cli.App, s fleet.Service) (string, err
 	if s.InPlace {
 		return "deployed in place" + mend, cmp.Or(joined(errs), screen.CaveatIf(mend != ""))
 	}
-	ways, blind := services.Ways(ctx, a, st.Service)
+	ways, blind := gate.FindWays(ctx, a, st.Service)
 	for _, x := range s.Traffic {
 		if x.Traefik != nil && (x.Traefik.Create || s.FromCompose) { // its file has no previews, by design
 			delete(blind, x.Name)
@@ -197,7 +198,7 @@ func checkService(ctx context.Context, a *cli.App, s fleet.Service) (string, err
 		detail += ", the gate tests releases " + strings.Join(how, ", ")
 	}
 	if len(blind) > 0 {
-		detail += ", the gate cannot use " + services.Reasons(blind)
+		detail += ", the gate cannot use " + gate.JoinReasons(blind)
 	}
 	return detail + mend, cmp.Or(joined(errs), screen.CaveatIf(len(blind) > 0 || mend != ""))
 }

@@ -1,4 +1,4 @@
-package services
+package lock
 
 import (
 	"math"
@@ -9,6 +9,7 @@ import (
 	"ringside/actions/monitoring/rules/servicerules"
 	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/record"
+	"ringside/actions/services"
 	"ringside/actions/store/ledger"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -35,14 +36,14 @@ func TestAColleaguesReleaseInPlace(t *testing.T) {
 		blog := fleet.Service{Name: "blog", InPlace: true, Engines: []string{"a"}}
 		spec := Lock{Service: blog, Moves: true}.spec(actions.RunRecord{ID: "1", Actor: c.holder})
 		lock := &docker.Container{Labels: spec.Config.Labels, Created: time.Now()}
-		if got, why := judge(t.Context(), &actions.Env{Actor: self}, blog, lock); got != c.lock {
+		if got, why := judgeHolder(t.Context(), &actions.Env{Actor: self}, blog, lock); got != c.lock {
 			t.Errorf("%s: its lock is a %v (%s), want a %v", name, got, why, c.lock)
 		}
 
 		has := record.Gather("blog", []*docker.Container{lock}, nil)
 		has.History.Change = record.Change{Serial: 1, Run: "1", Phase: record.Closed, Colour: fleet.Blue, Since: time.Now().Add(-c.closed)}
 		list := []deployed.Service{deployed.ServiceOf(blog, map[string]deployed.Reading[record.Holdings]{"a": {Facts: has, At: time.Now()}}, nil)}
-		Mark(list, nil, nil)
+		services.Mark(list, nil, nil)
 
 		got := ""
 		for _, p := range servicerules.Problems(list) {

@@ -1,12 +1,11 @@
-package services
+// Package gate tests a release with requests, before it gets users.
+package gate
 
 import (
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -14,14 +13,11 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/reading/present"
-	"ringside/actions/running/health"
+	"ringside/actions/services"
 	"ringside/backends/base/bound"
-	"ringside/backends/base/evidence"
 	"ringside/backends/base/human"
-	"ringside/backends/base/proc"
 	"ringside/backends/base/retry"
 	"ringside/backends/base/safe"
-	"ringside/backends/base/sanitize"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/traffic"
@@ -37,7 +33,7 @@ const (
 // up in every proxy and once it has warmed up, answer a whole sample of test requests well
 // over each route in Ways. Times is the size of that sample, if it is above the minimum.
 type Gate struct {
-	World   World
+	World   services.World
 	Service fleet.Service
 	Colour  fleet.Colour
 	Digest  string
@@ -60,7 +56,7 @@ func (g Gate) Step(stage int) actions.Step {
 	// Every part has its own limit: the start, the warm-up, each request and the command.
 	c := g.Service.Gate
 	limit := 2*c.Within + c.Warmup + time.Duration(g.size()+1)*(min(c.Interval, time.Hour)+traffic.AskLimit)
-	return Check(actions.Step{Target: g.Service.Target(), Stage: stage, Timeout: limit, Key: StepGate, Name: name}, g.pass)
+	return services.Check(actions.Step{Target: g.Service.Target(), Stage: stage, Timeout: limit, Key: services.StepGate, Name: name}, g.pass)
 }
 
 // pass waits for good responses, but fails early if a container exits.
@@ -107,8 +103,8 @@ func (g Gate) keepLog(ctx context.Context) {
 		if !ok {
 			continue
 		}
-		list, _ := WebContainers(ctx, g.World, name, g.Service.Name, g.Colour) // the gate's error matters more
-		if i := slices.IndexFunc(list, IsActive); i >= 0 {
+		list, _ := services.WebContainers(ctx, g.World, name, g.Service.Name, g.Colour) // the gate's error matters more
+		if i := slices.IndexFunc(list, services.IsActive); i >= 0 {
 			e.KeepLog(ctx, list[i].ID, fmt.Sprintf("%s on %s", g.Colour, name))
 			return
 		}
@@ -152,24 +148,24 @@ func (g Gate) ended(ctx context.Context, restarts map[string]int) error {
 		if !ok {
 			continue
 		}
-		list, err := WebContainers(ctx, g.World, name, g.Service.Name, g.Colour)
+		list, err := services.WebContainers(ctx, g.World, name, g.Service.Name, g.Colour)
 		if err == nil && len(list) == 0 && !g.Partial {
 			return &endedError{fmt.Sprintf("no %s container on %s", g.Colour, name)}
 		}
 		for _, c := range list {
 			if before, seen := restarts[c.ID]; seen && c.Restarts > before {
-				return &endedError{fmt.Sprintf("%s/%s exited and was restarted%s", name, c.Name, LastWords(ctx, e, c.ID))}
+				return &endedError{fmt.Sprintf("%s/%s exited and was restarted%s", name, c.Name, services.LastWords(ctx, e, c.ID))}
 			}
 			restarts[c.ID] = c.Restarts
 		}
-		if err != nil || len(list) == 0 || slices.ContainsFunc(list, IsActive) {
+		if err != nil || len(list) == 0 || slices.ContainsFunc(list, services.IsActive) {
 			continue
 		}
 		c := slices.MaxFunc(list, func(a, b *docker.Container) int {
 			return strings.Compare(a.Labels[fleet.LabelRun], b.Labels[fleet.LabelRun])
 		})
 		if c.State == docker.Exited || c.State == docker.Dead {
-			return &endedError{fmt.Sprintf("%s/%s exited with code %d%s", name, c.Name, c.ExitCode, LastWords(ctx, e, c.ID))}
+			return &endedError{fmt.Sprintf("%s/%s exited with code %d%s", name, c.Name, c.ExitCode, services.LastWords(ctx, e, c.ID))}
 		}
 	}
 	return nil
@@ -227,7 +223,7 @@ func (g Gate) ready(ctx context.Context, p actions.Progress, x *traffic.Proxy) e
 		}
 		actions.ReportWait(ctx, x.Spec().Name+": "+why)
 		if !retry.Rest(ctx, gatePace, nil) {
-			return fmt.Errorf("%s failed the gate: %s after %s: %s", g.Colour, x.Spec().Name, human.Span(g.Service.Gate.Within), why+cmp.Or(g.elsewhere(ctx, side), slowStart))
+			return fmt.Errorf("%s failed the gate: %s after %s: %s", g.Colour, x.Spec().Name, human.Span(g.Service.Gate.Within), why+cmp.Or(g.elsewhere(ctx, side), services.SlowStartHint))
 		}
 	}
 }
@@ -235,10 +231,10 @@ func (g Gate) ready(ctx context.Context, p actions.Progress, x *traffic.Proxy) e
 // elsewhere returns a hint if the colour's containers are published at an address that the
 // proxy does not use, and "" otherwise.
 func (g Gate) elsewhere(ctx context.Context, side traffic.Side) string {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), readLimit)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), services.ReadLimit)
 	defer cancel()
 	for _, name := range g.Service.EnginesOf(g.Colour) {
-		list, err := WebContainers(ctx, g.World, name, g.Service.Name, g.Colour)
+		list, err := services.WebContainers(ctx, g.World, name, g.Service.Name, g.Colour)
 		if err != nil {
 			continue
 		}
@@ -247,7 +243,7 @@ func (g Gate) elsewhere(ctx context.Context, side traffic.Side) string {
 				if p.Public == 0 {
 					continue
 				}
-				if why := astray(side, p.IP.String(), fmt.Sprint(p.Public)); why != "" {
+				if why := services.DescribeUnreachable(side, p.IP.String(), fmt.Sprint(p.Public)); why != "" {
 					return "; " + why
 				}
 			}
@@ -266,7 +262,7 @@ func (g Gate) command(ctx context.Context, p actions.Progress, argv []string) er
 			addresses = append(addresses, g.Service.Ports.On(e).Nth(n+1).Address(g.Colour))
 		}
 	}
-	err := local(ctx, p, argv, nil, "RINGSIDE_SERVICE="+g.Service.Name, "RINGSIDE_COLOUR="+string(g.Colour), "RINGSIDE_DIGEST="+g.Digest,
+	err := services.RunLocally(ctx, p, argv, nil, "RINGSIDE_SERVICE="+g.Service.Name, "RINGSIDE_COLOUR="+string(g.Colour), "RINGSIDE_DIGEST="+g.Digest,
 		"RINGSIDE_ADDRESSES="+strings.Join(addresses, " "))
 	if err != nil && ctx.Err() != nil {
 		err = fmt.Errorf("timed out after %s", human.Span(g.Service.Gate.Within))
@@ -275,84 +271,4 @@ func (g Gate) command(ctx context.Context, p actions.Progress, argv []string) er
 		return fmt.Errorf("%w %s: %w", errGateCommand, argv[0], err)
 	}
 	return nil
-}
-
-// local runs a command of the user on this machine, and logs the end of its output.
-func local(ctx context.Context, p actions.Progress, argv []string, input io.Reader, env ...string) error {
-	out, tail := bound.NewOutput(1<<20), new(evidence.Tail)
-	both := io.MultiWriter(tail, out)
-	cmd := proc.Command(ctx, argv[0], argv[1:]...)
-	cmd.Stdin, cmd.Stdout, cmd.Stderr, cmd.Env = input, both, both, append(os.Environ(), env...)
-	err := proc.Run(cmd)
-	if err != nil {
-		evidence.Keep(ctx, evidence.Output{Source: argv[0], Lines: tail.Lines()})
-	}
-
-	said := strings.TrimSpace(sanitize.Lines(out.String())) // redact before truncating: half a secret would not be recognized
-	said = strings.ToValidUTF8(said[max(0, len(said)-2000):], "")
-	if _, long := out.All(); long != nil {
-		p.Log("%s %v", argv[0], long)
-	} else if said != "" {
-		actions.LogToolOutput(p, said)
-	}
-	return err
-}
-
-// Healthy waits until package health finds that a container works. It adds the health check's output and
-// the last log lines to a failure.
-func Healthy(ctx context.Context, e *docker.Engine, name string, within time.Duration) error {
-	ctx, cancel := context.WithTimeout(ctx, within)
-	defer cancel()
-	err := health.AwaitStarts(ctx, e, health.Start{Container: name, Patient: true, Steady: steadyFor, SteadyAgain: min(steadyAgain, within/2)})
-
-	switch failure, isJudged := errors.AsType[*health.StartError](err); {
-	case err == nil:
-		return nil
-	case docker.IsNotFound(err):
-		return fmt.Errorf("%s is gone", name)
-	case !isJudged:
-		return fmt.Errorf("the health of %s is unknown: %w", name, err)
-	case failure.TimedOut:
-		why := failure.How + probeSaid(ctx, e, name) + LastWords(ctx, e, name)
-		return fmt.Errorf("%s is not healthy after %s: it %s%s", name, human.Span(within), why, slowStart)
-	}
-	return fmt.Errorf("%w%s", err, LastWords(ctx, e, name))
-}
-
-// Minimum uptime for a container without a health check. One that has restarted before
-// needs ten seconds, after which Docker itself considers a crash loop to have ended.
-const (
-	steadyFor   = time.Second
-	steadyAgain = 10 * time.Second
-)
-
-// LastWords keeps a failed container's log as evidence, and returns its last lines for an error.
-func LastWords(ctx context.Context, e *docker.Engine, name string) string {
-	const quotedLines = 4
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 3*time.Second)
-	defer cancel()
-	log, err := e.FailureLog(ctx, name)
-	lines := log.Lines
-	if err != nil || len(lines) == 0 {
-		return ""
-	}
-
-	quoted := "; last log lines: " + strings.Join(lines[max(0, len(lines)-quotedLines):], " | ")
-	evidence.Keep(ctx, evidence.Output{Source: "the container", Lines: lines, Quoted: quoted, More: log.More})
-	return quoted
-}
-
-// probeSaid returns the result of the last health check.
-func probeSaid(ctx context.Context, e *docker.Engine, name string) string {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 3*time.Second)
-	defer cancel()
-	d, err := e.Inspect(ctx, name)
-	if err != nil || len(d.HealthLog) == 0 {
-		return ""
-	}
-	last := d.HealthLog[len(d.HealthLog)-1]
-	if out := strings.TrimSpace(sanitize.Line(last.Output)); out != "" {
-		return fmt.Sprintf(": health check output %q", out)
-	}
-	return fmt.Sprintf(": health check exited with code %d", last.ExitCode)
 }

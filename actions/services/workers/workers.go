@@ -1,4 +1,6 @@
-package services
+// Package workers moves the work between the workers and singletons of two releases, and recreates
+// the containers that a release has lost.
+package workers
 
 import (
 	"cmp"
@@ -12,17 +14,12 @@ import (
 	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/present"
 	"ringside/actions/reading/record"
+	"ringside/actions/services"
 	"ringside/backends/base/exits"
-	"ringside/backends/base/retry"
 	"ringside/backends/base/safe"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
-	"ringside/backends/traffic"
 )
-
-// GraceLimit is the timeout of a step that stops workers. The engine applies their own grace
-// periods, and a stop ends early if the engine hangs.
-const GraceLimit = 24 * time.Hour
 
 // roleLimit is the timeout for one request about a worker or singleton.
 const roleLimit = 30 * time.Second
@@ -30,7 +27,7 @@ const roleLimit = 30 * time.Second
 // Workers are the workers and singletons of one release. Its methods go by what the engines show
 // when they are called, so they can be repeated from any state.
 type Workers struct {
-	world  World
+	world  services.World
 	s      fleet.Service
 	colour fleet.Colour
 	run    string
@@ -38,9 +35,9 @@ type Workers struct {
 	Unrecorded map[string][]record.Part // see the function of that name
 }
 
-// WorkersOf returns the workers and singletons of a colour. run names its release, for engines
+// Of returns the workers and singletons of a colour. run names its release, for engines
 // on which no web container shows it; it may be "".
-func WorkersOf(w World, s fleet.Service, c fleet.Colour, run string) Workers {
+func Of(w services.World, s fleet.Service, c fleet.Colour, run string) Workers {
 	return Workers{world: w, s: s, colour: c, run: run}
 }
 
@@ -66,7 +63,7 @@ func (m member) livePolicy() string {
 // read returns the service's workers and singletons, and the parts that the release has lost. unread
 // is about the engines that did not answer.
 func (t Workers) read(ctx context.Context, limit time.Duration) (all []member, lost []lostPart, unread error) {
-	st := look(ctx, proxyless{t.world}, t.s, limit)
+	st := services.LookWithin(ctx, services.WithoutProxies(t.world), t.s, limit)
 	for _, name := range t.s.Engines {
 		e, ok := t.world.Engine(name)
 		if err := st.EngineErr(name); err != nil || !ok {
@@ -125,7 +122,7 @@ func (t Workers) recordOn(own deployed.EngineColour, run string) (release record
 	case recorded != nil && recorded.Colour == t.colour && (recorded.Kept || lead != nil):
 		release = *recorded
 	case lead != nil:
-		release = RecordOf(deployed.ReleaseOf(lead), t.colour)
+		release = services.RecordOf(deployed.ReleaseOf(lead), t.colour)
 	}
 
 	for _, part := range t.Unrecorded[own.Engine] {
@@ -138,7 +135,7 @@ func (t Workers) recordOn(own deployed.EngineColour, run string) (release record
 
 // complete is like read, but first recreates the lost parts of some kinds. failed names those that it could not.
 func (t Workers) complete(ctx context.Context, pr actions.Progress, kinds ...fleet.RoleKind) (all []member, failed, unread error) {
-	all, lost, unread := t.read(ctx, readLimit)
+	all, lost, unread := t.read(ctx, services.ReadLimit)
 	lost = slices.DeleteFunc(lost, func(l lostPart) bool { return !slices.Contains(kinds, l.Kind) })
 	for _, part := range lost {
 		if err := part.recreate(ctx, pr, t.s); err != nil {
@@ -149,7 +146,7 @@ func (t Workers) complete(ctx context.Context, pr actions.Progress, kinds ...fle
 	}
 
 	if len(lost) > 0 {
-		all, _, unread = t.read(ctx, readLimit)
+		all, _, unread = t.read(ctx, services.ReadLimit)
 	}
 	return all, failed, unread
 }
@@ -164,13 +161,13 @@ func (t Workers) Recreate(ctx context.Context, pr actions.Progress) error {
 func (t Workers) RecreateWeb(ctx context.Context, pr actions.Progress) error {
 	_, failed, _ := t.complete(ctx, pr, "")
 
-	st := look(ctx, proxyless{t.world}, t.s, readLimit)
+	st := services.LookWithin(ctx, services.WithoutProxies(t.world), t.s, services.ReadLimit)
 	for _, place := range st.Colour(t.colour).Engines {
 		for _, c := range place.Web() {
 			if e, ok := t.world.Engine(place.Engine); ok && c.State == docker.Created && c.Labels[fleet.LabelRun] == t.run {
 				err := e.Start(ctx, c.ID)
 				if err == nil {
-					err = Healthy(ctx, e, c.Name, t.s.Gate.Within)
+					err = services.AwaitHealthy(ctx, e, c.Name, t.s.Gate.Within)
 				}
 				failed = errors.Join(failed, err)
 			}
@@ -178,15 +175,6 @@ func (t Workers) RecreateWeb(ctx context.Context, pr actions.Progress) error {
 	}
 	return failed
 }
-
-// proxyless is a World in which no proxy is asked.
-type proxyless struct{ World }
-
-// WithoutProxies returns such a World.
-func WithoutProxies(w World) World { return proxyless{w} }
-
-// Proxies implements World.
-func (proxyless) Proxies(string) []*traffic.Proxy { return nil }
 
 // onEach calls f for all members concurrently.
 func onEach(all []member, f func(member) error) error {
@@ -201,7 +189,7 @@ func onEach(all []member, f func(member) error) error {
 
 // Count returns how many workers and singletons the release has, or can get back.
 func (t Workers) Count(ctx context.Context) (n int, unread error) {
-	all, lost, unread := t.read(ctx, readLimit)
+	all, lost, unread := t.read(ctx, services.ReadLimit)
 	return len(lost) + len(slices.DeleteFunc(all, func(m member) bool { return !m.ours })), unread
 }
 
@@ -300,82 +288,21 @@ func (t Workers) recordBeforeStop(ctx context.Context, engine string, members []
 
 	ctx, cancel := context.WithTimeout(ctx, roleLimit)
 	defer cancel()
-	has, err := Holdings(ctx, t.world, engine, t.s.Name)
+	has, err := services.Holdings(ctx, t.world, engine, t.s.Name)
 	if err != nil {
 		return err
 	}
 	for _, c := range has.Containers {
-		if IsActive(c) && has.History.Stopping[c.ID].Equal(c.Started) {
+		if services.IsActive(c) && has.History.Stopping[c.ID].Equal(c.Started) {
 			stopping[c.ID] = c.Started
 		}
 	}
 
-	captured, err := Capture(ctx, e, t.s, has)
-	return errors.Join(err, Amend(ctx, e, t.s.Name, func(h *record.History) {
+	captured, err := services.Capture(ctx, e, t.s, has)
+	return errors.Join(err, services.Amend(ctx, e, t.s.Name, func(h *record.History) {
 		*h = record.Merge(*h, captured)
 		h.Stopping = stopping
 	}))
-}
-
-// changePolicy sets a restart policy. Docker 20.10 refuses that in the moment in which the container exits.
-func changePolicy(ctx context.Context, e *docker.Engine, id, policy string) (err error) {
-	for range 5 {
-		err = e.SetPolicy(ctx, id, policy)
-		if !docker.IsExiting(err) || !retry.Rest(ctx, gatePace, nil) {
-			break
-		}
-	}
-	return err
-}
-
-// Halt stops a container for good, within its own grace period.
-func Halt(ctx context.Context, e *docker.Engine, id string) error {
-	limited, cancel := context.WithTimeout(ctx, roleLimit)
-	defer cancel()
-	err := changePolicy(limited, e, id, docker.NoRestart)
-	var c *docker.Container
-	if err == nil {
-		c, err = e.Get(limited, id)
-	}
-	if err == nil {
-		err = stopWithin(ctx, e, c)
-	}
-	if docker.IsNotFound(err) {
-		return nil
-	}
-	return err
-}
-
-// stopWithin waits for a stop no longer than the container can take. The answer may be lost while the
-// engine answers other requests.
-func stopWithin(ctx context.Context, e *docker.Engine, c *docker.Container) error {
-	limit := GraceLimit
-	if c.Grace >= 0 {
-		limit = max(c.Grace, time.Minute) + roleLimit // the engine's default can be configured
-	}
-	waiting, cancel := context.WithTimeout(ctx, limit)
-	defer cancel()
-	err := e.Stop(waiting, c.ID, nil)
-	if err == nil || waiting.Err() == nil {
-		return err
-	}
-	looking, cancel := context.WithTimeout(ctx, roleLimit)
-	defer cancel()
-	if now, unread := e.Get(looking, c.ID); unread == nil && !IsActive(now) {
-		return nil
-	}
-	return err
-}
-
-// StopRole returns a step that stops a worker or singleton of the idle colour. A rollback leaves
-// it stopped, since only a swap may start one.
-func StopRole(e *docker.Engine, t fleet.Target) actions.Step {
-	return Stays(actions.Step{Target: t, Key: StepStop, Name: "stop " + t.String(), Timeout: GraceLimit,
-		Done: func(ctx context.Context) (bool, error) {
-			c, err := FindContainer(ctx, e, t)
-			return err == nil && !IsActive(c), err
-		},
-		Do: func(ctx context.Context, _ actions.Progress) error { return Halt(ctx, e, t.ID) }})
 }
 
 // Failing returns an error if one of the release's containers is gone, has crashed or is unhealthy.
@@ -398,10 +325,10 @@ func (t Workers) Failing(ctx context.Context, first map[string]*docker.Container
 			why = "exited, and the engine restarts it"
 		}
 		if m.State == docker.Running && m.Health == docker.Unhealthy {
-			why += probeSaid(ctx, m.engine, m.ID) + "; if the image's check is meant for the web role, give this role its own healthcheck"
+			why += services.QuoteHealthCheck(ctx, m.engine, m.ID) + "; if the image's check is meant for the web role, give this role its own healthcheck"
 		}
 		if why != "" {
-			return fmt.Errorf("the %s %s %s%s", m.Kind(), m, why, LastWords(ctx, m.engine, m.ID))
+			return fmt.Errorf("the %s %s %s%s", m.Kind(), m, why, services.LastWords(ctx, m.engine, m.ID))
 		}
 	}
 	return nil
@@ -423,14 +350,15 @@ func (m member) crashedSince(ctx context.Context, was *docker.Container) bool {
 	return err != nil || slices.ContainsFunc(codes, func(code int) bool { return code != 0 })
 }
 
-// Working blocks a plan that would remove an idle colour's workers or singletons while they run.
+// CheckIdleRoles blocks a plan that would remove an idle colour's workers or singletons while they run.
 // excused may be nil.
-func (t *Tell) Working(st deployed.Service, idle *deployed.ColourState, excused func(engine string, r deployed.Role) bool) {
+func CheckIdleRoles(st deployed.Service, idle *deployed.ColourState, excused func(engine string, r deployed.Role) bool) (found services.Findings) {
 	for _, p := range idle.Engines {
 		for _, r := range p.Roles {
 			if r.Kind().Lasts() && r.Active() && (excused == nil || !excused(p.Engine, r)) {
-				t.Add("role/working", actions.Block, p.Engine+"/"+r.Name, "is still running, although %s is live: first resume or roll back the run that was switching it, or run: %s", st.Live, deployed.SettleRoles(st.Service))
+				found.Add("role/working", actions.Block, p.Engine+"/"+r.Name, "is still running, although %s is live: first resume or roll back the run that was switching it, or run: %s", st.Live, deployed.SettleRoles(st.Service))
 			}
 		}
 	}
+	return found
 }

@@ -1,11 +1,10 @@
-package services
+package workers
 
 import (
 	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -14,70 +13,13 @@ import (
 	"ringside/actions/containers/remains"
 	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/record"
+	"ringside/actions/services"
 	"ringside/backends/docker"
-	"ringside/backends/docker/compose"
 	"ringside/backends/fleet"
 )
 
 // RecreateLimit is the timeout for recreating one container, whose image may have been pruned too.
 const RecreateLimit = 10 * time.Minute
-
-// Remote reports whether an engine may be on another host, which does not have this machine's files.
-func Remote(e *docker.Engine) bool {
-	scheme, _, _ := strings.Cut(docker.Address(e.Spec()), "://")
-	return scheme != "unix" && scheme != "npipe"
-}
-
-// ComposeVars returns the variables that Ringside gives to a service's Compose file.
-func ComposeVars(s fleet.Service, engine string, c fleet.Colour, at fleet.Publish, tag, digest string) map[string]string {
-	vars := map[string]string{"RINGSIDE_SERVICE": s.Name, "RINGSIDE_COLOUR": string(c), "RINGSIDE_ENGINE": engine,
-		"RINGSIDE_IP": at.IP, "RINGSIDE_PORT": fmt.Sprint(at.Port(c)), "RINGSIDE_TAG": tag, "RINGSIDE_DIGEST": digest}
-	if s.Compose.Project != "" {
-		vars["COMPOSE_PROJECT_NAME"] = s.Compose.Project
-	}
-	return vars
-}
-
-// AnyDigest stands for the digest in checksums, since a build learns its own only after the plan is confirmed.
-const AnyDigest = "sha256:0000000000000000000000000000000000000000000000000000000000000000"
-
-// defineToday returns a part of a release as the Compose file would define it now.
-func defineToday(ctx context.Context, e *docker.Engine, s fleet.Service, r record.Release, part record.Part) (compose.Container, error) {
-	at := s.Ports.On(e.Spec().Name)
-	if part.Role == "" {
-		at = at.Nth(part.Nth)
-	}
-
-	s.Compose.CopiesAll = !r.Lasting
-	s.Compose.Project = cmp.Or(r.ComposeProject(), s.Compose.Project)
-	in, err := compose.Read(ctx, compose.Source{File: s.Compose.File, Service: cmp.Or(part.Role, s.Compose.Service), Role: part.Kind,
-		Port: s.Ports.Container, Remote: Remote(e), Settings: s.Compose, Vars: ComposeVars(s, e.Spec().Name, r.Colour, at, r.Version, r.Digest)})
-	if err != nil {
-		return compose.Container{}, err
-	}
-	return *in, nil
-}
-
-// LabelRole marks a spec as that of a role. Its restart policy is off until a swap starts it.
-func LabelRole(spec *docker.Spec, part record.Part, c fleet.Colour) {
-	delete(spec.Config.Labels, fleet.LabelColour)
-	for name, value := range map[string]string{fleet.LabelRole: part.Role, fleet.LabelRoleKind: string(part.Kind),
-		fleet.LabelRoleColour: string(c), fleet.LabelRoleRestart: spec.Policy(), fleet.LabelRoleSum: part.Sum} {
-		spec.SetLabel(name, value)
-	}
-	spec.Host.RestartPolicy.Name, spec.Host.RestartPolicy.MaximumRetryCount = docker.NoRestart, 0
-}
-
-// PartName returns the name of the nth container of a role. The web role is "".
-func PartName(service, role string, nth int, c fleet.Colour, run string) string {
-	if role != "" {
-		service += "-" + role
-	}
-	if nth > 1 {
-		service += fmt.Sprint(".", nth)
-	}
-	return Container(service, c, run)
-}
 
 // lostPart is a part of a release that has no container.
 type lostPart struct {
@@ -152,7 +94,7 @@ func (l lostPart) spec(ctx context.Context, pr actions.Progress, s fleet.Service
 			others = append(others, original.Settings())
 		}
 	}
-	today, unread := defineToday(ctx, l.engine, s, l.release, l.Part)
+	today, unread := services.DefineToday(ctx, l.engine, s, l.release, l.Part)
 	spec, err := record.Unseal(l.Settings, l.release.Run, today.Spec, others)
 	if err != nil {
 		return spec, errors.Join(err, unread)
@@ -169,14 +111,14 @@ func (l lostPart) spec(ctx context.Context, pr actions.Progress, s fleet.Service
 func (l lostPart) carriedRecord(s fleet.Service) string {
 	other := cmp.Or(l.history.KeptIn(l.release.Colour.Other()), &l.release)
 	h := record.Merge(record.History{Releases: []record.Release{l.release}}, l.history)
-	return Carried(h, s, l.release.Run, other.Run)
+	return services.Carried(h, s, l.release.Run, other.Run)
 }
 
 // specWithoutRecord is for a part that was gone before its release got a record.
 func (l lostPart) specWithoutRecord(ctx context.Context, pr actions.Progress, s fleet.Service) (docker.Spec, error) {
 	unpinned := l.release
-	unpinned.Digest = AnyDigest
-	today, err := defineToday(ctx, l.engine, s, unpinned, l.Part)
+	unpinned.Digest = services.AnyDigest
+	today, err := services.DefineToday(ctx, l.engine, s, unpinned, l.Part)
 	web := slices.IndexFunc(l.beside, func(c *docker.Container) bool { return c.Labels[fleet.LabelRun] == l.release.Run })
 	switch {
 	case err != nil:
@@ -189,20 +131,20 @@ func (l lostPart) specWithoutRecord(ctx context.Context, pr actions.Progress, s 
 		return docker.Spec{}, errors.New("it has no record, and its definition in the Compose file has changed")
 	}
 
-	today, err = defineToday(ctx, l.engine, s, l.release, l.Part)
+	today, err = services.DefineToday(ctx, l.engine, s, l.release, l.Part)
 	spec := today.Clone()
-	spec.Config.Image = pinnedImage(l.beside[web])
+	spec.Config.Image = services.PinnedImage(l.beside[web])
 	for _, name := range []string{fleet.LabelService, fleet.LabelRun, fleet.LabelImage, fleet.LabelBy} {
 		spec.SetLabel(name, l.beside[web].Labels[name])
 	}
-	LabelRole(&spec, l.Part, l.release.Colour)
+	services.LabelRole(&spec, l.Part, l.release.Colour)
 	return spec, err
 }
 
-// Unrecorded returns, by engine, the workers and singletons that an earlier version of Ringside
+// FindUnrecorded returns, by engine, the workers and singletons that an earlier version of Ringside
 // deployed with a colour's release, and that are gone without a record. The deploy's run lists them.
 // If that is on another machine, the release is taken to have the roles of the other colour's.
-func Unrecorded(runs []actions.RunRecord, st deployed.Service, c fleet.Colour) map[string][]record.Part {
+func FindUnrecorded(runs []actions.RunRecord, st deployed.Service, c fleet.Colour) map[string][]record.Part {
 	lost := map[string][]record.Part{}
 	for _, place := range st.Colour(c).Engines {
 		lead := place.Lead()
@@ -221,7 +163,7 @@ func Unrecorded(runs []actions.RunRecord, st deployed.Service, c fleet.Colour) m
 		}
 
 		for _, part := range parts {
-			part.Name = PartName(st.Name, part.Role, part.Nth, c, run)
+			part.Name = services.PartName(st.Name, part.Role, part.Nth, c, run)
 			exists := slices.ContainsFunc(place.Roles, func(r deployed.Role) bool { return r.Name == part.Name })
 			if part.Kind.Lasts() && !exists && !place.Record.Has(part.Name) {
 				lost[place.Engine] = append(lost[place.Engine], part)

@@ -1,4 +1,4 @@
-package services
+package gate
 
 import (
 	"context"
@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/services"
 	"ringside/backends/fleet"
 	"ringside/backends/traffic"
 )
@@ -20,7 +21,7 @@ type FrontPage struct {
 }
 
 // VisitFrontPage asks the live release, through the first proxy that takes test requests.
-func (t *Tell) VisitFrontPage(ctx context.Context, env *actions.Env, w World, st Present) FrontPage {
+func VisitFrontPage(ctx context.Context, t *services.Findings, env *actions.Env, w services.World, st services.Present) FrontPage {
 	proxies := w.Proxies(st.Name)
 	at := slices.IndexFunc(proxies, func(x *traffic.Proxy) bool { return x.Asks() && !slices.Contains(st.Silent, x.Spec().Name) })
 	if at < 0 || env.Fleet.NoProbes || actions.WantsOnlyBlocks(ctx) || st.Colour(st.Live).Empty() {

@@ -1,4 +1,4 @@
-package services
+package gate
 
 import (
 	"context"
@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/services"
 	"ringside/backends/base/human"
 	"ringside/backends/base/retry"
 	"ringside/backends/base/safe"
@@ -47,7 +48,7 @@ func (g Gate) sample(ctx, starting context.Context, p actions.Progress) error {
 				return nil
 			}
 			if askers[i], err = way.open(starting, g.World, g.Service, g.Colour); err != nil {
-				return Inconclusive(fmt.Errorf("cannot send test requests: %w", err))
+				return services.Inconclusive(fmt.Errorf("cannot send test requests: %w", err))
 			}
 			if !proxies && throughProxy { // a container may redirect all but its proxy
 				askers[i].visit = nil
@@ -120,9 +121,9 @@ func (g Gate) onAll(f func(i int, way Way) error) error {
 	}
 
 	failure := fmt.Errorf("%s failed the gate: %s%s", g.Colour, strings.Join(causes, "; "), strings.Join(hints, ""))
-	blamesRelease := func(err error) bool { return err != nil && !errors.As(err, new(inconclusive)) }
+	blamesRelease := func(err error) bool { return err != nil && !errors.As(err, new(services.InconclusiveError)) }
 	if !slices.ContainsFunc(errs, blamesRelease) {
-		return Inconclusive(failure)
+		return services.Inconclusive(failure)
 	}
 	return failure
 }
@@ -134,7 +135,7 @@ func (r refusal) Error() string { return r.why + r.hint }
 
 // warm waits for need good responses in a row.
 func (g Gate) warm(ctx context.Context, x asker, need int) error {
-	last, hint := "no response", slowStart
+	last, hint := "no response", services.SlowStartHint
 	for row := 0; row < need; {
 		a, err := x.ask(ctx)
 		why := judgeAnswer(g.Service.Gate, a, err)
@@ -180,19 +181,16 @@ func (g Gate) reachPage(ctx context.Context, x asker, first traffic.Answer) (why
 	return ""
 }
 
-// slowStart is the advice for a release that ran out of time.
-const slowStart = "; if it needs longer to start, raise gate.within"
-
 // warmHint returns the advice for a release whose last response was a, or err. inside is the
 // container's port, or 0.
 func warmHint(a traffic.Answer, err error, inside uint16) string {
 	switch {
 	case err != nil && inside > 0:
-		return fmt.Sprintf("%s; if it has started, check that it listens on port %d, and not only on 127.0.0.1", slowStart, inside)
+		return fmt.Sprintf("%s; if it has started, check that it listens on port %d, and not only on 127.0.0.1", services.SlowStartHint, inside)
 	case err == nil && a.Status >= 300 && a.Status < 500:
 		return "; check gate.path, gate.host, gate.headers and gate.status"
 	}
-	return slowStart
+	return services.SlowStartHint
 }
 
 // count sends the sample over one route, and calls good after each good response.

@@ -1,20 +1,18 @@
-package services
+package gate
 
 import (
 	"context"
 	"errors"
 	"net/http"
-	"path/filepath"
 
-	"ringside/actions/reading/deployed"
-	"ringside/backends/base/shellquote"
+	"ringside/actions/services"
 	"ringside/backends/fleet"
 	"ringside/backends/traffic"
 )
 
 // AwaitSite waits until the live release answers as its gate demands. If no request reaches it, that is no
 // error, and the result says why.
-func AwaitSite(ctx context.Context, w World, s fleet.Service, live fleet.Colour) (unchecked string, _ error) {
+func AwaitSite(ctx context.Context, w services.World, s fleet.Service, live fleet.Colour) (unchecked string, _ error) {
 	wait := Wait{Within: s.Gate.Within, Ask: func(ctx context.Context) error {
 		fault, unreached := askSite(ctx, w, s, live)
 		if unreached != nil {
@@ -29,7 +27,7 @@ func AwaitSite(ctx context.Context, w World, s fleet.Service, live fleet.Colour)
 }
 
 // askSite asks through the proxies. If they give no answer of the application's, as behind a login, it asks that itself.
-func askSite(ctx context.Context, w World, s fleet.Service, live fleet.Colour) (fault string, unreached error) {
+func askSite(ctx context.Context, w services.World, s fleet.Service, live fleet.Colour) (fault string, unreached error) {
 	ctx, cancel := context.WithTimeout(ctx, 3*traffic.AskLimit)
 	defer cancel()
 
@@ -56,14 +54,4 @@ func askSite(ctx context.Context, w World, s fleet.Service, live fleet.Colour) (
 		return "", err
 	}
 	return judgeAnswer(s.Gate, a, nil), nil
-}
-
-// RedeployLine returns the command that deploys the live image again. It names an unusual configuration,
-// since the usual one may have a service of that name in production.
-func RedeployLine(f *fleet.Fleet, s fleet.Service) string {
-	program := []string{"ringside"}
-	if f.File != "" && filepath.Base(f.File) != fleet.FileName {
-		program = append(program, "--config", f.File)
-	}
-	return deployed.CatchUp(s).Line(shellquote.Join(program...))
 }

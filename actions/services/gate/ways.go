@@ -1,4 +1,4 @@
-package services
+package gate
 
 import (
 	"cmp"
@@ -16,6 +16,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/record"
+	"ringside/actions/services"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/safe"
 	"ringside/backends/docker"
@@ -54,7 +55,7 @@ type asker struct {
 }
 
 // open returns an asker for w.
-func (w Way) open(ctx context.Context, world World, s fleet.Service, c fleet.Colour) (asker, error) {
+func (w Way) open(ctx context.Context, world services.World, s fleet.Service, c fleet.Colour) (asker, error) {
 	if w.Proxy != "" {
 		i := slices.IndexFunc(world.Proxies(s.Name), func(x *traffic.Proxy) bool { return x.Spec().Name == w.Proxy })
 		if i < 0 {
@@ -116,8 +117,8 @@ func (w Way) open(ctx context.Context, world World, s fleet.Service, c fleet.Col
 // owns checks that the address belongs to one of the colour's containers, since a response
 // from another program proves nothing. inside is the container port, or 0 with host
 // networking.
-func owns(ctx context.Context, w World, engine string, s fleet.Service, c fleet.Colour, at netip.AddrPort) (inside uint16, err error) {
-	list, err := WebContainers(ctx, w, engine, s.Name, c)
+func owns(ctx context.Context, w services.World, engine string, s fleet.Service, c fleet.Colour, at netip.AddrPort) (inside uint16, err error) {
+	list, err := services.WebContainers(ctx, w, engine, s.Name, c)
 	if err != nil {
 		return 0, err
 	}
@@ -150,14 +151,14 @@ func UserHost(s fleet.Service, otherwise string) string {
 	return otherwise
 }
 
-// Ways determines how to reach the idle colour. blind gives the reason for each engine or proxy that
+// FindWays determines how to reach the idle colour. blind gives the reason for each engine or proxy that
 // cannot be used. A route that fails on the live colour is left out only if a proxy stands in for it, or
 // if the network is to blame: the live release may be what the deploy is meant to mend.
-func Ways(ctx context.Context, w World, st deployed.Service) (ways []Way, blind map[string]string) {
+func FindWays(ctx context.Context, w services.World, st deployed.Service) (ways []Way, blind map[string]string) {
 	if st.Headless() {
 		return nil, nil
 	}
-	limited, cancel := bound.Silence(ctx, readLimit)
+	limited, cancel := bound.Silence(ctx, services.ReadLimit)
 	defer cancel()
 	var mu sync.Mutex
 	var wg safe.Group
@@ -207,7 +208,7 @@ func Ways(ctx context.Context, w World, st deployed.Service) (ways []Way, blind 
 }
 
 // wayAt tests the live colour at its own address on an engine.
-func wayAt(ctx context.Context, w World, st deployed.Service, engine string) (Way, error) {
+func wayAt(ctx context.Context, w services.World, st deployed.Service, engine string) (Way, error) {
 	way := Way{Engine: engine}
 	live, _ := st.Colour(st.Live).On(engine)
 	switch c := live.Container; {
@@ -230,7 +231,7 @@ func wayAt(ctx context.Context, w World, st deployed.Service, engine string) (Wa
 	return way, err
 }
 
-func routeToIdle(w World, st deployed.Service, engine string) (docker.Route, error) {
+func routeToIdle(w services.World, st deployed.Service, engine string) (docker.Route, error) {
 	e, ok := w.Engine(engine)
 	at, err := netip.ParseAddrPort(st.Ports.On(engine).Address(st.Live.Other()))
 	if !ok || err != nil {
@@ -239,7 +240,7 @@ func routeToIdle(w World, st deployed.Service, engine string) (docker.Route, err
 	return e.RouteTo(at)
 }
 
-func reachable(w World, st deployed.Service, engine string) error {
+func reachable(w services.World, st deployed.Service, engine string) error {
 	route, err := routeToIdle(w, st, engine)
 	if err == nil {
 		route.Close()
@@ -249,7 +250,7 @@ func reachable(w World, st deployed.Service, engine string) error {
 
 // knock returns an error if the network keeps this machine from the idle colour's port. A refusal comes
 // from its host, and so proves the way.
-func knock(ctx context.Context, w World, st deployed.Service, engine string) error {
+func knock(ctx context.Context, w services.World, st deployed.Service, engine string) error {
 	if err := st.EngineErr(engine); err != nil {
 		return err
 	}
@@ -259,7 +260,7 @@ func knock(ctx context.Context, w World, st deployed.Service, engine string) err
 	}
 	defer route.Close()
 
-	ctx, cancel := bound.Silence(ctx, readLimit)
+	ctx, cancel := bound.Silence(ctx, services.ReadLimit)
 	defer cancel()
 	conn, err := route.Dial(ctx)
 	if err == nil {
@@ -283,13 +284,13 @@ func wayThrough(ctx context.Context, x *traffic.Proxy, st deployed.Service) erro
 	x.Locate(ctx)
 
 	preview := func() (answeredBy fleet.Colour) {
-		ctx, cancel := bound.Silence(ctx, readLimit)
+		ctx, cancel := bound.Silence(ctx, services.ReadLimit)
 		defer cancel()
 		a, _ := x.Preview(ctx, st.Live.Other(), st.Gate.Path) // an empty colour does not answer
 		return a.By
 	}
 
-	limited, cancel := bound.Silence(ctx, readLimit)
+	limited, cancel := bound.Silence(ctx, services.ReadLimit)
 	defer cancel()
 	switch a, err := x.Probe(limited, st.Gate.Path); {
 	case a.By == "" && (err != nil || a.Status >= 500) && !st.Colour(st.Live.Other()).Empty() && preview() == st.Live.Other():
@@ -309,9 +310,9 @@ func wayThrough(ctx context.Context, x *traffic.Proxy, st deployed.Service) erro
 	return nil
 }
 
-// Gate returns the routes over which a gate can test the idle colour, and adds a finding
+// ChooseWays returns the routes over which a gate can test the idle colour, and adds a finding
 // for any engines that would go live untested.
-func (t *Tell) Gate(ctx context.Context, w World, st deployed.Service, level actions.Level) []Way {
+func ChooseWays(ctx context.Context, t *services.Findings, w services.World, st deployed.Service, level actions.Level) []Way {
 	if _, err := traffic.GateHeaders(ctx, st.Gate); err != nil {
 		t.Add("gate/headers", actions.Block, st.Name, "%s cannot be tested: %v", st.Live.Other(), err)
 		return nil
@@ -320,18 +321,18 @@ func (t *Tell) Gate(ctx context.Context, w World, st deployed.Service, level act
 		return nil
 	}
 
-	ways, blind := Ways(ctx, w, st)
+	ways, blind := FindWays(ctx, w, st)
 	places := slices.DeleteFunc(slices.Clone(st.Engines), func(e string) bool { return blind[e] == "" })
 	if len(places) == 0 || slices.ContainsFunc(ways, func(w Way) bool { return w.Proxy != "" }) {
 		return ways
 	}
 	t.Add("gate/untested", level, st.Name, "%s on %s goes live untested, because test requests cannot reach it: %s; see Previews in docs/reference/proxies.md",
-		st.Live.Other(), strings.Join(places, " and "), Reasons(blind))
+		st.Live.Other(), strings.Join(places, " and "), JoinReasons(blind))
 	return ways
 }
 
-// Reasons joins the reasons returned by Ways into one sentence.
-func Reasons(blind map[string]string) string {
+// JoinReasons joins the reasons returned by Ways into one sentence.
+func JoinReasons(blind map[string]string) string {
 	var out []string
 	for _, name := range slices.Sorted(maps.Keys(blind)) {
 		out = append(out, name+": "+blind[name])
@@ -339,9 +340,9 @@ func Reasons(blind map[string]string) string {
 	return strings.Join(out, "; ")
 }
 
-// Taken returns an error if another program responds at the colour's address. Engines check
+// CheckPortFree returns an error if another program responds at the colour's address. Engines check
 // this for published ports, but not for containers that use host networking.
-func Taken(ctx context.Context, e *docker.Engine, s fleet.Service, c fleet.Colour, nth int) error {
+func CheckPortFree(ctx context.Context, e *docker.Engine, s fleet.Service, c fleet.Colour, nth int) error {
 	at, err := netip.ParseAddrPort(s.Ports.On(e.Spec().Name).Nth(nth).Address(c))
 	if err != nil {
 		return err
@@ -351,7 +352,7 @@ func Taken(ctx context.Context, e *docker.Engine, s fleet.Service, c fleet.Colou
 		return nil // the gate cannot reach it there either
 	}
 	defer route.Close()
-	ctx, cancel := bound.Silence(ctx, readLimit)
+	ctx, cancel := bound.Silence(ctx, services.ReadLimit)
 	defer cancel()
 	if _, err := traffic.At(route.Dial, at.String(), nil)(ctx, s.Gate.Path); err == nil {
 		return fmt.Errorf("another program is already listening on %s: stop it, or give %s a different port", at, c)

@@ -1,4 +1,6 @@
-package services
+// Package lock keeps the runs of all machines apart on one service, with a container on each of its
+// engines. It also lets a rollback take over from a deploy.
+package lock
 
 import (
 	"context"
@@ -9,12 +11,10 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/identity"
 	"ringside/actions/reading/present"
 	"ringside/actions/reading/record"
-	"ringside/actions/store/ledger"
+	"ringside/actions/services"
 	"ringside/backends/base/bound"
-	"ringside/backends/base/human"
 	"ringside/backends/base/safe"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -31,28 +31,12 @@ const lockFor = 2 * time.Hour
 // is waiting.
 const claimLimit = 30 * time.Second
 
-// Its labels, in addition to fleet.LabelLock and fleet.LabelRun.
-const (
-	lockTitle    = "ringside.lock.title"
-	lockUser     = "ringside.lock.user"
-	lockHost     = "ringside.lock.host"
-	lockPID      = "ringside.lock.pid"
-	lockMachine  = "ringside.lock.machine"
-	lockConsole  = "ringside.lock.console"
-	lockSince    = "ringside.lock.since"
-	lockBuilding = "ringside.lock.building" // set while the lock container yields to a rollback
-	lockTo       = "ringside.lock.to"       // see Lock.To
-	lockDeploys  = "ringside.lock.deploys"
-	lockKind     = "ringside.lock.kind"
-	lockTookOver = "ringside.lock.took-over" // ID of the run that must stop
-)
-
 // Lock is an actions.Mutex implemented as a lock container on each of a service's
 // reachable engines. The lock container is never started and has a fixed name, so only one creator
 // can succeed. The lock is advisory: `docker container prune` removes it, so every step
 // still checks the current state.
 type Lock struct {
-	World   World
+	World   services.World
 	Service fleet.Service
 	// Takeover lists the IDs of lock containers that may be removed, as shown to the user in the
 	// plan.
@@ -167,8 +151,8 @@ func (l Lock) take(ctx context.Context, e *docker.Engine, run actions.RunRecord)
 		case c.Labels[fleet.LabelRun] == run.ID:
 			return nil
 		case l.Rival != "" && c.Labels[fleet.LabelRun] == l.Rival:
-		case !slices.Contains(l.Takeover, c.ID) && !((l.Back || run.Back) && heldBy(l.Service, c).Building):
-			return &actions.HeldError{Target: l.Service.Target(), Lock: heldBy(l.Service, c)}
+		case !slices.Contains(l.Takeover, c.ID) && !((l.Back || run.Back) && record.LockOf(l.Service, c).Building):
+			return &actions.HeldError{Target: l.Service.Target(), Lock: record.LockOf(l.Service, c)}
 		}
 		if err := e.Remove(ctx, c.ID, true, false); err != nil && !docker.IsNotFound(err) {
 			return err
@@ -185,24 +169,24 @@ func (l Lock) spec(run actions.RunRecord) docker.Spec {
 	s.Config.Image, s.Config.Cmd = lockImage, []string{"locked"} // the engine requires a command, though it never runs
 	s.Host.NetworkMode = "none"
 	for k, v := range map[string]string{
-		fleet.LabelLock: l.Service.Name, fleet.LabelRun: run.ID, lockTitle: run.Title, lockKind: run.Kind, lockUser: run.Actor.User, lockHost: run.Actor.Host,
-		lockMachine: run.Actor.Machine, lockPID: strconv.Itoa(run.Actor.PID), lockConsole: run.Actor.Console, lockSince: time.Now().UTC().Format(time.RFC3339),
+		fleet.LabelLock: l.Service.Name, fleet.LabelRun: run.ID, record.LabelLockTitle: run.Title, record.LabelLockKind: run.Kind, record.LabelLockUser: run.Actor.User, record.LabelLockHost: run.Actor.Host,
+		record.LabelLockMachine: run.Actor.Machine, record.LabelLockPID: strconv.Itoa(run.Actor.PID), record.LabelLockConsole: run.Actor.Console, record.LabelLockSince: time.Now().UTC().Format(time.RFC3339),
 	} {
 		s.SetLabel(k, v)
 	}
 	s.SetLabel(record.LabelRenewed, "true")
 	if l.To != "" && !run.Back {
-		s.SetLabel(lockTo, string(l.To))
-		s.SetLabel(lockDeploys, strconv.FormatBool(l.Deploys))
+		s.SetLabel(record.LabelLockTo, string(l.To))
+		s.SetLabel(record.LabelLockDeploys, strconv.FormatBool(l.Deploys))
 	}
 	if l.Moves {
 		s.SetLabel(record.LabelMoves, "true")
 	}
 	if l.Rival != "" {
-		s.SetLabel(lockTookOver, l.Rival)
+		s.SetLabel(record.LabelLockTookOver, l.Rival)
 	}
 	if run.Building() {
-		s.SetLabel(lockBuilding, "true")
+		s.SetLabel(record.LabelLockBuilding, "true")
 	}
 	return s
 }
@@ -218,7 +202,7 @@ func (l Lock) Claim(ctx context.Context, run string) error {
 		if m.is == nil || m.is.Labels[fleet.LabelRun] != run {
 			return gone
 		}
-		was := heldBy(l.Service, m.is)
+		was := record.LockOf(l.Service, m.is)
 		if !was.Building {
 			continue
 		}
@@ -236,21 +220,10 @@ func (l Lock) Claim(ctx context.Context, run string) error {
 	return nil
 }
 
-// heldBy returns the lock described by a lock container's labels.
-func heldBy(s fleet.Service, c *docker.Container) actions.Lock {
-	pid, _ := strconv.Atoi(c.Labels[lockPID])
-	since, err := time.Parse(time.RFC3339, c.Labels[lockSince])
-	if err != nil {
-		since = c.Created
-	}
-	return actions.Lock{Target: s.Target().Key(), Run: c.Labels[fleet.LabelRun], Title: c.Labels[lockTitle], Since: since, Building: c.Labels[lockBuilding] != "",
-		Actor: actions.Actor{User: c.Labels[lockUser], Host: c.Labels[lockHost], Machine: c.Labels[lockMachine], PID: pid, Console: c.Labels[lockConsole]}}
-}
-
 // Unlock implements actions.Mutex. It first records how the release has fared: by now, no user waits.
 func (l Lock) Unlock(ctx context.Context, run actions.RunRecord) error {
 	locks := l.read(ctx, present.AnswerLimit)
-	learned := HistoryIn([]actions.RunRecord{run}, l.Service)
+	learned := services.HistoryIn([]actions.RunRecord{run}, l.Service)
 	if l.Rival != "" {
 		learned.Takeover = record.Takeover{From: l.Rival, By: run.ID}
 	}
@@ -266,7 +239,7 @@ func (l Lock) Unlock(ctx context.Context, run actions.RunRecord) error {
 		}
 		if m.err == nil && hasNews {
 			wg.Go("record the outcome of "+run.ID, func() {
-				_ = Amend(ctx, m.engine, l.Service.Name, func(h *record.History) { *h = record.Merge(*h, learned) }) // the ledger has it too
+				_ = services.Amend(ctx, m.engine, l.Service.Name, func(h *record.History) { *h = record.Merge(*h, learned) }) // the ledger has it too
 			})
 		}
 	}
@@ -285,102 +258,4 @@ func (l Lock) Unlock(ctx context.Context, run actions.RunRecord) error {
 		}
 	}
 	return errors.Join(errs...)
-}
-
-// Locks adds a finding for each other run that has locked the service. It returns the
-// lock containers that the plan may take over: those of dead runs, those that have expired and,
-// with an override, all others.
-func (t *Tell) Locks(ctx context.Context, env *actions.Env, w World, s fleet.Service) (takeover []string) {
-	seen := map[string]bool{}
-	for _, m := range (Lock{World: w, Service: s}).read(ctx, present.AnswerLimit) {
-		if m.is == nil {
-			continue // no lock container, or an engine error that is reported elsewhere
-		}
-		takeover = append(takeover, m.is.ID)
-		lock := heldBy(s, m.is)
-		if seen[lock.Run] || t.rival != "" && lock.Run == t.rival {
-			continue
-		}
-		seen[lock.Run] = true
-		if t.Back && lock.Yields(ctx, env) {
-			if !inLedger(ctx, env, lock.Run) { // otherwise the lock guard reports it
-				t.locked(s, lock, actions.Warn, actions.GivesWay)
-			}
-			continue
-		}
-		level, what := judge(ctx, env, s, m.is)
-		if mayLapse := what == askTheHolder && record.IsRenewed(m.is); mayLapse && t.seesLapse(ctx, m) {
-			level, what = actions.Note, "that run no longer responds; taking over its lock"
-		} else if mayLapse {
-			what += "; if that run has died, its lock expires within two minutes"
-		}
-		t.locked(s, lock, level, what)
-	}
-	return takeover
-}
-
-// locked adds the finding about one lock.
-func (t *Tell) locked(s fleet.Service, lock actions.Lock, level actions.Level, advice string) {
-	t.Findings = append(t.Findings, actions.Finding{Guard: "service lock", Key: "held", Level: level, Subject: s.Name, Run: lock.Run,
-		Text: fmt.Sprintf("locked by %q: %s; %s", lock.Title, lock.Holder(), advice)})
-}
-
-// inLedger reports whether the ledger lists a lock held by the run.
-func inLedger(ctx context.Context, env *actions.Env, run string) bool {
-	if env.Ledger == nil {
-		return false
-	}
-	held, _ := env.Ledger.Locks(ctx)
-	return slices.ContainsFunc(held, func(l actions.Lock) bool { return l.Run == run })
-}
-
-// askTheHolder is the advice for a lock whose run this machine cannot look up.
-const askTheHolder = "ask them, or override to take over the lock"
-
-// judge returns the finding level and advice for a lock container. The ledger knows whether local
-// runs and the team's are alive, and another account's process can be looked up.
-func judge(ctx context.Context, env *actions.Env, s fleet.Service, c *docker.Container) (actions.Level, string) {
-	l := heldBy(s, c)
-	if env.Ledger != nil {
-		run, err := env.Ledger.Run(ctx, l.Run)
-		isKnown := l.Actor.Host == env.Actor.Host || env.Team != nil || run.Actor.SharesMachine(env.Actor)
-		if err == nil && run.ID == l.Run && isKnown {
-			if run.Alive && !run.Status.Final() {
-				return actions.Block, "wait, stop that process, or override"
-			}
-			return actions.Note, "that run has ended; taking over its lock"
-		}
-	}
-	if l.Actor.SharesMachine(env.Actor) && ledger.HasEnded(l.Actor) {
-		return actions.Warn, "its process has ended, and left that run unfinished; taking over its lock"
-	}
-	if !record.IsRenewed(c) && time.Since(l.Since) > lockFor {
-		return actions.Warn, fmt.Sprintf("the lock is more than %s old; taking it over", human.Span(lockFor))
-	}
-	return actions.Block, askTheHolder
-}
-
-// Busy describes who has locked a service, on this machine or another. It returns "" if no
-// one has. Markers of runs known to be dead are ignored.
-func Busy(ctx context.Context, env *actions.Env, w World, s fleet.Service) (holder string, err error) {
-	if env.Ledger != nil {
-		held, err := env.Ledger.Locks(ctx)
-		var alone *actions.AloneError
-		if err != nil && !errors.As(err, &alone) {
-			return "", err
-		}
-		for _, l := range held {
-			if !l.Expired && identity.LockApplies(env, l, s.Target()) {
-				return l.Holder(), nil
-			}
-		}
-	}
-	var t Tell
-	t.Locks(ctx, env, w, s)
-	for _, f := range t.Findings {
-		if f.Level == actions.Block {
-			return f.Text, nil
-		}
-	}
-	return "", nil
 }

@@ -1,4 +1,4 @@
-package services
+package lock
 
 import (
 	"context"
@@ -9,6 +9,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/reading/record"
+	"ringside/actions/services"
 	"ringside/backends/base/retry"
 	"ringside/backends/base/safe"
 	"ringside/backends/base/sanitize"
@@ -54,8 +55,8 @@ func (l Lock) renewOn(ctx context.Context, e *docker.Engine, run actions.RunReco
 		}
 		tried = time.Now().Round(0)
 
-		y := yielding{lock: l, run: run.ID, since: actions.NewID(began)}
-		if mayHaveLapsed := time.Since(renewed) > record.ClaimLife; mayHaveLapsed && y.look(ctx, claimLimit) {
+		y := takeoverWatch{lock: l, run: run.ID, since: actions.NewID(began)}
+		if mayHaveLapsed := time.Since(renewed) > record.ClaimLife; mayHaveLapsed && y.checkTaken(ctx, claimLimit) {
 			return *y.taken.Load() // the other run has removed the claims
 		}
 		if _, isStored := keeper.Renew(ctx); isStored {
@@ -64,23 +65,6 @@ func (l Lock) renewOn(ctx context.Context, e *docker.Engine, run actions.RunReco
 	}
 	keeper.Withdraw(ctx)
 	return nil
-}
-
-// seesLapse reports whether the run of a lock has stopped renewing its claim. The clock of its machine may be
-// behind, so a plan that is in no hurry also waits for the next renewal.
-func (t *Tell) seesLapse(ctx context.Context, m lockContainer) bool {
-	before, err := m.engine.Records(ctx)
-	if err != nil || !record.HasLapsed(m.is, before, time.Now()) {
-		return false
-	}
-	if t.Back || actions.WantsOnlyBlocks(ctx) {
-		return true
-	}
-
-	_ = retry.Sleep(ctx, record.ClaimRenewal*3/2) // the next call fails too
-	after, err := m.engine.Records(ctx)
-	added := slices.DeleteFunc(after, func(r docker.Record) bool { return slices.Contains(before, r) })
-	return err == nil && len(record.ClaimsOf(m.is.Labels[fleet.LabelRun], added)) == 0
 }
 
 // dismiss removes the claims of a run whose lock this one has taken. If they had lapsed, it leaves word, since
@@ -96,7 +80,7 @@ func (l Lock) dismiss(ctx context.Context, e *docker.Engine, lock *docker.Contai
 	if !record.HasLapsed(lock, records, time.Now()) {
 		return false
 	}
-	_ = Amend(ctx, e, l.Service.Name, func(h *record.History) { h.Takeover = record.Takeover{From: loser, By: by} }) // the new lock says so too
+	_ = services.Amend(ctx, e, l.Service.Name, func(h *record.History) { h.Takeover = record.Takeover{From: loser, By: by} }) // the new lock says so too
 	return true
 }
 

@@ -1,0 +1,141 @@
+package lock
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"ringside/actions"
+	"ringside/actions/planning/identity"
+	"ringside/actions/reading/present"
+	"ringside/actions/reading/record"
+	"ringside/actions/services"
+	"ringside/actions/store/ledger"
+	"ringside/backends/base/human"
+	"ringside/backends/base/retry"
+	"ringside/backends/docker"
+	"ringside/backends/fleet"
+)
+
+// Check adds a finding for each other run that has locked the service. It returns the
+// lock containers that the plan may take over: those of dead runs, those that have expired and,
+// with an override, all others.
+func Check(ctx context.Context, t *services.Findings, env *actions.Env, w services.World, s fleet.Service) (takeover []string) {
+	return Lock{World: w, Service: s}.Check(ctx, t, env)
+}
+
+// Check is like the function of that name, but heeds Back and Rival.
+func (l Lock) Check(ctx context.Context, t *services.Findings, env *actions.Env) (takeover []string) {
+	s := l.Service
+	seen := map[string]bool{}
+	for _, m := range l.read(ctx, present.AnswerLimit) {
+		if m.is == nil {
+			continue // no lock container, or an engine error that is reported elsewhere
+		}
+		takeover = append(takeover, m.is.ID)
+		lock := record.LockOf(s, m.is)
+		if seen[lock.Run] || l.Rival != "" && lock.Run == l.Rival {
+			continue
+		}
+		seen[lock.Run] = true
+		if l.Back && lock.Yields(ctx, env) {
+			if !inLedger(ctx, env, lock.Run) { // otherwise the lock guard reports it
+				addLocked(t, s, lock, actions.Warn, actions.GivesWay)
+			}
+			continue
+		}
+		level, what := judgeHolder(ctx, env, s, m.is)
+		if mayLapse := what == askTheHolder && record.IsRenewed(m.is); mayLapse && l.seesLapse(ctx, m) {
+			level, what = actions.Note, "that run no longer responds; taking over its lock"
+		} else if mayLapse {
+			what += "; if that run has died, its lock expires within two minutes"
+		}
+		addLocked(t, s, lock, level, what)
+	}
+	return takeover
+}
+
+// locked adds the finding about one lock.
+func addLocked(t *services.Findings, s fleet.Service, lock actions.Lock, level actions.Level, advice string) {
+	*t = append(*t, actions.Finding{Guard: "service lock", Key: "held", Level: level, Subject: s.Name, Run: lock.Run,
+		Text: fmt.Sprintf("locked by %q: %s; %s", lock.Title, lock.Holder(), advice)})
+}
+
+// inLedger reports whether the ledger lists a lock held by the run.
+func inLedger(ctx context.Context, env *actions.Env, run string) bool {
+	if env.Ledger == nil {
+		return false
+	}
+	held, _ := env.Ledger.Locks(ctx)
+	return slices.ContainsFunc(held, func(l actions.Lock) bool { return l.Run == run })
+}
+
+// askTheHolder is the advice for a lock whose run this machine cannot look up.
+const askTheHolder = "ask them, or override to take over the lock"
+
+// judgeHolder returns the finding level and advice for a lock container. The ledger knows whether local
+// runs and the team's are alive, and another account's process can be looked up.
+func judgeHolder(ctx context.Context, env *actions.Env, s fleet.Service, c *docker.Container) (actions.Level, string) {
+	l := record.LockOf(s, c)
+	if env.Ledger != nil {
+		run, err := env.Ledger.Run(ctx, l.Run)
+		isKnown := l.Actor.Host == env.Actor.Host || env.Team != nil || run.Actor.SharesMachine(env.Actor)
+		if err == nil && run.ID == l.Run && isKnown {
+			if run.Alive && !run.Status.Final() {
+				return actions.Block, "wait, stop that process, or override"
+			}
+			return actions.Note, "that run has ended; taking over its lock"
+		}
+	}
+	if l.Actor.SharesMachine(env.Actor) && ledger.HasEnded(l.Actor) {
+		return actions.Warn, "its process has ended, and left that run unfinished; taking over its lock"
+	}
+	if !record.IsRenewed(c) && time.Since(l.Since) > lockFor {
+		return actions.Warn, fmt.Sprintf("the lock is more than %s old; taking it over", human.Span(lockFor))
+	}
+	return actions.Block, askTheHolder
+}
+
+// FindHolder describes who has locked a service, on this machine or another. It returns "" if no
+// one has. Markers of runs known to be dead are ignored.
+func FindHolder(ctx context.Context, env *actions.Env, w services.World, s fleet.Service) (holder string, err error) {
+	if env.Ledger != nil {
+		held, err := env.Ledger.Locks(ctx)
+		var alone *actions.AloneError
+		if err != nil && !errors.As(err, &alone) {
+			return "", err
+		}
+		for _, l := range held {
+			if !l.Expired && identity.LockApplies(env, l, s.Target()) {
+				return l.Holder(), nil
+			}
+		}
+	}
+	var t services.Findings
+	Check(ctx, &t, env, w, s)
+	for _, f := range t {
+		if f.Level == actions.Block {
+			return f.Text, nil
+		}
+	}
+	return "", nil
+}
+
+// seesLapse reports whether the run of a lock has stopped renewing its claim. The clock of its machine may be
+// behind, so a plan that is in no hurry also waits for the next renewal.
+func (l Lock) seesLapse(ctx context.Context, m lockContainer) bool {
+	before, err := m.engine.Records(ctx)
+	if err != nil || !record.HasLapsed(m.is, before, time.Now()) {
+		return false
+	}
+	if l.Back || actions.WantsOnlyBlocks(ctx) {
+		return true
+	}
+
+	_ = retry.Sleep(ctx, record.ClaimRenewal*3/2) // the next call fails too
+	after, err := m.engine.Records(ctx)
+	added := slices.DeleteFunc(after, func(r docker.Record) bool { return slices.Contains(before, r) })
+	return err == nil && len(record.ClaimsOf(m.is.Labels[fleet.LabelRun], added)) == 0
+}
