@@ -9,32 +9,36 @@ import (
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
 	"ringside/actions/services/lock"
+	"ringside/backends/fleet"
 )
 
 // checkAsPlanned fails if another run has changed the live release since the plan was made.
-func (r *run) checkAsPlanned(now state) error {
-	c := now.Change
-	if c.Run == "" || c.Run == r.Run || c.Serial == r.Serial {
+func (p params) checkAsPlanned(s fleet.Service, now state) error {
+	change := now.Change
+	if change.Run == "" || change.Run == p.Run || change.Serial == p.Serial {
 		return nil
 	}
 
-	live, colour := c.From, c.Colour.Other()
-	if c.Phase == record.Finished || (r.Ends && c.IsUnfinished()) {
-		live, colour = c.To, c.Colour
+	live := change.From
+	colour := change.Colour.Other()
+	if change.Phase == record.Finished || (p.Ends && change.IsUnfinished()) {
+		live = change.To
+		colour = change.Colour
 	}
-	isSameRelease := live == r.Was.Run && colour == r.From
+	isSameRelease := live == p.Was.Run && colour == p.From
 
 	var isAsPlanned bool
-	switch recorded := now.Release(live); {
-	case !c.IsUnfinished():
+	recorded := now.Release(live)
+	switch {
+	case !change.IsUnfinished():
 		isAsPlanned = isSameRelease || recorded == nil || !recorded.Kept
-	case r.Unfinished != nil:
-		isAsPlanned = c.Run == r.Unfinished.Run && (r.Unfinished.Accepts || c.Phase != record.Opened)
+	case p.Unfinished != nil:
+		isAsPlanned = change.Run == p.Unfinished.Run && (p.Unfinished.Accepts || change.Phase != record.Opened)
 	default:
-		isAsPlanned = r.isRollback() && isSameRelease
+		isAsPlanned = p.isRollback() && isSameRelease
 	}
 	if !isAsPlanned {
-		return lock.ChangedSincePlan(r.s, c.Run)
+		return lock.ChangedSincePlan(s, change.Run)
 	}
 	return nil
 }
@@ -45,32 +49,33 @@ func (r *run) checkLive(ctx context.Context, _ actions.RunRecord) error {
 	if err != nil {
 		return nil
 	}
-	return r.checkAsPlanned(now)
+	return r.plan.checkAsPlanned(r.service, now)
 }
 
 // ResumeGuard judges the resume of a change: a later run may have overtaken it, or its release has failed its users.
 func ResumeGuard() actions.Guard {
 	return actions.Guard{Name: "resume in place", Asked: actions.AtPlanning, Check: func(ctx context.Context, _ *actions.Env, plan *actions.Plan) actions.Answer {
 		r := cmp.Or(actions.DetailsOf[*run](plan)...)
-		if r == nil || plan.Undo || plan.Origin == nil || r.isRollback() {
+		isResume := plan.Origin != nil && !plan.Undo
+		if r == nil || !isResume || r.plan.isRollback() {
 			return actions.DoesNotApply
 		}
 
-		var t services.Findings
+		var found services.Findings
 		now, err := r.read(ctx)
 		if err != nil {
-			t.Unseen("engine/unread", actions.Note, r.s.Engines[0], "does not answer: %v", err)
-		} else if err := r.checkAsPlanned(now); err != nil {
-			t.Refuse("in-place/overtaken", r.s.Name, "%v", err)
+			found.Unseen("engine/unread", actions.Note, r.service.Engines[0], "does not answer: %v", err)
+		} else if err := r.plan.checkAsPlanned(r.service, now); err != nil {
+			found.Refuse("in-place/overtaken", r.service.Name, "%v", err)
 		}
-		if now.Change.Run == r.Run && now.Change.Phase == record.Returned && !r.SkipJobs {
-			if err := now.checkJobsMayRun(r.s); err != nil {
-				t.Add("job/unfinished", actions.Block, r.s.Name, "%v", err)
+		if now.Change.Run == r.plan.Run && now.Change.Phase == record.Returned && !r.plan.SkipJobs {
+			if err := now.checkJobsMayRun(r.service); err != nil {
+				found.Add("job/unfinished", actions.Block, r.service.Name, "%v", err)
 			}
 		}
-		if failure := now.Failure(r.Will.Run, ""); failure != nil && failure.Trial == record.Watch {
-			t.Include(services.CheckEarlierFailure(deployed.Service{Service: r.s, History: now.History}, []actions.RunRecord{*plan.Origin}, r.Will))
+		if failure := now.Failure(r.plan.Will.Run, ""); failure != nil && failure.Trial == record.Watch {
+			found.Include(services.CheckEarlierFailure(deployed.Service{Service: r.service, History: now.History}, []actions.RunRecord{*plan.Origin}, r.plan.Will))
 		}
-		return actions.FoundIfAny(t)
+		return actions.FoundIfAny(found)
 	}}
 }

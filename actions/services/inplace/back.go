@@ -18,51 +18,70 @@ import (
 	"ringside/backends/fleet/advice"
 )
 
+// wayBack undoes a change: it stops the new release, may restore the data, and starts the previous one.
+type wayBack struct {
+	*server
+	plan     *params
+	store    *store
+	journal  journal
+	data     *dataKeeper
+	shipper  shipper
+	launcher launcher
+	finisher *finisher
+
+	hasFailed   bool   // a step has failed, and not because the run was stopped
+	hasGoneBack bool   // or has tried to
+	restored    string // where users are after that
+}
+
 // hasReturned is also true if the run never closed the site, or another has ended what it left unfinished.
-func (r *run) hasReturned(now state) bool {
-	switch c := now.Change; c.Run {
-	case r.Run:
+func (b *wayBack) hasReturned(now state) bool {
+	c := now.Change
+	switch c.Run {
+	case b.plan.Run:
 		return c.Phase == record.Returned
 	case "":
-		return !r.isLive(now)
+		return !b.plan.isLive(now)
 	default:
-		return r.checkAsPlanned(now) == nil || c.To == r.Was.Run
+		return b.plan.checkAsPlanned(b.service, now) == nil || c.To == b.plan.Was.Run
 	}
 }
 
-func (r *run) isLive(now state) bool {
-	return slices.ContainsFunc(now.members, func(c *docker.Container) bool { return c.Labels[fleet.LabelRun] == r.Will.Run })
+func (p params) isLive(now state) bool {
+	return slices.ContainsFunc(now.members, func(c *docker.Container) bool { return c.Labels[fleet.LabelRun] == p.Will.Run })
 }
 
-func (r *run) checkReturned(ctx context.Context) error {
-	now, err := r.read(ctx)
-	if err == nil && !r.hasReturned(now) {
+func (b *wayBack) checkReturned(ctx context.Context) error {
+	now, err := b.read(ctx)
+	if err == nil && !b.hasReturned(now) {
 		err = errors.New("the previous release was not restored")
 	}
 	return err
 }
 
-func (r *run) offerData(err error) error {
-	return advice.Errorf("%w; if it cannot start on the newer data, run: %s", err, advice.Action(rollbackID, r.s.Target()).WithFlag(withDataArg.Name))
+func (srv server) adviseWithData(err error) error {
+	return advice.Errorf("%w; if it cannot start on the newer data, run: %s", err, advice.Action(rollbackID, srv.service.Target()).WithFlag(withDataArg.Name))
 }
 
 // goBack undoes a change from any phase. The data goes back only if no user can have written to it.
-func (r *run) goBack(ctx context.Context, pr actions.Progress) error {
-	r.hasGoneBack = true
-	now, err := r.read(ctx)
+func (b *wayBack) goBack(ctx context.Context, pr actions.Progress) error {
+	b.hasGoneBack = true
+	b.launcher.visitor.isWayBack = true
+	now, err := b.read(ctx)
 	if err != nil {
 		return err
 	}
+
 	change := now.Change
-	hasStarted := change.Phase >= record.Shipped || r.Restore != ""
-	restores := hasStarted && change.MayRestore() && !now.isReopened(r.s)
+	hasStarted := change.Phase >= record.Shipped || b.plan.Restore != ""
+	restores := hasStarted && change.MayRestore() && !now.isReopened(b.service)
 	wasOpen := change.Phase == record.Opened || change.Phase == record.Finished
 
 	switch {
-	case change.Run != r.Run:
-		return actions.NothingDone(advice.Errorf("the service has changed since this run; use %s", advice.Action(rollbackID, r.s.Target())))
-	case r.Migration && hasStarted && !restores:
-		return actions.NothingDone(actions.Stale(r.offerData(fmt.Errorf("%s cannot run after the contract migration", r.oldName()))))
+	case change.Run != b.plan.Run:
+		return actions.NothingDone(advice.Errorf("the service has changed since this run; use %s", advice.Action(rollbackID, b.service.Target())))
+	case b.plan.Migration && hasStarted && !restores:
+		return actions.NothingDone(actions.Stale(b.adviseWithData(fmt.Errorf("%s cannot run after the contract migration", b.plan.oldName()))))
 	}
 
 	if wasOpen {
@@ -72,91 +91,96 @@ func (r *run) goBack(ctx context.Context, pr actions.Progress) error {
 	if restores {
 		saved = change.Saved
 	}
-	if err := r.requireOldImages(ctx, now); err != nil {
+	if err := b.requireOldImages(ctx, now); err != nil {
 		return actions.NothingDone(err)
 	}
-	if err := r.withdraw(ctx, pr, now, saved); err != nil {
+	if err := b.stopNewRelease(ctx, pr, now, saved); err != nil {
 		return err
 	}
 
-	err = r.reopen(ctx, pr, now.layoutOf(r.Was.Run))
-	if err != nil && wasOpen && r.bringUp(ctx, pr, launch{run: r, release: r.Will.Run, colour: r.To}) == nil {
-		return errors.Join(r.offerData(fmt.Errorf("users have %s again, since %s does not work: %w", r.newName(), r.oldName(), err)), r.finish(ctx, pr))
+	err = b.reopenOldRelease(ctx, pr, now.layoutOf(b.plan.Was.Run))
+	if err != nil && wasOpen { // a release that has had users is better than none
+		if b.bringUp(ctx, pr, launch{launcher: b.launcher, release: b.plan.Will.Run, colour: b.plan.To}) == nil {
+			err = fmt.Errorf("users have %s again, since %s does not work: %w", b.plan.newName(), b.plan.oldName(), err)
+			return errors.Join(b.adviseWithData(err), b.finisher.finish(ctx, pr))
+		}
 	}
 	if err != nil {
-		err = fmt.Errorf("the site is down: %s does not work either: %w", r.oldName(), err)
+		err = fmt.Errorf("the site is down: %s does not work either: %w", b.plan.oldName(), err)
 		if change.Saved != "" && !restores {
-			return r.offerData(err)
+			return b.adviseWithData(err)
 		}
 		return err
 	}
 
-	r.restored = r.describeReturn(change, hasStarted, restores)
+	b.restored = b.describeReturn(change, hasStarted, restores)
 	if _, running, _ := now.listJobs(); running != nil && saved == "" {
-		r.restored = "Ringside stopped " + human.Few(running, 3) + " before it finished, so the data may be partly changed. " + r.restored
+		b.restored = "Ringside stopped " + human.Few(running, 3) + " before it finished, so the data may be partly changed. " + b.restored
 	}
-	pr.Detail("%s", r.restored)
-	return r.conclude(ctx, pr, r.Was.Run, record.Returned)
+	pr.Detail("%s", b.restored)
+	return b.finisher.conclude(ctx, pr, b.plan.Was.Run, record.Returned)
 }
 
-func (r *run) requireOldImages(ctx context.Context, now state) error {
-	if now.layoutOf(r.Was.Run) == nil {
+func (b *wayBack) requireOldImages(ctx context.Context, now state) error {
+	if now.layoutOf(b.plan.Was.Run) == nil {
 		return nil
 	}
-	_, old, err := r.load(ctx, r.Was.Run)
+	_, old, err := b.store.loadRelease(ctx, b.plan.Was.Run)
 	if err != nil {
 		return err
 	}
-	return r.requireImages(ctx, old)
+	return b.requireImages(ctx, old)
 }
 
-// withdraw stops the new release, and puts saved data back, unless that is "".
-func (r *run) withdraw(ctx context.Context, pr actions.Progress, now state, saved string) error {
-	kept := cmp.Or(now.layoutOf(r.Was.Run), now.layoutOf(r.Will.Run)) // its databases keep running
+// stopNewRelease stops the new release, and puts saved data back, unless that is "".
+func (b *wayBack) stopNewRelease(ctx context.Context, pr actions.Progress, now state, saved string) error {
+	kept := cmp.Or(now.layoutOf(b.plan.Was.Run), now.layoutOf(b.plan.Will.Run)) // its databases keep running
 
 	jobs, running, _ := now.listJobs()
-	err := r.amend(ctx, func(c *record.Change) {
+	err := b.journal.amend(ctx, func(c *record.Change) {
 		if jobs != nil && saved == "" {
 			c.Migrated = jobs
 			c.Halted = running
-			c.WasCut = !r.hasFailed
+			c.WasCut = !b.hasFailed
 		}
 		c.Phase = record.Returning
 		c.Attempt = c.Serial
 		c.Private = saved != "" && c.Private
 	})
 	if err == nil {
-		err = r.stopFor(ctx, kept, now.layoutOf(r.Will.Run))
+		err = b.stopFor(ctx, kept, now.layoutOf(b.plan.Will.Run))
 	}
 	if err == nil && saved != "" {
-		err = r.restore(ctx, pr, saved)
+		err = b.data.restore(ctx, pr, saved)
 	}
 	return err
 }
 
-// reopen gives users what they had. A first release stays stopped, with its logs.
-func (r *run) reopen(ctx context.Context, pr actions.Progress, old *record.Layout) error {
+// reopenOldRelease gives users what they had. A first release stays stopped, with its logs.
+func (b *wayBack) reopenOldRelease(ctx context.Context, pr actions.Progress, old *record.Layout) error {
 	switch {
 	case old != nil:
-		return r.bringUp(ctx, pr, launch{run: r, release: r.Was.Run, colour: r.From})
-	case len(r.Colours) > 0:
-		return r.restartColour(ctx, pr)
+		return b.bringUp(ctx, pr, launch{launcher: b.launcher, release: b.plan.Was.Run, colour: b.plan.From})
+	case len(b.plan.Colours) > 0:
+		return b.restartColour(ctx, pr)
 	}
 	return nil
 }
 
-func (r *run) bringUp(ctx context.Context, pr actions.Progress, l launch) error {
-	now, release, err := r.load(ctx, l.release)
+func (b *wayBack) bringUp(ctx context.Context, pr actions.Progress, l launch) error {
+	now, release, err := b.store.loadRelease(ctx, l.release)
 	if err != nil {
 		return err
 	}
-	if err := r.stopFor(ctx, release.Layout); err != nil {
+	if err := b.stopFor(ctx, release.Layout); err != nil {
 		return err
 	}
+
 	now.colours = nil // their copies have moved already
-	if err := r.placeFiles(ctx, pr, now, release); err != nil {
+	if err := b.shipper.placeFiles(ctx, pr, now, release); err != nil {
 		return err
 	}
+
 	if err := l.start(ctx, pr); err != nil {
 		return err
 	}
@@ -167,49 +191,86 @@ func (r *run) bringUp(ctx context.Context, pr actions.Progress, l launch) error 
 }
 
 // restartColour goes back to blue-green's containers. The long-lived parts stay as Compose has made them.
-func (r *run) restartColour(ctx context.Context, pr actions.Progress) error {
-	now, release, err := r.load(ctx, r.Will.Run)
+func (b *wayBack) restartColour(ctx context.Context, pr actions.Progress) error {
+	now, release, err := b.store.loadRelease(ctx, b.plan.Will.Run)
 	if err == nil {
-		err = r.admitUsers(ctx)
+		err = b.journal.admitUsers(ctx)
 	}
 	if err != nil {
 		return err
 	}
 
 	for _, c := range now.members {
-		if isLongLived := now.predecessorOf(r.s, c.Service, r.Was.Run).Service == c.Service; !isLongLived {
-			err = errors.Join(err, remains.Remove(ctx, pr, r.engine, c.ID, false, false))
+		isLongLived := now.predecessorOf(b.service, c.Service, b.plan.Was.Run).Service == c.Service
+		if !isLongLived {
+			err = errors.Join(err, remains.Remove(ctx, pr, b.engine, c.ID, false, false))
 		} else if m := release.Layout.Member(c.Service); m.Name != "" && !m.Job {
-			err = errors.Join(err, r.engine.Start(ctx, c.ID))
+			err = errors.Join(err, b.engine.Start(ctx, c.ID))
 		}
 	}
-	for id, policy := range r.Colours {
-		err = errors.Join(err, r.engine.Start(ctx, id), services.SetPolicy(ctx, r.engine, fleet.Target{ID: id}, policy))
+	for id, policy := range b.plan.Colours {
+		err = errors.Join(err, b.engine.Start(ctx, id), services.SetPolicy(ctx, b.engine, fleet.Target{ID: id}, policy))
 	}
 
-	old := launch{run: r, release: r.Was.Run, colour: r.From}
+	old := launch{launcher: b.launcher, release: b.plan.Was.Run, colour: b.plan.From}
 	if err = errors.Join(err, old.restorePolicies(ctx, release.doc)); err == nil {
 		err = old.test(ctx, pr)
 	}
-	return errors.Join(err, r.switchProxies(ctx, r.From, nil)) // also after a failed test: the other port has nothing
+	return errors.Join(err, b.switchProxies(ctx, b.plan.From, nil)) // also after a failed test: the other port has nothing
 }
 
-func (r *run) describeReturn(change record.Change, hasStarted, restored bool) string {
-	if r.Was.Run == "" {
+func (b *wayBack) describeReturn(change record.Change, hasStarted, restored bool) string {
+	if b.plan.Was.Run == "" {
 		return "There is no previous release, so the site is down. The stopped containers have their logs."
 	}
 
-	text := fmt.Sprintf("Users are on %s, after %s of downtime.", r.oldName(), human.Span(time.Since(change.Since)))
+	text := fmt.Sprintf("Users are on %s, after %s of downtime.", b.plan.oldName(), human.Span(time.Since(change.Since)))
 	switch {
 	case restored:
 		return text + " Its data is as it was before."
-	case !hasStarted, change.Saved == "", r.isRollback():
+	case !hasStarted, change.Saved == "", b.plan.isRollback():
 		return text
 	}
+
 	what := "it"
 	if change.Unsaved != nil {
 		what = "all but " + human.Few(change.Unsaved, 3)
 	}
-	withData := advice.Action(rollbackID, r.s.Target()).WithFlag(withDataArg.Name)
-	return fmt.Sprintf("%s The data stays as %s left it; to put %s back, run: %s", text, r.newName(), what, withData)
+	withData := advice.Action(rollbackID, b.service.Target()).WithFlag(withDataArg.Name)
+	return fmt.Sprintf("%s The data stays as %s left it; to put %s back, run: %s", text, b.plan.newName(), what, withData)
+}
+
+// abandon is goBack before a further release, which an old one that does not start must not hold up.
+// downSince is zero if the site is open again.
+func (b *wayBack) abandon(ctx context.Context, pr actions.Progress, now state) (downSince time.Time, _ error) {
+	saved := now.findCopyToRestore(b.service)
+	keepsNewData := saved == "" && now.Change.Phase >= record.Shipped
+	if err := b.stopNewRelease(ctx, pr, now, saved); err != nil {
+		return downSince, err
+	}
+
+	err := b.requireOldImages(ctx, now)
+	if b.plan.Migration && keepsNewData {
+		err = errors.New("the previous release cannot run after the contract migration")
+	} else {
+		err = errors.Join(err, b.reopenOldRelease(ctx, pr, now.layoutOf(b.plan.Was.Run))) // without its images, it still gets its files back
+	}
+	if err != nil && ctx.Err() == nil {
+		downSince = now.Change.Since
+		pr.Log("warning: the site stays down until the new release is open, since %s does not work: %v", b.plan.oldName(), err)
+	}
+	return downSince, b.finisher.conclude(ctx, pr, b.plan.Was.Run, record.Returned)
+}
+
+// recoverFromFailure rolls a failed change back, and says where that has left users.
+func (b *wayBack) recoverFromFailure(_ context.Context, m actions.Mover) actions.Recovered {
+	if b.hasGoneBack {
+		return actions.Recovered{}
+	}
+
+	err := m.Back(func(actions.Step) bool { return true })
+	if err != nil || b.restored == "" {
+		return actions.Recovered{}
+	}
+	return actions.Recovered{Text: "Rolled back automatically. " + b.restored}
 }

@@ -31,8 +31,8 @@ type definition struct {
 	manifest manifest
 }
 
-// define reads the Compose file. image is what the user has named after the repository, as in ":1.2", or "".
-func define(ctx context.Context, s fleet.Service, on compose.Server, image string) (*definition, error) {
+// readDefinition reads the Compose file. image is what the user has named after the repository, as in ":1.2", or "".
+func readDefinition(ctx context.Context, s fleet.Service, on compose.Server, image string) (*definition, error) {
 	tag, digest, _ := strings.Cut(strings.TrimPrefix(image, ":"), "@")
 	vars := services.ComposeVars(s, s.Engines[0], fleet.Blue, s.Ports.On(s.Engines[0]), tag, digest)
 	rendering, err := compose.Render(ctx, compose.Source{File: s.Compose.File, Vars: vars, Settings: s.Compose}, on)
@@ -48,7 +48,8 @@ func define(ctx context.Context, s fleet.Service, on compose.Server, image strin
 		s.Ports.Container = ports[0]
 		d.layout.Port = ports[0]
 	}
-	if err := d.check(s); err != nil {
+
+	if err := d.checkConfiguration(s); err != nil {
 		return nil, err
 	}
 	if d.manifest, err = readManifest(d.files); err != nil {
@@ -78,8 +79,8 @@ func (d *definition) part(name string) compose.RenderedPart {
 	return compose.RenderedPart{}
 }
 
-// check compares the configuration with the file.
-func (d *definition) check(s fleet.Service) error {
+// checkConfiguration compares the configuration with the file.
+func (d *definition) checkConfiguration(s fleet.Service) error {
 	named := []string{s.Compose.Service, cmp.Or(s.OwnProxy.Part, s.Compose.Service)}
 	for _, route := range s.Routes {
 		named = append(named, route.Part)
@@ -98,15 +99,17 @@ func (d *definition) check(s fleet.Service) error {
 			return fmt.Errorf("%s has no volume %q of its own: correct compose.disposable in ringside.yaml", s.Compose.File, name)
 		}
 	}
-	for there := range d.files {
-		if !isWithin(there, path.Dir(d.layout.Directory)) {
-			return fmt.Errorf("cannot ship %s, which is far outside %s: mount it by its full path on the server", there, d.layout.Directory)
+	for remotePath := range d.files {
+		if !isWithin(remotePath, path.Dir(d.layout.Directory)) {
+			return fmt.Errorf("cannot ship %s, which is far outside %s: mount it by its full path on the server", remotePath, d.layout.Directory)
 		}
 	}
 
 	web := s.Compose.Service
-	switch mode := d.Document.Services[web].Text("network_mode"); {
-	case s.Ports.Blue == 0:
+	mode := d.Document.Services[web].Text("network_mode")
+	switch {
+	case s.Ports.Blue == 0: // Ringside publishes no port
+		return nil
 	case mode != "" && mode != "bridge":
 		return fmt.Errorf("cannot publish the port of %s, which has network_mode %s: remove that, or replace ports and traffic with own_proxy in ringside.yaml", web, mode)
 	case d.part(web).Scale > 1:
@@ -137,10 +140,12 @@ func (d *definition) nameImages(s fleet.Service, image string) error {
 	}
 
 	for i, part := range d.Parts {
-		switch own, tag := familiarName(part.Image); {
+		own, tag := familiarName(part.Image)
+		switch {
 		case own == "" && !part.Built:
 			return fmt.Errorf("the image of %s, %q, is not a valid name: set the variables in it, or give a tag", part.Name, part.Image)
 		case image == "":
+			continue
 		case own == repository:
 			d.Parts[i].Image = repository + image
 			d.Parts[i].Build = nil
@@ -211,19 +216,23 @@ func (d *definition) markLate(s fleet.Service) {
 		}
 	}
 
-	// A front server may need any other part, and says so only in its own configuration.
-	isFront := compose.IsProxyImage(d.part(s.Compose.Service).Base)
+	// A proxy may need any other part, and says so only in its own configuration.
+	webIsProxy := compose.IsProxyImage(d.part(s.Compose.Service).Base)
 	for i, m := range d.layout.Members {
 		waitsForLate := slices.ContainsFunc(d.part(m.Name).Needs, func(name string) bool { return d.layout.Member(name).Late })
-		isDoor := m.Name == s.OwnProxy.Part || slices.ContainsFunc(s.Routes, func(r fleet.FurtherRoute) bool { return r.Part == m.Name })
-		mayWait := isDoor || m.Public && !isFront && slices.ContainsFunc(d.part(m.Name).Needs, func(name string) bool { return slices.Contains(needed, name) })
-		d.layout.Members[i].Late = (mayWait || waitsForLate) && !m.Database && !slices.Contains(needed, m.Name)
+		isEntrance := m.Name == s.OwnProxy.Part || slices.ContainsFunc(s.Routes, func(r fleet.FurtherRoute) bool { return r.Part == m.Name })
+		usesEarlyPart := slices.ContainsFunc(d.part(m.Name).Needs, func(name string) bool { return slices.Contains(needed, name) })
+		isPublicClient := m.Public && !webIsProxy && usesEarlyPart
+
+		mayWait := isEntrance || isPublicClient || waitsForLate
+		mustStartEarly := m.Database || slices.Contains(needed, m.Name)
+		d.layout.Members[i].Late = mayWait && !mustStartEarly
 	}
 }
 
 // Surprises returns what a deploy would reject in a service's Compose file, or warn of.
 func Surprises(ctx context.Context, s fleet.Service) (list []string) {
-	d, err := define(ctx, s, compose.Server{}, "")
+	d, err := readDefinition(ctx, s, compose.Server{}, "")
 	if err != nil {
 		return strings.Split(err.Error(), "\n")
 	}
@@ -253,12 +262,12 @@ func (d *definition) findStaleAssets() (notes []compose.Note) {
 }
 
 // Check returns what is in the way of a deploy: in the Compose file, or a server without Compose.
-func (x Strategy) Check(ctx context.Context, s fleet.Service) error {
-	at, err := x.findServer(s)
+func (strategy Strategy) Check(ctx context.Context, s fleet.Service) error {
+	srv, err := strategy.findServer(s)
 	if err != nil {
 		return err
 	}
-	home, unready := at.findHome(ctx)
-	_, err = define(ctx, s, compose.Server{Home: home}, "")
+	home, unready := srv.findHome(ctx)
+	_, err = readDefinition(ctx, s, compose.Server{Home: home}, "")
 	return errors.Join(unready, err)
 }

@@ -19,17 +19,17 @@ import (
 )
 
 // judgeImage warns of an older version, unless the user has asked for it by its tag.
-func (l *planner) judgeImage(was, m record.Member) {
+func (p *planner) judgeImage(was, m record.Member) {
 	oldRepository, oldTag := familiarName(was.Named)
 	repository, tag := familiarName(m.Named)
 	isOlder := repository == oldRepository && record.LowerVersion(tag, oldTag)
 
 	switch {
-	case isOlder && l.p.Image != ":"+tag:
-		l.Add("compose/older", actions.Warn, l.s.Name+"/"+m.Name,
+	case isOlder && p.plan.Image != ":"+tag:
+		p.Add("compose/older", actions.Warn, p.service.Name+"/"+m.Name,
 			"is downgraded from %s to %s, which may be unable to read the current data; check that your Compose file and .env are up to date", oldTag, tag)
 	case repository != oldRepository || tag != oldTag:
-		l.Lead("digest/release", l.s.Name, "%s becomes %s", cmp.Or(was.Named, "a build"), cmp.Or(m.Named, "a build"))
+		p.Lead("digest/release", p.service.Name, "%s becomes %s", cmp.Or(was.Named, "a build"), cmp.Or(m.Named, "a build"))
 	}
 }
 
@@ -38,7 +38,7 @@ const maxUntracked = 100
 
 // judgeLostFiles warns of live files that no commit has removed, and that this checkout lacks. One with a
 // new file of its kind beside it was renamed, as the hashed assets of a build are.
-func (l *planner) judgeLostFiles(d *definition, live *record.Layout) {
+func (p *planner) judgeLostFiles(d *definition, live *record.Layout) {
 	var lost []string
 	for _, file := range live.Untracked {
 		takesItsPlace := func(other string) bool {
@@ -51,39 +51,40 @@ func (l *planner) judgeLostFiles(d *definition, live *record.Layout) {
 	}
 
 	if lost != nil {
-		l.Add("differs/files-removed", actions.Warn, l.s.Name, "loses files that are not in Git, and not in this checkout: %s; copy them from %s on the server",
+		p.Add("differs/files-removed", actions.Warn, p.service.Name, "loses files that are not in Git, and not in this checkout: %s; copy them from %s on the server",
 			human.Few(lost, 5), live.Directory)
 	}
 }
 
 // noteOpenParts names those that keep a failed release from going back with its data.
-func (l *planner) noteOpenParts() {
-	for _, m := range l.p.Layout.Members {
+func (p *planner) noteOpenParts() {
+	for _, m := range p.plan.Layout.Members {
 		if !m.Public || m.Late {
 			continue
 		}
 
-		cure := ""
+		fix := ""
 		if m.Database {
-			cure = "; to change that, publish its port on 127.0.0.1 only"
+			fix = "; to change that, publish its port on 127.0.0.1 only"
 		}
-		l.Lead("in-place/open", l.s.Name+"/"+m.Name, "can be reached while the site is closed, so Ringside will not restore the data automatically if the release fails%s", cure)
+		p.Lead("in-place/open", p.service.Name+"/"+m.Name, "can be reached while the site is closed, so Ringside will not restore the data automatically if the release fails%s", fix)
 	}
 }
 
-func (l *planner) judgeExposure(ctx context.Context, d *definition) {
-	for _, m := range l.p.Layout.Members {
-		part, live := d.part(m.Name), l.now.predecessorOf(l.s, m.Name, l.p.Was.Run)
+func (p *planner) judgeExposure(ctx context.Context, d *definition) {
+	for _, m := range p.plan.Layout.Members {
+		part := d.part(m.Name)
+		live := p.now.predecessorOf(p.service, m.Name, p.plan.Was.Run)
 		if m.Public {
-			exposure.JudgePorts(&l.Findings, l.s.Name+"/"+m.Name, part.OpenDatabasePorts, live)
+			exposure.JudgePorts(&p.Findings, p.service.Name+"/"+m.Name, part.OpenDatabasePorts, live)
 		}
 		if m.Image == "" { // otherwise it keeps its image
-			exposure.JudgeBuild(ctx, &l.Findings, l.s.Name, part.Build, l.engine, live)
+			exposure.JudgeBuild(ctx, &p.Findings, p.service.Name, part.Build, p.engine, live)
 		}
 	}
 }
 
-// describeData notes what judgeReturn compares.
+// describeData notes what judgeRollbackData compares.
 func (d *definition) describeData(m *record.Member) {
 	m.Mounts = map[string]string{}
 	for _, mount := range d.Document.Storage(m.Name) {
@@ -98,18 +99,18 @@ func (d *definition) describeData(m *record.Member) {
 	}
 }
 
-// judgeReturn warns if the release of a rollback would not find today's data, or may not get into its database.
-func (l *planner) judgeReturn(live *record.Layout) {
-	for _, m := range l.p.Layout.Members {
+// judgeRollbackData warns if the release of a rollback would not find today's data, or may not get into its database.
+func (p *planner) judgeRollbackData(live *record.Layout) {
+	for _, m := range p.plan.Layout.Members {
 		now := live.Member(m.Name)
-		for _, at := range slices.Sorted(maps.Keys(m.Mounts)) {
-			if today := now.Mounts[at]; today != "" && today != m.Mounts[at] {
-				l.AddOnce("data/left", actions.Warn, l.s.Name, "%s uses %s, but the current data is in %s; to keep that data, deploy the old version with the current Compose file",
-					l.p.newName(), m.Mounts[at], today)
+		for _, mountPoint := range slices.Sorted(maps.Keys(m.Mounts)) {
+			if today := now.Mounts[mountPoint]; today != "" && today != m.Mounts[mountPoint] {
+				p.AddOnce("data/left", actions.Warn, p.service.Name, "%s uses %s, but the current data is in %s; to keep that data, deploy the old version with the current Compose file",
+					p.plan.newName(), m.Mounts[mountPoint], today)
 			}
 		}
 		if m.Login != "" && now.Login != "" && m.Login != now.Login {
-			l.Add("data/password", actions.Warn, l.s.Name, "%s has an old password for %s, which may be rejected; deploy the old version with the current variables instead", l.p.newName(), m.Name)
+			p.Add("data/password", actions.Warn, p.service.Name, "%s has an old password for %s, which may be rejected; deploy the old version with the current variables instead", p.plan.newName(), m.Name)
 		}
 	}
 }

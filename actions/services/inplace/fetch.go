@@ -19,7 +19,7 @@ import (
 
 // imageFetcher gets the images of one release.
 type imageFetcher struct {
-	*run
+	*preparer
 	progress actions.Progress
 	builder  *build.Builder
 	ids      map[string]string // by part
@@ -27,21 +27,22 @@ type imageFetcher struct {
 }
 
 // fetchImages builds and pulls, each image once. Builds come first, since other parts may name what they make.
-func (r *run) fetchImages(ctx context.Context, pr actions.Progress) error {
-	d, err := r.define(ctx)
+func (p *preparer) fetchImages(ctx context.Context, pr actions.Progress) error {
+	d, err := p.readDefinition(ctx)
 	if err != nil {
 		return err
 	}
 
-	f := &imageFetcher{run: r, progress: pr, builder: services.NewBuilder(r.engine, pr), ids: map[string]string{}}
+	f := &imageFetcher{preparer: p, progress: pr, builder: services.NewBuilder(p.engine, pr), ids: map[string]string{}}
 	f.builder.SupplySibling = f.supplySibling
 	for _, builds := range []bool{true, false} {
-		for i, m := range r.Layout.Members {
+		for i, m := range p.plan.Layout.Members {
 			part := d.part(m.Name)
-			if mayBuild := part.Build != nil || part.FallbackBuild != nil; mayBuild != builds {
+			mayBuild := part.Build != nil || part.FallbackBuild != nil
+			if mayBuild != builds {
 				continue
 			}
-			if err := f.fetch(ctx, &r.Layout.Members[i]); err != nil {
+			if err := f.fetch(ctx, &p.plan.Layout.Members[i]); err != nil {
 				return err
 			}
 		}
@@ -64,7 +65,7 @@ func (f *imageFetcher) fetch(ctx context.Context, m *record.Member) (err error) 
 	}
 
 	part := f.defined.part(m.Name)
-	if f.Adopts && m.Database { // a tag such as latest may have moved to another major version
+	if f.plan.Adopts && m.Database { // a tag such as latest may have moved to another major version
 		part.PullPolicy = cmp.Or(part.PullPolicy, "missing")
 	}
 	id := ""
@@ -74,6 +75,7 @@ func (f *imageFetcher) fetch(ctx context.Context, m *record.Member) (err error) 
 
 	switch {
 	case id != "":
+		// A part with the same image has fetched it.
 	case part.Build != nil:
 		if id, err = f.build(ctx, part, *part.Build); err != nil {
 			return err
@@ -93,16 +95,16 @@ func (f *imageFetcher) fetch(ctx context.Context, m *record.Member) (err error) 
 
 // supplySibling returns the image that a part has in this release, which may be pulled or kept.
 func (f *imageFetcher) supplySibling(ctx context.Context, s docker.Sibling) (image string, _ error) {
-	i := slices.IndexFunc(f.Layout.Members, func(m record.Member) bool { return m.Name == s.Service })
+	i := slices.IndexFunc(f.plan.Layout.Members, func(m record.Member) bool { return m.Name == s.Service })
 	if i < 0 {
 		return f.builder.BuildSibling(ctx, s)
 	}
-	err := f.fetch(ctx, &f.Layout.Members[i])
-	return f.Layout.Members[i].Image, err
+	err := f.fetch(ctx, &f.plan.Layout.Members[i])
+	return f.plan.Layout.Members[i].Image, err
 }
 
 func (f *imageFetcher) build(ctx context.Context, part compose.RenderedPart, what docker.Build) (id string, _ error) {
-	name := cmp.Or(part.Image, strings.ToLower(f.Project+"-"+part.Name)) // as Compose does
+	name := cmp.Or(part.Image, strings.ToLower(f.plan.Project+"-"+part.Name)) // as Compose does
 	if err := f.builder.Build(ctx, part.Name, what, name); err != nil {
 		return "", err
 	}
@@ -114,7 +116,7 @@ func (f *imageFetcher) build(ctx context.Context, part compose.RenderedPart, wha
 func (f *imageFetcher) pull(ctx context.Context, part compose.RenderedPart) (id string, _ error) {
 	image, absent := f.engine.ImageOf(ctx, part.Image)
 	takesAny := part.PullPolicy == "missing" || part.PullPolicy == "if_not_present"
-	if part.PullPolicy == "never" || takesAny && absent == nil {
+	if part.PullPolicy == "never" || (takesAny && absent == nil) {
 		return image.ID, absent
 	}
 
@@ -125,6 +127,7 @@ func (f *imageFetcher) pull(ctx context.Context, part compose.RenderedPart) (id 
 	case err == nil:
 		image, err = f.engine.ImageOf(ctx, part.Image)
 	case ctx.Err() != nil:
+		return "", err
 	case part.FallbackBuild != nil && isUnpublished:
 		f.progress.Log("%v", err)
 		return f.build(ctx, part, *part.FallbackBuild)
@@ -136,7 +139,7 @@ func (f *imageFetcher) pull(ctx context.Context, part compose.RenderedPart) (id 
 		err = nil
 	}
 
-	if stamp := image.Labels[fleet.LabelEnvironment]; err == nil && stamp != "" && fleet.Misplaced(stamp, f.s.Environment) {
+	if stamp := image.Labels[fleet.LabelEnvironment]; err == nil && stamp != "" && fleet.Misplaced(stamp, f.service.Environment) {
 		err = fmt.Errorf("%s is labelled for %s, but this is production", part.Image, stamp)
 	}
 	return image.ID, err

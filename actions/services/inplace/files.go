@@ -31,10 +31,10 @@ const (
 // listFiles returns the files on this machine, by their paths on the server. A directory for data lends only its owner and mode.
 func listFiles(r *compose.Rendering) map[string]string {
 	files := maps.Clone(r.Files)
-	for there, here := range r.Data {
-		resolved, _ := filepath.EvalSymlinks(here)
+	for remotePath, localPath := range r.Data {
+		resolved, _ := filepath.EvalSymlinks(localPath)
 		if info, err := os.Stat(resolved); err == nil && info.IsDir() {
-			files[there] = resolved
+			files[remotePath] = resolved
 		}
 	}
 	return files
@@ -42,18 +42,19 @@ func listFiles(r *compose.Rendering) map[string]string {
 
 func readManifest(files map[string]string) (manifest, error) {
 	m := manifest{}
-	for there, here := range files {
-		info, err := os.Lstat(here)
+	for remotePath, localPath := range files {
+		info, err := os.Lstat(localPath)
 		switch {
 		case err != nil:
+			return nil, err
 		case info.IsDir():
-			m[there] = isDirectory
+			m[remotePath] = isDirectory
 		case info.Mode().IsRegular():
-			m[there], err = compose.SumFile(here)
-			m[there] = fmt.Sprintf("%o %s", info.Mode().Perm()&0o105, m[there]) // checkouts differ in the group's rights
+			m[remotePath], err = compose.SumFile(localPath)
+			m[remotePath] = fmt.Sprintf("%o %s", info.Mode().Perm()&0o105, m[remotePath]) // checkouts differ in the group's rights
 		default:
-			m[there], err = os.Readlink(here)
-			m[there] = "link " + m[there]
+			m[remotePath], err = os.Readlink(localPath)
+			m[remotePath] = "link " + m[remotePath]
 		}
 		if err != nil {
 			return nil, err
@@ -99,24 +100,24 @@ func (m manifest) filesIn(paths []string) manifest {
 }
 
 // upload puts a release's files into the store.
-func (w workshop) upload(ctx context.Context, release string, files map[string]string) error {
+func (tools toolContainer) upload(ctx context.Context, release string, files map[string]string) error {
 	var list []docker.File
-	for _, there := range slices.Sorted(maps.Keys(files)) {
-		f := docker.File{Source: files[there]}
+	for _, remotePath := range slices.Sorted(maps.Keys(files)) {
+		f := docker.File{Source: files[remotePath]}
 		if info, err := os.Lstat(f.Source); err == nil && info.IsDir() {
 			f = services.EmptyLike(info)
 		}
-		f.Target = path.Join("/ringside-upload", there)
+		f.Target = path.Join("/ringside-upload", remotePath)
 		list = append(list, f)
 	}
 	if list == nil {
 		return nil
 	}
 
-	if err := w.engine.Put(ctx, w.id, list); err != nil {
+	if err := tools.engine.Put(ctx, tools.id, list); err != nil {
 		return err
 	}
-	_, err := w.run(ctx, `mkdir -p "$1"; rm -rf "$1/files"; cp -a /ringside-upload "$1/files"`, "", release)
+	_, err := tools.run(ctx, `mkdir -p "$1"; rm -rf "$1/files"; cp -a /ringside-upload "$1/files"`, "", release)
 	return err
 }
 
@@ -136,6 +137,7 @@ func (s *shipment) compare(found map[string]string, data []string) {
 
 		switch {
 		case s.wanted[name] == "" && strings.HasPrefix(s.sent[name], parentPrefix):
+			// A parent directory stays.
 		case s.wanted[name] == "":
 			if isOurs && !isWithin(name, data...) {
 				s.remove = append(s.remove, name)
@@ -194,12 +196,12 @@ const sumScript = `while IFS= read -r f; do
 	if [ -f "$host$f" ] && [ ! -h "$host$f" ]; then printf '%s\000' "$host$f"; fi
 done | xargs -0 -r sha256sum`
 
-func (w workshop) planShipment(ctx context.Context, release string, doc compose.Document, data []string) (shipment, error) {
+func (tools toolContainer) planShipment(ctx context.Context, release string, doc compose.Document, data []string) (shipment, error) {
 	s := shipment{sent: manifest{}, writable: listWritable(doc)}
-	if err := w.load(ctx, "shipped.json", &s.sent); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := tools.load(ctx, "shipped.json", &s.sent); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return s, err
 	}
-	if err := w.load(ctx, release+"/manifest.json", &s.wanted); err != nil {
+	if err := tools.load(ctx, release+"/manifest.json", &s.wanted); err != nil {
 		return s, err
 	}
 
@@ -207,7 +209,7 @@ func (w workshop) planShipment(ctx context.Context, release string, doc compose.
 		return s, nil
 	}
 
-	out, err := w.run(ctx, sumScript, strings.Join(s.listChanged(), "\n")+"\n")
+	out, err := tools.run(ctx, sumScript, strings.Join(s.listChanged(), "\n")+"\n")
 	found := map[string]string{}
 	for line := range strings.SplitSeq(out, "\n") {
 		sum, name, _ := strings.Cut(line, "  "+hostRoot)
@@ -219,11 +221,11 @@ func (w workshop) planShipment(ctx context.Context, release string, doc compose.
 
 // shipScript reads lines of a sign and a path. A directory that exists keeps its owner.
 //
-//   - remove it, unless it is a database in use
-//   - put it
-//     =       if it is missing, put it with all that it contains
-//     ~MODE   make that directory
-//     ^MODE   likewise, and close one that is still as mkdir has left it
+//	"-"      remove it, unless it is a database in use
+//	"+"      put it
+//	"="      if it is missing, put it with all that it contains
+//	"~MODE"  make that directory
+//	"^MODE"  likewise, and close one that is still as mkdir has left it
 const shipScript = `while IFS= read -r line; do
 	name=/${line#*/} sign=${line%%/*}
 	from=$1/files$name to=$host$name
@@ -232,7 +234,8 @@ const shipScript = `while IFS= read -r line; do
 	=) [ -e "$to" ] || [ -h "$to" ] || { mkdir -p "${to%/*}"; cp -a "$from" "$to"; }; continue ;;
 	+) ;;
 	*)
-		if [ ! -d "$to" ]; then mkdir -p "$to"; chmod "${sign#?}" "$to"
+[ ! -d "$to" ]
+if then mkdir -p "$to"; chmod "${sign#?}" "$to"
 		elif [ "${sign%%[0-7]*}$(stat -c %u:%a "$to")" = ^0:755 ]; then chmod "${sign#?}" "$to"; fi
 		continue ;;
 	esac
@@ -248,8 +251,8 @@ const shipScript = `while IFS= read -r line; do
 done`
 
 // ship gives the project's directory a release's files. One that was changed there stays as it is.
-func (w workshop) ship(ctx context.Context, pr actions.Progress, release *stored) error {
-	s, err := w.planShipment(ctx, release.Run, release.doc, release.Layout.Data)
+func (tools toolContainer) ship(ctx context.Context, pr actions.Progress, release *storedRelease) error {
+	s, err := tools.planShipment(ctx, release.Run, release.doc, release.Layout.Data)
 	if err != nil || len(s.sent)+len(s.wanted) == 0 {
 		return err
 	}
@@ -258,18 +261,18 @@ func (w workshop) ship(ctx context.Context, pr actions.Progress, release *stored
 	}
 
 	var orders strings.Builder
-	for _, line := range s.listOrders(w.directory) {
+	for _, line := range s.listOrders(tools.directory) {
 		fmt.Fprintln(&orders, line)
 	}
 	for _, name := range slices.Concat(s.remove, s.put) {
 		s.sent[name] = isInFlux
 	}
 
-	if err := w.write(ctx, "shipped.json", s.sent); err != nil {
+	if err := tools.write(ctx, "shipped.json", s.sent); err != nil {
 		return err
 	}
-	if _, err := w.run(ctx, shipScript, orders.String(), release.Run); err != nil {
+	if _, err := tools.run(ctx, shipScript, orders.String(), release.Run); err != nil {
 		return err
 	}
-	return w.write(ctx, "shipped.json", s.wanted)
+	return tools.write(ctx, "shipped.json", s.wanted)
 }

@@ -49,7 +49,7 @@ func TestAShipmentKeepsModesAndLeavesDatabases(t *testing.T) {
 
 	s := fleet.Service{Name: "shop", Engines: []string{"e"}, Compose: fleet.Compose{Service: "app", File: dir + "/compose.yaml", Directory: "/srv/p"}}
 	s.Ports.Blue = 19001
-	d, err := define(t.Context(), s, compose.Server{}, "")
+	d, err := readDefinition(t.Context(), s, compose.Server{}, "")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -21,16 +21,28 @@ import (
 // keptReleases is how many releases keep their files and images, unless keep_images says otherwise.
 const keptReleases = 5
 
-func (r *run) finish(ctx context.Context, pr actions.Progress) error {
-	now, _ := r.read(ctx) // conclude reports a failure
-	verdict := describeRestarting(r.s, now.members)
-	if r.loginAdvice != "" {
-		verdict = append(verdict, r.loginAdvice)
+// finisher ends a change, in either direction: it records the live release, and cleans up.
+type finisher struct {
+	*server
+	plan    *params
+	env     *actions.Env
+	store   *store
+	journal journal
+	visitor *siteVisitor
+
+	isStandIn bool // it only ends the change of a run that has died
+}
+
+func (f *finisher) finish(ctx context.Context, pr actions.Progress) error {
+	now, _ := f.read(ctx) // conclude reports a failure
+	verdict := describeRestarting(f.service, now.members)
+	if f.visitor.loginAdvice != "" {
+		verdict = append(verdict, f.visitor.loginAdvice)
 	}
 	if verdict != nil {
 		pr.Note(actions.Notes{actions.NoteVerdict: verdict})
 	}
-	return r.conclude(ctx, pr, r.Will.Run, record.Finished)
+	return f.conclude(ctx, pr, f.plan.Will.Run, record.Finished)
 }
 
 // describeRestarting names the parts that the engine keeps starting again. One that exits with 0
@@ -46,18 +58,18 @@ func describeRestarting(s fleet.Service, members []*docker.Container) (lines []s
 }
 
 // conclude records which release is live, and then removes what nothing needs any more.
-func (r *run) conclude(ctx context.Context, pr actions.Progress, live string, end record.Phase) error {
-	defer r.store.release()
-	now, err := r.read(ctx)
+func (f *finisher) conclude(ctx context.Context, pr actions.Progress, live string, end record.Phase) error {
+	defer f.store.release()
+	now, err := f.read(ctx)
 	if err != nil {
 		return err
 	}
 
-	err = r.amendHistory(ctx, func(h *record.History) {
+	err = f.journal.amendHistory(ctx, func(h *record.History) {
 		h.Change.Phase = end
 		if now.layoutOf(live) != nil {
-			r.markLive(h, now, live)
-			r.forgetOld(h, live)
+			f.markLive(h, now, live)
+			f.forgetOld(h, live)
 		}
 		now.History = *h
 	})
@@ -65,13 +77,15 @@ func (r *run) conclude(ctx context.Context, pr actions.Progress, live string, en
 		return err
 	}
 
-	if err := cmp.Or(r.removeLeftovers(ctx, pr, now, live), r.prune(ctx, now, live)); err != nil {
+	unremoved := f.removeLeftovers(ctx, pr, now, live)
+	unpruned := f.prune(ctx, now, live)
+	if err := cmp.Or(unremoved, unpruned); err != nil {
 		pr.Log("warning: cleanup failed, and the next release will try again: %v", err)
 	}
 	return nil
 }
 
-func (r *run) markLive(h *record.History, now state, live string) {
+func (f *finisher) markLive(h *record.History, now state, live string) {
 	for i, release := range h.Releases {
 		h.Releases[i].Kept = release.Run == live
 	}
@@ -79,12 +93,12 @@ func (r *run) markLive(h *record.History, now state, live string) {
 	release := h.Release(live)
 	layout := *release.Layout // histories share it
 	release.Layout = &layout
-	release.Colour = r.From
+	release.Colour = f.plan.From
 	if h.Change.Phase == record.Finished {
-		release.Colour = r.To
+		release.Colour = f.plan.To
 	}
-	if h.Change.Phase == record.Finished && !r.isRollback() {
-		layout.Previous = r.Was.Run
+	if h.Change.Phase == record.Finished && !f.plan.isRollback() {
+		layout.Previous = f.plan.Was.Run
 		layout.Saved = h.Change.Saved
 	}
 
@@ -92,22 +106,24 @@ func (r *run) markLive(h *record.History, now state, live string) {
 	layout.Members = slices.Clone(layout.Members)
 	for i, m := range layout.Members {
 		switch {
-		case m.Name == r.s.Compose.Service:
+		case m.Name == f.service.Compose.Service:
+			continue
 		case slices.ContainsFunc(now.containersOf(m.Name), services.IsActive):
-			release.Needs = append(release.Needs, record.Need{Engine: r.s.Engines[0], Part: m.Name})
-		case h.Change.Phase == record.Finished && !r.isStandIn: // the watch has seen it exit with 0
+			release.Needs = append(release.Needs, record.Need{Engine: f.service.Engines[0], Part: m.Name})
+		case h.Change.Phase == record.Finished && !f.isStandIn: // the watch has seen it exit with 0
 			layout.Members[i].Job = true
 		}
 	}
 }
 
 // forgetOld drops the layouts of all but the newest releases, and any copy of data but the live one's.
-func (r *run) forgetOld(h *record.History, live string) {
+func (f *finisher) forgetOld(h *record.History, live string) {
 	previous := h.Release(live).Layout.Previous
 	for i, release := range h.Releases {
 		switch {
 		case release.Run == live, release.Layout == nil:
-		case i >= cmp.Or(r.s.KeepImages, keptReleases) && release.Run != previous:
+			continue
+		case i >= cmp.Or(f.service.KeepImages, keptReleases) && release.Run != previous:
 			h.Releases[i].Layout = nil
 		default:
 			layout := *release.Layout
@@ -118,19 +134,19 @@ func (r *run) forgetOld(h *record.History, live string) {
 }
 
 // removeLeftovers removes the containers of dropped parts, and blue-green's once they are no way back. Their volumes stay.
-func (r *run) removeLeftovers(ctx context.Context, pr actions.Progress, now state, live string) (err error) {
+func (f *finisher) removeLeftovers(ctx context.Context, pr actions.Progress, now state, live string) (err error) {
 	layout := now.layoutOf(live)
 	for _, c := range slices.Concat(now.members, now.colours) {
 		isDropped := c.Labels[labelPart] != "" && layout.Member(c.Service).Name == ""
 		isOldColour := slices.Contains(now.colours, c) && c.Labels[fleet.LabelRun] != layout.Previous
 		if (isDropped || isOldColour) && !services.IsActive(c) {
-			err = errors.Join(err, remains.Remove(ctx, pr, r.engine, c.ID, false, false))
+			err = errors.Join(err, remains.Remove(ctx, pr, f.engine, c.ID, false, false))
 		}
 	}
 	return err
 }
 
-func (r *run) prune(ctx context.Context, now state, live string) error {
+func (f *finisher) prune(ctx context.Context, now state, live string) error {
 	kept := []string{now.Change.Saved, now.layoutOf(live).Saved}
 	var images []string
 	for _, release := range now.Releases {
@@ -142,17 +158,17 @@ func (r *run) prune(ctx context.Context, now state, live string) error {
 		}
 	}
 
-	err := r.store.open(ctx, nil, func(w workshop) error {
-		_, err := w.run(ctx, pruneScript, "", kept...)
+	err := f.store.open(ctx, nil, func(tools toolContainer) error {
+		_, err := tools.run(ctx, pruneScript, "", kept...)
 		return err
 	})
-	return errors.Join(err, r.pruneImages(ctx, images))
+	return errors.Join(err, f.pruneImages(ctx, images))
 }
 
 // pruneImages removes the service's pinned names, except the kept ones. With keep_images, it also
 // removes the name that an image was pulled by, which would keep it on the disk.
-func (r *run) pruneImages(ctx context.Context, kept []string) error {
-	found, err := r.engine.Images(ctx, false)
+func (f *finisher) pruneImages(ctx context.Context, kept []string) error {
+	found, err := f.engine.Images(ctx, false)
 	if err != nil {
 		return err
 	}
@@ -160,11 +176,12 @@ func (r *run) pruneImages(ctx context.Context, kept []string) error {
 	for _, image := range found.List {
 		for _, name := range image.Tags {
 			switch {
-			case !strings.HasPrefix(name, r.imagePrefix()), slices.Contains(kept, name), r.isHeld(ctx, image):
-			case r.s.KeepImages > 0 && r.isOnlyFor(image, name):
-				err = errors.Join(err, r.engine.DropImage(ctx, image.ID))
+			case !strings.HasPrefix(name, f.imagePrefix()), slices.Contains(kept, name), f.isHeld(ctx, image):
+				continue
+			case f.service.KeepImages > 0 && f.isOnlyFor(image, name):
+				err = errors.Join(err, f.engine.DropImage(ctx, image.ID))
 			default:
-				err = errors.Join(err, r.engine.Untag(ctx, name))
+				err = errors.Join(err, f.engine.Untag(ctx, name))
 			}
 		}
 	}
@@ -172,17 +189,17 @@ func (r *run) pruneImages(ctx context.Context, kept []string) error {
 }
 
 // isOnlyFor reports whether an image has no container, and no name but a pinned one and its origin.
-func (at server) isOnlyFor(image *docker.Image, pinned string) bool {
+func (srv server) isOnlyFor(image *docker.Image, pinned string) bool {
 	isOther := func(tag string) bool {
-		return tag != pinned && at.pinnedName(image.ID, record.Member{Named: tag}) != pinned
+		return tag != pinned && srv.pinnedName(image.ID, record.Member{Named: tag}) != pinned
 	}
 	return len(image.Users) == 0 && len(image.Tags) <= 2 && !slices.ContainsFunc(image.Tags, isOther)
 }
 
-func (r *run) isHeld(ctx context.Context, image *docker.Image) bool {
+func (f *finisher) isHeld(ctx context.Context, image *docker.Image) bool {
 	var targets []fleet.Target
 	for _, name := range append([]string{services.Short(image.ID)}, image.Tags...) {
-		targets = append(targets, fleet.Target{Kind: fleet.KindImage, Scope: r.engine.Spec().Name, Name: name, Environment: r.s.Environment})
+		targets = append(targets, fleet.Target{Kind: fleet.KindImage, Scope: f.engine.Spec().Name, Name: name, Environment: f.service.Environment})
 	}
-	return guards.Held(ctx, r.env, targets) != nil
+	return guards.Held(ctx, f.env, targets) != nil
 }

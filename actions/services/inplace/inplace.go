@@ -40,7 +40,7 @@ var withDataArg = actions.Arg{Name: "with-data", Flag: true, OnlyIfGiven: true, 
 var withoutSavingArg = actions.Arg{Name: "without-saving", Flag: true, OnlyIfGiven: true, Default: "false", Help: "for a service deployed in place: do not copy the data on the server first"}
 
 // Extend returns the actions, of which deploy, swap and rollback now go by a service's strategy.
-func (x Strategy) Extend(all []actions.Action) []actions.Action {
+func (strategy Strategy) Extend(all []actions.Action) []actions.Action {
 	planners := map[string]func(*planner, context.Context) error{
 		deployID:   (*planner).planDeploy,
 		swapID:     (*planner).planSwap,
@@ -48,14 +48,14 @@ func (x Strategy) Extend(all []actions.Action) []actions.Action {
 	}
 	for i, plain := range all {
 		if plan := planners[plain.ID]; plan != nil {
-			all[i] = x.extend(plain, plan)
+			all[i] = strategy.extend(plain, plan)
 		}
 		all[i].AdaptMenu = adaptMenu(plain)
 	}
 	return all
 }
 
-func (x Strategy) extend(plain actions.Action, plan func(*planner, context.Context) error) actions.Action {
+func (strategy Strategy) extend(plain actions.Action, plan func(*planner, context.Context) error) actions.Action {
 	extended := plain
 	if plain.ID == rollbackID {
 		extended.Args = append(slices.Clip(plain.Args), withDataArg)
@@ -80,15 +80,15 @@ func (x Strategy) extend(plain actions.Action, plan func(*planner, context.Conte
 			return plain.Build(ctx, env, targets, args)
 		}
 
-		l, err := x.newPlanner(ctx, env, s, plain.ID, args)
+		planning, err := strategy.newPlanner(ctx, env, s, plain.ID, args)
 		if err == nil {
-			err = plan(l, ctx)
+			err = plan(planning, ctx)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", plain.Verb, err)
 		}
-		l.planWithoutSaving()
-		return l.finish(ctx)
+		planning.planWithoutSaving()
+		return planning.finish(ctx)
 	}
 
 	extended.Rebuild = func(ctx context.Context, env *actions.Env, raw json.RawMessage) (*actions.Plan, error) {
@@ -100,11 +100,11 @@ func (x Strategy) extend(plain actions.Action, plan func(*planner, context.Conte
 		if err != nil {
 			return nil, err
 		}
-		at, err := x.findServer(s)
+		srv, err := strategy.findServer(s)
 		if err != nil {
 			return nil, err
 		}
-		return newRun(at, p).plan(env)
+		return newRun(srv, p).buildPlan(env)
 	}
 	return extended
 }
@@ -166,6 +166,9 @@ type params struct {
 }
 
 func (p params) isRollback() bool { return p.Kind == rollbackID }
+
+// isUrgent is true of a rollback that leaves the data alone. Nothing that it can do without may stop it.
+func (p params) isUrgent() bool { return p.isRollback() && p.Restore == "" }
 
 // onlyAccepts reports whether a swap finds its release open already.
 func (p params) onlyAccepts() bool { return p.Kind == swapID && p.Was.Run == p.Will.Run }

@@ -43,7 +43,7 @@ secrets: {key: {environment: KEY}}`,
 	s := fleet.Service{Name: "shop", Engines: []string{"e"}, Traffic: []fleet.Traffic{{}}, Ports: fleet.Ports{Container: 3000}}
 	s.Compose = fleet.Compose{Service: "app", File: fleet.JoinFiles([]string{dir + "/compose.yaml", dir + "/prod.yaml"})}
 	s.Routes = []fleet.FurtherRoute{{Path: "/cable", Part: "cable", Port: 81, Publish: 19003}}
-	d, err := define(t.Context(), s, compose.Server{Home: "/home/ops"}, "")
+	d, err := readDefinition(t.Context(), s, compose.Server{Home: "/home/ops"}, "")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -96,22 +96,22 @@ func TestShipmentKeepsWhatTheServerHasWritten(t *testing.T) {
 
 func TestDatabasesAreSavedAtAnySize(t *testing.T) {
 	t.Parallel()
-	v := inventory{items: dropNested([]item{{Source: "/a"}, {Source: "/a-photos"}, {Source: "/a/db", Database: true}, {Source: "small"}})}
+	v := inventory{items: dropNested([]dataItem{{Source: "/a"}, {Source: "/a-photos"}, {Source: "/a/db", Database: true}, {Source: "small"}})}
 	sizes := []int64{2 * saveLimit, 2 * saveLimit, 1}
-	if err := v.fit(20*saveLimit, sizes); err != nil || !slices.Equal(v.unsaved, []string{"/a-photos"}) {
+	if err := v.chooseCopies(20*saveLimit, sizes); err != nil || !slices.Equal(v.unsaved, []string{"/a-photos"}) {
 		t.Errorf("unsaved: %v (%v), want only the photos", v.unsaved, err)
 	}
-	if v.fit(4*saveLimit+1, sizes) == nil {
+	if v.chooseCopies(4*saveLimit+1, sizes) == nil {
 		t.Error("the copies leave no room for the live database")
 	}
-	if v.fit(saveLimit, sizes) == nil {
+	if v.chooseCopies(saveLimit, sizes) == nil {
 		t.Error("a database fits on a disk of half its size")
 	}
 }
 
 func TestStartByHandEndsTheAutomaticRestore(t *testing.T) {
 	t.Parallel()
-	r := newRun(server{s: fleet.Service{Compose: fleet.Compose{Service: "app"}}}, params{Run: "3"})
+	r := newRun(server{service: fleet.Service{Compose: fleet.Compose{Service: "app"}}}, params{Run: "3"})
 	for old, want := range map[docker.State]bool{docker.Exited: true, docker.Running: false} {
 		now := state{members: []*docker.Container{{Service: "app", State: old, Labels: map[string]string{fleet.LabelRun: "1"}}}}
 		now.Change = record.Change{Run: "2", From: "1", To: "2", Phase: record.Saved, Saved: "copy", Private: true}
@@ -123,18 +123,18 @@ func TestStartByHandEndsTheAutomaticRestore(t *testing.T) {
 
 func TestAdoptionSaysWhatThisMachineLacks(t *testing.T) {
 	t.Parallel()
-	l := planner{p: params{Layout: defineFiles(t, nil).layout}}
-	l.now.members = []*docker.Container{
+	p := planner{plan: params{Layout: defineFiles(t, nil).layout}}
+	p.now.members = []*docker.Container{
 		{Service: "app", Image: "a", Tag: "2", State: docker.Running},
 		{Service: "db", Image: "docker.io/library/postgres", Tag: "16", State: docker.Running},
 		{Service: "backup", State: docker.Running},
 		{Service: "setup", State: docker.Exited},
 		{Service: "orphan", State: docker.Running},
 	}
-	l.adopted = l.describeAdopted(compose.Document{Services: map[string]compose.Object{"backup": {}, "setup": {}}})
-	l.judgeAdopted()
+	p.adopted = p.describeAdopted(compose.Document{Services: map[string]compose.Object{"backup": {}, "setup": {}}})
+	p.judgeAdopted()
 
-	found := l.LeadingFirst()
+	found := p.LeadingFirst()
 	if text := fmt.Sprint(found); len(found) != 2 || !strings.Contains(text, "from 2 to 1") || !strings.Contains(text, "/backup") {
 		t.Errorf("got %s, want only the older app and the dropped backup", text)
 	}
@@ -143,34 +143,34 @@ func TestAdoptionSaysWhatThisMachineLacks(t *testing.T) {
 func TestTakenWebPortIsFoundWhileTheSiteIsUp(t *testing.T) {
 	t.Parallel()
 	for to, want := range map[fleet.Colour]int{fleet.Blue: 0, fleet.Green: 1} {
-		var l planner
-		l.s.Engines = []string{"e"}
-		l.s.Ports.Blue = 3000
-		l.s.Ports.Green = 19002
-		l.p.To = to
-		l.now.picture.Containers = []*docker.Container{
+		var p planner
+		p.service.Engines = []string{"e"}
+		p.service.Ports.Blue = 3000
+		p.service.Ports.Green = 19002
+		p.plan.To = to
+		p.now.picture.Containers = []*docker.Container{
 			{Name: "own", Ports: []docker.Port{{IP: netip.IPv4Unspecified(), Public: 3000, Protocol: "tcp"}}},
 			{Name: "other", Ports: []docker.Port{{IP: netip.IPv4Unspecified(), Public: 19002, Protocol: "tcp"}}},
 		}
-		l.now.members = l.now.picture.Containers[:1]
+		p.now.members = p.now.picture.Containers[:1]
 
-		if l.judgeWebPort(); len(l.Findings) != want {
-			t.Errorf("to %s: got %v, want %d findings", to, l.Findings, want)
+		if p.judgeWebPort(); len(p.Findings) != want {
+			t.Errorf("to %s: got %v, want %d findings", to, p.Findings, want)
 		}
 	}
 }
 
 func TestAStaleCheckoutWarns(t *testing.T) {
 	t.Parallel()
-	var l planner
+	var p planner
 	d := &definition{Rendering: &compose.Rendering{Untracked: []string{"/p/public/app-2.js"}}, files: map[string]string{"/p/conf/key": "key"}}
-	l.judgeLostFiles(d, &record.Layout{Directory: "/p", Untracked: []string{"/p/conf/auth.conf", "/p/conf/key", "/p/public/app-1.js"}})
-	l.judgeImage(record.Member{Named: "a:2"}, record.Member{Named: "a:1"})
-	l.p.Image = ":1"
-	l.judgeImage(record.Member{Named: "a:3"}, record.Member{Named: "a:1"})
+	p.judgeLostFiles(d, &record.Layout{Directory: "/p", Untracked: []string{"/p/conf/auth.conf", "/p/conf/key", "/p/public/app-1.js"}})
+	p.judgeImage(record.Member{Named: "a:2"}, record.Member{Named: "a:1"})
+	p.plan.Image = ":1"
+	p.judgeImage(record.Member{Named: "a:3"}, record.Member{Named: "a:1"})
 
 	for _, want := range []string{"checkout: conf/auth.conf;", "is downgraded from 2 to 1", "a:3 becomes a:1"} {
-		if got := fmt.Sprint(l.Findings); !strings.Contains(got, want) {
+		if got := fmt.Sprint(p.Findings); !strings.Contains(got, want) {
 			t.Errorf("got %s, want %q", got, want)
 		}
 	}
@@ -186,11 +186,11 @@ func TestARollbackWarnsOfMovedDataAndAnOldPassword(t *testing.T) {
 		`db: {environment: {POSTGRES_PASSWORD: rotated1}}`: "data/password",
 	} {
 		live := defineFiles(t, map[string]string{"prod.yaml": `services: {cable: {image: "a:1"}, ` + change + `}`})
-		l := &planner{p: params{Layout: earlier}}
-		l.judgeReturn(&live.layout)
+		p := &planner{plan: params{Layout: earlier}}
+		p.judgeRollbackData(&live.layout)
 
 		got := ""
-		for _, f := range l.Findings {
+		for _, f := range p.Findings {
 			got += f.ID()
 		}
 		if got != want {
@@ -202,7 +202,7 @@ func TestARollbackWarnsOfMovedDataAndAnOldPassword(t *testing.T) {
 func TestAnOldImageGoesUnlessOthersWantIt(t *testing.T) {
 	t.Parallel()
 	const pinned = "localhost/ringside/shop/app:1-0123456789ab"
-	at := server{s: fleet.Service{Name: "shop"}}
+	srv := server{service: fleet.Service{Name: "shop"}}
 	for others, want := range map[string]bool{
 		"":                                 true,
 		"registry.example:5000/team/app:1": true,
@@ -211,10 +211,10 @@ func TestAnOldImageGoesUnlessOthersWantIt(t *testing.T) {
 		"localhost/ringside/blog/app:1-0123456789ab": false,
 	} {
 		image := &docker.Image{ID: "sha256:0123456789abcdef", Tags: append(strings.Fields(others), pinned)}
-		if got := at.isOnlyFor(image, pinned); got != want {
+		if got := srv.isOnlyFor(image, pinned); got != want {
 			t.Errorf("also named %q: got %v", others, got)
 		}
-		if image.Users = []*docker.Container{{}}; at.isOnlyFor(image, pinned) {
+		if image.Users = []*docker.Container{{}}; srv.isOnlyFor(image, pinned) {
 			t.Errorf("also named %q: it goes despite a container", others)
 		}
 	}
@@ -222,9 +222,9 @@ func TestAnOldImageGoesUnlessOthersWantIt(t *testing.T) {
 
 func TestACopyIsNamedByItsAge(t *testing.T) {
 	saved := time.Date(2026, 6, 1, 12, 0, 0, 0, time.Local)
-	l := planner{env: &actions.Env{Now: func() time.Time { return saved.Add(72 * time.Hour) }}}
-	l.p.Restore = actions.NewID(saved)
-	if got, want := l.describeCopy(), "1 Jun 12:00 (3d ago)"; got != want {
+	p := planner{env: &actions.Env{Now: func() time.Time { return saved.Add(72 * time.Hour) }}}
+	p.plan.Restore = actions.NewID(saved)
+	if got, want := p.describeCopy(), "1 Jun 12:00 (3d ago)"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
@@ -237,7 +237,7 @@ func TestOnlyANewlyUnsetVariableIsHarmful(t *testing.T) {
 		t.Fatal(err)
 	}
 	s := fleet.Service{Name: "shop", Engines: []string{"e"}, Compose: fleet.Compose{Service: "app", File: file}}
-	d, err := define(t.Context(), s, compose.Server{Unset: []string{"UNSET_BEFORE"}}, "")
+	d, err := readDefinition(t.Context(), s, compose.Server{Unset: []string{"UNSET_BEFORE"}}, "")
 	if err != nil {
 		t.Fatal(err)
 	}

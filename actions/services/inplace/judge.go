@@ -32,7 +32,7 @@ func (l launch) test(ctx context.Context, pr actions.Progress) error {
 	if err := l.awaitParts(ctx, func(m record.Member) bool { return m.Job && !m.Late }); err != nil {
 		return err
 	}
-	if l.Ways == nil {
+	if l.plan.Ways == nil {
 		pr.Detail("it has no port for test requests, so its pages are tested only after users can reach it")
 		return l.awaitParts(ctx, func(m record.Member) bool { return !m.Late && !m.Database })
 	}
@@ -44,9 +44,10 @@ func (l launch) test(ctx context.Context, pr actions.Progress) error {
 	if err != nil {
 		return services.Inconclusive(err)
 	}
-	release := describe(now.Release(l.release))
-	test := gate.Gate{World: l.world, Service: l.s, Colour: l.colour, Digest: release.Digest, Times: l.s.Gate.Times, Ways: l.Ways, Fresh: true, Brief: true}
-	if isWayBack := l.isRollback() || l.release != l.Will.Run; isWayBack {
+	release := describeRecord(now.Release(l.release))
+	test := gate.Gate{World: l.world, Service: l.service, Colour: l.colour, Digest: release.Digest, Times: l.service.Gate.Times, Ways: l.plan.Ways, Fresh: true, Brief: true}
+	isWayBack := l.plan.isRollback() || l.release != l.plan.Will.Run
+	if isWayBack {
 		test.World = services.WithoutProxies(l.world)
 		test.Service.Gate.Command = nil
 	}
@@ -54,7 +55,7 @@ func (l launch) test(ctx context.Context, pr actions.Progress) error {
 		return err
 	}
 
-	if l.AsksFront && l.release == l.Will.Run {
+	if l.plan.AsksFront && l.release == l.plan.Will.Run {
 		return l.awaitAnswer(ctx, func(ctx context.Context) error { return l.askFrontPage(ctx, l.colour) })
 	}
 	return nil
@@ -62,7 +63,7 @@ func (l launch) test(ctx context.Context, pr actions.Progress) error {
 
 func (l launch) describeWeb(ctx context.Context, parts []part) string {
 	for _, c := range parts {
-		if c.Service == l.s.Compose.Service {
+		if c.Service == l.service.Compose.Service {
 			return services.LastWords(ctx, l.engine, c.ID)
 		}
 	}
@@ -87,7 +88,8 @@ func (l launch) readParts(ctx context.Context) (parts []part, _ error) {
 	for _, brief := range now.members {
 		m := now.layoutOf(l.release).Member(brief.Service)
 		isHeldBack := m.Late && now.Change.Phase != record.Opened && !services.IsActive(brief)
-		if m.Name == "" || isHeldBack || m.Job && !l.withJobs {
+		isSkippedJob := m.Job && !l.withJobs
+		if m.Name == "" || isHeldBack || isSkippedJob {
 			continue
 		}
 		c, err := l.engine.Get(ctx, brief.ID)
@@ -95,8 +97,9 @@ func (l launch) readParts(ctx context.Context) (parts []part, _ error) {
 			return nil, services.Inconclusive(err)
 		}
 
-		hasEnded := c.State == docker.Exited && (c.ExitCode != 0 || m.Name == l.s.Compose.Service)
-		if keepsCrashing := c.State == docker.Restarting && c.ExitCode != 0 && c.Restarts >= crashLimit && !hasYoungDatabase(now, l.release); hasEnded || keepsCrashing {
+		hasEnded := c.State == docker.Exited && (c.ExitCode != 0 || m.Name == l.service.Compose.Service)
+		keepsCrashing := c.State == docker.Restarting && c.ExitCode != 0 && c.Restarts >= crashLimit
+		if hasEnded || (keepsCrashing && !hasYoungDatabase(now, l.release)) {
 			return nil, fmt.Errorf("%s exited with code %d%s", m.Name, c.ExitCode, services.LastWords(ctx, l.engine, c.ID))
 		}
 		parts = append(parts, part{c, m})
@@ -120,7 +123,7 @@ func (l launch) awaitParts(ctx context.Context, chosen func(record.Member) bool)
 	}
 
 	errs := make([]error, len(parts))
-	safe.Each("await a part of "+l.s.Name, parts, safe.AllAtOnce, func(i int, c part) {
+	safe.Each("await a part of "+l.service.Name, parts, safe.AllAtOnce, func(i int, c part) {
 		if chosen(c.member) {
 			errs[i] = l.awaitPart(ctx, c)
 		}
@@ -129,7 +132,7 @@ func (l launch) awaitParts(ctx context.Context, chosen func(record.Member) bool)
 }
 
 func (l launch) awaitPart(ctx context.Context, c part) error {
-	role, _ := l.s.Role(c.Service)
+	role, _ := l.service.Role(c.Service)
 	limit := cmp.Or(role.Timeout, time.Hour)
 	if !c.member.Job {
 		limit = health.StartLimit(c.StartPeriod)
@@ -145,53 +148,57 @@ func (l launch) awaitPart(ctx context.Context, c part) error {
 		return nil
 	case !isJudged:
 		return services.Inconclusive(err)
-	case failure.Container.State != docker.Running && failure.Container.ExitCode == 0 && c.Service != l.s.Compose.Service:
+	case failure.Container.State != docker.Running && failure.Container.ExitCode == 0 && c.Service != l.service.Compose.Service:
 		return nil
 	}
 	return fmt.Errorf("%w%s", err, services.LastWords(ctx, l.engine, c.ID))
 }
 
 // watch judges the release under its users, and then every part.
-func (r *run) watch(ctx context.Context, pr actions.Progress) (err error) {
-	if r.Ways != nil && !r.isRollback() { // the whole sample, for which there was no time before
-		test := gate.Gate{World: r.world, Service: r.s, Colour: r.To, Times: r.s.Gate.Times, Ways: r.Ways}
+func (l launch) watch(ctx context.Context, pr actions.Progress) (err error) {
+	if l.plan.Ways != nil && !l.plan.isRollback() { // the whole sample, for which there was no time before
+		test := gate.Gate{World: l.world, Service: l.service, Colour: l.plan.To, Times: l.service.Gate.Times, Ways: l.plan.Ways}
 		test.Service.Gate.Command = nil
 		if err := test.Step(0).Do(ctx, pr); err != nil {
 			return err
 		}
 	}
 
-	if r.s.Traffic != nil {
-		err = swap.Watch(ctx, pr, r.world, r.s, swap.Params{From: r.From, To: r.To, Will: r.Will, Verify: r.s.Verify, Back: r.isRollback(), FrontPageAt: r.FrontAt})
+	if l.service.Traffic != nil {
+		err = swap.Watch(ctx, pr, l.world, l.service, swap.Params{From: l.plan.From, To: l.plan.To, Will: l.plan.Will, Verify: l.service.Verify, Back: l.plan.isRollback(), FrontPageAt: l.plan.FrontAt})
 	} else {
-		err = r.watchOwnProxy(ctx, pr)
+		err = l.watchOwnProxy(ctx, pr)
 	}
 	if err != nil {
 		return err
 	}
 
 	// A database that was paused counts as unhealthy until its next check.
-	return r.forward().awaitParts(ctx, func(record.Member) bool { return true })
+	return l.awaitParts(ctx, func(record.Member) bool { return true })
 }
 
-func (r *run) watchOwnProxy(ctx context.Context, pr actions.Progress) error {
+func (l launch) watchOwnProxy(ctx context.Context, pr actions.Progress) error {
 	const tolerated = 2 // failures in a row
 
 	failures := 0
-	for began := time.Now(); time.Since(began) < r.s.Verify || failures > 0; {
-		if err := r.askOwnProxy(ctx); err == nil {
+	for began := time.Now(); time.Since(began) < l.service.Verify || failures > 0; {
+		err := l.visitor.askOwnProxy(ctx)
+		if err == nil {
 			failures = 0
-		} else if failures++; failures > tolerated {
+		} else {
+			failures++
+		}
+		if failures > tolerated {
 			return err
 		}
 
-		pr.Amount(int64(min(time.Since(began), r.s.Verify).Seconds()), int64(r.s.Verify.Seconds()), "seconds")
+		pr.Amount(int64(min(time.Since(began), l.service.Verify).Seconds()), int64(l.service.Verify.Seconds()), "seconds")
 		if err := retry.Sleep(ctx, watchPace); err != nil {
 			return err
 		}
 	}
 
-	text := fmt.Sprintf("Watch: the site answered for %s. Not checked: users' errors and the certificate, which %s handles.", human.Span(r.s.Verify), r.s.OwnProxy.Part)
+	text := fmt.Sprintf("Watch: the site answered for %s. Not checked: users' errors and the certificate, which %s handles.", human.Span(l.service.Verify), l.service.OwnProxy.Part)
 	pr.Note(actions.Notes{actions.NoteVerdict: {text}})
 	return nil
 }

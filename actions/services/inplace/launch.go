@@ -25,18 +25,27 @@ import (
 	"ringside/backends/traffic"
 )
 
+// launcher is what all launches of a run share.
+type launcher struct {
+	*server
+	plan    *params
+	store   *store
+	journal journal
+	visitor *siteVisitor
+}
+
 // launch brings one stored release up, on the port of a colour.
 type launch struct {
-	*run
+	launcher
 	release  string
 	colour   fleet.Colour
 	withJobs bool // an earlier release's jobs must not run on newer data
 }
 
-// activate returns the file that Compose gets. It replaces a container if anything in there has changed.
-func (r *run) activate(release *stored, colour fleet.Colour, h record.History) compose.Document {
+// renderForCompose returns the file that Compose gets. It replaces a container if anything in there has changed.
+func (srv server) renderForCompose(release *storedRelease, colour fleet.Colour, h record.History, defaultPort int) compose.Document {
 	doc := release.doc.Clone()
-	r.followUpgrades(h, &doc)
+	srv.followUpgrades(h, &doc)
 	for name, service := range doc.Services {
 		m := release.Layout.Member(name)
 		if m.Name == "" {
@@ -60,20 +69,20 @@ func (r *run) activate(release *stored, colour fleet.Colour, h record.History) c
 		}
 	}
 
-	web := doc.Services[r.s.Compose.Service]
-	web.SetLabel(fleet.LabelService, r.s.Name)
+	web := doc.Services[srv.service.Compose.Service]
+	web.SetLabel(fleet.LabelService, srv.service.Name)
 	web.SetLabel(fleet.LabelColour, string(colour))
 	web.SetLabel(fleet.LabelRun, release.Run)
 	web.SetLabel(fleet.LabelImage, release.Image)
 	web.SetLabel(fleet.LabelDigest, release.Digest)
 	web.SetLabel(fleet.LabelBy, release.By)
-	web.SetLabel(docker.LabelRecord, services.Carried(record.History{Releases: h.Releases, Upgrades: h.Upgrades}, r.s, release.Run))
+	web.SetLabel(docker.LabelRecord, services.Carried(record.History{Releases: h.Releases, Upgrades: h.Upgrades}, srv.service, release.Run))
 	if release.Contract {
 		web.SetLabel(fleet.LabelMigration, fleet.MigrationContract)
 	}
-	if at := r.s.Ports.On(r.s.Engines[0]); at.Blue != 0 {
-		web.Publish(at.IP, at.Port(colour), cmp.Or(release.Layout.Port, r.s.Ports.Container, r.Layout.Port))
-		web.SetLabel(LabelIdlePort, fmt.Sprint(at.Port(colour.Other())))
+	if ports := srv.service.Ports.On(srv.service.Engines[0]); ports.Blue != 0 {
+		web.Publish(ports.IP, ports.Port(colour), cmp.Or(release.Layout.Port, srv.service.Ports.Container, defaultPort))
+		web.SetLabel(LabelIdlePort, fmt.Sprint(ports.Port(colour.Other())))
 	}
 	return doc
 }
@@ -88,33 +97,28 @@ func attemptOf(c record.Change, release string) string { return fmt.Sprint(relea
 
 // start starts all but the parts that let users in.
 func (l launch) start(ctx context.Context, pr actions.Progress) error {
-	now, release, err := l.load(ctx, l.release)
+	now, release, err := l.store.loadRelease(ctx, l.release)
 	if err != nil {
 		return err
 	}
 	if now.Change.Private && l.isExposed(ctx, release) {
-		if err := l.admitUsers(ctx); err != nil {
+		if err := l.journal.admitUsers(ctx); err != nil {
 			return err
 		}
 	}
-	return l.up(ctx, pr, func(m record.Member) bool { return !m.Late })
+	return l.composeUp(ctx, pr, func(m record.Member) bool { return !m.Late })
 }
 
 // isExposed reports whether users may reach the release as soon as it starts.
-func (l launch) isExposed(ctx context.Context, release *stored) bool {
+func (l launch) isExposed(ctx context.Context, release *storedRelease) bool {
 	leadsThere := func(v *traffic.View) bool { return v == nil || !v.Only(l.colour.Other()) }
 	isOpen := func(m record.Member) bool { return m.Public && !m.Late }
-	return slices.ContainsFunc(release.Layout.Members, isOpen) || slices.ContainsFunc(present.ReadRoutes(ctx, l.world.Proxies(l.s.Name)), leadsThere)
+	return slices.ContainsFunc(release.Layout.Members, isOpen) || slices.ContainsFunc(present.ReadRoutes(ctx, l.world.Proxies(l.service.Name)), leadsThere)
 }
 
-// admitUsers records that the saved data may lack what users write from now on.
-func (r *run) admitUsers(ctx context.Context) error {
-	return r.amend(ctx, func(c *record.Change) { c.Private = false })
-}
-
-// up runs Compose for some members. It is detached, so a lost connection does not stop it halfway.
-func (l launch) up(ctx context.Context, pr actions.Progress, chosen func(record.Member) bool) error {
-	now, release, err := l.load(ctx, l.release)
+// composeUp runs Compose for some members. It is detached, so a lost connection does not stop it halfway.
+func (l launch) composeUp(ctx context.Context, pr actions.Progress, chosen func(record.Member) bool) error {
+	now, release, err := l.store.loadRelease(ctx, l.release)
 	if err == nil && now.Change.Job != "" {
 		if _, err = l.awaitJob(ctx, now.Change.Job); err == nil {
 			now, err = l.read(ctx)
@@ -129,6 +133,7 @@ func (l launch) up(ctx context.Context, pr actions.Progress, chosen func(record.
 		skipsJob := m.Job && (!l.withJobs || l.hasRun(ctx, now, m))
 		switch {
 		case !chosen(m), skipsJob, now.keepsRunning(m):
+			continue
 		case m.Frozen:
 			for _, c := range now.containersOf(m.Name) {
 				err = errors.Join(err, l.engine.Start(ctx, c.ID))
@@ -141,7 +146,7 @@ func (l launch) up(ctx context.Context, pr actions.Progress, chosen func(record.
 		return err
 	}
 
-	doc := l.activate(release, l.colour, now.History)
+	doc := l.renderForCompose(release, l.colour, now.History, l.plan.Layout.Port)
 	if err := l.removeNamesakes(ctx, pr, now, doc); err != nil {
 		return err
 	}
@@ -175,13 +180,13 @@ func (l launch) removeNamesakes(ctx context.Context, pr actions.Progress, now st
 
 func (l launch) runCompose(ctx context.Context, pr actions.Progress, doc compose.Document, names []string) error {
 	// Never --yes, which empties a volume whose definition has changed.
-	script, err := l.handOver(ctx, doc, l.Directory, append([]string{"up", "--detach", "--no-deps", "--no-build", "--pull", "never", "--"}, names...)...)
+	script, err := l.uploadDocument(ctx, doc, l.plan.Directory, append([]string{"up", "--detach", "--no-deps", "--no-build", "--pull", "never", "--"}, names...)...)
 	if err != nil {
 		return err
 	}
 
 	job := ssh.Job{Host: l.shell, ID: actions.NewID(time.Now())}
-	if err := l.amend(ctx, func(c *record.Change) { c.Job = job.ID }); err != nil {
+	if err := l.journal.amend(ctx, func(c *record.Change) { c.Job = job.ID }); err != nil {
 		return err
 	}
 	if err := job.Start(ctx, script, nil); err != nil {
@@ -198,7 +203,7 @@ func (l launch) runCompose(ctx context.Context, pr actions.Progress, doc compose
 		return fmt.Errorf("docker compose up failed: %s", strings.TrimSpace(lines[len(lines)-1]))
 	}
 	pr.Detail("started %s", strings.Join(names, ", "))
-	return l.amend(ctx, func(c *record.Change) { c.Job = "" })
+	return l.journal.amend(ctx, func(c *record.Change) { c.Job = "" })
 }
 
 // describeFailedPart keeps the end of its log, since going back replaces the container.
@@ -232,27 +237,27 @@ func (l launch) restorePolicies(ctx context.Context, doc compose.Document) error
 
 // open lets users in.
 func (l launch) open(ctx context.Context, pr actions.Progress) error {
-	_, release, err := l.load(ctx, l.release)
+	_, release, err := l.store.loadRelease(ctx, l.release)
 	if err == nil {
-		err = l.admitUsers(ctx)
+		err = l.journal.admitUsers(ctx)
 	}
 	if err == nil {
 		err = l.switchProxies(ctx, l.colour, release.Layout.Routes)
 	}
 	if err == nil {
-		err = l.up(ctx, pr, func(m record.Member) bool { return m.Late })
+		err = l.composeUp(ctx, pr, func(m record.Member) bool { return m.Late })
 	}
-	if err == nil && l.s.OwnProxy.Part != "" {
-		err = l.awaitAnswer(ctx, l.askOwnProxy)
+	if err == nil && l.service.OwnProxy.Part != "" {
+		err = l.awaitAnswer(ctx, l.visitor.askOwnProxy)
 	}
 	return err
 }
 
-func (r *run) switchProxies(ctx context.Context, to fleet.Colour, routes []fleet.FurtherRoute) (err error) {
-	for _, x := range r.world.Proxies(r.s.Name) {
-		err = errors.Join(err, x.Switch(ctx, to.Other(), to))
-		if x.OwnsFile() {
-			err = errors.Join(err, x.SetFurtherRoutes(ctx, r.s.Ports.On(r.s.Engines[0]).IP, routes))
+func (srv server) switchProxies(ctx context.Context, to fleet.Colour, routes []fleet.FurtherRoute) (err error) {
+	for _, proxy := range srv.world.Proxies(srv.service.Name) {
+		err = errors.Join(err, proxy.Switch(ctx, to.Other(), to))
+		if proxy.OwnsFile() {
+			err = errors.Join(err, proxy.SetFurtherRoutes(ctx, srv.service.Ports.On(srv.service.Engines[0]).IP, routes))
 		}
 	}
 	return err

@@ -34,25 +34,25 @@ const labelPart = "ringside.part"
 
 // server is the engine of a service, and a shell beside it.
 type server struct {
-	world  services.World
-	s      fleet.Service
-	engine *docker.Engine
-	shell  *ssh.Host
-	socket string // "" for the user's default
+	world   services.World
+	service fleet.Service
+	engine  *docker.Engine
+	shell   *ssh.Host
+	socket  string // "" for the user's default
 }
 
-func (x Strategy) findServer(s fleet.Service) (server, error) {
-	e, err := services.FindEngine(x.World, s.Engines[0])
+func (strategy Strategy) findServer(s fleet.Service) (server, error) {
+	e, err := services.FindEngine(strategy.World, s.Engines[0])
 	if err != nil {
 		return server{}, err
 	}
 	spec := e.Spec()
-	shell := x.Reach(spec)
+	shell := strategy.Reach(spec)
 	u, err := url.Parse(docker.Address(spec))
 	if err != nil || shell == nil {
 		return server{}, fmt.Errorf("%s is deployed in place, which runs Compose on its server: give the engine %s an ssh:// address", s.Name, spec.Name)
 	}
-	return server{world: x.World, s: s, engine: e, shell: shell, socket: cmp.Or(spec.Socket, u.Path)}, nil
+	return server{world: strategy.World, service: s, engine: e, shell: shell, socket: cmp.Or(spec.Socket, u.Path)}, nil
 }
 
 // LoginOf returns how an engine's server is reached, if that is over SSH.
@@ -77,21 +77,22 @@ type state struct {
 	colours []*docker.Container // what blue-green has deployed
 }
 
-func (at server) read(ctx context.Context) (now state, err error) {
+func (srv server) read(ctx context.Context) (now state, err error) {
 	ctx, cancel := bound.Silence(ctx, askLimit)
 	defer cancel()
-	if now.picture, err = sharing.Read(ctx, at.engine); err != nil {
+	if now.picture, err = sharing.Read(ctx, srv.engine); err != nil {
 		return now, err
 	}
 
-	now.History = record.Gather(at.s.Name, now.picture.Containers, now.picture.Records).History
-	now.freezeUpgraded(at.s.Engines[0])
-	project := cmp.Or(at.s.Compose.Project, now.ComposeProject())
+	now.History = record.Gather(srv.service.Name, now.picture.Containers, now.picture.Records).History
+	now.freezeUpgraded(srv.service.Engines[0])
+	project := cmp.Or(srv.service.Compose.Project, now.ComposeProject())
 	for _, c := range now.picture.Containers {
-		switch owner := c.Labels[fleet.LabelService]; {
-		case owner == at.s.Name && c.Labels[labelPart] == "":
+		owner := c.Labels[fleet.LabelService]
+		switch {
+		case owner == srv.service.Name && c.Labels[labelPart] == "":
 			now.colours = append(now.colours, c)
-		case owner == at.s.Name, record.OfProject(c, project) && c.IsProjectMember():
+		case owner == srv.service.Name, record.OfProject(c, project) && c.IsProjectMember():
 			now.members = append(now.members, c)
 		}
 	}
@@ -135,7 +136,7 @@ func (now state) isReopened(s fleet.Service) bool {
 func (now state) keepsRunning(m record.Member) bool {
 	own := now.containersOf(m.Name)
 	isStale := func(c *docker.Container) bool {
-		return !services.IsActive(c) || c.Labels[labelPart] != identityOf(m) && !m.Frozen
+		return !services.IsActive(c) || (c.Labels[labelPart] != identityOf(m) && !m.Frozen)
 	}
 	return m.Database && len(own) > 0 && !slices.ContainsFunc(own, isStale)
 }
@@ -151,38 +152,38 @@ if docker compose version >/dev/null 2>&1; then compose='docker compose'
 elif docker-compose version --short 2>/dev/null | grep -q '^v*[2-9]'; then compose=docker-compose; fi
 `
 
-// prelude returns the start of a script, which defines the function compose.
-func (at server) prelude() string {
+// scriptPrelude returns the start of a script, which defines the function compose.
+func (srv server) scriptPrelude() string {
 	text := "unset COMPOSE_FILE COMPOSE_PROFILES COMPOSE_PROJECT_NAME COMPOSE_REMOVE_ORPHANS\nexport COMPOSE_IGNORE_ORPHANS=true\n" + FindCompose
-	if at.socket != "" {
-		text += "export DOCKER_HOST=" + shellquote.Join("unix://"+at.socket) + "\n"
+	if srv.socket != "" {
+		text += "export DOCKER_HOST=" + shellquote.Join("unix://"+srv.socket) + "\n"
 	}
-	if at.engine.Spec().Sudo {
+	if srv.engine.Spec().Sudo {
 		text += `[ -z "$compose" ] || docker version >/dev/null 2>&1 || compose="sudo -n -E $compose"` + "\n"
 	}
 	return text + `compose() { ${compose:?is not installed} --ansi never "$@"; }` + "\n"
 }
 
-func (at server) ask(ctx context.Context, script string, input io.Reader, args ...string) ([]byte, error) {
+func (srv server) ask(ctx context.Context, script string, input io.Reader, args ...string) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, 3*askLimit)
 	defer cancel()
-	return at.shell.Answer(ctx, ssh.Script{Name: "compose", Text: "printf ringside:\n" + script, Input: input, Args: args, Limit: documentLimit})
+	return srv.shell.Answer(ctx, ssh.Script{Name: "compose", Text: "printf ringside:\n" + script, Input: input, Args: args, Limit: documentLimit})
 }
 
 // findHome returns the SSH user's directory. It fails if the server lacks Compose.
-func (at server) findHome(ctx context.Context) (string, error) {
-	out, err := at.ask(ctx, FindCompose+`[ -z "$compose" ] || printf %s "$HOME"`, nil)
+func (srv server) findHome(ctx context.Context) (string, error) {
+	out, err := srv.ask(ctx, FindCompose+`[ -z "$compose" ] || printf %s "$HOME"`, nil)
 	if err == nil && len(out) == 0 {
-		err = fmt.Errorf("%s %w: %s", at.s.Engines[0], errNoCompose, HowToInstall)
+		err = fmt.Errorf("%s %w: %s", srv.service.Engines[0], errNoCompose, HowToInstall)
 	}
 	return string(out), err
 }
 
 var errNoCompose = errors.New("has no Docker Compose")
 
-// handOver writes a document where only the SSH user can read it. It returns a script that runs Compose
+// uploadDocument writes a document where only the SSH user can read it. It returns a script that runs Compose
 // on it, and then removes it.
-func (at server) handOver(ctx context.Context, doc compose.Document, dir string, args ...string) (string, error) {
+func (srv server) uploadDocument(ctx context.Context, doc compose.Document, dir string, args ...string) (string, error) {
 	variables := ""
 	for name, value := range doc.Variables {
 		variables += "export " + shellquote.Join(name+"="+value) + "\n"
@@ -193,14 +194,14 @@ func (at server) handOver(ctx context.Context, doc compose.Document, dir string,
 		return "", err
 	}
 
-	place := `d=$HOME/.ringside/compose/` + shellquote.Join(at.s.Name) + "\n"
-	_, err = at.ask(ctx, place+`umask 077; mkdir -p "$d" && printf %s "$1" >"$d/variables" && cat >"$d/compose.json"`, bytes.NewReader(text), variables)
+	place := `d=$HOME/.ringside/compose/` + shellquote.Join(srv.service.Name) + "\n"
+	_, err = srv.ask(ctx, place+`umask 077; mkdir -p "$d" && printf %s "$1" >"$d/variables" && cat >"$d/compose.json"`, bytes.NewReader(text), variables)
 
 	command := `compose -f "$d/compose.json" --env-file /dev/null`
 	for _, arg := range append([]string{"--project-name", doc.Name, "--project-directory", dir}, args...) {
 		command += " " + shellquote.Join(arg)
 	}
-	return at.prelude() + place + `trap 'rm -rf "$d"' EXIT; . "$d/variables"` + "\n" + command, err
+	return srv.scriptPrelude() + place + `trap 'rm -rf "$d"' EXIT; . "$d/variables"` + "\n" + command, err
 }
 
 // Limits of the wait for Compose.
@@ -210,10 +211,10 @@ const (
 )
 
 // awaitJob follows a detached Compose, also over a lost connection.
-func (at server) awaitJob(ctx context.Context, id string) (ssh.JobState, error) {
-	job := ssh.Job{Host: at.shell, ID: id}
+func (srv server) awaitJob(ctx context.Context, id string) (ssh.JobState, error) {
+	job := ssh.Job{Host: srv.shell, ID: id}
 	pause := retry.Backoff{Min: jobPace, Max: 3 * jobPace}
-	for heard := time.Now(); ; {
+	for lastAnswer := time.Now(); ; {
 		limited, cancel := context.WithTimeout(ctx, askLimit)
 		now, err := job.State(limited)
 		cancel()
@@ -222,8 +223,8 @@ func (at server) awaitJob(ctx context.Context, id string) (ssh.JobState, error) 
 		case err == nil && now.Phase != ssh.Running:
 			return now, nil
 		case err == nil:
-			heard = time.Now()
-		case time.Since(heard) > jobSilence:
+			lastAnswer = time.Now()
+		case time.Since(lastAnswer) > jobSilence:
 			return now, fmt.Errorf("docker compose may still be running: %w", err)
 		}
 		if !pause.Wait(ctx) {
@@ -233,10 +234,10 @@ func (at server) awaitJob(ctx context.Context, id string) (ssh.JobState, error) 
 }
 
 // followUpgrades mounts the volumes that upgrades have moved databases to. The Compose file still names the old ones.
-func (at server) followUpgrades(h record.History, doc *compose.Document) {
+func (srv server) followUpgrades(h record.History, doc *compose.Document) {
 	for name := range doc.Services {
 		for _, m := range doc.Storage(name) {
-			if moved := h.SourceNow(at.s.Engines[0], m.Source()); moved != m.Source() {
+			if moved := h.SourceNow(srv.service.Engines[0], m.Source()); moved != m.Source() {
 				doc.Mount(name, moved, m.Path)
 			}
 		}

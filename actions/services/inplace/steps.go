@@ -17,34 +17,8 @@ import (
 	"ringside/actions/services/lock"
 	"ringside/actions/services/swap"
 	"ringside/backends/base/human"
-	"ringside/backends/docker/compose"
 	"ringside/backends/fleet"
 )
-
-// run carries out one plan. Its steps follow each other, and go by the Change on the server.
-type run struct {
-	server
-	params
-	store *store
-	env   *actions.Env
-
-	defined   *definition
-	documents map[string]compose.Document // by release
-	inventory *inventory
-
-	loginAdvice string    // see tolerateLogin
-	downSince   time.Time // set if the site has stayed down since an unfinished change
-	hasFailed   bool      // a step has, and not because the run was stopped
-	isStandIn   bool      // it only ends the change of a run that has died
-	hasGoneBack bool      // or has tried to
-	restored    string    // where users are after that
-}
-
-func newRun(at server, p params) *run {
-	at.s.Compose.Project = p.Project
-	at.s.Compose.Directory = p.Directory
-	return &run{server: at, params: p, store: &store{server: at, directory: p.Directory}, documents: map[string]compose.Document{}}
-}
 
 // Keys of the steps that blue-green does not have.
 const (
@@ -63,111 +37,105 @@ const together = "users"
 // workLimit is the timeout of a step that builds, copies or migrates.
 const workLimit = 2 * time.Hour
 
-func (r *run) plan(env *actions.Env) (*actions.Plan, error) {
-	r.env = env
-	raw, err := json.Marshal(r.params)
+func (r *run) buildPlan(env *actions.Env) (*actions.Plan, error) {
+	r.finisher.env = env
+	raw, err := json.Marshal(r.plan)
 	if err != nil {
 		return nil, err
 	}
-	setups, err := r.Setups.Steps(r.world, r.s, r.Run)
+	setups, err := r.plan.Setups.Steps(r.world, r.service, r.plan.Run)
 	if err != nil {
 		return nil, err
 	}
 
-	var steps []actions.Step
-	if r.Unfinished != nil {
-		steps = append(steps, r.endingStep())
-	}
-	if r.Kind == deployID {
-		steps = slices.Concat(r.hook(fleet.BeforeDeploy), setups, steps, r.preparingSteps(), r.hook(fleet.AfterDeploy))
-	}
-	if r.Backup != "" {
-		steps = append(steps, backup.Step(env, r.world, r.s, r.Backup, r.Expired))
-	}
-	if r.isRollback() {
-		steps = slices.Concat(r.hook(fleet.BeforeRollback), r.changingSteps(), r.hook(fleet.AfterRollback))
-	} else if r.movesUsers() {
-		steps = slices.Concat(steps, r.hook(fleet.BeforeSwap), r.changingSteps(), r.hook(fleet.AfterSwap))
-	}
-	for i := range steps {
-		steps[i].Stage = i
-	}
-	swap.DeclareWorkOn(env, r.s, steps)
+	steps := r.listSteps(env, setups)
+	swap.DeclareWorkOn(env, r.service, steps)
 
-	mutex := lock.Lock{World: r.world, Service: r.s, Takeover: r.Takeover, Back: r.isRollback(), Deploys: r.Kind == deployID, Moves: r.movesUsers(), Rival: r.Rival}
-	if r.movesUsers() && r.Rival == "" {
+	mutex := lock.Lock{World: r.world, Service: r.service, Takeover: r.plan.Takeover, Back: r.plan.isRollback(), Deploys: r.plan.Kind == deployID, Moves: r.plan.movesUsers(), Rival: r.plan.Rival}
+	if r.plan.movesUsers() && r.plan.Rival == "" {
 		mutex.CheckLive = r.checkLive
 	}
-	if !r.isRollback() {
-		mutex.To = r.To
-		mutex.Yield(r.Run, steps)
+	if !r.plan.isRollback() {
+		mutex.To = r.plan.To
+		mutex.Yield(r.plan.Run, steps)
 	}
 
 	plan := &actions.Plan{
-		ID:            r.Run,
-		Kind:          r.Kind,
-		Title:         r.title(),
+		ID:            r.plan.Run,
+		Kind:          r.plan.Kind,
+		Title:         r.plan.describeTitle(),
 		Params:        raw,
-		Targets:       []fleet.Target{r.s.Target()},
+		Targets:       []fleet.Target{r.service.Target()},
 		Steps:         steps,
 		Parallel:      1,
 		Mutex:         mutex,
 		Tidy:          r.store.release,
-		Urgent:        r.isRollback() && r.Restore == "",
+		Urgent:        r.plan.isUrgent(),
 		WhyUncompared: "its own watch covers the site and every part",
 	}
-	plan.Recoveries = map[string]actions.Recovery{together: r.recover}
+	plan.Recoveries = map[string]actions.Recovery{together: r.wayBack.recoverFromFailure}
 
-	m := services.NewMove(r.Service, r.Was, r.Will)
+	m := services.NewMove(r.plan.Service, r.plan.Was, r.plan.Will)
 	m.InPlace = true
-	m.Back = r.isRollback()
-	m.OneWay = r.Migration
+	m.Back = r.plan.isRollback()
+	m.OneWay = r.plan.Migration
 	services.Outline(plan, m)
-	if r.onlyAccepts() {
+	if r.plan.onlyAccepts() {
 		plan.Moves = nil
 	}
-	if runsJobs := r.movesUsers() && !r.isRollback() && !r.SkipJobs; runsJobs {
-		plan.Outcome = strings.TrimSpace(plan.Outcome + " " + describeJobs(r.Layout))
+	runsJobs := r.plan.movesUsers() && !r.plan.isRollback() && !r.plan.SkipJobs
+	if runsJobs {
+		plan.Outcome = strings.TrimSpace(plan.Outcome + " " + describeJobs(r.plan.Layout))
 	}
 	return plan, nil
 }
 
-// describeJobs names what Compose runs within the start, and so has no step of its own.
-func describeJobs(layout record.Layout) string {
-	var jobs []string
-	for _, m := range layout.Members {
-		if m.Job {
-			jobs = append(jobs, m.Name)
-		}
+// listSteps gives each step a stage of its own. setups are those that set up the proxies.
+func (r *run) listSteps(env *actions.Env, setups []actions.Step) []actions.Step {
+	var steps []actions.Step
+	if r.plan.Unfinished != nil {
+		steps = append(steps, r.endingStep())
 	}
-	if jobs == nil {
-		return ""
+	if r.plan.Kind == deployID {
+		steps = slices.Concat(r.hookSteps(fleet.BeforeDeploy), setups, steps, r.preparingSteps(), r.hookSteps(fleet.AfterDeploy))
 	}
-	return "Starting the release runs " + human.Few(jobs, 3) + ", which may change the data."
+	if r.plan.Backup != "" {
+		steps = append(steps, backup.Step(env, r.world, r.service, r.plan.Backup, r.plan.Expired))
+	}
+	if r.plan.isRollback() {
+		steps = slices.Concat(r.hookSteps(fleet.BeforeRollback), r.changingSteps(), r.hookSteps(fleet.AfterRollback))
+	} else if r.plan.movesUsers() {
+		steps = slices.Concat(steps, r.hookSteps(fleet.BeforeSwap), r.changingSteps(), r.hookSteps(fleet.AfterSwap))
+	}
+
+	for i := range steps {
+		steps[i].Stage = i
+	}
+	return steps
 }
 
-func (r *run) title() string {
+func (p params) describeTitle() string {
 	switch {
-	case r.isRollback():
-		return fmt.Sprintf("rollback %s from %s to %s, in place", r.Service, r.oldName(), r.newName())
-	case r.Kind == swapID:
-		return fmt.Sprintf("swap %s from %s to %s, in place", r.Service, r.oldName(), r.newName())
-	case r.movesUsers():
-		return fmt.Sprintf("deploy and swap to %s %s, in place", r.Service, r.newName())
+	case p.isRollback():
+		return fmt.Sprintf("rollback %s from %s to %s, in place", p.Service, p.oldName(), p.newName())
+	case p.Kind == swapID:
+		return fmt.Sprintf("swap %s from %s to %s, in place", p.Service, p.oldName(), p.newName())
+	case p.movesUsers():
+		return fmt.Sprintf("deploy and swap to %s %s, in place", p.Service, p.newName())
 	}
-	return fmt.Sprintf("deploy %s %s, without starting it", r.Service, r.newName())
+	return fmt.Sprintf("deploy %s %s, without starting it", p.Service, p.newName())
 }
 
-func (r *run) hook(h fleet.Hook) []actions.Step {
-	if !slices.Contains(r.Hooks, h) {
+func (r *run) hookSteps(h fleet.Hook) []actions.Step {
+	if !slices.Contains(r.plan.Hooks, h) {
 		return nil
 	}
-	return []actions.Step{services.Event{Hook: h, Run: r.Run, By: r.Will.By, From: r.From, To: r.To, Was: r.Was, Will: r.Will}.Step(r.s)}
+	return []actions.Step{services.Event{Hook: h, Run: r.plan.Run, By: r.plan.Will.By, From: r.plan.From, To: r.plan.To, Was: r.plan.Was, Will: r.plan.Will}.Step(r.service)}
 }
 
-// step returns one that is done once it has succeeded, or the server shows that an earlier attempt has.
-func (r *run) step(key, name string, shows func(state) bool, do func(context.Context, actions.Progress) error) actions.Step {
-	step := services.Repeatable(r.s, key, name, r.releasing(do))
+// newStep returns one that is done once it has succeeded, or the server shows that an earlier attempt has.
+func (r *run) newStep(key, name string, shows func(state) bool, do func(context.Context, actions.Progress) error) actions.Step {
+	step := services.Repeatable(r.service, key, name, r.cleaningUpOnFailure(do))
 	step.Timeout = workLimit
 	step.Heading = headings[key]
 
@@ -183,57 +151,59 @@ func (r *run) step(key, name string, shows func(state) bool, do func(context.Con
 }
 
 func (r *run) preparingSteps() []actions.Step {
-	isStored := func(now state) bool { return now.layoutOf(r.Run) != nil }
+	isStored := func(now state) bool { return now.layoutOf(r.plan.Run) != nil }
 	harmless := func(do func(context.Context, actions.Progress) error) func(context.Context, actions.Progress) error {
 		return func(ctx context.Context, pr actions.Progress) error { return actions.NothingDone(do(ctx, pr)) }
 	}
 	return []actions.Step{
-		r.step(services.StepPull, "pull and build the images on "+r.s.Engines[0], isStored, harmless(r.fetchImages)),
-		r.step(stepStage, "store the release there, and check it", isStored, harmless(r.stage)),
+		r.newStep(services.StepPull, "pull and build the images on "+r.service.Engines[0], isStored, harmless(r.preparer.fetchImages)),
+		r.newStep(stepStage, "store the release there, and check it", isStored, harmless(r.preparer.storeRelease)),
 	}
 }
 
 func (r *run) hasReached(phase record.Phase) func(state) bool {
 	return func(now state) bool {
 		c := now.Change
-		return c.Run == r.Run && c.Phase >= phase && c.Phase <= record.Finished && !now.isReopened(r.s)
+		hasGotThere := c.Phase >= phase && c.Phase <= record.Finished
+		return c.Run == r.plan.Run && hasGotThere && !now.isReopened(r.service)
 	}
 }
 
 // changingSteps replace one release by another. The undo of the first is the whole way back.
 func (r *run) changingSteps() []actions.Step {
 	files := "put its files in place"
-	if r.Restore != "" {
+	if r.plan.Restore != "" {
 		files = "put its files and its data in place"
 	}
 
-	start := r.step(services.StepStart, "start "+cmp.Or(r.Will.Version, r.Will.Run)+" with Compose", r.hasReached(record.Opened), r.startNew)
-	start.Effects = slices.Concat(r.starts(), actions.Uses.InManner(actions.ToMigrate, r.targets(r.Databases)...))
+	start := r.newStep(services.StepStart, "start "+cmp.Or(r.plan.Will.Version, r.plan.Will.Run)+" with Compose", r.hasReached(record.Opened), r.startNew)
+	start.Effects = slices.Concat(r.startEffects(), actions.Uses.InManner(actions.ToMigrate, r.containerTargets(r.plan.Databases)...))
 
-	open := r.step(services.StepSwitch, "open the site", r.hasReached(record.Opened), r.openNew)
-	open.Effects = []actions.Effect{{Verb: actions.SendsUsers, Target: r.s.Target(), Identity: r.newName(), Detail: r}}
+	open := r.newStep(services.StepSwitch, "open the site", r.hasReached(record.Opened), r.openNew)
+	open.Effects = []actions.Effect{{Verb: actions.SendsUsers, Target: r.service.Target(), Identity: r.plan.newName(), Detail: r}}
 
 	steps := []actions.Step{
 		r.closeStep(),
-		r.step(stepSave, "save its data on the server", r.hasReached(record.Saved), r.saveData),
-		r.step(services.StepFiles, files, r.hasReached(record.Shipped), r.shipNew),
+		r.newStep(stepSave, "save its data on the server", r.hasReached(record.Saved), r.data.saveData),
+		r.newStep(services.StepFiles, files, r.hasReached(record.Shipped), r.shipNew),
 		start,
-		r.check(services.StepGate, "test "+cmp.Or(r.Will.Version, r.Will.Run), r.testNew),
+		r.newCheck(services.StepGate, "test "+cmp.Or(r.plan.Will.Version, r.plan.Will.Run), r.testNew),
 		open,
-		r.check(services.StepWatch, "watch it for "+human.Span(r.s.Verify), r.watch),
+		r.newCheck(services.StepWatch, "watch it for "+human.Span(r.service.Verify), r.launchOfNew().watch),
 	}
-	if !r.isRollback() && slices.Contains(r.Hooks, fleet.AfterRollback) {
-		event := services.Event{Hook: fleet.AfterRollback, Run: r.Run, By: r.Will.By, From: r.To, To: r.From, Was: r.Will, Will: r.Was}
-		steps = slices.Insert(steps, 0, event.OnUndo(r.s, r.checkReturned))
+	if !r.plan.isRollback() && slices.Contains(r.plan.Hooks, fleet.AfterRollback) {
+		event := services.Event{Hook: fleet.AfterRollback, Run: r.plan.Run, By: r.plan.Will.By, From: r.plan.To, To: r.plan.From, Was: r.plan.Will, Will: r.plan.Was}
+		steps = slices.Insert(steps, 0, event.OnUndo(r.service, r.wayBack.checkReturned))
 	}
 	for i, step := range steps {
 		// Once a rollback has passed its test, nothing sends users to the release that they have left.
-		if staysBack := r.isRollback() && (step.Key == services.StepSwitch || step.Key == services.StepWatch); !staysBack {
+		staysBack := r.plan.isRollback() && (step.Key == services.StepSwitch || step.Key == services.StepWatch)
+		if !staysBack {
 			steps[i].Together = together
 		}
 	}
 
-	steps = append(steps, r.step(stepFinish, "record it, and remove what is left over", r.hasReached(record.Finished), r.finish))
+	steps = append(steps, r.newStep(stepFinish, "record it, and remove what is left over", r.hasReached(record.Finished), r.finisher.finish))
 	for i := range steps {
 		steps[i].Unbroken = together
 	}
@@ -241,54 +211,48 @@ func (r *run) changingSteps() []actions.Step {
 }
 
 func (r *run) closeStep() actions.Step {
-	step := r.step(stepClose, "close the site, and stop what changes", r.hasReached(record.Closed), r.close)
-	step.Effects = slices.Concat(actions.TakesDown.InManner(actions.WithService, r.targets(r.Stops)...), actions.Uses.InManner(actions.ToMigrate, r.targets(r.Databases)...))
-	step.UndoEffects = append(r.starts(), actions.Effect{Verb: actions.SendsUsers, Target: r.s.Target(), Identity: r.oldName()})
+	step := r.newStep(stepClose, "close the site, and stop what changes", r.hasReached(record.Closed), r.closeSite)
+	step.Effects = slices.Concat(actions.TakesDown.InManner(actions.WithService, r.containerTargets(r.plan.Stops)...), actions.Uses.InManner(actions.ToMigrate, r.containerTargets(r.plan.Databases)...))
+	step.UndoEffects = append(r.startEffects(), actions.Effect{Verb: actions.SendsUsers, Target: r.service.Target(), Identity: r.plan.oldName()})
 
-	step.Undo = r.releasing(r.goBack)
+	step.Undo = r.cleaningUpOnFailure(r.wayBack.goBack)
 	step.Undone = func(ctx context.Context) (bool, error) {
 		now, err := r.read(ctx)
-		return err == nil && r.hasReturned(now), err
+		return err == nil && r.wayBack.hasReturned(now), err
 	}
 	return step
 }
 
-func (r *run) check(key, name string, do func(context.Context, actions.Progress) error) actions.Step {
-	return services.Check(actions.Step{Target: r.s.Target(), Key: key, Name: name, Timeout: workLimit + r.s.Verify}, r.releasing(do))
+func (r *run) newCheck(key, name string, do func(context.Context, actions.Progress) error) actions.Step {
+	return services.Check(actions.Step{Target: r.service.Target(), Key: key, Name: name, Timeout: workLimit + r.service.Verify}, r.cleaningUpOnFailure(do))
 }
 
-func (r *run) targets(containers []string) (targets []fleet.Target) {
+func (r *run) containerTargets(containers []string) (targets []fleet.Target) {
 	for _, name := range containers {
-		targets = append(targets, services.ContainerTarget(r.s, r.s.Engines[0], "", name))
+		targets = append(targets, services.ContainerTarget(r.service, r.service.Engines[0], "", name))
 	}
 	return targets
 }
 
-// releasing ends the workshop after a failure, with whatever it is still copying.
-func (r *run) releasing(do func(context.Context, actions.Progress) error) func(context.Context, actions.Progress) error {
+// cleaningUpOnFailure ends the tool container after a failure, with whatever it is still copying.
+func (r *run) cleaningUpOnFailure(do func(context.Context, actions.Progress) error) func(context.Context, actions.Progress) error {
 	return func(ctx context.Context, pr actions.Progress) error {
 		err := do(ctx, pr)
 		if err != nil {
-			r.hasFailed = r.hasFailed || !errors.Is(ctx.Err(), context.Canceled)
+			if !errors.Is(ctx.Err(), context.Canceled) {
+				r.wayBack.hasFailed = true
+			}
 			r.store.release()
 		}
 		return err
 	}
 }
 
-// starts returns the effects of a step that starts the parts, and waits until they work.
-func (r *run) starts() []actions.Effect {
-	effects := actions.Starts.InManner(actions.WithService, r.targets(r.Stops)...)
+// startEffects returns the effects of a step that starts the parts, and waits until they work.
+func (r *run) startEffects() []actions.Effect {
+	effects := actions.Starts.InManner(actions.WithService, r.containerTargets(r.plan.Stops)...)
 	for i := range effects {
 		effects[i].Awaited = true
 	}
 	return effects
-}
-
-// recover rolls a failed change back, and says where that has left users.
-func (r *run) recover(_ context.Context, m actions.Mover) actions.Recovered {
-	if r.hasGoneBack || m.Back(func(actions.Step) bool { return true }) != nil || r.restored == "" {
-		return actions.Recovered{}
-	}
-	return actions.Recovered{Text: "Rolled back automatically. " + r.restored}
 }

@@ -52,19 +52,19 @@ func TestADeploySaysHowItEndsAnUnfinishedChange(t *testing.T) {
 		"an outside database": {now: killedIn(record.Shipped, docker.Running), edit: func(c *record.Change) { c.Unsaved = []string{"db"} }, says: "waits", blocked: true},
 		"in its rollback":     {now: killedIn(record.Closed, docker.Exited), edit: killedRollback, says: "goes back to 1, with its data"},
 	} {
-		l := planner{now: c.now}
-		l.s = shop
-		l.present.Live = cmp.Or(c.routed, fleet.Blue)
+		p := planner{now: c.now}
+		p.service = shop
+		p.present.Live = cmp.Or(c.routed, fleet.Blue)
 		if c.edit != nil {
-			c.edit(&l.now.Change)
+			c.edit(&p.now.Change)
 		}
-		if err := l.findLive(); err != nil {
+		if err := p.findLive(); err != nil {
 			t.Fatal(err)
 		}
 
-		says := l.planEnding()
-		if blocked := actions.HasFinding(l.Findings, "job/unfinished"); !strings.Contains(says, c.says) || blocked != c.blocked {
-			t.Errorf("%s: got %q and %v; want %q, and a block: %t", name, says, l.Findings, c.says, c.blocked)
+		says := p.planEnding()
+		if blocked := actions.HasFinding(p.Findings, "job/unfinished"); !strings.Contains(says, c.says) || blocked != c.blocked {
+			t.Errorf("%s: got %q and %v; want %q, and a block: %t", name, says, p.Findings, c.says, c.blocked)
 		}
 	}
 }
@@ -81,11 +81,11 @@ func TestADeployWaitsUntilTraefikHasLoadedAKilledSwitch(t *testing.T) {
 		"a rollback":        {loadsAfter: time.Millisecond, isRollback: true, want: fleet.Blue},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			var l planner
-			l.Back = c.isRollback
+			var p planner
+			p.Back = c.isRollback
 			written := time.Now()
 
-			l.awaitTraefik(t.Context(), func() (now services.Present) {
+			p.awaitTraefik(t.Context(), func() (now services.Present) {
 				now.Live = fleet.Blue
 				if time.Since(written) >= c.loadsAfter {
 					now.Live = fleet.Green
@@ -93,8 +93,8 @@ func TestADeployWaitsUntilTraefikHasLoadedAKilledSwitch(t *testing.T) {
 				now.Proxies = []deployed.ProxyState{{Kind: "traefik", View: &traffic.View{Keeps: true, Kept: fleet.Green, Live: now.Live}}}
 				return now
 			})
-			if l.present.Live != c.want {
-				t.Errorf("%s: the plan starts from %s, want %s", name, l.present.Live, c.want)
+			if p.present.Live != c.want {
+				t.Errorf("%s: the plan starts from %s, want %s", name, p.present.Live, c.want)
 			}
 		})
 	}
@@ -103,11 +103,11 @@ func TestADeployWaitsUntilTraefikHasLoadedAKilledSwitch(t *testing.T) {
 func TestAPlanIsOvertakenWhicheverRunIsOlder(t *testing.T) {
 	t.Parallel()
 	for _, id := range []string{"0", "3"} {
-		r := newRun(server{s: shop}, params{Kind: swapID, Run: id, Serial: 1, move: move{From: fleet.Blue, Was: deployed.Release{Run: "1"}}})
+		r := newRun(server{service: shop}, params{Kind: swapID, Run: id, Serial: 1, move: move{From: fleet.Blue, Was: deployed.Release{Run: "1"}}})
 		for phase, want := range map[record.Phase]bool{record.Finished: true, record.Started: true, record.Returned: false} {
 			now := killedIn(phase, docker.Exited)
 			now.Releases[0].Kept = phase == record.Finished
-			if err := r.checkAsPlanned(now); (err != nil) != want {
+			if err := r.plan.checkAsPlanned(r.service, now); (err != nil) != want {
 				t.Errorf("run %s after phase %d: got %v, want a refusal: %t", id, phase, err, want)
 			}
 		}
@@ -135,12 +135,12 @@ func TestAHaltedJobIsNeverSkippedInSilence(t *testing.T) {
 	now.Change.Halted = now.Change.Migrated
 
 	for skips, want := range map[bool]string{false: "job/unfinished", true: "job/halted"} {
-		var l planner
-		l.s = shop
-		l.p.SkipJobs = skips
-		l.judgeJobsOf(now)
-		if !actions.HasFinding(l.Findings, want) || !strings.Contains(l.Findings[0].Text, "stopped migrate before it finished") {
-			t.Errorf("got %v, want %s with the job's fate", l.Findings, want)
+		var p planner
+		p.service = shop
+		p.plan.SkipJobs = skips
+		p.judgeJobsOf(now)
+		if !actions.HasFinding(p.Findings, want) || !strings.Contains(p.Findings[0].Text, "stopped migrate before it finished") {
+			t.Errorf("got %v, want %s with the job's fate", p.Findings, want)
 		}
 	}
 }

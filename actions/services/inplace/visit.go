@@ -20,23 +20,24 @@ import (
 	"ringside/backends/traffic"
 )
 
-// errRefuses marks an answer that shows a running application, which more time will not mend.
+// errRefuses marks an answer that shows a running application, which more time will not fix.
 var errRefuses = errors.New("check gate.path, gate.host, gate.headers and gate.status")
 
 // frontPageLimit is how long "/" may take. A slow one is left to the watch.
 const frontPageLimit = 5 * time.Second
 
 // visit requests a page at an address of the server. Only the service's own proxy has a further port for HTTPS.
-func (at server) visit(ctx context.Context, address, scheme, path string) (traffic.Visited, error) {
-	routes := serverRoutes{engine: at.engine}
+func (srv server) visit(ctx context.Context, address, scheme, path string) (traffic.Visited, error) {
+	routes := serverRoutes{engine: srv.engine}
 	defer routes.close()
 
-	v := traffic.Visitor{Site: scheme + "://" + cmp.Or(at.s.Gate.Host, gate.UserHost(at.s, address))}
-	v.Header, _ = traffic.GateHeaders(ctx, at.s.Gate) // only a rollback gets here without them
+	v := traffic.Visitor{Site: scheme + "://" + cmp.Or(srv.service.Gate.Host, gate.UserHost(srv.service, address))}
+	v.Header, _ = traffic.GateHeaders(ctx, srv.service.Gate) // only a rollback gets here without them
 	v.Dial = func(ctx context.Context) (net.Conn, error) { return routes.dial(ctx, address) }
 
-	ports := at.s.Ports.On(at.s.Engines[0])
-	if isWebPort := address == ports.Address(fleet.Blue) || address == ports.Address(fleet.Green); !isWebPort {
+	ports := srv.service.Ports.On(srv.service.Engines[0])
+	isWebPort := address == ports.Address(fleet.Blue) || address == ports.Address(fleet.Green)
+	if !isWebPort {
 		v.DialHTTPS = func(ctx context.Context, port string) (net.Conn, error) { return routes.dial(ctx, "127.0.0.1:"+port) }
 	}
 	return v.Visit(ctx, path)
@@ -92,37 +93,45 @@ func judgeVisit(gate fleet.Gate, seen traffic.Visited, err error) error {
 	return nil
 }
 
-func (r *run) askGatePage(ctx context.Context, address, scheme string) error {
-	seen, err := r.visit(ctx, address, scheme, r.s.Gate.Path)
-	r.tolerateLogin(cmp.Or(seen.Secure, seen.First))
-	return judgeVisit(r.s.Gate, seen, err)
+// siteVisitor requests the gate's page for a run, and decides whether a login may stand in for it.
+type siteVisitor struct {
+	*server
+	plan *params
+
+	isWayBack   bool   // the run has begun to return to an earlier release
+	loginAdvice string // see tolerateLogin
+}
+
+func (v *siteVisitor) askGatePage(ctx context.Context, address, scheme string) error {
+	seen, err := v.visit(ctx, address, scheme, v.service.Gate.Path)
+	v.tolerateLogin(cmp.Or(seen.Secure, seen.First))
+	return judgeVisit(v.service.Gate, seen, err)
 }
 
 // tolerateLogin keeps a release running whose page wants a login, if there is no better one: in a first deploy,
 // where the gate was only a guess, and on the way back.
-func (r *run) tolerateLogin(status int) {
-	isFirst := r.Was.Run == "" || (r.Unfinished != nil && r.Unfinished.WasFirst)
-	isWayBack := r.hasGoneBack || r.isStandIn
-	if line := gate.DescribeLogin(r.s.Gate, status); line != "" && (isFirst || isWayBack) {
-		r.s.Gate.ToleratesLogin = true
-		r.loginAdvice = line
+func (v *siteVisitor) tolerateLogin(status int) {
+	isFirst := v.plan.Was.Run == "" || (v.plan.Unfinished != nil && v.plan.Unfinished.WasFirst)
+	if line := gate.DescribeLogin(v.service.Gate, status); line != "" && (isFirst || v.isWayBack) {
+		v.service.Gate.ToleratesLogin = true
+		v.loginAdvice = line
 	}
 }
 
 // askWeb only waits for the application; the gate judges its answers.
 func (l launch) askWeb(ctx context.Context) error {
-	if err := l.askGatePage(ctx, l.s.Ports.On(l.s.Engines[0]).Address(l.colour), "http"); !errors.Is(err, errRefuses) {
+	if err := l.visitor.askGatePage(ctx, l.service.Ports.On(l.service.Engines[0]).Address(l.colour), "http"); !errors.Is(err, errRefuses) {
 		return err
 	}
 	return nil
 }
 
 // askFrontPage fails only for a server error.
-func (at server) askFrontPage(ctx context.Context, colour fleet.Colour) error {
+func (srv server) askFrontPage(ctx context.Context, colour fleet.Colour) error {
 	ctx, cancel := context.WithTimeout(ctx, frontPageLimit)
 	defer cancel()
 
-	seen, _ := at.visit(ctx, at.s.Ports.On(at.s.Engines[0]).Address(colour), "http", "/")
+	seen, _ := srv.visit(ctx, srv.service.Ports.On(srv.service.Engines[0]).Address(colour), "http", "/")
 	if seen.Status >= http.StatusInternalServerError {
 		return fmt.Errorf("GET / returned %d; %w", seen.Status, errFrontPage)
 	}
@@ -132,18 +141,19 @@ func (at server) askFrontPage(ctx context.Context, colour fleet.Colour) error {
 var errFrontPage = errors.New(`if that page works only once users can reach the site, set "no_probes: true" in ringside.yaml`)
 
 // askOwnProxy goes to the server itself, wherever DNS leads.
-func (r *run) askOwnProxy(ctx context.Context) error {
-	u, port, err := fleet.ParseEndpointURL(r.s.OwnProxy.URL)
+func (v *siteVisitor) askOwnProxy(ctx context.Context) error {
+	u, port, err := fleet.ParseEndpointURL(v.service.OwnProxy.URL)
 	if err != nil {
 		return err
 	}
-	err = r.askGatePage(ctx, fmt.Sprint("127.0.0.1:", port), u.Scheme)
-	if err == nil || u.Scheme != "https" || r.Was.Run != "" {
+	err = v.askGatePage(ctx, fmt.Sprint("127.0.0.1:", port), u.Scheme)
+	if err == nil || u.Scheme != "https" || v.plan.Was.Run != "" {
 		return err
 	}
 
-	plain, _ := r.visit(ctx, "127.0.0.1:80", "http", r.s.Gate.Path)
-	if answers := plain.Status/100 == 2 || fleet.WantsLogin(plain.Status); answers && plain.Secure == 0 {
+	plain, _ := v.visit(ctx, "127.0.0.1:80", "http", v.service.Gate.Path)
+	answers := plain.Status/100 == 2 || fleet.WantsLogin(plain.Status)
+	if answers && plain.Secure == 0 {
 		return fmt.Errorf("%w; %w", err, errOnlyHTTP)
 	}
 	return err
@@ -155,7 +165,7 @@ var errOnlyHTTP = errors.New("the site answers without HTTPS: give its proxy a c
 func (l launch) awaitAnswer(ctx context.Context, ask func(context.Context) error) error {
 	began := time.Now()
 	w := startWatch{launch: l, patience: map[string]*health.Patience{}}
-	unready := gate.Wait{Ask: ask, Within: l.s.Gate.Within, Extend: w.mayBeStarting}.UntilAnswered(ctx)
+	unready := gate.Wait{Ask: ask, Within: l.service.Gate.Within, Extend: w.mayBeStarting}.UntilAnswered(ctx)
 	if w.failure != nil {
 		return w.failure
 	}

@@ -39,14 +39,14 @@ func TestTheSiteIsJudgedBehindItsRedirectToHTTPS(t *testing.T) {
 func TestOnlyAFirstReleaseMayWantALogin(t *testing.T) {
 	t.Parallel()
 	for was, want := range map[string]bool{"": true, "1": false} {
-		r := newRun(server{s: fleet.Service{Gate: fleet.Gate{Path: "/", Status: 200}}}, params{move: move{Was: deployed.Release{Run: was}}})
+		r := newRun(server{service: fleet.Service{Gate: fleet.Gate{Path: "/", Status: 200}}}, params{move: move{Was: deployed.Release{Run: was}}}).launcher.visitor
 		r.tolerateLogin(http.StatusForbidden)
-		if r.s.Gate.Accepts(http.StatusForbidden) != want || strings.Contains(r.loginAdvice, `"status: 403"`) != want {
-			t.Errorf("after release %q: got the gate %s and %q", was, r.s.Gate.Expected(), r.loginAdvice)
+		if r.service.Gate.Accepts(http.StatusForbidden) != want || strings.Contains(r.loginAdvice, `"status: 403"`) != want {
+			t.Errorf("after release %q: got the gate %s and %q", was, r.service.Gate.Expected(), r.loginAdvice)
 		}
 
-		r.hasGoneBack = true
-		if r.tolerateLogin(http.StatusForbidden); !r.s.Gate.Accepts(http.StatusForbidden) {
+		r.isWayBack = true
+		if r.tolerateLogin(http.StatusForbidden); !r.service.Gate.Accepts(http.StatusForbidden) {
 			t.Errorf("after release %q: a login blocks the way back", was)
 		}
 	}
