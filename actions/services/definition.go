@@ -55,5 +55,6 @@ func LabelRole(spec *docker.Spec, part record.Part, c fleet.Colour) {
 		fleet.LabelRoleColour: string(c), fleet.LabelRoleRestart: spec.Policy(), fleet.LabelRoleSum: part.Sum} {
 		spec.SetLabel(name, value)
 	}
-	spec.Host.RestartPolicy.Name, spec.Host.RestartPolicy.MaximumRetryCount = docker.NoRestart, 0
+	spec.Host.RestartPolicy.Name = docker.NoRestart
+	spec.Host.RestartPolicy.MaximumRetryCount = 0
 }

@@ -26,7 +26,7 @@ func Drain(ctx context.Context, pr actions.Progress, proxies []*traffic.Proxy, c
 	over := time.After(limit)
 	most := int64(0)
 	for {
-		left, unseen := sessions(ctx, proxies, c)
+		left, unseen := countSessions(ctx, proxies, c)
 		if unseen == "" {
 			most = max(most, left)
 			pr.Amount(most-left, most, "sessions")
@@ -49,8 +49,8 @@ func Drain(ctx context.Context, pr actions.Progress, proxies []*traffic.Proxy, c
 	}
 }
 
-// sessions returns a colour's total open sessions. If the total is unknown, unseen says why.
-func sessions(ctx context.Context, proxies []*traffic.Proxy, c fleet.Colour) (sum int64, unseen string) {
+// countSessions returns a colour's total open sessions. If the total is unknown, unseen says why.
+func countSessions(ctx context.Context, proxies []*traffic.Proxy, c fleet.Colour) (sum int64, unseen string) {
 	for _, x := range proxies {
 		v, err := x.Look(ctx)
 		switch {
@@ -74,6 +74,7 @@ func CheckOpenSessions(st deployed.Service, c *deployed.ColourState) (found Find
 		found.Add("sessions/open", actions.Warn, st.Name, "%s still open on %s will be closed", human.Count(c.Sessions, "session"), c.Colour)
 		return found
 	}
+
 	for _, p := range st.Proxies {
 		why := fmt.Sprint(p.Err)
 		if p.View != nil {

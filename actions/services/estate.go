@@ -113,11 +113,16 @@ func ReadReachableEstate(ctx context.Context, w World, s fleet.Service) (Estate,
 // One with data of its own may be a database.
 func (e Estate) isCompanion(c *docker.Container) bool {
 	live := cmp.Or(e.History.KeptIn(fleet.Blue), e.History.KeptIn(fleet.Green))
-	if live == nil || !e.InPlace || !record.OfProject(c, e.Project) || !c.IsProjectMember() {
+	isMember := record.OfProject(c, e.Project) && c.IsProjectMember()
+	if live == nil || !e.InPlace || !isMember {
 		return false
 	}
 	m := live.Layout.Member(c.Service)
-	return m.Name != "" && !m.Database && (m.Image == live.Layout.Member(e.Compose.Service).Image || !sharing.KeepsData(c))
+	if m.Name == "" || m.Database {
+		return false
+	}
+	hasWebImage := m.Image == live.Layout.Member(e.Compose.Service).Image
+	return hasWebImage || !sharing.KeepsData(c)
 }
 
 // FindEngine returns an engine that a plan names.
@@ -136,8 +141,10 @@ func MountsAny(c *docker.Container, volumes ...string) bool {
 
 // IsOutsideRelease reports whether a part of the Compose file is neither the web role nor deployed with it.
 func IsOutsideRelease(s fleet.Service, part string) bool {
-	role, declared := s.Role(part)
-	return role.Kind == fleet.LongLived || !declared && part != "" && part != s.Compose.Service
+	if role, isRole := s.Role(part); isRole {
+		return role.Kind == fleet.LongLived
+	}
+	return part != "" && part != s.Compose.Service
 }
 
 // FindLongLived returns the containers of a long-lived part. An engine that does not answer is an error

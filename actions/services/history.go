@@ -63,7 +63,8 @@ func Gates(runs []actions.RunRecord) map[Deployed]*actions.StepRecord {
 		r := &runs[i]
 		for k := range r.Steps {
 			s := &r.Steps[k]
-			if s.Key != StepGate || !strings.HasPrefix(r.Kind, "service.") && !Builds(r) {
+			mayDeploy := strings.HasPrefix(r.Kind, "service.") || Builds(r)
+			if s.Key != StepGate || !mayDeploy {
 				continue
 			}
 			if by := (Deployed{s.Target.Name, deployedBy(r)}); out[by] == nil && by.Run != "" {

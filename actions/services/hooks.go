@@ -87,6 +87,7 @@ func (e Event) call(ctx context.Context, pr actions.Progress, s fleet.Service, l
 		pr.Log("it is no longer configured")
 		return nil
 	}
+
 	limited, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	input, err := e.input(s)
@@ -96,6 +97,7 @@ func (e Event) call(ctx context.Context, pr actions.Progress, s fleet.Service, l
 	if err != nil && limited.Err() != nil && ctx.Err() == nil {
 		err = fmt.Errorf("timed out after %s", human.Span(limit))
 	}
+
 	if err != nil && (e.Hook == fleet.BeforeRollback || e.Hook == fleet.AfterRollback) {
 		pr.Log("warning: it failed, which does not stop a rollback: %v", err)
 		return nil
@@ -105,10 +107,14 @@ func (e Event) call(ctx context.Context, pr actions.Progress, s fleet.Service, l
 
 // RunLocally runs a command of the user on this machine, and logs the end of its output.
 func RunLocally(ctx context.Context, p actions.Progress, argv []string, input io.Reader, env ...string) error {
-	out, tail := bound.NewOutput(1<<20), new(evidence.Tail)
+	out := bound.NewOutput(1 << 20)
+	tail := new(evidence.Tail)
 	both := io.MultiWriter(tail, out)
 	cmd := proc.Command(ctx, argv[0], argv[1:]...)
-	cmd.Stdin, cmd.Stdout, cmd.Stderr, cmd.Env = input, both, both, append(os.Environ(), env...)
+	cmd.Stdin = input
+	cmd.Stdout = both
+	cmd.Stderr = both
+	cmd.Env = append(os.Environ(), env...)
 	err := proc.Run(cmd)
 	if err != nil {
 		evidence.Keep(ctx, evidence.Output{Source: argv[0], Lines: tail.Lines()})

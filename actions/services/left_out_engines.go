@@ -22,7 +22,7 @@ func Narrowed(s fleet.Service, without []string) fleet.Service {
 	if len(without) == 0 {
 		return s
 	}
-	left := func(engine string) bool { return slices.Contains(without, engine) }
+	isLeftOut := func(engine string) bool { return slices.Contains(without, engine) }
 
 	out := s
 	out.Roles = slices.Clone(s.Roles)
@@ -31,15 +31,16 @@ func Narrowed(s fleet.Service, without []string) fleet.Service {
 			continue
 		}
 		for _, home := range slices.Concat(s.Places(r, fleet.Blue), s.Places(r, fleet.Green)) {
-			if left(home) {
+			if isLeftOut(home) {
 				out.Roles[i].Engine = home
 			}
 		}
 	}
 
-	out.Engines, out.Colours = slices.DeleteFunc(slices.Clone(s.Engines), left), maps.Clone(s.Colours)
+	out.Engines = slices.DeleteFunc(slices.Clone(s.Engines), isLeftOut)
+	out.Colours = maps.Clone(s.Colours)
 	for c, engines := range s.Colours {
-		out.Colours[c] = slices.DeleteFunc(slices.Clone(engines), left)
+		out.Colours[c] = slices.DeleteFunc(slices.Clone(engines), isLeftOut)
 	}
 	return out
 }
@@ -96,7 +97,9 @@ func poolSteps(w World, s fleet.Service, c fleet.Colour, servers []record.Server
 			step := actions.Step{Target: x.Target(s.Environment), Key: key, Do: takeOut, Undo: putBack,
 				Name: fmt.Sprintf("take %s out of %s on %s", server.Engine, c, server.Proxy)}
 			if key == StepPutBack {
-				step.Name, step.Do, step.Undo = fmt.Sprintf("put %s back into %s on %s", server.Engine, c, server.Proxy), putBack, takeOut
+				step.Name = fmt.Sprintf("put %s back into %s on %s", server.Engine, c, server.Proxy)
+				step.Do = putBack
+				step.Undo = takeOut
 			}
 
 			step.Done = func(ctx context.Context) (bool, error) {

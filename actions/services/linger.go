@@ -19,66 +19,83 @@ const longIdle = 24 * time.Hour
 func Linger(list []deployed.Service, holds []actions.Hold, runs []actions.RunRecord, now time.Time) {
 	for i := range list {
 		if s := &list[i]; s.Live != "" {
-			s.Colour(s.Live.Other()).Lingers = lingers(s, holds, runs, now)
+			s.Colour(s.Live.Other()).Lingers = findLingering(s, holds, runs, now)
 		}
 	}
 }
 
-func lingers(s *deployed.Service, holds []actions.Hold, runs []actions.RunRecord, now time.Time) *deployed.Lingering {
+// findLingering returns why a service's idle colour is no longer needed, or nil if it may be.
+func findLingering(s *deployed.Service, holds []actions.Hold, runs []actions.RunRecord, now time.Time) *deployed.Lingering {
 	idle := s.Colour(s.Live.Other())
-	if !running(idle) || s.Share().Percent > 0 || held(idle, holds, now) {
+	if !isRunning(idle) || s.Share().Percent > 0 || isHeld(idle, holds, now) {
 		return nil
 	}
-	theirs, _ := idle.Release()
-	ours, _ := s.Colour(s.Live).Release()
-	var moved time.Time
-	var failed *deployed.Lingering
+
+	isAtWork := func(r actions.RunRecord) bool { return r.Alive && !r.Status.Final() && concerns(r, s.Service) }
+	if slices.ContainsFunc(runs, isAtWork) {
+		return nil
+	}
+
+	release, _ := idle.Release()
+	if since, hasFailed := findFailedStart(runs, s.Service, release.Run); hasFailed {
+		return &deployed.Lingering{Failed: true, Since: since}
+	}
+	if end, isKnown := findEndOfHold(runs, s); isKnown && !now.Before(end) {
+		return &deployed.Lingering{Since: end}
+	}
+	return nil
+}
+
+// findFailedStart returns when a release failed its gate or its health check, unless it has passed a gate since.
+func findFailedStart(runs []actions.RunRecord, s fleet.Service, release string) (at time.Time, hasFailed bool) {
+	if gate := Gates(runs)[Deployed{s.Name, release}]; gate != nil && (gate.Status == actions.Failed || gate.Status == actions.Succeeded) {
+		return gate.Ended, gate.Status == actions.Failed
+	}
+
+	wasUnhealthy := func(step actions.StepRecord) bool { return step.Key == StepHealthy && step.Status == actions.Failed }
+	for i := range runs {
+		if r := &runs[i]; r.ID == release && concerns(*r, s) {
+			return r.Ended, slices.ContainsFunc(Part(r, s.Name).Steps, wasUnhealthy)
+		}
+	}
+	return time.Time{}, false
+}
+
+// findEndOfHold returns until when the idle colour is kept for a rollback.
+func findEndOfHold(runs []actions.RunRecord, s *deployed.Service) (end time.Time, isKnown bool) {
+	blue, _ := s.Blue.Release()
+	green, _ := s.Green.Release()
+	movedUsers := func(step actions.StepRecord) bool { return step.Acted && (step.Key == StepSwitch || IsShare(step.Key)) }
+
+	var lastMove time.Time
 	for i := range runs {
 		r := &runs[i]
-		if !slices.ContainsFunc(r.Targets, func(t fleet.Target) bool { return t.Kind == fleet.KindService && t.Name == s.Name }) {
-			continue
-		}
-		if r.Alive && !r.Status.Final() {
-			return nil
-		}
-		steps := Part(r, s.Name).Steps
-		switched := slices.ContainsFunc(steps, func(x actions.StepRecord) bool { return (x.Key == StepSwitch || IsShare(x.Key)) && x.Acted })
-		if switched && r.ID >= max(theirs.Run, ours.Run) && r.Ended.After(moved) { // run IDs sort by time
-			moved = r.Ended
-		}
-		if r.ID == theirs.Run && slices.ContainsFunc(steps, func(x actions.StepRecord) bool { return x.Key == StepHealthy && x.Status == actions.Failed }) {
-			failed = &deployed.Lingering{Failed: true, Since: r.Ended}
+		sawBothReleases := concerns(*r, s.Service) && r.ID >= max(blue.Run, green.Run) // run IDs sort by time
+		if sawBothReleases && r.Ended.After(lastMove) && slices.ContainsFunc(Part(r, s.Name).Steps, movedUsers) {
+			lastMove = r.Ended
 		}
 	}
-	if gate := Gates(runs)[Deployed{s.Name, theirs.Run}]; gate != nil && gate.Status == actions.Failed {
-		return &deployed.Lingering{Failed: true, Since: gate.Ended}
-	} else if failed != nil && (gate == nil || gate.Status != actions.Succeeded) {
-		return failed
+	if !lastMove.IsZero() {
+		return lastMove.Add(s.Hold), true
 	}
-	due := moved.Add(s.Hold)
-	if moved.IsZero() {
-		if theirs.At.IsZero() || ours.At.IsZero() {
-			return nil
-		}
-		due = slices.MaxFunc([]time.Time{theirs.At, ours.At}, time.Time.Compare).Add(longIdle + s.Hold)
-	}
-	if now.Before(due) {
-		return nil
-	}
-	return &deployed.Lingering{Since: due}
+
+	lastDeploy := slices.MaxFunc([]time.Time{blue.At, green.At}, time.Time.Compare)
+	return lastDeploy.Add(longIdle + s.Hold), !blue.At.IsZero() && !green.At.IsZero()
 }
 
-// running reports whether any engine is known to run a colour.
-func running(c *deployed.ColourState) bool {
+// isRunning reports whether any engine is known to run a colour.
+func isRunning(c *deployed.ColourState) bool {
 	return slices.ContainsFunc(c.Engines, func(p deployed.EngineColour) bool {
-		return p.Err == nil && p.Container != nil && (p.Container.State == docker.Running || p.Container.State == docker.Restarting)
+		isSeen := p.Err == nil && p.Container != nil
+		return isSeen && (p.Container.State == docker.Running || p.Container.State == docker.Restarting)
 	})
 }
 
-// held reports whether a container of the colour is on hold.
-func held(c *deployed.ColourState, holds []actions.Hold, now time.Time) bool {
+// isHeld reports whether a container of the colour is on hold.
+func isHeld(c *deployed.ColourState, holds []actions.Hold, now time.Time) bool {
 	return slices.ContainsFunc(holds, func(h actions.Hold) bool {
-		return h.Target.Kind == fleet.KindContainer && (h.Until.IsZero() || h.Until.After(now)) &&
+		stands := h.Until.IsZero() || h.Until.After(now)
+		return h.Target.Kind == fleet.KindContainer && stands &&
 			slices.ContainsFunc(c.Engines, func(p deployed.EngineColour) bool { return p.Container != nil && p.Container.ID == h.Target.ID })
 	})
 }

@@ -9,8 +9,6 @@ import (
 	"ringside/actions"
 	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/present"
-	"ringside/actions/reading/record"
-	"ringside/actions/store/ledger"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -36,13 +34,14 @@ func Now(ctx context.Context, env *actions.Env, w World, s fleet.Service) Presen
 // NowWithin is like Now, for plans that should wait for an engine rather than proceed
 // without it.
 func NowWithin(ctx context.Context, env *actions.Env, w World, s fleet.Service, engineLimit time.Duration) Present {
-	missed := missedBy(ctx, env, s.Name)
+	missed := readMissedSwitches(ctx, env, s.Name)
 	p := Present{Service: LookWithin(ctx, w, s, engineLimit)}
 	for _, e := range s.Engines {
 		if p.EngineErr(e) != nil {
 			p.Deaf = append(p.Deaf, e)
 		}
 	}
+
 	var sure, late []deployed.ProxyState
 	for _, x := range p.Proxies {
 		switch _, listed := missed[x.Name]; {
@@ -54,6 +53,7 @@ func NowWithin(ctx context.Context, env *actions.Env, w World, s fleet.Service, 
 			sure = append(sure, x)
 		}
 	}
+
 	switch {
 	case len(s.Traffic) == 0:
 		p.Meant = p.Live
@@ -68,6 +68,7 @@ func NowWithin(ctx context.Context, env *actions.Env, w World, s fleet.Service, 
 			p.Meant = want
 		}
 	}
+
 	for _, x := range late {
 		if !x.View.Only(p.Meant) {
 			p.Behind = append(p.Behind, x.Name)
@@ -78,12 +79,13 @@ func NowWithin(ctx context.Context, env *actions.Env, w World, s fleet.Service, 
 	return p
 }
 
-// missedBy maps each of a service's proxies that missed a switch to its intended colour.
-func missedBy(ctx context.Context, env *actions.Env, service string) map[string]fleet.Colour {
+// readMissedSwitches maps each of a service's proxies that missed a switch to its intended colour.
+func readMissedSwitches(ctx context.Context, env *actions.Env, service string) map[string]fleet.Colour {
 	out := map[string]fleet.Colour{}
 	if env.Ledger == nil {
 		return out
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, present.AnswerLimit)
 	defer cancel()
 	all, _ := env.Ledger.MissedSwitches(ctx) // an unreadable ledger must not block a rollback
@@ -99,7 +101,7 @@ func missedBy(ctx context.Context, env *actions.Env, service string) map[string]
 // error is a LeftOut, so a step that would remove the colour is skipped.
 func CheckNotStranded(ctx context.Context, env *actions.Env, s fleet.Service, c fleet.Colour) error {
 	for _, x := range s.Traffic {
-		if missedBy(ctx, env, s.Name)[x.Name] == c.Other() {
+		if readMissedSwitches(ctx, env, s.Name)[x.Name] == c.Other() {
 			return actions.LeftOut(advice.Errorf("keeping %s: %s may still send users to it; once that proxy is back, run: %s", c, x.Name, advice.Action("service.retire", s.Target())))
 		}
 	}
@@ -131,9 +133,9 @@ func FindUsers(ctx context.Context, w World, s fleet.Service, c fleet.Colour) (s
 	return silent, nil
 }
 
-// switched guards the list of late proxies, since unreachable proxies are handled
+// missedSwitchesMu guards the list of late proxies, since unreachable proxies are handled
 // concurrently. The service lock excludes other processes.
-var switched sync.Mutex
+var missedSwitchesMu sync.Mutex
 
 // RecordSwitch records that a proxy's users should now be on the colour want. If why is
 // non-nil, the proxy is added to the list of late proxies; otherwise it is removed. The
@@ -144,14 +146,16 @@ func RecordSwitch(env *actions.Env, s fleet.Service, x *traffic.Proxy, want flee
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), present.AnswerLimit) // must work even if the run was cancelled
 	defer cancel()
-	switched.Lock()
-	defer switched.Unlock()
+	missedSwitchesMu.Lock()
+	defer missedSwitchesMu.Unlock()
 	all, err := env.Ledger.MissedSwitches(ctx)
 	if err != nil {
 		return err
 	}
+
 	all = slices.DeleteFunc(all, func(l actions.MissedSwitch) bool { return l.Proxy.Scope != s.Name })
-	next, since := []actions.MissedSwitch(nil), env.Now()
+	next := []actions.MissedSwitch(nil)
+	since := env.Now()
 	for _, l := range all {
 		if l.Proxy.Name == x.Spec().Name {
 			since = l.Since
@@ -160,6 +164,7 @@ func RecordSwitch(env *actions.Env, s fleet.Service, x *traffic.Proxy, want flee
 		l.Want = want
 		next = append(next, l)
 	}
+
 	if why != nil {
 		next = append(next, actions.MissedSwitch{Proxy: x.Target(s.Environment), Want: want, Why: sanitize.Line(why.Error()), Since: since})
 	}
@@ -193,44 +198,6 @@ func (w Without) Proxies(service string) (out []*traffic.Proxy) {
 		}
 	}
 	return out
-}
-
-// Mark annotates services with information from the ledger: releases that failed a
-// trial, runs that have not ended, and late proxies. A proxy known to be late is ignored when determining the live
-// colour.
-func Mark(list []deployed.Service, late []actions.MissedSwitch, runs []actions.RunRecord) {
-	for i := range list {
-		s := &list[i]
-		s.History = record.Merge(s.History, HistoryIn(runs, s.Service))
-		s.MarkFailures()
-
-		if s.Mover != nil && ledger.HasEnded(record.LockOf(s.Service, s.Mover).Actor) {
-			s.Moving = false
-		}
-		for _, r := range slices.Backward(runs) {
-			switch {
-			case r.Status.Final() || !slices.ContainsFunc(r.Targets, func(t fleet.Target) bool { return t.Key() == s.Target().Key() }):
-			case r.Alive:
-				s.Running, s.Moving = true, movesWork(Part(&r, s.Name))
-			default:
-				s.Unfinished, s.Moving = r.ID, false
-			}
-		}
-		s.Unproven = Unproven(runs, *s)
-		var rest []deployed.ProxyState
-		for k := range s.Proxies {
-			p := &s.Proxies[k]
-			at := slices.IndexFunc(late, func(l actions.MissedSwitch) bool { return l.Proxy.Scope == s.Name && l.Proxy.Name == p.Name })
-			if at < 0 {
-				rest = append(rest, *p)
-			} else if p.View == nil || p.Err != nil || p.View.Live != late[at].Want || p.View.Splits() {
-				p.Missed = late[at].Want
-			}
-		}
-		if s.Live == "" && len(rest) > 0 && len(rest) < len(s.Proxies) {
-			s.Live, s.Why = deployed.Live(rest)
-		}
-	}
 }
 
 // proxyless is a World in which no proxy is asked.

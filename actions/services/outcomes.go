@@ -28,6 +28,7 @@ func trialOf(s actions.StepRecord) record.Trial {
 	failed := s.Status == actions.Failed && s.Notes[NoteInconclusive] == nil
 	switch {
 	case !failed && s.Status != actions.Succeeded:
+		return ""
 	case s.Key == StepGate, failed && s.Key == StepHealthy:
 		return record.Gate
 	case failed && strings.HasPrefix(s.Key, StepStage+"/"):
@@ -108,7 +109,8 @@ func CheckEarlierFailure(st deployed.Service, runs []actions.RunRecord, r deploy
 // CheckContract adds a finding if a release is older than a contract migration. level applies while
 // the data has that migration, as far as is known.
 func CheckContract(st deployed.Service, r deployed.Release, level actions.Level) (found Findings) {
-	h, contract := st.History, st.History.Contract()
+	h := st.History
+	contract := st.History.Contract()
 	live, _ := st.Colour(st.Live).Release()
 	if contract == nil || r.Digest == live.Digest || !h.Predates(r.Digest, r.Version, *contract) {
 		return found
@@ -122,9 +124,4 @@ func CheckContract(st deployed.Service, r deployed.Release, level actions.Level)
 	found.Add("migration/earlier", level, st.Name, "release %s may no longer work: it is older than the contract migration of %s (run %s)",
 		cmp.Or(r.Version, Short(r.Digest)), cmp.Or(contract.Version, Short(contract.Digest)), contract.Run)
 	return found
-}
-
-// movesWork reports whether a run has begun to move users or work.
-func movesWork(r *actions.RunRecord) bool {
-	return slices.ContainsFunc(r.Steps, func(s actions.StepRecord) bool { return s.Key == StepRoles && s.Status != actions.Pending })
 }

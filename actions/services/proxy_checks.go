@@ -39,6 +39,7 @@ func CheckProxies(st Present, isRollback bool) (found Findings) {
 			found.Add("proxy/insecure", actions.Note, subject, "%s", p.View.Insecure)
 		}
 	}
+
 	for _, p := range st.Proxies {
 		if p.View != nil && p.View.Splits() && !slices.Contains(st.Behind, p.Name) {
 			found.Add("canary/running", actions.Block, st.Name, "has a canary, with %d %% of users on %s: let its run finish, or end it: %s", p.View.Canary.Percent, p.View.Canary.To, advice.Action("service.abort", st.Target()))
@@ -48,11 +49,21 @@ func CheckProxies(st Present, isRollback bool) (found Findings) {
 	if len(st.Behind) > 0 {
 		found.Add("proxy/late", actions.Note, st.Name, "%s missed the last switch: this plan switches it along with the others", strings.Join(st.Behind, ", "))
 	}
-	if slices.ContainsFunc(st.Proxies, func(p deployed.ProxyState) bool { return p.View != nil && p.View.Unknown() }) && st.Live == "" {
+	found.Include(checkLiveColour(st))
+	return found
+}
+
+// checkLiveColour blocks a plan if the proxies do not have one live colour.
+func checkLiveColour(st Present) (found Findings) {
+	hidesColour := func(p deployed.ProxyState) bool { return p.View != nil && p.View.Unknown() }
+	colourless := slices.IndexFunc(st.Proxies, func(p deployed.ProxyState) bool { return p.View != nil && p.View.Live == "" })
+
+	switch {
+	case st.Live == "" && slices.ContainsFunc(st.Proxies, hidesColour):
 		found.Unseen("proxy/unknown", actions.Block, st.Name, "has no known live colour: %s; to reload the proxy, run: %s", st.Why, advice.Action("service.settle", st.Target()))
-	} else if i := slices.IndexFunc(st.Proxies, func(p deployed.ProxyState) bool { return p.View != nil && p.View.Live == "" }); i >= 0 && st.Blue.Empty() && st.Green.Empty() {
-		found.Add("proxy/split", actions.Block, st.Name, "sends users to %s: %s", st.Proxies[i].View.LiveName, traffic.ToAdopt)
-	} else if st.Live == "" && st.Settled() && !st.Headless() {
+	case colourless >= 0 && st.Blue.Empty() && st.Green.Empty():
+		found.Add("proxy/split", actions.Block, st.Name, "sends users to %s: %s", st.Proxies[colourless].View.LiveName, traffic.ToAdopt)
+	case st.Live == "" && st.Settled() && !st.Headless():
 		found.Add("proxy/split", actions.Block, st.Name, "no colour is live on all proxies: %s; resume or roll back the unfinished run, or switch by hand", st.Why)
 	}
 	return found
@@ -78,45 +89,48 @@ func CheckAddresses(st deployed.Service, c fleet.Colour, open ...string) (found 
 		found.Add("proxy/unassigned", actions.Block, p.Engine+"/"+p.Container.Name, "may receive traffic, although colours: does not assign %s to %s; remove it, and remove its server from the proxies", c, p.Engine)
 	}
 	for _, p := range st.Proxies {
-		if p.View == nil {
-			continue
+		if p.View != nil {
+			found.Include(checkPorts(st, p, c, open))
 		}
-		side := p.View.Side(c)
-		known := 0
-		ports := map[string]bool{}
-		for _, srv := range side.Servers {
-			if i := strings.LastIndexByte(srv.Address, ':'); i >= 0 {
-				known++
-				ports[srv.Address[i+1:]] = true
-			}
-		}
-		if len(side.Servers) == 0 && p.Kind == "haproxy" {
-			found.Add("proxy/no-backend", actions.Block, st.Name+"/"+p.Name, "its backend %s is missing or has no server: add it to the proxy's configuration and reload", side.Name)
-		}
-		if known == 0 {
-			continue
-		}
+	}
+	return found
+}
 
-		var otherCause string
-		if p.Kind == "haproxy" {
-			otherCause = "; if both are right, delete HAProxy's stale server-state-file and reload"
+// checkPorts is CheckAddresses for one proxy.
+func checkPorts(st deployed.Service, p deployed.ProxyState, c fleet.Colour, open []string) (found Findings) {
+	side := p.View.Side(c)
+	ports := map[string]bool{}
+	for _, srv := range side.Servers {
+		if i := strings.LastIndexByte(srv.Address, ':'); i >= 0 {
+			ports[srv.Address[i+1:]] = true
 		}
-		for _, e := range st.EnginesOf(c) {
-			if slices.Contains(side.Lacks, e) { // the next deploy adds it
-				continue
+	}
+	if len(side.Servers) == 0 && p.Kind == "haproxy" {
+		found.Add("proxy/no-backend", actions.Block, st.Name+"/"+p.Name, "its backend %s is missing or has no server: add it to the proxy's configuration and reload", side.Name)
+	}
+	if len(ports) == 0 {
+		return found
+	}
+
+	var otherCause string
+	if p.Kind == "haproxy" {
+		otherCause = "; if both are right, delete HAProxy's stale server-state-file and reload"
+	}
+	for _, e := range st.EnginesOf(c) {
+		if slices.Contains(side.Lacks, e) { // the next deploy adds it
+			continue
+		}
+		at := st.Ports.On(e)
+		for n := 2; n <= st.Ports.Count; n++ {
+			if port := fmt.Sprint(at.Nth(n).Port(c)); !ports[port] {
+				found.Add("proxy/port", actions.Block, st.Name+"/"+p.Name, "%s has no server with port %s, where %s publishes container %d of %s: add it, or lower ports.count in ringside.yaml", side.Name, port, e, n, c)
 			}
-			at := st.Ports.On(e)
-			for n := 2; n <= st.Ports.Count; n++ {
-				if port := fmt.Sprint(at.Nth(n).Port(c)); !ports[port] {
-					found.Add("proxy/port", actions.Block, st.Name+"/"+p.Name, "%s has no server with port %s, where %s publishes container %d of %s: add it, or lower ports.count in ringside.yaml", side.Name, port, e, n, c)
-				}
-			}
-			if port := fmt.Sprint(at.Port(c)); !ports[port] {
-				found.Add("proxy/port", actions.Block, st.Name+"/"+p.Name, "%s has no server with port %s, where %s publishes %s: correct the proxy's configuration, or ports: in ringside.yaml%s", side.Name, port, e, c, otherCause)
-			} else if why := DescribeUnreachable(side, at.IP, port); why != "" && !slices.Contains(open, e) {
-				found.Add("proxy/address", actions.Block, st.Name+"/"+p.Name, "%s", why)
-				break // one fix covers all engines
-			}
+		}
+		if port := fmt.Sprint(at.Port(c)); !ports[port] {
+			found.Add("proxy/port", actions.Block, st.Name+"/"+p.Name, "%s has no server with port %s, where %s publishes %s: correct the proxy's configuration, or ports: in ringside.yaml%s", side.Name, port, e, c, otherCause)
+		} else if why := DescribeUnreachable(side, at.IP, port); why != "" && !slices.Contains(open, e) {
+			found.Add("proxy/address", actions.Block, st.Name+"/"+p.Name, "%s", why)
+			break // one fix covers all engines
 		}
 	}
 	return found
@@ -129,6 +143,7 @@ func DescribeUnreachable(side traffic.Side, ip, port string) string {
 	if err != nil || here.IsUnspecified() {
 		return ""
 	}
+
 	wants := ""
 	for _, srv := range side.Servers {
 		host, p, err := net.SplitHostPort(srv.Address)
@@ -141,6 +156,7 @@ func DescribeUnreachable(side traffic.Side, ip, port string) string {
 		}
 		wants = srv.Address
 	}
+
 	if wants == "" {
 		return ""
 	}

@@ -43,7 +43,8 @@ func Holdings(ctx context.Context, w World, engine, service string) (record.Hold
 	var wg safe.Group
 	wg.Go("read the records of "+engine, func() { records, unread = e.Records(ctx) })
 	own, err := e.Labelled(ctx, fleet.LabelService+"="+service)
-	if wg.Wait(); err != nil {
+	wg.Wait()
+	if err != nil {
 		return record.Holdings{}, err
 	}
 	if len(own) == 0 && unread != nil && !docker.IsNotFound(unread) { // otherwise the containers carry a copy
@@ -65,6 +66,7 @@ func Holdings(ctx context.Context, w World, engine, service string) (record.Hold
 		}
 		has.Adopt(service, project)
 	}
+
 	if slices.ContainsFunc(has.History.Releases, func(r record.Release) bool { return r.Layout != nil }) {
 		has.Project, err = Project(ctx, e, has.History.ComposeProject())
 	}
@@ -105,25 +107,15 @@ func Amend(ctx context.Context, e *docker.Engine, service string, change func(*r
 	})
 	h := record.Gather(service, containers, earlier).History
 	if len(earlier) == 0 { // the copies on containers do not say which releases are kept
-		for i, r := range h.Releases {
-			serves := func(c *docker.Container) bool {
-				return c.Labels[fleet.LabelRun] == r.Run && c.Labels[fleet.LabelColour] != "" && IsActive(c)
-			}
-			h.Releases[i].Kept = r.Kept || slices.ContainsFunc(containers, serves)
-		}
+		markServingAsKept(&h, containers)
 	}
 	change(&h)
 
-	count := map[fleet.Colour]int{}
-	h = h.Trimmed(recordedReleases, func(r record.Release) bool {
-		if r.Kept {
-			count[r.Colour]++
-		}
-		return r.Kept && count[r.Colour] <= wholeReleases
-	})
+	h = trimForStorage(h)
 	next := docker.Record{Volume: "ringside-record-" + service + "-" + actions.NewID(time.Now()), Service: service, Text: h.Label()}
 	unchanged := len(earlier) == 1 && earlier[0].Text == next.Text
-	if unchanged || len(earlier) == 0 && next.Text == (record.History{}).Label() {
+	staysEmpty := len(earlier) == 0 && next.Text == (record.History{}).Label()
+	if unchanged || staysEmpty {
 		return nil
 	}
 
@@ -134,6 +126,26 @@ func Amend(ctx context.Context, e *docker.Engine, service string, change func(*r
 		_ = e.RemoveVolume(ctx, r.Volume) // the next change tries again
 	}
 	return nil
+}
+
+func markServingAsKept(h *record.History, containers []*docker.Container) {
+	for i, r := range h.Releases {
+		serves := func(c *docker.Container) bool {
+			return c.Labels[fleet.LabelRun] == r.Run && c.Labels[fleet.LabelColour] != "" && IsActive(c)
+		}
+		h.Releases[i].Kept = r.Kept || slices.ContainsFunc(containers, serves)
+	}
+}
+
+// trimForStorage keeps the settings of only the newest releases in each colour.
+func trimForStorage(h record.History) record.History {
+	count := map[fleet.Colour]int{}
+	return h.Trimmed(recordedReleases, func(r record.Release) bool {
+		if r.Kept {
+			count[r.Colour]++
+		}
+		return r.Kept && count[r.Colour] <= wholeReleases
+	})
 }
 
 // Forget notes that releases were removed on purpose, so that nothing brings them back.
@@ -153,7 +165,8 @@ func Forget(ctx context.Context, e *docker.Engine, service string, removed func(
 // that an earlier version of Ringside deployed.
 func Capture(ctx context.Context, e *docker.Engine, s fleet.Service, has record.Holdings) (captured record.History, err error) {
 	for _, c := range has.Containers {
-		release, role := deployed.ReleaseOf(c), deployed.Role{Container: c}
+		release := deployed.ReleaseOf(c)
+		role := deployed.Role{Container: c}
 		if c.Labels[docker.LabelRecord] != "" || has.History.Release(release.Run).Describes(c) {
 			continue
 		}
@@ -209,6 +222,7 @@ func capturePart(ctx context.Context, e *docker.Engine, s fleet.Service, r recor
 	if spec.IsNamedAfter(c.ID) {
 		spec.Config.Hostname = "" // it is no setting of the release
 	}
+
 	for name, value := range c.Labels {
 		if strings.HasPrefix(name, "ringside.") {
 			spec.SetLabel(name, value)

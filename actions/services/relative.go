@@ -102,7 +102,8 @@ func CarryWritten(ctx context.Context, e *docker.Engine, from, to *docker.Contai
 			isInOtherMount := slices.ContainsFunc(slices.Concat(from.Storage, to.Storage), func(m docker.Storage) bool {
 				return len(m.Path) > len(dir) && strings.HasPrefix(full+"/", m.Path+"/")
 			})
-			return !shipped[full] && !isInOtherMount && (there == nil || file.ModTime.After(there.ModTime))
+			isNewer := there == nil || file.ModTime.After(there.ModTime)
+			return !shipped[full] && !isInOtherMount && isNewer
 		})
 		if err != nil {
 			return err

@@ -21,6 +21,7 @@ func rollbacksIn(r *actions.RunRecord) (verdicts []record.Outcome) {
 	if !isRollback && !r.Back {
 		return nil
 	}
+
 	movedAt := findMove(r)
 	var p struct{ Was, Will deployed.Release }
 	if movedAt.IsZero() || json.Unmarshal(r.Params, &p) != nil {

@@ -22,6 +22,7 @@ func Sides(a, b Side) *actions.Sides {
 	row := func(name string, f func(Side) string) {
 		s.Rows = append(s.Rows, actions.SideRow{Name: name, Values: [2]string{f(a), f(b)}})
 	}
+
 	row("colour", func(x Side) string { return string(x.Colour) })
 	row("version", func(x Side) string { return orDash(x.Release.Version) })
 	row("sha256", func(x Side) string { return orDash(strings.TrimPrefix(x.Release.Digest, "sha256:")) })

@@ -8,6 +8,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/containers/remains"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/record"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/retry"
@@ -36,7 +37,7 @@ func FindContainer(ctx context.Context, e *docker.Engine, t fleet.Target) (*dock
 
 // IsActive reports whether a container exists, and has not stopped.
 func IsActive(c *docker.Container) bool {
-	return c != nil && (c.State == docker.Running || c.State == docker.Paused || c.State == docker.Restarting)
+	return c != nil && deployed.Role{Container: c}.Active()
 }
 
 // Stop returns a step that drains a colour and then stops its container for good. It turns
@@ -91,7 +92,8 @@ func Stop(w World, e *docker.Engine, s fleet.Service, c fleet.Colour, t fleet.Ta
 		},
 		Undone: func(ctx context.Context) (bool, error) {
 			c, err := FindContainer(ctx, e, t)
-			return err == nil && (c == nil || IsActive(c) && hasPolicy(c, policy)), err
+			isRestored := IsActive(c) && hasPolicy(c, policy)
+			return err == nil && (c == nil || isRestored), err
 		},
 	}
 }
@@ -104,7 +106,8 @@ func awaitHealthCheck(ctx context.Context, pr actions.Progress, e *docker.Engine
 
 	for {
 		c, err := FindContainer(ctx, e, t)
-		if err != nil || c == nil || c.Health == "" || c.Health == docker.Healthy {
+		hasCheck := err == nil && c != nil && c.Health != ""
+		if !hasCheck || c.Health == docker.Healthy {
 			return
 		}
 		if c.Health != docker.Starting || !retry.Rest(waiting, healthPace, nil) {
@@ -150,14 +153,18 @@ func Disarm(e *docker.Engine, t fleet.Target) actions.Step {
 // crashWait is how long a container that has restarted before must stay up to count as running.
 const crashWait = 10 * time.Second
 
-// down returns nil if the container is seen not running. One in a crash loop runs for moments
+// checkStopped returns nil if the container is seen not running. One in a crash loop runs for moments
 // and serves nobody, so its next exit is awaited.
-func down(ctx context.Context, e *docker.Engine, t fleet.Target) error {
+func checkStopped(ctx context.Context, e *docker.Engine, t fleet.Target) error {
 	first, err := FindContainer(ctx, e, t)
 	waiting, cancel := context.WithTimeout(ctx, crashWait)
 	defer cancel()
 	pause := retry.Backoff{Min: 50 * time.Millisecond, Max: 250 * time.Millisecond}
-	for c := first; err == nil && c != nil && c.State == docker.Running && c.Restarts == first.Restarts; c, err = FindContainer(ctx, e, t) {
+	staysUp := func(c *docker.Container) bool {
+		return c != nil && c.State == docker.Running && c.Restarts == first.Restarts
+	}
+
+	for c := first; err == nil && staysUp(c); c, err = FindContainer(ctx, e, t) {
 		if c.Restarts == 0 || !pause.Wait(waiting) {
 			return errors.New("it is running; make a new plan")
 		}
@@ -169,7 +176,7 @@ func down(ctx context.Context, e *docker.Engine, t fleet.Target) error {
 func Remove(e *docker.Engine, t fleet.Target, name string) actions.Step {
 	return actions.Step{
 		Effects:  []actions.Effect{{Verb: actions.Destroys, Target: t, DespiteHold: true}},
-		Requires: []actions.Precondition{{Text: "the container is stopped", Holds: func(ctx context.Context) error { return down(ctx, e, t) }}},
+		Requires: []actions.Precondition{{Text: "the container is stopped", Holds: func(ctx context.Context) error { return checkStopped(ctx, e, t) }}},
 		Target:   t, Key: StepRemove, Name: name, Final: "the container is removed; its image stays",
 		Done: func(ctx context.Context) (bool, error) {
 			c, err := FindContainer(ctx, e, t)

@@ -27,7 +27,7 @@ type assets struct {
 func (d *deployment) assetsStep(s fleet.Service, p params) actions.Step {
 	var fresh []fleet.Target
 	for _, pl := range p.Places {
-		for _, x := range (on{s: s, p: p, place: pl}).web() {
+		for _, x := range (newContainer{service: s, params: p, place: pl}).listReplicas() {
 			fresh = append(fresh, x.target())
 		}
 	}
@@ -50,6 +50,7 @@ func (d *deployment) shareAssets(ctx context.Context, s fleet.Service, dir strin
 	if err != nil {
 		return err
 	}
+
 	c, err := source.Get(ctx, from.Name)
 	if err != nil {
 		return err

@@ -11,27 +11,28 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/reading/record"
+	"ringside/actions/services"
 	"ringside/backends/base/human"
 	"ringside/backends/build"
 	"ringside/backends/fleet"
 )
 
-// judgeCommit records the release's commit, and warns if a checkout is older than what is live. Whoever
+// checkCommit returns the release's commit, and warns if a checkout is older than what is live. Whoever
 // names a tag means that very release, however old it is.
-func (l differenceCheck) judgeCommit(ctx context.Context) {
-	own, live := &l.p.Origin, l.findLiveCommit()
-	checkout, fromCheckout := l.findCheckout()
+func checkCommit(ctx context.Context, f *facts) (own record.Origin, findings services.Findings) {
+	live := f.findLiveCommit()
+	checkout, fromCheckout := f.findCheckout()
 	if fromCheckout {
 		var err error
 		own.Commit, own.Committed, err = checkout.Head(ctx)
 		if err != nil && live.Commit != "" {
-			l.Lead("differs/unknown-commit", l.s.Name, "cannot tell if this is older than the live commit %.8s: %v", live.Commit, err)
+			findings.Lead("differs/unknown-commit", f.service.Name, "cannot tell if this is older than the live commit %.8s: %v", live.Commit, err)
 		}
 	} else {
-		own.Commit, own.Committed = l.findImageCommit()
+		own.Commit, own.Committed = f.findImageCommit()
 	}
 	if own.Commit == "" || live.Commit == "" || own.Commit == live.Commit {
-		return
+		return own, findings
 	}
 
 	text := fmt.Sprintf("commit %.8s becomes %.8s", live.Commit, own.Commit)
@@ -40,37 +41,39 @@ func (l differenceCheck) judgeCommit(ctx context.Context) {
 		switch dropped, added, err := checkout.Distance(ctx, live.Commit, own.Commit); {
 		case err != nil:
 			text += "; this checkout does not have the live commit"
-			isOlder = !own.Committed.After(cmp.Or(live.Committed, l.p.Was.At)) || fleet.IsProduction(l.s.Environment)
+			isOlder = !own.Committed.After(cmp.Or(live.Committed, f.live.At)) || fleet.IsProduction(f.service.Environment)
 		case dropped > 0:
 			text += fmt.Sprintf(", which lacks %s and adds %d", human.Count(dropped, "live commit"), added)
 			isOlder = isOlder || added == 0
 		default:
-			text, isOlder = text+", which adds "+human.Count(added, "commit"), false
+			text = text + ", which adds " + human.Count(added, "commit")
+			isOlder = false
 		}
 	}
 
 	if fromCheckout && isOlder {
-		l.Add("differs/older-commit", actions.Warn, l.s.Name, "would undo newer work: %s; run git pull first", text)
+		findings.Add("differs/older-commit", actions.Warn, f.service.Name, "would undo newer work: %s; run git pull first", text)
 	} else {
-		l.Lead("differs/commit", l.s.Name, "%s", text)
+		findings.Lead("differs/commit", f.service.Name, "%s", text)
 	}
+	return own, findings
 }
 
 // findCheckout returns the directory that decides what is deployed, unless the user has named an image.
-func (l differenceCheck) findCheckout() (_ build.Checkout, decides bool) {
-	if l.want.unbuilt != nil && !l.s.FromCompose {
-		return build.Checkout(l.want.unbuilt.Dir), true
+func (f *facts) findCheckout() (_ build.Checkout, decides bool) {
+	if f.want.unbuilt != nil && !f.service.FromCompose {
+		return build.Checkout(f.want.unbuilt.Dir), true
 	}
 
-	dir := fleet.SplitFiles(l.s.Compose.File)[0]
+	dir := fleet.SplitFiles(f.service.Compose.File)[0]
 	if info, err := os.Stat(dir); err != nil || !info.IsDir() {
 		dir = filepath.Dir(dir)
 	}
-	return build.Checkout(dir), l.want.unbuilt != nil || l.args["image"] == ComposeImage
+	return build.Checkout(dir), f.want.unbuilt != nil || f.args["image"] == ComposeImage
 }
 
-func (l differenceCheck) findLiveCommit() record.Origin {
-	live := l.st.Colour(l.st.Live)
+func (f *facts) findLiveCommit() record.Origin {
+	live := f.liveColour()
 	origin := live.Record().Origin
 	for _, at := range live.Engines {
 		if lead := at.Lead(); lead != nil {
@@ -80,13 +83,13 @@ func (l differenceCheck) findLiveCommit() record.Origin {
 	return origin
 }
 
-func (l differenceCheck) findImageCommit() (commit string, made time.Time) {
-	for _, r := range l.st.History.Releases {
-		if r.Commit != "" && r.Digest == l.p.Release.Digest {
+func (f *facts) findImageCommit() (commit string, made time.Time) {
+	for _, r := range f.state.History.Releases {
+		if r.Commit != "" && r.Digest == f.release.Digest {
 			return r.Commit, r.Committed
 		}
 	}
-	return cmp.Or(builtFrom(l.labels), builtFrom(l.found[0].labels)), time.Time{}
+	return cmp.Or(builtFrom(f.supply.labels), builtFrom(f.onEngines[0].labels)), time.Time{}
 }
 
 // builtFrom returns the commit of an image that Ringside has built. In any other, the label may be the base image's.

@@ -10,6 +10,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/reading/record"
+	"ringside/actions/services"
 	"ringside/actions/services/data"
 	"ringside/backends/base/human"
 	"ringside/backends/base/sanitize"
@@ -20,7 +21,11 @@ import (
 )
 
 // dataCheck makes sure that the release keeps the live data, and gets nobody else's.
-type dataCheck struct{ *look }
+type dataCheck struct {
+	*facts
+	*services.Findings
+	needs needPlan
+}
 
 // findUndeclaredWriters returns the other services that write to some storage, unless the configuration says so.
 func (t tenancy) findUndeclaredWriters(f *fleet.Fleet, s fleet.Service, m docker.Storage) []string {
@@ -34,56 +39,60 @@ func (t tenancy) findUndeclaredWriters(f *fleet.Fleet, s fleet.Service, m docker
 }
 
 // judgeWriters blocks a container from becoming the second service that writes to its storage.
-func (l dataCheck) judgeWriters(engine string, storage []docker.Storage) {
-	on, declared := l.tenants[engine], l.st.Compose.Project
+// s has only the project that its configuration declares.
+func (t tenants) judgeWriters(findings *services.Findings, f *fleet.Fleet, s fleet.Service, engine string, storage []docker.Storage) {
+	on := t[engine]
+	declared := s.Compose.Project
 	for _, m := range storage {
 		ofDeclaredProject := declared != "" && strings.HasPrefix(m.Volume, declared+"_")
-		if !data.IsIn(m) || ofDeclaredProject || slices.Contains(on.writersOf(m), l.s.Name) {
+		if !data.IsIn(m) || ofDeclaredProject || slices.Contains(on.writersOf(m), s.Name) {
 			continue
 		}
-		if others := on.findUndeclaredWriters(l.env.Fleet, l.s, m); others != nil {
-			l.AddOnce("data/second-writer", actions.Block, engine, "%s holds the data of %s, and %s would write to it too: give it separate storage, such as %[1]s-${RINGSIDE_SERVICE} in a copy of the file, or add \"shares: [%[1]s]\" to the service",
-				m.Source(), human.Few(others, 3), l.s.Name)
+		if others := on.findUndeclaredWriters(f, s, m); others != nil {
+			findings.AddOnce("data/second-writer", actions.Block, engine, "%s holds the data of %s, and %s would write to it too: give it separate storage, such as %[1]s-${RINGSIDE_SERVICE} in a copy of the file, or add \"shares: [%[1]s]\" to the service",
+				m.Source(), human.Few(others, 3), s.Name)
 		}
 	}
 }
 
-// judgeStores records where the long-lived parts keep their data, and blocks a plan that leaves those
+// judgeStores returns where the long-lived parts keep their data, and blocks a plan that leaves those
 // of the live release.
-func (l dataCheck) judgeStores(ctx context.Context) {
+func (ck dataCheck) judgeStores(ctx context.Context) (stores []record.Store) {
 	var existing, fresh []record.Store
-	for _, n := range l.longLived {
-		on := l.tenants[n.Engine]
+	for _, n := range ck.needs.longLived {
+		on := ck.tenants[n.Engine]
 		if c := on.find(n.Project, n.Service); c != nil {
 			existing = append(existing, storesIn(n, c.Storage)...)
 			continue
 		}
 
-		e, _ := l.Engine(n.Engine)
-		in, _ := n.wish(l.s, e, l.colour, l.want.tag).read(ctx) // judgeNeeds has blocked what it cannot create
-		_ = n.followUpgrade(l.st.History, &in)                  // likewise
+		e, _ := ck.Engine(n.Engine)
+		in, _ := n.query(ck.service, e, ck.colour, ck.want.tag).read(ctx) // checkNeeds has blocked what it cannot create
+		_ = n.followUpgrade(ck.state.History, &in)                        // likewise
 		fresh = append(fresh, storesIn(n, in.Storage())...)
-		l.judgeWriters(n.Engine, in.Storage())
+		ck.tenants.judgeWriters(ck.Findings, ck.env.Fleet, ck.state.Service, n.Engine, in.Storage())
 	}
-	l.p.Origin.Stores = slices.Concat(existing, fresh)
+	stores = slices.Concat(existing, fresh)
 
-	for _, old := range l.findLiveStores(ctx) {
-		old.Source = l.st.History.SourceNow(old.Engine, old.Source)
-		goesOn := slices.ContainsFunc(existing, func(s record.Store) bool { return s.Source == old.Source }) ||
+	for _, old := range ck.findLiveStores(ctx) {
+		old.Source = ck.state.History.SourceNow(old.Engine, old.Source)
+		isStillUsed := slices.ContainsFunc(existing, func(s record.Store) bool { return s.Source == old.Source }) ||
 			slices.ContainsFunc(fresh, func(s record.Store) bool { return s.Source == old.Source && s.Engine == old.Engine })
-		isCreated := slices.ContainsFunc(l.p.Needs, func(n need) bool { return n.Service == old.Part && n.Sum != "" })
+		isCreated := slices.ContainsFunc(ck.needs.toStart, func(n dependency) bool { return n.Service == old.Part && n.Sum != "" })
 
 		switch {
-		case goesOn, old.Unnamed && !isCreated:
-		case slices.Contains(l.p.Without, old.Engine), slices.Contains(l.s.Engines, old.Engine) && l.st.EngineErr(old.Engine) != nil:
-			l.p.Origin.Stores = append(l.p.Origin.Stores, old)
+		case isStillUsed, old.Unnamed && !isCreated:
+			continue
+		case slices.Contains(ck.without, old.Engine), slices.Contains(ck.service.Engines, old.Engine) && ck.state.EngineErr(old.Engine) != nil: // it cannot be seen now
+			stores = append(stores, old)
 		default:
-			l.AddOnce("data/left", actions.Block, old.Engine, "the live data of %s is in %.40s, and this release would not use it: keep that part's volume, project and engine, or move the data first", old.Part, old.Source)
+			ck.AddOnce("data/left", actions.Block, old.Engine, "the live data of %s is in %.40s, and this release would not use it: keep that part's volume, project and engine, or move the data first", old.Part, old.Source)
 		}
 	}
+	return stores
 }
 
-func storesIn(n need, storage []docker.Storage) (stores []record.Store) {
+func storesIn(n dependency, storage []docker.Storage) (stores []record.Store) {
 	for _, m := range storage {
 		if data.IsIn(m) {
 			stores = append(stores, record.Store{Engine: n.Engine, Part: n.Service, Source: m.Source(), Unnamed: m.Unnamed})
@@ -93,30 +102,30 @@ func storesIn(n need, storage []docker.Storage) (stores []record.Store) {
 }
 
 // findLiveStores goes by what runs, if the live release has not recorded them.
-func (l dataCheck) findLiveStores(ctx context.Context) (stores []record.Store) {
-	live := l.st.Colour(l.st.Live).Record()
+func (ck dataCheck) findLiveStores(ctx context.Context) (stores []record.Store) {
+	live := ck.liveColour().Record()
 	if live.Engines != nil {
 		return live.Stores
 	}
 
 	var parts []string
-	for _, n := range l.longLived {
+	for _, n := range ck.needs.longLived {
 		parts = append(parts, n.Service)
 	}
 	for _, part := range live.Parts {
 		sealed, _ := part.Sealed()
 		for _, n := range sealed.Needs {
-			if role, isRole := l.s.Role(n.Service); n.Service != l.s.Compose.Service && (!isRole || role.Kind == fleet.LongLived) {
+			if role, isRole := ck.service.Role(n.Service); n.Service != ck.service.Compose.Service && (!isRole || role.Kind == fleet.LongLived) {
 				parts = append(parts, n.Service)
 			}
 		}
 	}
 
-	project := l.tenants.findOwnProject(ctx, l.st)
-	for _, engine := range l.s.Engines {
+	project := ck.tenants.findOwnProject(ctx, ck.state)
+	for _, engine := range ck.service.Engines {
 		for _, part := range distinct(parts) {
-			if c := l.tenants[engine].find(project, part); c != nil {
-				stores = append(stores, storesIn(need{Engine: engine, Service: part}, c.Storage)...)
+			if c := ck.tenants[engine].find(project, part); c != nil {
+				stores = append(stores, storesIn(dependency{Engine: engine, Service: part}, c.Storage)...)
 			}
 		}
 	}
@@ -125,31 +134,33 @@ func (l dataCheck) findLiveStores(ctx context.Context) (stores []record.Store) {
 
 // judgeMounts says how a part's mounts differ from the live one's, and blocks the plan if it leaves data
 // behind.
-func (l dataCheck) judgeMounts(engine, part string, live docker.Spec, today compose.Container) {
+func (ck dataCheck) judgeMounts(engine, part string, live docker.Spec, today compose.Container) {
 	for _, was := range live.Storage() {
 		source, readOnly := today.SourceAt(was.Path)
 		switch old := sanitize.Line(was.Source()); {
 		case was.Unnamed, path.Clean(source) == was.Source(), today.Copies(was.Path):
+			continue
 		case was.OnHost != "" && isLasting(today.Relatives, was.Path):
+			continue
 		case data.IsIn(was) && !readOnly && !data.IsKept(was, today.Storage()):
-			l.AddOnce("data/left", actions.Block, engine, "the live files of %s are in %s, and this release would get %s: mount the same storage again in %s, or move the data first and override this", was.Path, old, cmp.Or(source, "none"), part)
+			ck.AddOnce("data/left", actions.Block, engine, "the live files of %s are in %s, and this release would get %s: mount the same storage again in %s, or move the data first and override this", was.Path, old, cmp.Or(source, "none"), part)
 		default:
-			l.Lead("differs/mounts", l.s.Name, "%s was %s, and becomes %s", was.Path, old, cmp.Or(source, "part of the container"))
+			ck.Lead("differs/mounts", ck.service.Name, "%s was %s, and becomes %s", was.Path, old, cmp.Or(source, "part of the container"))
 		}
 	}
 
 	for _, m := range today.Storage() {
 		if source, _ := live.SourceAt(m.Path); source == "" && !live.Copies(m.Path) {
-			l.Lead("differs/mounts", l.s.Name, "mounts %s at %s", m.Source(), m.Path)
+			ck.Lead("differs/mounts", ck.service.Name, "mounts %s at %s", m.Source(), m.Path)
 		}
 	}
 }
 
 // judgeMountsOfDropped blocks the plan if a part that is gone leaves data which nothing in the release mounts.
-func (l dataCheck) judgeMountsOfDropped(engine string, live docker.Spec, inUse []string) {
+func (ck dataCheck) judgeMountsOfDropped(engine string, live docker.Spec, inUse []string) {
 	for _, was := range live.Storage() {
 		if data.IsIn(was) && !was.Unnamed && !slices.Contains(inUse, was.Source()) {
-			l.AddOnce("data/left", actions.Block, engine, "the live files of %s are in %s, and this release would mount nothing there: mount the same storage again, or move the data first", was.Path, sanitize.Line(was.Source()))
+			ck.AddOnce("data/left", actions.Block, engine, "the live files of %s are in %s, and this release would mount nothing there: mount the same storage again, or move the data first", was.Path, sanitize.Line(was.Source()))
 		}
 	}
 }
@@ -172,7 +183,7 @@ func describeSplit(specs ...docker.Spec) string {
 
 // checkOnlyServer returns an error if starting c would put a second server on a database's files.
 func checkOnlyServer(ctx context.Context, e *docker.Engine, c *docker.Container) error {
-	if c.Storage == nil || !stopped(c) {
+	if c.Storage == nil || !isStopped(c) {
 		return nil
 	}
 	all, err := e.Brief(ctx)
@@ -180,7 +191,7 @@ func checkOnlyServer(ctx context.Context, e *docker.Engine, c *docker.Container)
 		return err
 	}
 
-	rival, err := sharing.SecondServer(ctx, e, c, slices.DeleteFunc(all, stopped))
+	rival, err := sharing.SecondServer(ctx, e, c, slices.DeleteFunc(all, isStopped))
 	if rival != nil {
 		return fmt.Errorf("%s would corrupt the database of %s, which serves the same files; stop that container first", c.Name, rival.Name)
 	}
@@ -197,7 +208,7 @@ func FindExternalVolumes(ctx context.Context, s fleet.Service, h record.History)
 		}
 	}
 
-	w := leadWish(s, s.Engines[0], fleet.Blue)
+	w := queryLeadPart(s, s.Engines[0], fleet.Blue)
 	for _, w.role = range append([]fleet.Role{w.role}, s.Roles...) {
 		in, _ := w.read(ctx)
 		volumes = append(volumes, in.External...)

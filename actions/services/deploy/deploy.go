@@ -23,82 +23,6 @@ import (
 	"ringside/backends/traffic"
 )
 
-// params holds everything needed to rebuild a deploy plan.
-type params struct {
-	Run       string           `json:"run"`
-	Service   string           `json:"service"`
-	Colour    fleet.Colour     `json:"colour"`
-	Release   deployed.Release `json:"release"`
-	Migration bool             `json:"migration,omitempty"` // the release contains a contract migration
-	Stamp     string           `json:"stamp,omitempty"`     // the image's environment label at planning time; empty if absent or not read
-	Sync      []syncs.Bring    `json:"sync,omitempty"`      // tags to copy to registries first
-	Places    []place          `json:"places"`
-	Rivals    []fleet.Target   `json:"rivals,omitempty"` // replaced containers of the live colour that would start at boot
-	Ways      []gate.Way       `json:"ways,omitempty"`   // how the gate reaches the release
-	Swap      *swap.Params     `json:"swap,omitempty"`   // nil to deploy without swapping
-	Takeover  []string         `json:"takeover,omitempty"`
-	Silent    []string         `json:"silent,omitempty"` // proxies unreachable at planning time
-	Behind    []string         `json:"behind,omitempty"` // proxies that missed a switch; their users are moved off the idle colour first
-
-	Count    int              `json:"count,omitempty"`    // web containers per engine; 0 means 1
-	Headless bool             `json:"headless,omitempty"` // there are none
-	Roles    []place          `json:"roles,omitempty"`    // containers of jobs, workers and singletons
-	Needs    []need           `json:"needs,omitempty"`    // long-lived parts to start, in order
-	Stores   []fleet.Target   `json:"stores,omitempty"`   // the long-lived containers and the volumes that it may migrate
-	Hooks    []fleet.Hook     `json:"hooks,omitempty"`
-	Was      deployed.Release `json:"was,omitzero"` // the live release
-	Origin   record.Origin    `json:"origin,omitzero"`
-	Enlist   []enlistment     `json:"enlist,omitempty"`
-
-	Adoptions map[string]*record.Adoption `json:"adoptions,omitempty"` // by engine
-	Local     map[string]string           `json:"local,omitempty"`     // image IDs by engine, for a release without a digest
-	Without   []string                    `json:"without,omitempty"`   // engines that the deploy leaves alone
-	TakeOut   []record.Server             `json:"take_out,omitempty"`  // their servers
-	PutBack   []record.Server             `json:"put_back,omitempty"`  // servers that an earlier deploy took out
-
-	Build  string      `json:"build,omitempty"`  // the build that makes the image, earlier in the run
-	Source string      `json:"source,omitempty"` // the engine that has an image which is in no registry
-	Setups ProxySetups `json:"setups,omitempty"`
-
-	Carries bool `json:"carries,omitempty"` // the web containers have copies that they write to
-
-	Backup     string   `json:"backup,omitempty"`  // the directory for the one before the jobs
-	Expired    []string `json:"expired,omitempty"` // the backups that are deleted after it
-	Assets     *assets  `json:"assets,omitempty"`
-	KeepImages int      `json:"keep_images,omitempty"`
-
-	Unapplied  []string `json:"unapplied,omitempty"`  // for the verdict, since --yes shows no notes
-	Unsearched []string `json:"unsearched,omitempty"` // paths of shared volumes that may hold a database
-	Unreadable []string `json:"unreadable,omitempty"` // likewise, where the search has failed
-
-	drafts map[string]*record.History // by engine; see on.draft
-}
-
-// place holds the deploy's parameters for the web role on one engine, or for one container of
-// another role.
-type place struct {
-	Role fleet.Role `json:"role,omitzero"`
-	Nth  int        `json:"nth,omitempty"` // among the role's containers on the engine, from 2 on
-
-	Engine     string         `json:"engine"`
-	Repository string         `json:"repository"`
-	Sum        string         `json:"sum"`                 // checksum of the container spec from the Compose file
-	Stop       []fleet.Target `json:"stop,omitempty"`      // containers currently running in the colour
-	Leftovers  []fleet.Target `json:"leftovers,omitempty"` // stopped containers from earlier deploys
-
-	Policies map[string]string `json:"policies,omitempty"` // restart policies of the containers in Stop, by ID
-	Restart  string            `json:"restart,omitempty"`  // restart policy of the new container
-	Platform string            `json:"platform,omitempty"` // of the image; "" is the engine's own
-	Hostname string            `json:"hostname,omitempty"` // replaces one that both colours would have
-	Files    bool              `json:"files,omitempty"`    // files are copied into the new container
-
-	Volumes map[int]map[string]string `json:"volumes,omitempty"` // unnamed volumes to carry over, by Nth and path
-	Lasting map[string]string         `json:"lasting,omitempty"` // where its relative directories have their data, by path
-
-	OwnImage bool   `json:"own_image,omitempty"` // a job that does not run the release's image
-	FilesSum string `json:"files_sum,omitempty"` // of a job
-}
-
 // Actions returns the deploy action. It uses r to copy the release to registries that lack
 // it.
 func Actions(w services.World, r syncs.Registries) []actions.Action {
@@ -108,7 +32,7 @@ func Actions(w services.World, r syncs.Registries) []actions.Action {
 		Menu: actions.Menu{Group: actions.GroupRelease},
 		Help: "Deploy a release to a service's idle colour and test it. With --swap, also switch users to it.",
 		Args: []actions.Arg{
-			{Name: "image", Required: true, Check: checkImage, Choices: choices, More: d.tags, Failed: failed, Help: "image to deploy: TAG, REPOSITORY:TAG, REPOSITORY@DIGEST, @live or @compose"},
+			{Name: "image", Required: true, Check: checkImage, Choices: listKnownTags, More: d.listRegistryTags, Failed: listFailedVersions, Help: "image to deploy: TAG, REPOSITORY:TAG, REPOSITORY@DIGEST, @live or @compose"},
 			{Name: "sync", Flag: true, Default: "false", Check: checkBool, Help: "first copy it to registries that lack it, using the configured syncs"},
 			{Name: "swap", Flag: true, Default: "false", Check: checkBool, Help: "swap if the gate passes"},
 			swap.CanaryArg,
@@ -150,109 +74,159 @@ func (d *deployment) plan(env *actions.Env, s fleet.Service, p params) (*actions
 	if err != nil {
 		return nil, err
 	}
-	s = services.Narrowed(s, p.Without)
-	s.Compose.Project = p.Origin.Project
-	s.Compose.CopiesAll = !p.Origin.Lasting
-	isNewSite := p.Was.Run == "" && slices.ContainsFunc(p.Setups, func(x proxySetup) bool { return x.Routes })
-	s.Gate.ToleratesLogin = isNewSite && p.Swap != nil
+
+	s = p.applyTo(s)
 	p.drafts = map[string]*record.History{}
 	for _, pl := range p.Places {
 		p.drafts[pl.Engine] = &record.History{}
 	}
+
 	mutex := lock.Lock{World: d.World, Service: s, Takeover: p.Takeover, To: p.Colour, Deploys: true, Moves: p.Swap != nil}
 	mutex.CheckLive = func(ctx context.Context, run actions.RunRecord) error { return p.checkLive(ctx, d.World, s, run) }
-
-	verb := "deploy"
-	if p.Swap != nil {
-		verb = "deploy and swap to"
+	plan := &actions.Plan{
+		ID:       p.Run,
+		Kind:     "service.deploy",
+		Title:    p.title(),
+		Params:   raw,
+		Targets:  []fleet.Target{s.Target()},
+		Parallel: max(len(p.Places), len(p.Sync)),
+		Mutex:    mutex,
+		Compare:  &actions.Comparing{},
 	}
-	plan := &actions.Plan{ID: p.Run, Kind: "service.deploy", Params: raw, Targets: []fleet.Target{s.Target()}, Parallel: max(len(p.Places), len(p.Sync)),
-		Title: fmt.Sprintf("%s %s %s in %s", verb, s.Name, named(p.Release), p.Colour),
-		Mutex: mutex, Compare: &actions.Comparing{}}
-	for _, b := range p.Sync {
-		st, err := b.Step(d.registries)
-		if err != nil {
-			return nil, err
-		}
-		st.Stage = stageSync
-		st.Effects = append(st.Effects, actions.Changes.On(b.Sync)...)
-		plan.Steps = append(plan.Steps, st)
-	}
-	behind, err := swap.Follow(env, d.World, s, p.Behind, p.Colour.Other())
-	if err != nil {
+	if err := d.addSteps(env, s, p, plan); err != nil {
 		return nil, err
 	}
-	for _, st := range behind {
-		st.Stage = stagePrepare
-		plan.Steps = append(plan.Steps, st)
-	}
-	plan.Steps = append(plan.Steps, on{deployment: d, s: s, p: p}.adoptElsewhere()...)
-	for _, t := range p.Rivals {
-		e, ok := d.Engine(t.Scope)
-		if !ok {
-			return nil, fmt.Errorf("engine %s is not in the fleet any more", t.Scope)
-		}
-		st := services.Disarm(e, t)
-		st.Stage = stagePrepare
-		plan.Steps = append(plan.Steps, st)
-	}
-	for _, pl := range p.Places {
-		e, ok := d.Engine(pl.Engine)
-		if !ok {
-			return nil, fmt.Errorf("engine %s is not in the fleet any more", pl.Engine)
-		}
-		o := on{Engine: e, deployment: d, env: env, s: s, p: p, place: pl}
-		plan.Steps = append(plan.Steps, o.steps()...)
-	}
-	for _, st := range slices.Concat(services.TakeOut(d.World, s, p.Colour, p.TakeOut), services.PutBack(d.World, s, p.Colour, p.PutBack), d.enlistSteps(s, p)) {
-		st.Stage = stageStart
-		plan.Steps = append(plan.Steps, st)
-	}
-	test := gate.Gate{World: services.Without{World: d.World, Silent: p.Silent}, Service: s, Colour: p.Colour, Digest: p.Release.Digest, Times: s.Gate.Times, Ways: p.Ways, Fresh: true, Partial: p.TakeOut != nil}
-	if !p.Headless {
-		plan.Steps = append(plan.Steps, test.Step(stageGate))
-	}
-	p.declareMigrationAtStart(s, plan.Steps)
-	next, err := d.addRoles(env, s, p, plan)
-	if err != nil {
-		return nil, err
-	}
-	setups, err := p.Setups.Steps(d.World, s, p.Run)
-	if err != nil {
-		return nil, err
-	}
-	afterHook := stageSync
-	if slices.Contains(p.Hooks, fleet.BeforeDeploy) {
-		afterHook++
-	}
-	next += insert(plan, afterHook, setups)
 
-	if p.Swap != nil {
-		more, err := swap.Steps(env, d.World, s, p.Swap.AfterDeploy(), next)
-		if err != nil {
-			return nil, err
-		}
-		plan.Steps, plan.Sides, plan.Restored = append(plan.Steps, more...), swap.Sides(*p.Swap), swap.Restored(*p.Swap)
-	}
-
-	if p.KeepImages > 0 {
-		last := slices.MaxFunc(plan.Steps, func(a, b actions.Step) int { return a.Stage - b.Stage })
-		insert(plan, last.Stage+1, []actions.Step{swap.PruneImages(env, d.World, s, p.KeepImages)})
-	}
-
-	if p.Swap != nil && p.Migration {
-		swap.NeverPauseAfterJobs(plan.Steps)
-	}
-	swap.DeclareWorkOn(env, s, plan.Steps)
-	if p.Swap == nil {
-		for i := range plan.Steps {
-			plan.Steps[i].AddEffectsBothWays(actions.Effect{Verb: actions.Changes, Target: s.Target(), Detail: &p})
-		}
-	}
+	p.declareEffects(env, s, plan.Steps)
 	services.Outline(plan, p.move(s))
 	p.addVerdict(s, plan.Steps)
 	mutex.Yield(p.Run, plan.Steps)
 	return plan, nil
+}
+
+func (p params) title() string {
+	verb := "deploy"
+	if p.Swap != nil {
+		verb = "deploy and swap to"
+	}
+	return fmt.Sprintf("%s %s %s in %s", verb, p.Service, nameRelease(p.Release), p.Colour)
+}
+
+// addSteps begins with the stages of the web role, and inserts all other steps around them.
+func (d *deployment) addSteps(env *actions.Env, s fleet.Service, p params, plan *actions.Plan) error {
+	if err := d.addPreparation(env, s, p, plan); err != nil {
+		return err
+	}
+	if err := d.addWebRole(env, s, p, plan); err != nil {
+		return err
+	}
+
+	nextStage, err := d.addRoles(env, s, p, plan)
+	if err != nil {
+		return err
+	}
+
+	setups, err := p.Setups.Steps(d.World, s, p.Run)
+	if err != nil {
+		return err
+	}
+	afterHook := stageSync + len(p.hookSteps(s, fleet.BeforeDeploy))
+	nextStage += insertStages(plan, afterHook, setups)
+
+	if p.Swap != nil {
+		steps, err := swap.Steps(env, d.World, s, p.Swap.AfterDeploy(), nextStage)
+		if err != nil {
+			return err
+		}
+		plan.Steps = append(plan.Steps, steps...)
+		plan.Sides = swap.Sides(*p.Swap)
+		plan.Restored = swap.Restored(*p.Swap)
+	}
+
+	if p.KeepImages > 0 {
+		last := slices.MaxFunc(plan.Steps, func(a, b actions.Step) int { return a.Stage - b.Stage })
+		insertStages(plan, last.Stage+1, []actions.Step{swap.PruneImages(env, d.World, s, p.KeepImages)})
+	}
+	return nil
+}
+
+// addPreparation adds the syncs, and the steps that tidy up after earlier runs.
+func (d *deployment) addPreparation(env *actions.Env, s fleet.Service, p params, plan *actions.Plan) error {
+	for _, tag := range p.Sync {
+		step, err := tag.Step(d.registries)
+		if err != nil {
+			return err
+		}
+		step.Effects = append(step.Effects, actions.Changes.On(tag.Sync)...)
+		addToStage(plan, stageSync, step)
+	}
+
+	lateProxies, err := swap.Follow(env, d.World, s, p.Behind, p.Colour.Other())
+	if err != nil {
+		return err
+	}
+	addToStage(plan, stagePrepare, lateProxies...)
+	addToStage(plan, stagePrepare, newContainer{deployment: d, service: s, params: p}.adoptElsewhere()...)
+
+	for _, rival := range p.Rivals {
+		e, err := services.FindEngine(d.World, rival.Scope)
+		if err != nil {
+			return err
+		}
+		addToStage(plan, stagePrepare, services.Disarm(e, rival))
+	}
+	return nil
+}
+
+// addWebRole adds the steps from the pull to the gate.
+func (d *deployment) addWebRole(env *actions.Env, s fleet.Service, p params, plan *actions.Plan) error {
+	for _, pl := range p.Places {
+		e, err := services.FindEngine(d.World, pl.Engine)
+		if err != nil {
+			return err
+		}
+		web := newContainer{Engine: e, deployment: d, env: env, service: s, params: p, place: pl}
+		addToStage(plan, stagePrepare, web.inLane(web.prepareSteps())...)
+		addToStage(plan, stageStart, web.inLane(web.replaceSteps())...)
+	}
+
+	addToStage(plan, stageStart, services.TakeOut(d.World, s, p.Colour, p.TakeOut)...)
+	addToStage(plan, stageStart, services.PutBack(d.World, s, p.Colour, p.PutBack)...)
+	addToStage(plan, stageStart, d.enlistSteps(s, p)...)
+
+	if !p.Headless {
+		plan.Steps = append(plan.Steps, gate.Gate{
+			World:   services.Without{World: d.World, Silent: p.Silent},
+			Service: s,
+			Colour:  p.Colour,
+			Digest:  p.Release.Digest,
+			Times:   s.Gate.Times,
+			Ways:    p.Ways,
+			Fresh:   true,
+			Partial: p.TakeOut != nil,
+		}.Step(stageGate))
+	}
+	p.declareMigrationAtStart(s, plan.Steps)
+	return nil
+}
+
+func addToStage(plan *actions.Plan, stage int, steps ...actions.Step) {
+	for _, step := range steps {
+		step.Stage = stage
+		plan.Steps = append(plan.Steps, step)
+	}
+}
+
+// declareEffects tells the guards and the runner what the steps change.
+func (p params) declareEffects(env *actions.Env, s fleet.Service, steps []actions.Step) {
+	swap.DeclareWorkOn(env, s, steps)
+	if p.Swap == nil {
+		for i := range steps {
+			steps[i].AddEffectsBothWays(actions.Effect{Verb: actions.Changes, Target: s.Target(), Detail: &p})
+		}
+	} else if p.Migration {
+		swap.NeverPauseAfterJobs(steps)
+	}
 }
 
 // checkLive refuses a plan that a colleague's release has overtaken. A resume may have moved the users itself, and
@@ -264,6 +238,7 @@ func (p params) checkLive(ctx context.Context, w services.World, s fleet.Service
 	if p.Swap != nil {
 		w = services.Without{World: w, Silent: p.Swap.Silent, Deaf: p.Swap.Deaf}
 	}
+
 	st := services.Look(traffic.WithoutCounts(ctx), w, s)
 	if st.Live == "" {
 		return nil
@@ -293,7 +268,7 @@ const (
 	stageGate
 )
 
-func named(r deployed.Release) string {
+func nameRelease(r deployed.Release) string {
 	if r.Version != "" {
 		return r.Version
 	}
@@ -314,8 +289,8 @@ func (p params) addVerdict(s fleet.Service, steps []actions.Step) {
 		lines = append(lines, text+".")
 	}
 	if p.Swap == nil {
-		lines = append(lines, fmt.Sprintf("Ready: %s %s. Still live: %s. To switch, run: %s", p.Colour, named(p.Release),
-			strings.TrimSpace(string(p.Colour.Other())+" "+named(p.Was)), advice.Action("service.swap", s.Target())))
+		lines = append(lines, fmt.Sprintf("Ready: %s %s. Still live: %s. To switch, run: %s", p.Colour, nameRelease(p.Release),
+			strings.TrimSpace(string(p.Colour.Other())+" "+nameRelease(p.Was)), advice.Action("service.swap", s.Target())))
 	}
 	if p.Without != nil {
 		lines = append(lines, fmt.Sprintf("Not deployed to %s. To catch up later, run: %s", strings.Join(p.Without, ", "), deployed.CatchUp(s)))

@@ -15,53 +15,57 @@ import (
 	"ringside/backends/fleet"
 )
 
-// differenceCheck compares the release with the live one.
-type differenceCheck struct {
-	*look
-	data dataCheck
-}
-
-// judgeDifferences says how the release differs from the live one, besides its image.
-func (l differenceCheck) judgeDifferences(ctx context.Context) {
-	before := len(l.Findings)
-	l.judgeCommit(ctx)
-	l.data.judgeStores(ctx)
+// checkDifferences says how the release differs from the live one, besides its image. It returns the
+// release's commit, and where its long-lived parts keep their data.
+func checkDifferences(ctx context.Context, f *facts, needs needPlan) (record.Origin, services.Findings) {
+	origin, findings := checkCommit(ctx, f)
+	ck := dataCheck{f, &findings, needs}
+	origin.Stores = ck.judgeStores(ctx)
 
 	var variables record.Variables
 	var liveParts []string
-	for _, at := range l.st.Colour(l.st.Live).Engines {
-		if live := l.findLiveRecord(ctx, at); live != nil {
-			l.compareParts(ctx, at.Engine, *live, &variables)
+	for _, at := range f.liveColour().Engines {
+		if live := ck.findLiveRecord(ctx, at); live != nil {
+			ck.compareParts(ctx, at.Engine, *live, origin.Stores, &variables)
 			for _, part := range live.Parts {
 				liveParts = append(liveParts, part.Role)
 			}
 		}
 	}
-	l.ChangedVariables(l.s, variables)
+
+	findings.ChangedVariables(f.service, variables)
 	if variables.Changed != nil {
-		l.data.judgePasswords(ctx)
+		ck.judgePasswords(ctx)
 	}
-	l.describeParts(distinct(liveParts))
+	findings.Include(checkChangedParts(f, distinct(liveParts)))
 
-	if digest := l.p.Release.Digest; digest != "" && digest == l.p.Was.Digest && len(l.Findings) == before {
-		l.Add("digest/same", actions.Note, l.s.Name, "%s already on this release", l.liveIs())
+	if f.hasLiveDigest() && len(findings) == 0 {
+		findings.Add("digest/same", actions.Note, f.service.Name, "%s already on this release", f.liveIs())
 	}
+	return origin, findings
+}
 
-	var specs []docker.Spec
-	for i, f := range l.found {
-		specs = append(specs, f.spec)
-		l.data.judgeWriters(l.engines[i], f.spec.Storage())
-		for _, role := range f.roles {
+// checkSharedData finds the storage and the outside databases that the release would share with another service.
+func checkSharedData(ctx context.Context, f *facts) (findings services.Findings) {
+	var all []docker.Spec
+	for i, at := range f.onEngines {
+		specs := []docker.Spec{at.web.Spec}
+		for _, role := range at.roles {
 			specs = append(specs, role.Spec)
-			l.data.judgeWriters(l.engines[i], role.Storage())
 		}
+		for _, spec := range specs {
+			f.tenants.judgeWriters(&findings, f.env.Fleet, f.state.Service, f.engines[i], spec.Storage())
+		}
+		all = append(all, specs...)
 	}
-	outsideCheck{l.env.Fleet, l.World, l.s, l.tenants}.judge(ctx, &l.Findings, specs)
+
+	outsideCheck{f.env.Fleet, f.World, f.service, f.tenants}.judge(ctx, &findings, all)
+	return findings
 }
 
 // findLiveRecord makes one from what runs, if the live release has none on an engine.
-func (l differenceCheck) findLiveRecord(ctx context.Context, at deployed.EngineColour) *record.Release {
-	e, ok := l.Engine(at.Engine)
+func (ck dataCheck) findLiveRecord(ctx context.Context, at deployed.EngineColour) *record.Release {
+	e, ok := ck.Engine(at.Engine)
 	switch {
 	case at.Err != nil, at.Behind, !ok:
 		return nil
@@ -76,30 +80,31 @@ func (l differenceCheck) findLiveRecord(ctx context.Context, at deployed.EngineC
 
 	ctx, cancel := bound.Silence(ctx, askLimit)
 	defer cancel()
-	captured, err := services.Capture(ctx, e, l.s, has)
+	captured, err := services.Capture(ctx, e, ck.service, has)
 	if err != nil {
-		l.Unseen("data/unread", actions.Block, at.Engine, "cannot tell whether the release keeps the live data and variables: %v", err)
+		ck.Unseen("data/unread", actions.Block, at.Engine, "cannot tell whether the release keeps the live data and variables: %v", err)
 	}
 	return captured.Release(at.Lead().Labels[fleet.LabelRun])
 }
 
 // compareParts defines the live release again from today's files, so that its colour and tag make no difference.
-func (l differenceCheck) compareParts(ctx context.Context, engine string, live record.Release, variables *record.Variables) {
-	e, _ := l.Engine(engine)
-	w := wish{s: l.s, engine: engine, remote: services.Remote(e), colour: live.Colour, tag: live.Version, digest: live.Digest}
-	parts, err := w.roles(ctx)
-	if err == nil && !l.s.Headless() {
+func (ck dataCheck) compareParts(ctx context.Context, engine string, live record.Release, stores []record.Store, variables *record.Variables) {
+	e, _ := ck.Engine(engine)
+	w := composeQuery{service: ck.service, engine: engine, remote: services.Remote(e), colour: live.Colour, tag: live.Version, digest: live.Digest}
+	parts, err := w.readRoles(ctx)
+	if err == nil && !ck.service.Headless() {
 		var web part
 		web.Container, err = w.read(ctx)
 		parts = append(parts, web)
 	}
+
 	if err != nil {
-		l.Add("differs/unread", actions.Block, l.s.Name, "cannot tell if the release keeps the live release's data: %v", err)
+		ck.Add("differs/unread", actions.Block, ck.service.Name, "cannot tell if the release keeps the live release's data: %v", err)
 		return
 	}
 
 	var inUse []string
-	for _, store := range l.p.Origin.Stores {
+	for _, store := range stores {
 		inUse = append(inUse, store.Source)
 	}
 	today := map[string]compose.Container{}
@@ -116,23 +121,24 @@ func (l differenceCheck) compareParts(ctx context.Context, engine string, live r
 			continue
 		}
 		if spec, stays := today[p.Role]; stays {
-			l.data.judgeMounts(engine, cmp.Or(p.Role, l.s.Compose.Service), sealed, spec)
+			ck.judgeMounts(engine, cmp.Or(p.Role, ck.service.Compose.Service), sealed, spec)
 			variables.Compare(sealed, live.Run, spec.Spec)
 		} else {
-			l.data.judgeMountsOfDropped(engine, sealed, inUse)
+			ck.judgeMountsOfDropped(engine, sealed, inUse)
 		}
 	}
 }
 
-func (l differenceCheck) describeParts(live []string) {
+func checkChangedParts(f *facts, live []string) (findings services.Findings) {
 	for _, name := range live {
-		if _, stays := l.s.Role(name); !stays && name != "" {
-			l.Lead("differs/parts", l.s.Name, "no longer has the part %s", name)
+		if _, stays := f.service.Role(name); !stays && name != "" {
+			findings.Lead("differs/parts", f.service.Name, "no longer has the part %s", name)
 		}
 	}
-	for _, role := range l.s.Roles {
+	for _, role := range f.service.Roles {
 		if live != nil && role.Kind.Lasts() && !slices.Contains(live, role.Name) {
-			l.Lead("differs/parts", l.s.Name, "gains the %s %s", role.Kind, role.Name)
+			findings.Lead("differs/parts", f.service.Name, "gains the %s %s", role.Kind, role.Name)
 		}
 	}
+	return findings
 }

@@ -39,7 +39,7 @@ func (p *params) checkIdle(ctx context.Context, env *actions.Env, w services.Wor
 	var unseen []actions.Finding
 	for _, name := range silent {
 		namedByPlan := untouched && slices.Contains(p.Silent, name)
-		startedByPlan := slices.ContainsFunc(p.Setups, func(x proxySetup) bool { return x.Proxy == name && x.pending() })
+		startedByPlan := slices.ContainsFunc(p.Setups, func(x proxySetup) bool { return x.Proxy == name && x.isPending() })
 		if !namedByPlan && !startedByPlan && !slices.Contains(p.Behind, name) {
 			unseen = append(unseen, actions.NotChecked("live/unread", s.Name+"/"+name, "does not answer, and may send users to "+string(p.Colour)).Advise("; see ", advice.Command("check")))
 		}

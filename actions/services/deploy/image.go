@@ -21,8 +21,8 @@ var digestSyntax = regexp.MustCompile(`^sha256:[0-9a-f]{64}$`)
 // ComposeImage stands for the image that the Compose file builds or names.
 const ComposeImage = "@compose"
 
-// wanted is the requested image.
-type wanted struct {
+// imageRequest is the requested image.
+type imageRequest struct {
 	repository  string   // empty if only a tag or digest was given
 	tag, digest string   // at least one is set
 	live        bool     // it is the live release's, so the engines need no registry
@@ -35,16 +35,17 @@ type wanted struct {
 
 // parseImage parses @live, TAG, :TAG, @DIGEST, REPOSITORY:TAG, REPOSITORY@DIGEST or
 // REPOSITORY:TAG@DIGEST.
-func parseImage(text string) (w wanted, err error) {
+func parseImage(text string) (w imageRequest, err error) {
 	if text == deployed.LiveImage {
-		return wanted{live: true}, nil
+		return imageRequest{live: true}, nil
 	}
 
 	rest, digest, pinned := strings.Cut(strings.TrimSpace(text), "@")
 	w.digest = digest
 	switch i := strings.LastIndexByte(rest, ':'); {
 	case i > strings.LastIndexByte(rest, '/'):
-		w.repository, w.tag = rest[:i], rest[i+1:]
+		w.repository = rest[:i]
+		w.tag = rest[i+1:]
 		if w.tag == "" {
 			return w, errors.New("missing tag after the colon")
 		}
@@ -53,6 +54,7 @@ func parseImage(text string) (w wanted, err error) {
 	default:
 		w.tag = rest
 	}
+
 	switch {
 	case pinned && !digestSyntax.MatchString(w.digest):
 		return w, errors.New("a digest must be sha256: followed by 64 hex digits")
@@ -74,10 +76,11 @@ func checkImage(text string) error {
 
 // imageInFile returns the tag and digest of the image that the Compose file names.
 func imageInFile(ctx context.Context, s fleet.Service) (string, error) {
-	w := wish{s: s, engine: s.Engines[0], colour: fleet.Blue}
+	w := composeQuery{service: s, engine: s.Engines[0], colour: fleet.Blue}
 	if s.Headless() {
 		w.role = s.Roles[slices.IndexFunc(s.Roles, func(r fleet.Role) bool { return r.Kind.Lasts() })]
 	}
+
 	in, err := w.read(ctx)
 	if err != nil {
 		return "", err
@@ -93,9 +96,9 @@ func imageInFile(ctx context.Context, s fleet.Service) (string, error) {
 	return strings.TrimPrefix(reference.TagNameOnly(named).String(), named.Name()), nil
 }
 
-// fits checks that the image belongs to s. The repository of any of the service's engines is
+// checkRepository checks that the image belongs to s. The repository of any of the service's engines is
 // accepted.
-func (w *wanted) fits(s fleet.Service) error {
+func (w *imageRequest) checkRepository(s fleet.Service) error {
 	known := []string{s.Image}
 	for _, image := range s.Images {
 		known = append(known, image)
@@ -111,15 +114,15 @@ func (w *wanted) fits(s fleet.Service) error {
 }
 
 // ref returns the reference used to request the image from a registry.
-func (w wanted) ref(repository string) string {
+func (w imageRequest) ref(repository string) string {
 	if w.digest != "" {
 		return repository + "@" + w.digest
 	}
 	return repository + ":" + w.tag
 }
 
-// asked returns the image name for display and labels.
-func (w wanted) asked(repository string) string {
+// displayName returns the image name for display and labels.
+func (w imageRequest) displayName(repository string) string {
 	if w.tag != "" {
 		return repository + ":" + w.tag
 	}
@@ -127,37 +130,39 @@ func (w wanted) asked(repository string) string {
 }
 
 // liveImage returns the image of the live release.
-func liveImage(st deployed.Service) (wanted, error) {
+func liveImage(st deployed.Service) (imageRequest, error) {
 	live, _ := st.Colour(st.Live).Release()
 	if recorded := st.Colour(st.Live).Record(); live.Run == "" && live.Digest == "" {
-		live.Version, live.Digest = recorded.Version, recorded.Digest
+		live.Version = recorded.Version
+		live.Digest = recorded.Digest
 	}
 
-	w := wanted{tag: live.Version, digest: live.Digest, live: true}
+	w := imageRequest{tag: live.Version, digest: live.Digest, live: true}
 	if w.digest == "" {
-		w.local, w.name = map[string]string{}, live.Image
+		w.local = map[string]string{}
+		w.name = live.Image
 		for _, at := range st.Colour(st.Live).Engines {
 			if lead := at.Lead(); lead != nil && lead.ImageID != "" {
 				w.local[at.Engine] = lead.ImageID
 			}
 		}
 		if len(w.local) == 0 {
-			return wanted{}, fmt.Errorf("deploy: nothing was changed: live %s has no container; give the image to deploy", st.Live)
+			return imageRequest{}, fmt.Errorf("deploy: nothing was changed: live %s has no container; give the image to deploy", st.Live)
 		}
 	}
 	return w, nil
 }
 
 // judgeLocalImage checks that every engine has a live image for which no digest is known.
-func (l imageCheck) judgeLocalImage() error {
-	for i, f := range l.found {
-		if f.err == nil && !f.has {
-			return fmt.Errorf("deploy: nothing was changed: %s lacks the live image %s, which has no digest to pull it by; give the image to deploy", l.engines[i], l.want.name)
+func (ck imageSearch) judgeLocalImage() error {
+	for i, f := range ck.onEngines {
+		if f.err == nil && !f.hasImage {
+			return fmt.Errorf("deploy: nothing was changed: %s lacks the live image %s, which has no digest to pull it by; give the image to deploy", ck.engines[i], ck.want.name)
 		}
-		l.judgeStamp(f.labels)
+		ck.judgeStamp(f.labels)
 	}
 
-	l.p.Local, l.p.Release.Image = l.want.local, l.want.name
-	l.Add("digest/release", actions.Note, l.s.Name, "%s gets the image that %s runs on each engine: %s", l.colour, l.st.Live, l.want.name)
+	ck.release.Image = ck.want.name
+	ck.Add("digest/release", actions.Note, ck.service.Name, "%s gets the image that %s runs on each engine: %s", ck.colour, ck.state.Live, ck.want.name)
 	return nil
 }

@@ -48,6 +48,7 @@ func (v versionChange) Error() string {
 func checkMajorVersion(ctx context.Context, e *docker.Engine, old *docker.Container, image string) error {
 	ctx, cancel := bound.Silence(ctx, askLimit)
 	defer cancel()
+
 	had, oldErr := e.ImageOf(ctx, old.ImageID)
 	gets, newErr := e.ImageOf(ctx, image)
 	for _, err := range []error{oldErr, newErr} {
@@ -56,8 +57,10 @@ func checkMajorVersion(ctx context.Context, e *docker.Engine, old *docker.Contai
 		}
 	}
 
-	was, will := databases.MajorVersion(old.Image+":"+old.Tag, had.Env), databases.MajorVersion(image, gets.Env)
-	if was == "" || will == "" || was == will || hasNeverStarted(ctx, e, old) || isReturnToFiles(ctx, e, old, will) {
+	was := databases.MajorVersion(old.Image+":"+old.Tag, had.Env)
+	will := databases.MajorVersion(image, gets.Env)
+	changesVersion := was != "" && will != "" && was != will
+	if !changesVersion || hasNeverStarted(ctx, e, old) || isReturnToFiles(ctx, e, old, will) {
 		return nil
 	}
 	return versionChange{old.Service, was, will}

@@ -19,13 +19,14 @@ func TestAServiceWithoutAJobMayMigrateAsItStarts(t *testing.T) {
 		"a cache":    {server: "redis-server"},
 		"with a job": {server: "postgres", roles: []fleet.Role{{Name: "migrate", Kind: fleet.Job}}},
 	} {
-		l := &look{s: fleet.Service{Roles: c.roles}}
-		if l.mayMigrate(&docker.Container{Command: "docker-entrypoint.sh " + c.server}) {
-			l.addStore(fleet.Target{Kind: fleet.KindContainer, Name: "db"})
+		s := fleet.Service{Roles: c.roles}
+		var p params
+		if mayMigrate(s, &docker.Container{Command: "docker-entrypoint.sh " + c.server}) {
+			p.Stores = append(p.Stores, fleet.Target{Kind: fleet.KindContainer, Name: "db"})
 		}
 
 		plan := &actions.Plan{Steps: []actions.Step{{Key: services.StepStart}}}
-		l.p.declareMigrationAtStart(l.s, plan.Steps)
+		p.declareMigrationAtStart(s, plan.Steps)
 		if got := actions.NewRegistry().AccessesAhead(plan); len(got) != c.want {
 			t.Errorf("%s: its start has the accesses %v, want %d", name, got, c.want)
 		}

@@ -24,13 +24,14 @@ func SharedNames(ctx context.Context, t *services.Findings, s fleet.Service) {
 			return // the caller reports a file that cannot be read
 		}
 		before := len(*t)
-		if sharedNames(t, s.Name, blue, green); len(*t) > before {
+		compareNames(t, s.Name, blue, green)
+		if len(*t) > before {
 			return // one fix covers all engines
 		}
 	}
 }
 
-func sharedNames(t *services.Findings, subject string, blue, green docker.Spec) {
+func compareNames(t *services.Findings, subject string, blue, green docker.Spec) {
 	const untested = "other containers would reach the idle colour, even if it fails its gate"
 	for _, network := range blue.NetworkNames() {
 		if green.Networks[network] == nil {
@@ -42,7 +43,7 @@ func sharedNames(t *services.Findings, subject string, blue, green docker.Spec) 
 			}
 		}
 	}
-	if by := discovered(blue, green); by != "" {
+	if by := findDiscoveryLabel(blue, green); by != "" {
 		t.Add("network/discovery", actions.Warn, subject, "a proxy that discovers containers would send users to the idle colour too: both colours have the same %s; remove it, and route in the proxy's own configuration", by)
 	}
 }
@@ -50,17 +51,20 @@ func sharedNames(t *services.Findings, subject string, blue, green docker.Spec) 
 // ownHostname returns a hostname for a colour if it would have the same as the other, or else "".
 // Docker's DNS answers for a container's hostname too, except on its built-in networks.
 func ownHostname(spec, other docker.Spec, c fleet.Colour) string {
-	name, on := spec.Config.Hostname, spec.Host.NetworkMode
-	if name == "" || name != other.Config.Hostname || on == "" || !on.IsUserDefined() {
+	name := spec.Config.Hostname
+	network := spec.Host.NetworkMode
+	isShared := name != "" && name == other.Config.Hostname
+	isInDNS := network != "" && network.IsUserDefined()
+	if !isShared || !isInDNS {
 		return ""
 	}
 	host, _, _ := strings.Cut(name, ".")
 	return host + "-" + string(c) + name[len(host):]
 }
 
-// discovered returns a label or variable that both colours share, and by which Traefik,
+// findDiscoveryLabel returns a label or variable that both colours share, and by which Traefik,
 // caddy-docker-proxy or nginx-proxy would route to them. It returns "" if there is none.
-func discovered(blue, green docker.Spec) string {
+func findDiscoveryLabel(blue, green docker.Spec) string {
 	var found []string
 	for name, value := range blue.Config.Labels {
 		traefik := strings.HasPrefix(name, "traefik.") && strings.HasSuffix(name, ".rule") && blue.Config.Labels["traefik.enable"] != "false"
@@ -68,6 +72,7 @@ func discovered(blue, green docker.Spec) string {
 			found = append(found, "label "+name)
 		}
 	}
+
 	for _, v := range blue.Config.Env {
 		if strings.HasPrefix(v, "VIRTUAL_HOST=") && slices.Contains(green.Config.Env, v) {
 			found = append(found, "variable VIRTUAL_HOST")

@@ -19,7 +19,7 @@ import (
 type outsideCheck struct {
 	fleet   *fleet.Fleet
 	world   services.World
-	s       fleet.Service // with its project
+	service fleet.Service // with its project
 	tenants tenants
 }
 
@@ -28,16 +28,16 @@ func (o outsideCheck) judge(ctx context.Context, t *services.Findings, specs []d
 	ctx, cancel := bound.Silence(ctx, askLimit)
 	defer cancel()
 
-	named := findOutside(ctx, o.s, specs)
+	named := findOutside(ctx, o.service, specs)
 	users, err := o.findOtherUsers(ctx, named)
 	if err != nil {
-		t.Unseen("data/outside-unread", actions.Warn, o.s.Name, "cannot tell whether %s points to another environment's database: %v", named[0].Variable, err)
+		t.Unseen("data/outside-unread", actions.Warn, o.service.Name, "cannot tell whether %s points to another environment's database: %v", named[0].Variable, err)
 	}
 
 	for _, db := range named {
 		if user := users[db.String()]; user != "" {
-			t.AddOnce("data/outside", actions.Warn, o.s.Name, "%s points to the database of %s, %s; give this environment its own variables, with env_files: {.env: .env.%s} under compose:",
-				db.Variable, user, db, cmp.Or(o.s.Environment, o.s.Name))
+			t.AddOnce("data/outside", actions.Warn, o.service.Name, "%s points to the database of %s, %s; give this environment its own variables, with env_files: {.env: .env.%s} under compose:",
+				db.Variable, user, db, cmp.Or(o.service.Environment, o.service.Name))
 		}
 	}
 }
@@ -68,7 +68,8 @@ func (o outsideCheck) findOtherUsers(ctx context.Context, named []data.Outside) 
 	own, others := o.sortContainers()
 	for _, c := range own {
 		has, err := o.readDatabases(ctx, c)
-		if fresh = slices.DeleteFunc(fresh, func(db data.Outside) bool { return slices.ContainsFunc(has, db.Is) }); len(fresh) == 0 || err != nil {
+		fresh = slices.DeleteFunc(fresh, func(db data.Outside) bool { return slices.ContainsFunc(has, db.Is) })
+		if len(fresh) == 0 || err != nil {
 			return nil, err
 		}
 	}
@@ -81,6 +82,7 @@ func (o outsideCheck) findOtherUsers(ctx context.Context, named []data.Outside) 
 			}
 		}
 	}
+
 	for _, c := range others {
 		has, err := o.readDatabases(ctx, c)
 		if err != nil {
@@ -88,6 +90,7 @@ func (o outsideCheck) findOtherUsers(ctx context.Context, named []data.Outside) 
 		}
 		note(cmp.Or(c.Labels[fleet.LabelService], c.Project, c.Name), has)
 	}
+
 	for _, other := range o.findOriginals() {
 		note(other.Name, findConfigured(ctx, other))
 	}
@@ -107,22 +110,22 @@ func (o outsideCheck) readDatabases(ctx context.Context, c *docker.Container) ([
 
 // sortContainers returns the service's running containers, and those that may be another environment's.
 func (o outsideCheck) sortContainers() (own, others []*docker.Container) {
-	for _, engine := range o.s.Engines {
+	for _, engine := range o.service.Engines {
 		on := o.tenants[engine]
 		for _, c := range on.Containers {
 			owner, environment := data.FindOwner(o.fleet, on.Picture, c)
 			_, isInFleet := o.fleet.Service(owner)
 			switch {
-			case owner == o.s.Name, record.OfProject(c, o.s.Compose.Project):
+			case owner == o.service.Name, record.OfProject(c, o.service.Compose.Project):
 				if services.IsActive(c) {
 					own = append(own, c)
 				}
 			case owner == "" && c.Project == "": // such as an exporter
 			case isInFleet || environment != "":
-				if !fleet.SameEnvironment(environment, o.s.Environment) {
+				if !fleet.SameEnvironment(environment, o.service.Environment) {
 					others = append(others, c)
 				}
-			case !fleet.IsProduction(o.s.Environment):
+			case !fleet.IsProduction(o.service.Environment):
 				others = append(others, c)
 			}
 		}
@@ -133,7 +136,7 @@ func (o outsideCheck) sortContainers() (own, others []*docker.Container) {
 // findOriginals returns the services of which this one may be a copy, also on other servers.
 func (o outsideCheck) findOriginals() []fleet.Service {
 	return slices.DeleteFunc(slices.Concat(o.fleet.Services, fleet.ServicesBeside(o.fleet.File)), func(other fleet.Service) bool {
-		return !fleet.MayCopy(o.s.Environment, other.Environment)
+		return !fleet.MayCopy(o.service.Environment, other.Environment)
 	})
 }
 

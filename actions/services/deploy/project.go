@@ -19,9 +19,9 @@ import (
 	"ringside/backends/sandbox"
 )
 
-// leadWish selects the web container or, if the service has none, its first role.
-func leadWish(s fleet.Service, engine string, c fleet.Colour) wish {
-	w := wish{s: s, engine: engine, colour: c, tag: anyTag}
+// queryLeadPart selects the web container or, if the service has none, its first role.
+func queryLeadPart(s fleet.Service, engine string, c fleet.Colour) composeQuery {
+	w := composeQuery{service: s, engine: engine, colour: c, tag: anyTag}
 	if s.Headless() {
 		w.role = s.Roles[0]
 	}
@@ -29,20 +29,21 @@ func leadWish(s fleet.Service, engine string, c fleet.Colour) wish {
 }
 
 // pinProject decides the Compose project, and with it the database and the volumes.
-func (l *look) pinProject(ctx context.Context) {
-	for _, engine := range l.s.Engines {
-		if err := l.tenants[engine].err; err != nil && l.st.EngineErr(engine) == nil {
-			l.Unseen("data/unread", actions.Block, engine, "cannot tell whose data the release would get: %v", err)
+func (t tenants) pinProject(ctx context.Context, findings *services.Findings, f *fleet.Fleet, st deployed.Service) string {
+	for _, engine := range st.Engines {
+		if err := t[engine].err; err != nil && st.EngineErr(engine) == nil {
+			findings.Unseen("data/unread", actions.Block, engine, "cannot tell whose data the release would get: %v", err)
 		}
 	}
 
-	project, why := l.tenants.chooseProject(ctx, l.env.Fleet, l.st)
-	if l.s.Compose.Project = project; why != "" {
-		l.Lead("data/project", l.s.Name, "%s", why)
+	project, why := t.chooseProject(ctx, f, st)
+	if why != "" {
+		findings.Lead("data/project", st.Name, "%s", why)
 	}
-	for _, engine := range l.s.Engines {
-		JudgeSandbox(&l.Findings, engine, project, l.tenants[engine].Containers)
+	for _, engine := range st.Engines {
+		JudgeSandbox(findings, engine, project, t[engine].Containers)
 	}
+	return project
 }
 
 const findingSandbox = "data/sandbox"
@@ -73,8 +74,8 @@ func FindProject(ctx context.Context, f *fleet.Fleet, w services.World, s fleet.
 // take here. It returns "" if the file cannot be read, or names one for each colour or engine.
 func (t tenants) chooseProject(ctx context.Context, f *fleet.Fleet, st deployed.Service) (project, why string) {
 	s := st.Service
-	here, err := leadWish(s, s.Engines[0], fleet.Blue).read(ctx)
-	there, _ := leadWish(s, s.Engines[len(s.Engines)-1], fleet.Green).read(ctx)
+	here, err := queryLeadPart(s, s.Engines[0], fleet.Blue).read(ctx)
+	there, _ := queryLeadPart(s, s.Engines[len(s.Engines)-1], fleet.Green).read(ctx)
 	if s.Compose.Project != "" || err != nil || here.Project != there.Project {
 		return s.Compose.Project, ""
 	}
@@ -85,6 +86,7 @@ func (t tenants) chooseProject(ctx context.Context, f *fleet.Fleet, st deployed.
 			project = t.findProjectOf(ctx, other)
 		}
 	}
+
 	switch wasDeployed := !st.Blue.Empty() || !st.Green.Empty(); {
 	case project == here.Project, project == "" && wasDeployed:
 		return here.Project, ""
@@ -109,8 +111,8 @@ var notInProjectNames = lazyregexp.New(`[^a-z0-9_-]`)
 // isSibling reports whether the configuration makes two services different parts of one application.
 func isSibling(f *fleet.Fleet, s fleet.Service, name string) bool {
 	return slices.ContainsFunc(f.Services, func(other fleet.Service) bool {
-		return other.Name == name && other.Compose.File == s.Compose.File && other.Compose.Service != s.Compose.Service &&
-			fleet.SameEnvironment(other.Environment, s.Environment)
+		isOtherPart := other.Compose.File == s.Compose.File && other.Compose.Service != s.Compose.Service
+		return other.Name == name && isOtherPart && fleet.SameEnvironment(other.Environment, s.Environment)
 	})
 }
 
@@ -153,24 +155,25 @@ func (t tenancy) inferProject(ctx context.Context, s fleet.Service, containers [
 
 	for _, c := range containers {
 		role, _ := s.Role(c.Labels[fleet.LabelRole])
-		in, _ := wish{s: s, engine: c.Engine, colour: fleet.Blue, role: role, tag: anyTag}.read(ctx) // the plan reports an error
+		in, _ := composeQuery{service: s, engine: c.Engine, colour: fleet.Blue, role: role, tag: anyTag}.read(ctx) // the plan reports an error
 
-		var pairs [][2]string // a name in the file, and the one that the container may have for it
+		type names struct{ inFile, actual string }
+		var pairs []names
 		for _, m := range c.Storage {
 			source, _ := in.SourceAt(m.Path)
-			pairs = append(pairs, [2]string{source, m.Volume})
+			pairs = append(pairs, names{source, m.Volume})
 		}
 		for _, network := range c.Networks {
 			for _, defined := range in.NetworkNames() {
 				if in.Networks[network] == nil { // not an external one
-					pairs = append(pairs, [2]string{defined, network})
+					pairs = append(pairs, names{defined, network})
 				}
 			}
 		}
 
 		for _, pair := range pairs {
-			key, isOfProject := strings.CutPrefix(pair[0], standIn)
-			if project, fits := strings.CutSuffix(pair[1], key); isOfProject && fits {
+			key, isOfProject := strings.CutPrefix(pair.inFile, standIn)
+			if project, fits := strings.CutSuffix(pair.actual, key); isOfProject && fits {
 				return project
 			}
 		}
@@ -207,28 +210,33 @@ func (t tenants) isRunByCompose(project string) bool {
 	return false
 }
 
-// judgeRoomFor blocks a long-lived part whose name or port another project has.
-func (l *look) judgeRoomFor(n need, in compose.Container) {
-	for _, c := range l.tenants[n.Engine].Containers {
+// checkNameAndPorts blocks a long-lived part whose name or port another container has.
+func checkNameAndPorts(n dependency, in compose.Container, others []*docker.Container) (findings services.Findings) {
+	for _, c := range others {
 		if c.Name == in.Called {
-			l.Add("depends_on/taken", actions.Block, n.Engine, "cannot create %s: the name %s is taken; remove container_name from the Compose file", n, c.Name)
+			findings.Add("depends_on/taken", actions.Block, n.Engine, "cannot create %s: the name %s is taken; remove container_name from the Compose file", n, c.Name)
 		}
+
 		for port, bindings := range in.Host.PortBindings {
 			for _, b := range bindings {
-				if slices.ContainsFunc(c.Ports, func(p docker.Port) bool {
+				collides := func(p docker.Port) bool {
 					sameAddress := p.IP == b.HostIP || p.IP.IsUnspecified() || !b.HostIP.IsValid()
-					return sameAddress && p.Public != 0 && fmt.Sprint(p.Public) == b.HostPort && p.Protocol == string(port.Proto())
-				}) {
-					l.Add("depends_on/taken", actions.Block, n.Engine, "cannot create %s: %s already uses port %s; publish another port, or none", n, c.Name, b.HostPort)
+					samePort := p.Public != 0 && fmt.Sprint(p.Public) == b.HostPort
+					return sameAddress && samePort && p.Protocol == string(port.Proto())
+				}
+				if slices.ContainsFunc(c.Ports, collides) {
+					findings.Add("depends_on/taken", actions.Block, n.Engine, "cannot create %s: %s already uses port %s; publish another port, or none", n, c.Name, b.HostPort)
 				}
 			}
 		}
 	}
+	return findings
 }
 
 // CheckData returns a service's Compose project, and says what it shares with others without saying so.
 func CheckData(ctx context.Context, f *fleet.Fleet, w services.World, st deployed.Service) (project string, notes []string) {
-	s, t := st.Service, readTenants(ctx, w, st.Service)
+	s := st.Service
+	t := readTenants(ctx, w, st.Service)
 	project, _ = t.chooseProject(ctx, f, st)
 	if owners := t.findOtherOwners(ctx, f, s, project); owners != nil && project != "" && s.Compose.Project == "" {
 		notes = append(notes, fmt.Sprintf("shares the Compose project %s, with any database and volumes, with %s", project, human.Few(owners, 3)))

@@ -36,18 +36,18 @@ type ProxySetups []proxySetup
 
 // proxySetup is what a proxy lacks before it can take a service's users.
 type proxySetup struct {
-	Proxy       string `json:"proxy"`
-	Routes      bool   `json:"routes,omitempty"` // its file is to be written
-	Start       *need  `json:"start,omitempty"`
-	Certificate bool   `json:"certificate,omitempty"` // the site is new, so it may have none yet
+	Proxy       string      `json:"proxy"`
+	Routes      bool        `json:"routes,omitempty"` // its file is to be written
+	Start       *dependency `json:"start,omitempty"`
+	Certificate bool        `json:"certificate,omitempty"` // the site is new, so it may have none yet
 
 	client  *traffic.Proxy
 	defined compose.Container // set with Start
 	exists  bool              // it has a stopped container
 }
 
-// pending reports whether the proxy cannot answer for the service yet.
-func (x proxySetup) pending() bool { return x.Routes || x.Start != nil }
+// isPending reports whether the proxy cannot answer for the service yet.
+func (x proxySetup) isPending() bool { return x.Routes || x.Start != nil }
 
 // CheckProxies is for a service that was never deployed. It changes now as the first deploy will change
 // the proxies, and adds findings for what is in the way.
@@ -70,7 +70,8 @@ func PresumeProxies(ctx context.Context, w services.World, now *services.Present
 
 	neverDeployed := now.Blue.Empty() && now.Green.Empty()
 	for i, client := range w.Proxies(now.Name) {
-		spec, state := client.Spec(), &now.Proxies[i]
+		spec := client.Spec()
+		state := &now.Proxies[i]
 		canSetUp := spec.Traefik != nil && (spec.Traefik.Create || spec.Traefik.Compose != "")
 		mayLackCertificate := now.FromCompose && state.View != nil
 		if !canSetUp && !mayLackCertificate {
@@ -80,23 +81,26 @@ func PresumeProxies(ctx context.Context, w services.World, now *services.Present
 		x := proxySetup{Proxy: spec.Name, client: client}
 		if state.View == nil {
 			view, lacksFile, err := client.Presume(ctx)
-			if err != nil || lacksFile && !neverDeployed { // only the lost file knew which colour was live
+			if err != nil || (lacksFile && !neverDeployed) { // only the lost file knew which colour was live
 				continue
 			}
 			if err := x.findContainer(ctx, w, now.Service.Service); err != nil {
 				return nil, err
 			}
-			if x.Routes = lacksFile; !x.pending() {
+			x.Routes = lacksFile
+			if !x.isPending() {
 				continue
 			}
-			state.View, state.Err = view, nil
+			state.View = view
+			state.Err = nil
 			now.Silent = slices.DeleteFunc(now.Silent, func(name string) bool { return name == spec.Name })
 			now.Live, now.Why = deployed.Live(slices.DeleteFunc(slices.Clone(now.Proxies), func(p deployed.ProxyState) bool { return p.View == nil }))
 			now.Meant = cmp.Or(now.Meant, now.Live)
 		}
 
-		mayBeNew := x.pending() || state.View.Live != "" && now.Colour(state.View.Live).Empty()
-		if x.Certificate = mayBeNew && strings.HasPrefix(spec.URL, "https:"); mayBeNew {
+		mayBeNew := x.isPending() || (state.View.Live != "" && now.Colour(state.View.Live).Empty())
+		x.Certificate = mayBeNew && strings.HasPrefix(spec.URL, "https:")
+		if mayBeNew {
 			setups = append(setups, x)
 		}
 	}
@@ -111,31 +115,33 @@ func (x *proxySetup) findContainer(ctx context.Context, w services.World, s flee
 
 	n, defined, list, err := findProxyContainers(ctx, w, s, x.client.Spec())
 	x.defined = defined
-	if err == nil && !slices.ContainsFunc(list, func(c *docker.Container) bool { return !stopped(c) }) {
-		x.Start, x.exists = &n, len(list) > 0
+	if err == nil && !slices.ContainsFunc(list, func(c *docker.Container) bool { return !isStopped(c) }) {
+		x.Start = &n
+		x.exists = len(list) > 0
 	}
 	return err
 }
 
 // findProxyContainers is for a Traefik that has a Compose file.
-func findProxyContainers(ctx context.Context, w services.World, s fleet.Service, spec fleet.Traffic) (n need, defined compose.Container, list []*docker.Container, err error) {
-	n = need{Engine: s.Engines[0], Service: "traefik", Condition: isStarted}
+func findProxyContainers(ctx context.Context, w services.World, s fleet.Service, spec fleet.Traffic) (n dependency, defined compose.Container, list []*docker.Container, err error) {
+	n = dependency{Engine: s.Engines[0], Service: "traefik", Condition: isStarted}
 	if _, ok := w.Engine(spec.SSH); ok {
 		n.Engine = spec.SSH
 	}
+
 	e, err := services.FindEngine(w, n.Engine)
 	if err == nil {
 		n.File, err = filepath.Abs(spec.Traefik.Compose) // a resume may run in another directory
 	}
 	if err == nil {
-		defined, err = n.wish(s, e, fleet.Blue, "").read(ctx)
+		defined, err = n.query(s, e, fleet.Blue, "").read(ctx)
 	}
 	if err != nil {
 		return n, defined, nil, err
 	}
 
 	n.Project = defined.Project
-	list, err = n.containers(ctx, e)
+	list, err = n.listContainers(ctx, e)
 	return n, defined, list, err
 }
 
@@ -198,7 +204,7 @@ func (setups ProxySetups) Steps(w services.World, s fleet.Service, run string) (
 	proxies := d.Proxies(s.Name)
 	for _, x := range setups {
 		i := slices.IndexFunc(proxies, func(y *traffic.Proxy) bool {
-			return y.Spec().Name == x.Proxy && (y.Spec().Traefik != nil || !x.pending())
+			return y.Spec().Name == x.Proxy && (y.Spec().Traefik != nil || !x.isPending())
 		})
 		if i < 0 {
 			return nil, fmt.Errorf("proxy %s is no longer in the configuration", x.Proxy)
@@ -215,7 +221,7 @@ func (setups ProxySetups) Steps(w services.World, s fleet.Service, run string) (
 			}
 			steps = append(steps, start)
 		}
-		if x.pending() {
+		if x.isPending() {
 			steps = append(steps, x.awaitRoutes(s))
 		}
 		if x.Certificate {

@@ -18,7 +18,8 @@ const ReadinessGuard = "server"
 
 // judgeServer adds what the server of a new site lacks. Only a firewall before the site is a warning.
 func (x proxySetup) judgeServer(ctx context.Context, t *services.Findings) {
-	spec, shell := x.client.Spec(), x.client.Shell()
+	spec := x.client.Spec()
+	shell := x.client.Shell()
 	site, err := url.Parse(spec.URL)
 	if shell == nil || err != nil {
 		return

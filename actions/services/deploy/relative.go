@@ -14,8 +14,8 @@ import (
 
 // judgeRelatives keeps what a container has written to its relative directories. One for data stays where that
 // container has it: in the copy that an earlier version gave it, or in the directory of an adopted project.
-func (l volumeCheck) judgeRelatives(ctx context.Context, e *docker.Engine, pl *place, relatives []compose.Relative) {
-	old, recorded := l.predecessor(pl.Engine, pl.Role.Name, 1)
+func (ck *volumeCheck) judgeRelatives(ctx context.Context, e *docker.Engine, pl *place, relatives []compose.Relative) {
+	old, recorded := ck.findPredecessor(pl.Engine, pl.Role.Name, 1)
 	var storage []docker.Storage
 	if old != nil {
 		storage = old.Storage
@@ -31,34 +31,34 @@ func (l volumeCheck) judgeRelatives(ctx context.Context, e *docker.Engine, pl *p
 		}
 
 		had := storage[at]
-		wasLasting := strings.HasPrefix(had.OnHost, l.s.Compose.DirectoryOf(l.s.Compose.Project)+"/")
+		wasLasting := strings.HasPrefix(had.OnHost, ck.service.Compose.DirectoryOf(ck.service.Compose.Project)+"/")
 		switch {
 		case dir.IsData && (had.Unnamed || had.OnHost != ""):
-			pl.Lasting = merged(pl.Lasting, map[string]string{dir.Target: had.Source()})
-		case wasLasting && l.st.Colour(l.st.Live).Record().Layout == nil:
-			l.AddOnce("data/left", actions.Block, pl.Engine, "the live files of %s are in %s, and this release would get a copy of %s instead: list that directory under compose.data in ringside.yaml", dir.Target, had.OnHost, dir.Local)
+			pl.Lasting = mergeMaps(pl.Lasting, map[string]string{dir.Target: had.Source()})
+		case wasLasting && ck.liveColour().Record().Layout == nil:
+			ck.AddOnce("data/left", actions.Block, pl.Engine, "the live files of %s are in %s, and this release would get a copy of %s instead: list that directory under compose.data in ringside.yaml", dir.Target, had.OnHost, dir.Local)
 		}
 
 		overlaps := pl.Role.Name == "" || pl.Role.Kind == fleet.Worker
-		if overlaps && had.Written && !stopped(old) {
-			l.judgeDatabaseIn(ctx, e, old, dir)
+		if overlaps && had.Written && !isStopped(old) {
+			ck.judgeDatabaseIn(ctx, e, old, dir)
 		}
 	}
 }
 
-func (l volumeCheck) judgeDatabaseIn(ctx context.Context, e *docker.Engine, old *docker.Container, dir compose.Relative) {
+func (ck *volumeCheck) judgeDatabaseIn(ctx context.Context, e *docker.Engine, old *docker.Container, dir compose.Relative) {
 	ctx, cancel := context.WithTimeout(ctx, searchLimit)
 	defer cancel()
 
 	const cure = "set strategy: in-place in ringside.yaml, which keeps the data"
 	switch kind, err := e.DatabaseIn(ctx, old.ID, dir.Target); {
 	case kind != "" && dir.IsData:
-		l.AddOnce("volume/database", actions.Block, l.s.Name, "the %s files in %s would get a second writer, since both colours run at once: %s", kind, dir.Target, cure)
+		ck.AddOnce("volume/database", actions.Block, ck.service.Name, "the %s files in %s would get a second writer, since both colours run at once: %s", kind, dir.Target, cure)
 	case kind != "":
 		text := fmt.Sprintf("the %s files in %s may lose what is written, since each colour has a copy: add :ro, or %s", kind, dir.Target, cure)
-		l.ComposeNotes(l.s, []compose.Note{{Key: "copy-written", Text: text, Risk: compose.Harmful}})
+		ck.ComposeNotes(ck.service, []compose.Note{{Key: "copy-written", Text: text, Risk: compose.Harmful}})
 	case err != nil:
-		l.p.noteUnsearched(dir.Target, err)
+		ck.noteUnsearched(dir.Target, err)
 	}
 }
 

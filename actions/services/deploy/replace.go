@@ -22,11 +22,11 @@ import (
 // ReplaceID is the ID of the action that replaces a long-lived part.
 const ReplaceID = "service.replace"
 
-// replacing holds its parameters.
-type replacing struct {
+// replaceParams holds its parameters.
+type replaceParams struct {
 	Run        string          `json:"run"`
 	Service    string          `json:"service"`
-	Part       need            `json:"part"`
+	Part       dependency      `json:"part"`
 	Recreation json.RawMessage `json:"recreation"`
 
 	Upgrade   *backup.Upgrade `json:"upgrade,omitempty"`
@@ -42,7 +42,7 @@ func Replace(w services.World) actions.Action {
 		Menu: actions.Menu{Group: actions.GroupData},
 		Help: "Recreate a database, another long-lived part or the proxy with the settings in its Compose file. Its data is kept. A new major version gets a copy of the data.",
 		Args: []actions.Arg{{Name: "part", Required: true, Choices: listReplaceable, Help: "its name in the Compose file, or traefik"}},
-		Why:  services.Always, Build: services.Building(w, buildReplace), Rebuild: services.Rebuilding(w, replacing.plan),
+		Why:  services.Always, Build: services.Building(w, buildReplace), Rebuild: services.Rebuilding(w, replaceParams.plan),
 	}
 }
 
@@ -71,15 +71,16 @@ func buildReplace(ctx context.Context, env *actions.Env, w services.World, s fle
 	if err != nil {
 		return nil, fmt.Errorf("replace: %w", err)
 	}
-	p := replacing{Run: actions.NewID(env.Now()), Service: s.Name, Part: n}
+
+	p := replaceParams{Run: actions.NewID(env.Now()), Service: s.Name, Part: n}
 	e, _ := w.Engine(n.Engine)
-	in, err := p.wish(s, e).read(ctx)
+	in, err := p.query(s, e).read(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("replace: %w", err)
 	}
 	p.Part.Sum = in.Sum(p.Run)
 
-	l := &replaceCheck{s: s, engine: e, old: old, in: in}
+	l := &replaceCheck{service: s, engine: e, old: old, defined: in}
 	l.ComposeNotes(s, in.Notes)
 	if err := l.judge(ctx, env, w, &p); err != nil {
 		return nil, fmt.Errorf("replace: %w", err)
@@ -91,11 +92,11 @@ func buildReplace(ctx context.Context, env *actions.Env, w services.World, s fle
 		return nil, fmt.Errorf("replace: %w", err)
 	}
 	p.Recreation = plan.Params
-	return l.Into(p.claim(plan, env, w, s))
+	return l.Into(p.adoptPlan(plan, env, w, s))
 }
 
 // findPart returns a long-lived part or the proxy, and its container.
-func findPart(ctx context.Context, w services.World, s fleet.Service, name string) (n need, _ *docker.Container, err error) {
+func findPart(ctx context.Context, w services.World, s fleet.Service, name string) (n dependency, _ *docker.Container, err error) {
 	var found []*docker.Container
 	proxy := slices.IndexFunc(s.Traffic, func(t fleet.Traffic) bool { return t.Name == name && t.Traefik != nil && t.Traefik.Compose != "" })
 	switch {
@@ -109,7 +110,7 @@ func findPart(ctx context.Context, w services.World, s fleet.Service, name strin
 			return n, nil, advice.Errorf("run %s has not finished moving its data; roll that run back, or resume it: %s", move.Run, advice.Command("runs resume", move.Run))
 		}
 		if found, err = services.FindLongLived(ctx, w, st, name); err == nil {
-			n = need{Engine: found[0].Engine, Project: found[0].Project, Service: name, Condition: isStarted}
+			n = dependency{Engine: found[0].Engine, Project: found[0].Project, Service: name, Condition: isStarted}
 		}
 	}
 
@@ -123,14 +124,14 @@ func findPart(ctx context.Context, w services.World, s fleet.Service, name strin
 	return n, found[0], nil
 }
 
-func (p replacing) wish(s fleet.Service, e *docker.Engine) wish {
+func (p replaceParams) query(s fleet.Service, e *docker.Engine) composeQuery {
 	s.Compose.Project = p.Part.Project
-	return p.Part.wish(s, e, fleet.Blue, anyTag)
+	return p.Part.query(s, e, fleet.Blue, anyTag)
 }
 
-func (p replacing) definition(s fleet.Service, e *docker.Engine) containers.Definition {
+func (p replaceParams) definition(s fleet.Service, e *docker.Engine) containers.Definition {
 	define := func(ctx context.Context) (compose.Container, error) {
-		return p.Part.define(ctx, e, p.wish(s, e), p.Run)
+		return p.Part.define(ctx, e, p.query(s, e), p.Run)
 	}
 	return containers.Definition{
 		Files: func(ctx context.Context) ([]docker.File, error) {
@@ -140,7 +141,7 @@ func (p replacing) definition(s fleet.Service, e *docker.Engine) containers.Defi
 		Prepare: func(ctx context.Context, pr actions.Progress, old *docker.Container) (docker.Spec, error) {
 			in, err := define(ctx)
 			if err == nil {
-				err = provide(ctx, pr, e, in)
+				err = provideImageAndNetworks(ctx, pr, e, in)
 			}
 			if err == nil && p.Upgrade == nil { // a tag may not have shown it
 				err = checkMajorVersion(ctx, e, old, in.Image)
@@ -159,7 +160,7 @@ func (p replacing) definition(s fleet.Service, e *docker.Engine) containers.Defi
 	}
 }
 
-func (p replacing) plan(env *actions.Env, w services.World, s fleet.Service) (*actions.Plan, error) {
+func (p replaceParams) plan(env *actions.Env, w services.World, s fleet.Service) (*actions.Plan, error) {
 	e, err := services.FindEngine(w, p.Part.Engine)
 	if err != nil {
 		return nil, err
@@ -168,11 +169,11 @@ func (p replacing) plan(env *actions.Env, w services.World, s fleet.Service) (*a
 	if err != nil {
 		return nil, err
 	}
-	return p.claim(plan, env, w, s)
+	return p.adoptPlan(plan, env, w, s)
 }
 
-// claim makes a container's plan one of the service, so that a hold on the service stops it.
-func (p replacing) claim(plan *actions.Plan, env *actions.Env, w services.World, s fleet.Service) (_ *actions.Plan, err error) {
+// adoptPlan makes a container's plan one of the service, so that a hold on the service stops it.
+func (p replaceParams) adoptPlan(plan *actions.Plan, env *actions.Env, w services.World, s fleet.Service) (_ *actions.Plan, err error) {
 	if p.Upgrade != nil {
 		if err := p.Upgrade.AddTo(plan, env, w, s); err != nil {
 			return nil, err

@@ -24,66 +24,67 @@ import (
 // replaceCheck collects the findings of a replacement.
 type replaceCheck struct {
 	services.Findings
-	s      fleet.Service
-	engine *docker.Engine
-	old    *docker.Container
-	in     compose.Container
+	service fleet.Service
+	engine  *docker.Engine
+	old     *docker.Container
+	defined compose.Container
 
 	found  *data.List  // what the service has on that engine
 	server data.Source // the part, if it is an SQL server
 }
 
-func (l *replaceCheck) subject() string { return l.s.Name + "/" + l.old.Service }
+func (ck *replaceCheck) subject() string { return ck.service.Name + "/" + ck.old.Service }
 
 // judge says what becomes of the part's data, and completes the parameters.
-func (l *replaceCheck) judge(ctx context.Context, env *actions.Env, w services.World, p *replacing) (err error) {
+func (ck *replaceCheck) judge(ctx context.Context, env *actions.Env, w services.World, p *replaceParams) (err error) {
 	ctx, cancel := bound.Silence(ctx, searchLimit)
 	defer cancel()
 
-	exposure.JudgePorts(&l.Findings, l.subject(), l.in.OpenDatabasePorts, l.old)
-	exposure.JudgeBuild(ctx, &l.Findings, l.s.Name, l.in.Build, l.engine, l.old)
+	exposure.JudgePorts(&ck.Findings, ck.subject(), ck.defined.OpenDatabasePorts, ck.old)
+	exposure.JudgeBuild(ctx, &ck.Findings, ck.service.Name, ck.defined.Build, ck.engine, ck.old)
 
-	versions := checkMajorVersion(ctx, l.engine, l.old, l.in.Image)
+	versions := checkMajorVersion(ctx, ck.engine, ck.old, ck.defined.Image)
 	change, isChange := errors.AsType[versionChange](versions)
 	isUpgrade := isChange && change.isUpgrade()
 
-	reach := l.s
+	reach := ck.service
 	if !isUpgrade { // which stops the writers on all engines
 		reach.Engines = []string{p.Part.Engine}
 	}
 	reach.Compose.Project = p.Part.Project
-	if l.found, err = data.Read(ctx, w, reach); err != nil {
+	if ck.found, err = data.Read(ctx, w, reach); err != nil {
 		return err
 	}
-	if i := slices.IndexFunc(l.found.Sources, data.Source{Engine: p.Part.Engine, Container: l.old.Name}.Is); i >= 0 {
-		l.server = l.found.Sources[i]
+	if i := slices.IndexFunc(ck.found.Sources, data.Source{Engine: p.Part.Engine, Container: ck.old.Name}.Is); i >= 0 {
+		ck.server = ck.found.Sources[i]
 	}
 
 	if isUpgrade {
-		l.Include(services.CheckRestore(l.s, l.found.History))
-		versions = l.planUpgrade(ctx, env, w, p, change.will)
+		ck.Include(services.CheckRestore(ck.service, ck.found.History))
+		versions = ck.planUpgrade(ctx, env, w, p, change.will)
 	} else if versions == nil {
-		versions = p.Part.followUpgrade(l.found.History, &l.in)
+		versions = p.Part.followUpgrade(ck.found.History, &ck.defined)
 	}
 
-	has, gets := databases.MajorVersion(l.old.Image+":"+l.old.Tag, nil), databases.MajorVersion(l.in.Image, nil)
+	has := databases.MajorVersion(ck.old.Image+":"+ck.old.Tag, nil)
+	gets := databases.MajorVersion(ck.defined.Image, nil)
 	switch {
 	case versions != nil:
-		l.Refuse("replace/major", l.subject(), "%v", versions)
+		ck.Refuse("replace/major", ck.subject(), "%v", versions)
 		return nil
-	case hasNeverStarted(ctx, l.engine, l.old):
+	case hasNeverStarted(ctx, ck.engine, ck.old):
 		p.IsEmpty = true
 		return nil
 	case isUpgrade:
-		return l.judgeLogin(ctx, p)
-	case has != gets && isReturnToFiles(ctx, l.engine, l.old, gets):
-		return l.judgeKeptData(ctx, l.engine, l.old, l.in)
+		return ck.judgeLogin(ctx, p)
+	case has != gets && isReturnToFiles(ctx, ck.engine, ck.old, gets):
+		return ck.judgeKeptData(ctx, ck.engine, ck.old, ck.defined)
 	}
-	return cmp.Or(l.judgeKeptData(ctx, l.engine, l.old, l.in), l.judgeDataDirectory(ctx, l.engine, l.old, l.in), l.judgeLogin(ctx, p))
+	return cmp.Or(ck.judgeKeptData(ctx, ck.engine, ck.old, ck.defined), ck.judgeDataDirectory(ctx, ck.engine, ck.old, ck.defined), ck.judgeLogin(ctx, p))
 }
 
 // judgeKeptData blocks a definition that no longer mounts the data where it is now.
-func (l *replaceCheck) judgeKeptData(ctx context.Context, e *docker.Engine, old *docker.Container, in compose.Container) error {
+func (ck *replaceCheck) judgeKeptData(ctx context.Context, e *docker.Engine, old *docker.Container, in compose.Container) error {
 	ctx, cancel := bound.Silence(ctx, askLimit)
 	defer cancel()
 	_, database, err := sharing.ServerOf(ctx, e, old)
@@ -94,9 +95,9 @@ func (l *replaceCheck) judgeKeptData(ctx context.Context, e *docker.Engine, old 
 			source = "a new copy from this machine"
 		}
 
-		isKept := source == m.Source() || m.Unnamed && source == ""
+		isKept := source == m.Source() || (m.Unnamed && source == "")
 		if !isKept && (m.Unnamed || data.IsIn(m)) {
-			l.Add("replace/data", actions.Block, l.s.Name+"/"+old.Service, "would leave its data behind: %s is %.24s now, and %s in the Compose file", m.Path, m.Source(), cmp.Or(source, "not mounted"))
+			ck.Add("replace/data", actions.Block, ck.service.Name+"/"+old.Service, "would leave its data behind: %s is %.24s now, and %s in the Compose file", m.Path, m.Source(), cmp.Or(source, "not mounted"))
 		}
 	}
 	return err
@@ -104,9 +105,10 @@ func (l *replaceCheck) judgeKeptData(ctx context.Context, e *docker.Engine, old 
 
 // judgeDataDirectory blocks a definition that makes a server look for its files elsewhere. Its image
 // would set an empty database up there.
-func (l *replaceCheck) judgeDataDirectory(ctx context.Context, e *docker.Engine, old *docker.Container, in compose.Container) error {
+func (ck *replaceCheck) judgeDataDirectory(ctx context.Context, e *docker.Engine, old *docker.Container, in compose.Container) error {
 	ctx, cancel := bound.Silence(ctx, askLimit)
 	defer cancel()
+
 	original, err := e.Original(ctx, old.ID)
 	if err != nil {
 		return err
@@ -120,9 +122,10 @@ func (l *replaceCheck) judgeDataDirectory(ctx context.Context, e *docker.Engine,
 	}
 
 	had := original.Settings().Config
-	was, will := findDataDirectory(had.Env, had.Cmd), findDataDirectory(image.Env, in.Spec.Config.Env, in.Spec.Config.Cmd)
+	was := findDataDirectory(had.Env, had.Cmd)
+	will := findDataDirectory(image.Env, in.Spec.Config.Env, in.Spec.Config.Cmd)
 	if was != will {
-		l.Add("replace/data", actions.Block, l.s.Name+"/"+old.Service, "would leave its data behind: its data directory is %s now, and %s in the Compose file", was, will)
+		ck.Add("replace/data", actions.Block, ck.service.Name+"/"+old.Service, "would leave its data behind: its data directory is %s now, and %s in the Compose file", was, will)
 	}
 	return nil
 }

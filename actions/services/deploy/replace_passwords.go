@@ -67,47 +67,48 @@ func readLogins(ctx context.Context, e *docker.Engine, kind string, c *docker.Co
 }
 
 // judgeLogin deals with the variables that an image reads only while its volume is empty.
-func (l *replaceCheck) judgeLogin(ctx context.Context, p *replacing) error {
-	if !l.server.IsServer() {
+func (ck *replaceCheck) judgeLogin(ctx context.Context, p *replaceParams) error {
+	if !ck.server.IsServer() {
 		return nil
 	}
-	has, gets, err := readLogins(ctx, l.engine, l.server.Kind, l.old, l.in)
+	has, gets, err := readLogins(ctx, ck.engine, ck.server.Kind, ck.old, ck.defined)
 
 	switch {
 	case err != nil:
 		return err
 	case has.User != gets.User && p.Upgrade != nil:
-		l.Refuse("replace/login", l.subject(), "its user %s would become %s; keep the user while the version changes", sanitize.Line(has.User), sanitize.Line(gets.User))
+		ck.Refuse("replace/login", ck.subject(), "its user %s would become %s; keep the user while the version changes", sanitize.Line(has.User), sanitize.Line(gets.User))
 	case has.User != gets.User || has.Database != gets.Database:
-		l.Add("replace/login", actions.Warn, l.subject(), "its variables set a different user or database. The image creates users and databases only in an empty volume, so first create or rename them with SQL")
+		ck.Add("replace/login", actions.Warn, ck.subject(), "its variables set a different user or database. The image creates users and databases only in an empty volume, so first create or rename them with SQL")
 	case !has.ChangesPassword(gets):
 	case p.Upgrade != nil:
-		l.Refuse("replace/login", l.subject(), "the live release would lose its password; change the version and the password in two separate runs")
-	case l.old.State != docker.Running:
-		l.Add("replace/login", actions.Warn, l.subject(), "keeps its old password, since it is %s; start it first", l.old.State)
+		ck.Refuse("replace/login", ck.subject(), "the live release would lose its password; change the version and the password in two separate runs")
+	case ck.old.State != docker.Running:
+		ck.Add("replace/login", actions.Warn, ck.subject(), "keeps its old password, since it is %s; start it first", ck.old.State)
 	default:
-		p.Passwords = l.server.Kind
-		l.Lead("replace/password", l.subject(), "gets the new password; you cannot roll back to a release with the old password")
-		if p.LocksOut = has.Password != gets.Password && !l.hasReleaseWith(ctx, gets.Password); p.LocksOut {
-			l.Add("replace/locks-out", actions.Warn, l.s.Name, "cannot connect to %s until you deploy again, because it has the old password", l.old.Service)
+		p.Passwords = ck.server.Kind
+		ck.Lead("replace/password", ck.subject(), "gets the new password; you cannot roll back to a release with the old password")
+		p.LocksOut = has.Password != gets.Password && !ck.hasReleaseWith(ctx, gets.Password)
+		if p.LocksOut {
+			ck.Add("replace/locks-out", actions.Warn, ck.service.Name, "cannot connect to %s until you deploy again, because it has the old password", ck.old.Service)
 		}
 	}
 	return nil
 }
 
 // hasReleaseWith reports whether a running container of a release is known to have a password in its variables.
-func (l *replaceCheck) hasReleaseWith(ctx context.Context, password string) bool {
+func (ck *replaceCheck) hasReleaseWith(ctx context.Context, password string) bool {
 	hasIt := func(variable string) bool {
 		return strings.Contains(variable, password) || strings.Contains(variable, url.QueryEscape(password))
 	}
-	return slices.ContainsFunc(l.found.On(l.old.Engine).Releases, func(c *docker.Container) bool {
-		original, err := l.engine.Original(ctx, c.ID)
+	return slices.ContainsFunc(ck.found.On(ck.old.Engine).Releases, func(c *docker.Container) bool {
+		original, err := ck.engine.Original(ctx, c.ID)
 		return err == nil && services.IsActive(c) && slices.ContainsFunc(original.Settings().Config.Env, hasIt)
 	})
 }
 
 // addPasswordStep changes the passwords in the old container, since the new one's health check may need them.
-func (p replacing) addPasswordStep(plan *actions.Plan, e *docker.Engine, redeploy string) {
+func (p replaceParams) addPasswordStep(plan *actions.Plan, e *docker.Engine, redeploy string) {
 	at := slices.IndexFunc(plan.Steps, func(step actions.Step) bool { return step.Key == "stop" })
 	if at < 0 {
 		return
@@ -150,7 +151,8 @@ func (p replacing) addPasswordStep(plan *actions.Plan, e *docker.Engine, redeplo
 			}
 			for { // the server has only just started again
 				err := server.SetPasswords(ctx, fresh, old)
-				if isReset = err == nil; isReset || retry.Sleep(ctx, time.Second) != nil {
+				isReset = err == nil
+				if isReset || retry.Sleep(ctx, time.Second) != nil {
 					return err
 				}
 			}
@@ -159,8 +161,8 @@ func (p replacing) addPasswordStep(plan *actions.Plan, e *docker.Engine, redeplo
 }
 
 // readBothLogins returns those of the server, and of the container that is to take its name.
-func (p replacing) readBothLogins(ctx context.Context, server dump.Server) (old, fresh dump.Login, _ error) {
-	both, err := p.Part.containers(ctx, server.Engine)
+func (p replaceParams) readBothLogins(ctx context.Context, server dump.Server) (old, fresh dump.Login, _ error) {
+	both, err := p.Part.listContainers(ctx, server.Engine)
 	i := slices.IndexFunc(both, func(c *docker.Container) bool { return c.Name != server.Container && !c.IsOneOff() })
 	if i < 0 {
 		return old, fresh, cmp.Or(err, errors.New("the new container has been removed"))
@@ -173,22 +175,22 @@ func (p replacing) readBothLogins(ctx context.Context, server dump.Server) (old,
 }
 
 // judgePasswords warns if a release whose variables change would get a password that its database lacks.
-func (l dataCheck) judgePasswords(ctx context.Context) {
+func (ck dataCheck) judgePasswords(ctx context.Context) {
 	ctx, cancel := bound.Silence(ctx, askLimit)
 	defer cancel()
 
-	for _, n := range l.longLived {
-		c := l.tenants[n.Engine].find(n.Project, n.Service)
+	for _, n := range ck.needs.longLived {
+		c := ck.tenants[n.Engine].find(n.Project, n.Service)
 		if c == nil || !dump.Knows(sharing.ServerIn(c)) {
 			continue
 		}
-		e, _ := l.Engine(n.Engine)
-		in, err := n.wish(l.s, e, l.colour, l.want.tag).read(ctx)
+		e, _ := ck.Engine(n.Engine)
+		in, err := n.query(ck.service, e, ck.colour, ck.want.tag).read(ctx)
 		if err != nil {
-			continue // judgeUnapplied says what cannot be read
+			continue // checkUnapplied says what cannot be read
 		}
 
-		JudgePassword(ctx, &l.Findings, e, l.s, c, in)
+		JudgePassword(ctx, ck.Findings, e, ck.service, c, in)
 	}
 }
 

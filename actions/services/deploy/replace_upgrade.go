@@ -23,7 +23,7 @@ import (
 
 // followUpgrade makes a part mount the volume that an upgrade has moved its data to, since the Compose file
 // still names the old one. It fails for a file from before that upgrade.
-func (n *need) followUpgrade(h record.History, in *compose.Container) error {
+func (n *dependency) followUpgrade(h record.History, in *compose.Container) error {
 	u := h.LastUpgrade(n.Engine, n.Service)
 	if u == nil {
 		return nil
@@ -69,10 +69,12 @@ func chooseNewPlace(ctx context.Context, found *data.List, server data.Source, i
 
 	usual := "/var/lib/mysql"
 	if server.Kind == dump.PostgreSQL {
-		if usual = postgresHome; isNewer(u.Version, "PostgreSQL 18") {
+		usual = postgresHome
+		if isNewer(u.Version, "PostgreSQL 18") {
 			usual = postgresOldHome
 		}
 	}
+
 	dir := findDataDirectory(image.Env, in.Config.Env, in.Config.Cmd)
 	if !path.IsAbs(dir) {
 		dir = usual
@@ -102,25 +104,25 @@ func nameNewPlace(ctx context.Context, e *docker.Engine, project string, u recor
 }
 
 // planUpgrade returns why a server cannot be taken to a version, or sets the parameters for it.
-func (l *replaceCheck) planUpgrade(ctx context.Context, env *actions.Env, w services.World, p *replacing, version string) error {
+func (ck *replaceCheck) planUpgrade(ctx context.Context, env *actions.Env, w services.World, p *replaceParams, version string) error {
 	switch {
-	case !l.server.IsServer():
+	case !ck.server.IsServer():
 		return fmt.Errorf("the change to %s needs a dump, but Ringside finds no database server to dump in the container", version)
-	case l.server.CheckReadable() != nil:
-		return l.server.CheckReadable()
+	case ck.server.CheckReadable() != nil:
+		return ck.server.CheckReadable()
 	}
 
 	move := record.Upgrade{Run: p.Run, Engine: p.Part.Engine, Part: p.Part.Service, Version: version}
-	if err := chooseNewPlace(ctx, l.found, l.server, l.in, &move); err != nil {
+	if err := chooseNewPlace(ctx, ck.found, ck.server, ck.defined, &move); err != nil {
 		return err
 	}
-	if l.in.HasDriver(move.Named) {
-		l.Add("replace/driver", actions.Warn, l.subject(), "%s is an ordinary local volume, without the driver and options of %s", move.To, move.Named)
+	if ck.defined.HasDriver(move.Named) {
+		ck.Add("replace/driver", actions.Warn, ck.subject(), "%s is an ordinary local volume, without the driver and options of %s", move.To, move.Named)
 	}
 
 	p.Part.MovedAt = move.Path
 	p.Part.MovedTo = move.To
-	p.Upgrade = backup.PlanUpgrade(ctx, &l.Findings, env, l.found, l.server, move)
-	p.Upgrade.Takeover = lock.Check(ctx, &l.Findings, env, w, l.s)
+	p.Upgrade = backup.PlanUpgrade(ctx, &ck.Findings, env, ck.found, ck.server, move)
+	p.Upgrade.Takeover = lock.Check(ctx, &ck.Findings, env, w, ck.service)
 	return nil
 }

@@ -35,20 +35,20 @@ func (r Reported) describeUnchecked(question string, err error) []string {
 	return []string{fmt.Sprintf("not checked: whether %s: %s", question, sanitize.Line(err.Error()))}
 }
 
-// judgeUnapplied adds notes. Even an unread part is no warning, since the deploy leaves it alone.
-func (l *look) judgeUnapplied(ctx context.Context, whole fleet.Service) {
-	var reported Reported
-	for _, f := range l.Findings {
-		if f.ID() == "engine/unread" || f.ID() == "depends_on/unread" {
-			reported.Engines = append(reported.Engines, f.Subject)
+// checkUnapplied only has notes. Even an unread part is no warning, since the deploy leaves it alone.
+func checkUnapplied(ctx context.Context, f *facts, unreadEngines []string) (texts []string, findings services.Findings) {
+	reported := Reported{Engines: slices.Clone(unreadEngines)}
+	for i, at := range f.onEngines {
+		if at.err != nil {
+			reported.Engines = append(reported.Engines, f.engines[i])
 		}
 	}
 
-	l.p.Unapplied = Unapplied(ctx, l.env.Fleet, services.Without{World: l.World, Deaf: l.p.Without}, whole, reported)
-	for _, text := range l.p.Unapplied {
-		l.Add("compose/unapplied", actions.Note, whole.Name, "%s", text)
+	texts = Unapplied(ctx, f.env.Fleet, services.Without{World: f.World, Deaf: f.without}, f.whole, reported)
+	for _, text := range texts {
+		findings.Add("compose/unapplied", actions.Note, f.service.Name, "%s", text)
 	}
-	l.judgeLeftBehind(ctx)
+	return texts, findings
 }
 
 // Unapplied returns what the Compose file says and a deploy does not do, for a service whose releases
@@ -76,7 +76,7 @@ func Unapplied(ctx context.Context, f *fleet.Fleet, w services.World, s fleet.Se
 		if role.Kind != fleet.LongLived {
 			continue
 		}
-		n := need{Engine: s.Places(role, fleet.Blue)[0], Project: cmp.Or(s.Compose.Project, file.Project), Service: part.Name}
+		n := dependency{Engine: s.Places(role, fleet.Blue)[0], Project: cmp.Or(s.Compose.Project, file.Project), Service: part.Name}
 		if !slices.Contains(reported.Engines, n.Engine) {
 			lines, err := n.describeUnapplied(ctx, w, s, part)
 			list = slices.Concat(list, lines, reported.describeUnchecked(part.Name+" has the Compose file's settings", err))
@@ -86,12 +86,13 @@ func Unapplied(ctx context.Context, f *fleet.Fleet, w services.World, s fleet.Se
 }
 
 // describeUnapplied says which of a long-lived part's containers stay behind its definition or source.
-func (n need) describeUnapplied(ctx context.Context, w services.World, s fleet.Service, part compose.Part) (lines []string, unread error) {
+func (n dependency) describeUnapplied(ctx context.Context, w services.World, s fleet.Service, part compose.Part) (lines []string, unread error) {
 	e, ok := w.Engine(n.Engine)
 	if !ok {
 		return nil, fmt.Errorf("%s is left out", n.Engine)
 	}
-	list, err := n.containers(ctx, e)
+
+	list, err := n.listContainers(ctx, e)
 	if err != nil {
 		return nil, err
 	}
@@ -115,7 +116,7 @@ func (n need) describeUnapplied(ctx context.Context, w services.World, s fleet.S
 }
 
 // hasChanged reports whether the part's definition has changed since a deploy created its container.
-func (n need) hasChanged(ctx context.Context, s fleet.Service, e *docker.Engine, c *docker.Container) (bool, error) {
+func (n dependency) hasChanged(ctx context.Context, s fleet.Service, e *docker.Engine, c *docker.Container) (bool, error) {
 	then, labelled := c.Labels[labelDefinition]
 	if !labelled { // Compose created it
 		return false, nil
@@ -133,9 +134,9 @@ func (n need) hasChanged(ctx context.Context, s fleet.Service, e *docker.Engine,
 }
 
 // fingerprint is the same for every release and checkout.
-func (n need) fingerprint(ctx context.Context, s fleet.Service, e *docker.Engine, run string) (string, error) {
+func (n dependency) fingerprint(ctx context.Context, s fleet.Service, e *docker.Engine, run string) (string, error) {
 	s.Compose.CopiesAll = true // as in the labels of 0.5
-	in, err := n.wish(s, e, fleet.Blue, anyTag).read(ctx)
+	in, err := n.query(s, e, fleet.Blue, anyTag).read(ctx)
 	if err != nil {
 		return "", err
 	}
@@ -147,32 +148,37 @@ func (n need) fingerprint(ctx context.Context, s fleet.Service, e *docker.Engine
 const labelFiles = "ringside.files"
 
 // isOutdated reports whether a container is known to have another image, or other settings or files, than it would get now.
-func (n need) isOutdated(ctx context.Context, s fleet.Service, e *docker.Engine, c *docker.Container) bool {
+func (n dependency) isOutdated(ctx context.Context, s fleet.Service, e *docker.Engine, c *docker.Container) bool {
 	changed, _ := n.hasChanged(ctx, s, e, c) // Unapplied says what cannot be read
 	return changed || n.hasOtherFiles(ctx, s, e, c)
 }
 
-func (n need) hasOtherFiles(ctx context.Context, s fleet.Service, e *docker.Engine, c *docker.Container) bool {
-	in, err := n.wish(s, e, fleet.Blue, anyTag).read(ctx)
+func (n dependency) hasOtherFiles(ctx context.Context, s fleet.Service, e *docker.Engine, c *docker.Container) bool {
+	in, err := n.query(s, e, fleet.Blue, anyTag).read(ctx)
 	return err == nil && c.Labels[labelFiles] != "" && c.Labels[labelFiles] != in.SumFiles()
 }
 
-// judgeLeftBehind warns of a long-lived part that was to move with the release: its source has changed, or the
+// checkLeftBehind warns of a long-lived part that was to move with the release: its source has changed, or the
 // version that it shares with the web part.
-func (l *look) judgeLeftBehind(ctx context.Context) {
-	for _, n := range l.longLived {
-		c := l.tenants[n.Engine].find(n.Project, n.Service)
-		e, ok := l.Engine(n.Engine)
-		if !l.s.FromCompose || !ok || c == nil || stopped(c) {
+func checkLeftBehind(ctx context.Context, f *facts, longLived []dependency) (findings services.Findings) {
+	if !f.service.FromCompose {
+		return nil
+	}
+
+	for _, n := range longLived {
+		c := f.tenants[n.Engine].find(n.Project, n.Service)
+		e, ok := f.Engine(n.Engine)
+		if !ok || c == nil || isStopped(c) {
 			continue
 		}
-		in, _ := n.wish(l.s, e, fleet.Blue, l.want.tag).read(ctx) // judgeUnapplied has said so
+		in, _ := n.query(f.service, e, fleet.Blue, f.want.tag).read(ctx) // checkUnapplied has said so
 
 		running := c.Image + ":" + c.Tag
-		movesTogether := compose.SharesVersion(l.p.Was.Image, running) || compose.SharesVersion(l.p.Release.Image, in.Image)
-		hasOldVersion := movesTogether && c.Tag != "" && c.Tag != l.want.tag
-		if hasOldVersion || in.Build != nil && n.hasOtherFiles(ctx, l.s, e, c) {
-			l.Add("compose/left-behind", actions.Warn, l.s.Name, "%s keeps its old code, because a blue-green release has only one image; to update all parts together, set strategy: in-place in ringside.yaml", n.Service)
+		movesTogether := compose.SharesVersion(f.live.Image, running) || compose.SharesVersion(f.release.Image, in.Image)
+		hasOldVersion := movesTogether && c.Tag != "" && c.Tag != f.want.tag
+		if hasOldVersion || (in.Build != nil && n.hasOtherFiles(ctx, f.service, e, c)) {
+			findings.Add("compose/left-behind", actions.Warn, f.service.Name, "%s keeps its old code, because a blue-green release has only one image; to update all parts together, set strategy: in-place in ringside.yaml", n.Service)
 		}
 	}
+	return findings
 }

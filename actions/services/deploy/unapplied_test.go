@@ -59,7 +59,7 @@ func TestUnappliedSaysWhatItCannotRead(t *testing.T) {
 
 	define("")
 	failing := engineWith(t, "")
-	sum, err := need{Engine: "a", Service: "db"}.fingerprint(t.Context(), s, failing, "run")
+	sum, err := dependency{Engine: "a", Service: "db"}.fingerprint(t.Context(), s, failing, "run")
 	if err != nil {
 		t.Fatal(err)
 	}

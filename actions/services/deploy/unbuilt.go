@@ -29,7 +29,7 @@ type Ahead struct {
 // Prepare runs the same checks as for any other deploy. Only the Params, Findings and Sides
 // of the returned plan may be used.
 func (a Ahead) Prepare(ctx context.Context, env *actions.Env, s fleet.Service, image Unbuilt, args actions.Args) (*actions.Plan, error) {
-	return (&deployment{a.World, a.Registries}).prepare(ctx, env, s, wanted{tag: image.Tag, unbuilt: &image}, image.Run, args)
+	return (&deployment{a.World, a.Registries}).prepare(ctx, env, s, imageRequest{tag: image.Tag, unbuilt: &image}, image.Run, args)
 }
 
 // Plan returns the plan for the parameters produced by Prepare. Its steps call digest
@@ -39,6 +39,7 @@ func (a Ahead) Plan(env *actions.Env, raw json.RawMessage, digest func() (string
 	if err := json.Unmarshal(raw, &p); err != nil {
 		return nil, err
 	}
+
 	s, err := services.Find(env, fleet.Target{Name: p.Service})
 	if err != nil {
 		return nil, err
@@ -48,6 +49,7 @@ func (a Ahead) Plan(env *actions.Env, raw json.RawMessage, digest func() (string
 	if err != nil {
 		return nil, err
 	}
+
 	var mu sync.Mutex
 	var pinned []actions.Step // built once for each digest, because steps have state
 	step := func(i int) (actions.Step, error) {
@@ -58,7 +60,7 @@ func (a Ahead) Plan(env *actions.Env, raw json.RawMessage, digest func() (string
 			return actions.Step{}, err
 		}
 		if pinned == nil || now != p.Release.Digest {
-			p = p.pin(now)
+			p = p.withDigest(now)
 			whole, err := d.plan(env, s, p)
 			if err != nil {
 				return actions.Step{}, err
@@ -67,83 +69,97 @@ func (a Ahead) Plan(env *actions.Env, raw json.RawMessage, digest func() (string
 		}
 		return pinned[i], nil
 	}
+
 	for i := range plan.Steps {
-		late(&plan.Steps[i], func() (actions.Step, error) { return step(i) })
+		delegateStep(&plan.Steps[i], func() (actions.Step, error) { return step(i) })
 	}
 	return plan, nil
 }
 
-// pin returns a copy of the parameters with the release's digest filled in.
-func (p params) pin(digest string) params {
-	p.Release.Digest, p.Sync = digest, slices.Clone(p.Sync)
+// withDigest returns a copy of the parameters with the release's digest filled in.
+func (p params) withDigest(digest string) params {
+	p.Release.Digest = digest
+	p.Sync = slices.Clone(p.Sync)
 	for i := range p.Sync {
 		p.Sync[i].Digest = digest
 	}
 	if p.Swap != nil {
 		sw := *p.Swap
-		sw.Will.Digest, p.Swap = digest, &sw
+		sw.Will.Digest = digest
+		p.Swap = &sw
 	}
 	return p
 }
 
-// late makes a step's functions delegate to the step that find returns.
-func late(s *actions.Step, find func() (actions.Step, error)) {
-	type (
-		check = func(context.Context) (bool, error)
-		act   = func(context.Context, actions.Progress) error
-	)
-	checks := func(s *actions.Step) []*check { return []*check{&s.Done, &s.Undone, &s.Begun} }
-	acts := func(s *actions.Step) []*act { return []*act{&s.Do, &s.Undo} }
-	for i, f := range checks(s) {
-		if *f != nil {
-			*f = func(ctx context.Context) (bool, error) {
-				found, err := find()
-				if err != nil {
-					return false, err
-				}
-				return (*checks(&found)[i])(ctx)
-			}
-		}
+// delegateStep makes a step's functions delegate to the step that find returns.
+func delegateStep(s *actions.Step, find func() (actions.Step, error)) {
+	s.Done = delegateCheck(*s, find, func(s actions.Step) stepCheck { return s.Done })
+	s.Undone = delegateCheck(*s, find, func(s actions.Step) stepCheck { return s.Undone })
+	s.Begun = delegateCheck(*s, find, func(s actions.Step) stepCheck { return s.Begun })
+	s.Do = delegateAction(*s, find, func(s actions.Step) stepAction { return s.Do })
+	s.Undo = delegateAction(*s, find, func(s actions.Step) stepAction { return s.Undo })
+}
+
+type (
+	stepCheck  = func(context.Context) (bool, error)
+	stepAction = func(context.Context, actions.Progress) error
+)
+
+// delegateCheck returns a function that calls one field of the step that find returns, or nil if s lacks that field.
+func delegateCheck(s actions.Step, find func() (actions.Step, error), field func(actions.Step) stepCheck) stepCheck {
+	if field(s) == nil {
+		return nil
 	}
-	for i, f := range acts(s) {
-		if *f != nil {
-			*f = func(ctx context.Context, pr actions.Progress) error {
-				found, err := find()
-				if err != nil {
-					return actions.NothingDone(err)
-				}
-				return (*acts(&found)[i])(ctx, pr)
-			}
+	return func(ctx context.Context) (bool, error) {
+		step, err := find()
+		if err != nil {
+			return false, err
 		}
+		return field(step)(ctx)
+	}
+}
+
+// delegateAction is like delegateCheck, for Do and Undo.
+func delegateAction(s actions.Step, find func() (actions.Step, error), field func(actions.Step) stepAction) stepAction {
+	if field(s) == nil {
+		return nil
+	}
+	return func(ctx context.Context, pr actions.Progress) error {
+		step, err := find()
+		if err != nil {
+			return actions.NothingDone(err)
+		}
+		return field(step)(ctx, pr)
 	}
 }
 
 // judgeUnbuilt checks that the image will be allowed in this environment and can be copied
 // to every engine's registry.
-func (l imageCheck) judgeUnbuilt(image Unbuilt) {
-	l.judgeStamp(map[string]string{fleet.LabelEnvironment: image.Environment})
-	if l.p.Build = image.Build; l.copiesImage() {
-		l.p.Source = image.Engine
-		for i, f := range l.found {
-			if f.has && l.engines[i] != image.Engine { // the build checks its own engine
-				l.Add("tag/exists", actions.Block, l.engines[i], "already has an image %s; choose another tag", l.p.Release.Image)
+func (ck imageSearch) judgeUnbuilt(image Unbuilt) {
+	ck.judgeStamp(map[string]string{fleet.LabelEnvironment: image.Environment})
+	ck.supply.build = image.Build
+	if ck.copiesImage() {
+		ck.supply.engine = image.Engine
+		for i, f := range ck.onEngines {
+			if f.hasImage && ck.engines[i] != image.Engine { // the build checks its own engine
+				ck.Add("tag/exists", actions.Block, ck.engines[i], "already has an image %s; choose another tag", ck.release.Image)
 			}
 		}
 	}
 
 	seen := map[string]bool{image.Repository: true}
-	for _, engine := range l.engines {
-		to := l.repository(engine)
+	for _, engine := range ck.engines {
+		to := ck.repository(engine)
 		if seen[to] {
 			continue
 		}
 		seen[to] = true
-		if b := syncs.Between(l.env.Fleet, l.registries, image.Repository, to, image.Tag); b != nil {
-			l.p.Sync = append(l.p.Sync, *b)
+		if b := syncs.Between(ck.env.Fleet, ck.registries, image.Repository, to, image.Tag); b != nil {
+			ck.supply.syncs = append(ck.supply.syncs, *b)
 		} else {
-			l.Add("registry/no-sync", actions.Block, engine, "pulls from %s, and no sync copies %s:%s there: add one under syncs: in ringside.yaml", to, image.Repository, image.Tag)
+			ck.Add("registry/no-sync", actions.Block, engine, "pulls from %s, and no sync copies %s:%s there: add one under syncs: in ringside.yaml", to, image.Repository, image.Tag)
 		}
 	}
-	was, _ := l.st.Colour(l.st.Live).Release()
-	l.Lead("digest/release", l.s.Name, "%s on %s; %s gets the new image, by digest", l.liveIs(), services.DescribeColour(l.st.Live, was), l.colour)
+	was, _ := ck.liveColour().Release()
+	ck.Lead("digest/release", ck.service.Name, "%s on %s; %s gets the new image, by digest", ck.liveIs(), services.DescribeColour(ck.state.Live, was), ck.colour)
 }

@@ -12,9 +12,10 @@ import (
 )
 
 func TestAFailedSearchIsNoStandingLimit(t *testing.T) {
-	var p params
-	p.noteUnsearched("/uploads", docker.ErrTooLarge)
-	p.noteUnsearched("/data", context.DeadlineExceeded)
+	var volumes volumePlan
+	volumes.noteUnsearched("/uploads", docker.ErrTooLarge)
+	volumes.noteUnsearched("/data", context.DeadlineExceeded)
+	p := params{Unsearched: volumes.unsearched, Unreadable: volumes.unreadable}
 	plan := actions.Plan{Steps: make([]actions.Step, 1)}
 	p.addVerdict(fleet.Service{}, plan.Steps)
 

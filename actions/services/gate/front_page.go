@@ -24,7 +24,8 @@ type FrontPage struct {
 func VisitFrontPage(ctx context.Context, t *services.Findings, env *actions.Env, w services.World, st services.Present) FrontPage {
 	proxies := w.Proxies(st.Name)
 	at := slices.IndexFunc(proxies, func(x *traffic.Proxy) bool { return x.Asks() && !slices.Contains(st.Silent, x.Spec().Name) })
-	if at < 0 || env.Fleet.NoProbes || actions.WantsOnlyBlocks(ctx) || st.Colour(st.Live).Empty() {
+	mayProbe := !env.Fleet.NoProbes && !actions.WantsOnlyBlocks(ctx)
+	if at < 0 || !mayProbe || st.Colour(st.Live).Empty() {
 		return FrontPage{}
 	}
 

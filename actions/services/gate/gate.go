@@ -49,18 +49,18 @@ type Gate struct {
 
 // Step returns the gate as a read-only step.
 func (g Gate) Step(stage int) actions.Step {
-	name := fmt.Sprintf("gate of %s: %s in a row", g.Colour, human.Count(g.size(), "good test request"))
+	name := fmt.Sprintf("gate of %s: %s in a row", g.Colour, human.Count(g.sampleSize(), "good test request"))
 	if len(g.Ways) == 0 {
 		name = fmt.Sprintf("gate of %s: responses not checked", g.Colour)
 	}
 	// Every part has its own limit: the start, the warm-up, each request and the command.
 	c := g.Service.Gate
-	limit := 2*c.Within + c.Warmup + time.Duration(g.size()+1)*(min(c.Interval, time.Hour)+traffic.AskLimit)
-	return services.Check(actions.Step{Target: g.Service.Target(), Stage: stage, Timeout: limit, Key: services.StepGate, Name: name}, g.pass)
+	limit := 2*c.Within + c.Warmup + time.Duration(g.sampleSize()+1)*(min(c.Interval, time.Hour)+traffic.AskLimit)
+	return services.Check(actions.Step{Target: g.Service.Target(), Stage: stage, Timeout: limit, Key: services.StepGate, Name: name}, g.run)
 }
 
-// pass waits for good responses, but fails early if a container exits.
-func (g Gate) pass(ctx context.Context, p actions.Progress) error {
+// run waits for good responses, but fails early if a container exits.
+func (g Gate) run(ctx context.Context, p actions.Progress) error {
 	g.limits = new(sync.Map) // before the watcher starts, which copies g
 
 	outer := ctx
@@ -70,22 +70,24 @@ func (g Gate) pass(ctx context.Context, p actions.Progress) error {
 	safe.Go("watch containers during a gate", func() {
 		defer close(watched)
 		for retry.Rest(ctx, endedPace, nil) {
-			if err := g.ended(ctx, restarts); err != nil {
+			if err := g.checkStillRunning(ctx, restarts); err != nil {
 				fail(err)
 			}
 		}
 	})
-	err := g.answers(ctx, p)
+
+	err := g.testColour(ctx, p)
 	fail(nil)
 	<-watched
 	if err == nil {
 		g.noteLimits(p)
 		return nil
 	}
+
 	last, cancel := bound.Silence(outer, present.AnswerLimit)
 	defer cancel()
-	var over *endedError // a request can notice the exit before the next poll does
-	if errors.As(context.Cause(ctx), &over) || errors.As(g.ended(last, restarts), &over) {
+	var over *exitError // a request can notice the exit before the next poll does
+	if errors.As(context.Cause(ctx), &over) || errors.As(g.checkStillRunning(last, restarts), &over) {
 		return fmt.Errorf("%s failed the gate: %w", g.Colour, over)
 	}
 	if !errors.Is(err, errGateCommand) {
@@ -116,7 +118,8 @@ func (g Gate) noteLimits(p actions.Progress) {
 	for line := range g.limits.Range {
 		lines = append(lines, line.(string))
 	}
-	if slices.Sort(lines); lines != nil {
+	slices.Sort(lines)
+	if lines != nil {
 		p.Note(actions.Notes{actions.NoteVerdict: lines})
 	}
 }
@@ -134,15 +137,15 @@ func describeElsewhere(x *traffic.Proxy, l traffic.Location) string {
 	return text + "The proxy on " + host + " was tested directly."
 }
 
-// endedError reports a container that exited during the gate.
-type endedError struct{ text string }
+// exitError reports a container that exited during the gate.
+type exitError struct{ text string }
 
-func (e *endedError) Error() string { return e.text }
+func (e *exitError) Error() string { return e.text }
 
-// ended returns an error if the colour has stopped running on any engine. The error
+// checkStillRunning returns an error if the colour has stopped running on any engine. The error
 // includes the last log lines of its newest container. restarts holds each container's
 // restart count from earlier polls, so that a crash loop also counts as an exit.
-func (g Gate) ended(ctx context.Context, restarts map[string]int) error {
+func (g Gate) checkStillRunning(ctx context.Context, restarts map[string]int) error {
 	for _, name := range g.Service.EnginesOf(g.Colour) {
 		e, ok := g.World.Engine(name)
 		if !ok {
@@ -150,11 +153,11 @@ func (g Gate) ended(ctx context.Context, restarts map[string]int) error {
 		}
 		list, err := services.WebContainers(ctx, g.World, name, g.Service.Name, g.Colour)
 		if err == nil && len(list) == 0 && !g.Partial {
-			return &endedError{fmt.Sprintf("no %s container on %s", g.Colour, name)}
+			return &exitError{fmt.Sprintf("no %s container on %s", g.Colour, name)}
 		}
 		for _, c := range list {
 			if before, seen := restarts[c.ID]; seen && c.Restarts > before {
-				return &endedError{fmt.Sprintf("%s/%s exited and was restarted%s", name, c.Name, services.LastWords(ctx, e, c.ID))}
+				return &exitError{fmt.Sprintf("%s/%s exited and was restarted%s", name, c.Name, services.LastWords(ctx, e, c.ID))}
 			}
 			restarts[c.ID] = c.Restarts
 		}
@@ -165,40 +168,42 @@ func (g Gate) ended(ctx context.Context, restarts map[string]int) error {
 			return strings.Compare(a.Labels[fleet.LabelRun], b.Labels[fleet.LabelRun])
 		})
 		if c.State == docker.Exited || c.State == docker.Dead {
-			return &endedError{fmt.Sprintf("%s/%s exited with code %d%s", name, c.Name, c.ExitCode, services.LastWords(ctx, e, c.ID))}
+			return &exitError{fmt.Sprintf("%s/%s exited with code %d%s", name, c.Name, c.ExitCode, services.LastWords(ctx, e, c.ID))}
 		}
 	}
 	return nil
 }
 
-func (g Gate) answers(ctx context.Context, p actions.Progress) error {
+func (g Gate) testColour(ctx context.Context, p actions.Progress) error {
 	proxies := g.World.Proxies(g.Service.Name)
 	if len(proxies) == 0 && !g.Service.InPlace {
 		return errors.New("the service no longer has a proxy configured")
 	}
+
 	starting, cancel := context.WithTimeout(ctx, g.Service.Gate.Within)
 	defer cancel()
 	for _, x := range proxies {
-		if err := g.ready(starting, p, x); err != nil {
+		if err := g.awaitProxy(starting, p, x); err != nil {
 			return err
 		}
 		if l := x.Locate(ctx); l.Elsewhere != "" {
 			g.limits.Store(describeElsewhere(x, l), true)
 		}
 	}
+
 	if len(g.Ways) == 0 {
 		p.Log("responses from %s not checked", g.Colour)
 	} else if err := g.sample(ctx, starting, p); err != nil {
 		return err
 	}
 	if c := g.Service.Gate.Command; len(c) > 0 {
-		return g.command(ctx, p, c)
+		return g.runCommand(ctx, p, c)
 	}
 	return nil
 }
 
-// ready waits until a proxy reports the colour as up.
-func (g Gate) ready(ctx context.Context, p actions.Progress, x *traffic.Proxy) error {
+// awaitProxy waits until a proxy reports the colour as up.
+func (g Gate) awaitProxy(ctx context.Context, p actions.Progress, x *traffic.Proxy) error {
 	why := "not checked"
 	var side traffic.Side
 	for {
@@ -223,16 +228,17 @@ func (g Gate) ready(ctx context.Context, p actions.Progress, x *traffic.Proxy) e
 		}
 		actions.ReportWait(ctx, x.Spec().Name+": "+why)
 		if !retry.Rest(ctx, gatePace, nil) {
-			return fmt.Errorf("%s failed the gate: %s after %s: %s", g.Colour, x.Spec().Name, human.Span(g.Service.Gate.Within), why+cmp.Or(g.elsewhere(ctx, side), services.SlowStartHint))
+			return fmt.Errorf("%s failed the gate: %s after %s: %s", g.Colour, x.Spec().Name, human.Span(g.Service.Gate.Within), why+cmp.Or(g.adviseOnAddress(ctx, side), services.SlowStartHint))
 		}
 	}
 }
 
-// elsewhere returns a hint if the colour's containers are published at an address that the
+// adviseOnAddress returns a hint if the colour's containers are published at an address that the
 // proxy does not use, and "" otherwise.
-func (g Gate) elsewhere(ctx context.Context, side traffic.Side) string {
+func (g Gate) adviseOnAddress(ctx context.Context, side traffic.Side) string {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), services.ReadLimit)
 	defer cancel()
+
 	for _, name := range g.Service.EnginesOf(g.Colour) {
 		list, err := services.WebContainers(ctx, g.World, name, g.Service.Name, g.Colour)
 		if err != nil {
@@ -252,16 +258,18 @@ func (g Gate) elsewhere(ctx context.Context, side traffic.Side) string {
 	return ""
 }
 
-// command runs the operator's custom check.
-func (g Gate) command(ctx context.Context, p actions.Progress, argv []string) error {
+// runCommand runs the operator's custom check.
+func (g Gate) runCommand(ctx context.Context, p actions.Progress, argv []string) error {
 	ctx, cancel := context.WithTimeout(ctx, g.Service.Gate.Within)
 	defer cancel()
+
 	var addresses []string
 	for _, e := range g.Service.EnginesOf(g.Colour) {
 		for n := range g.Service.Ports.Replicas() {
 			addresses = append(addresses, g.Service.Ports.On(e).Nth(n+1).Address(g.Colour))
 		}
 	}
+
 	err := services.RunLocally(ctx, p, argv, nil, "RINGSIDE_SERVICE="+g.Service.Name, "RINGSIDE_COLOUR="+string(g.Colour), "RINGSIDE_DIGEST="+g.Digest,
 		"RINGSIDE_ADDRESSES="+strings.Join(addresses, " "))
 	if err != nil && ctx.Err() != nil {

@@ -25,8 +25,8 @@ const warmPace = 50 * time.Millisecond
 // briefSample is how long a Brief gate sends requests.
 const briefSample = 300 * time.Millisecond
 
-// size returns the number of test requests in the sample of each route.
-func (g Gate) size() int { return max(g.Times, fleet.LeastSample) }
+// sampleSize returns the number of test requests in the sample of each route.
+func (g Gate) sampleSize() int { return max(g.Times, fleet.LeastSample) }
 
 // sample tests the colour's responses. The warm-up lasts until every route has answered
 // well, and ends with starting at the latest. After it, one failure fails the gate.
@@ -39,39 +39,13 @@ func (g Gate) sample(ctx, starting context.Context, p actions.Progress) error {
 			}
 		}
 	}()
-	throughProxy := slices.ContainsFunc(g.Ways, func(w Way) bool { return w.Proxy != "" })
-
-	// A proxy spreads its requests over all engines, so they warm up first.
-	for _, proxies := range []bool{false, true} {
-		err := g.onAll(func(i int, way Way) (err error) {
-			if (way.Proxy != "") != proxies {
-				return nil
-			}
-			if askers[i], err = way.open(starting, g.World, g.Service, g.Colour); err != nil {
-				return services.Inconclusive(fmt.Errorf("cannot send test requests: %w", err))
-			}
-			if !proxies && throughProxy { // a container may redirect all but its proxy
-				askers[i].visit = nil
-			}
-			if proxies { // some engines may be reachable only this way
-				return g.warm(starting, askers[i], len(g.Service.EnginesOf(g.Colour))*g.Service.Ports.Replicas())
-			}
-			return g.warm(starting, askers[i], 1)
-		})
-		if err != nil {
-			return err
-		}
+	if err := g.openWays(starting, askers); err != nil {
+		return err
 	}
+
 	if d := g.Service.Gate.Warmup; d > 0 && g.Fresh {
 		p.Detail("warming up for %s", human.Span(d))
-		warming, cancel := context.WithTimeout(ctx, d)
-		defer cancel()
-		_ = g.onAll(func(i int, _ Way) error {
-			for retry.Rest(warming, max(warmPace, g.Service.Gate.Interval), nil) {
-				_, _ = askers[i].ask(warming)
-			}
-			return nil
-		})
+		g.sendWarmup(ctx, askers, d)
 	}
 	if g.Service.Gate.ToleratesLogin && len(askers) > 0 && !g.Service.InPlace {
 		a, _ := askers[0].ask(ctx) // the sample judges a failure
@@ -81,31 +55,77 @@ func (g Gate) sample(ctx, starting context.Context, p actions.Progress) error {
 	}
 
 	var good atomic.Int64
-	return g.onAll(func(i int, way Way) error {
-		slowest, err := g.count(ctx, askers[i], func() { p.Amount(good.Add(1), int64(len(g.Ways)*g.size()), "requests") })
+	return g.forEachWay(func(i int, way Way) error {
+		slowest, err := g.sendSample(ctx, askers[i], func() { p.Amount(good.Add(1), int64(len(g.Ways)*g.sampleSize()), "requests") })
 		if err == nil && !g.Brief {
-			p.Detail("%s %s: %s, slowest %s", g.Colour, way, human.Count(g.size(), "good test request"), human.Span(slowest))
+			p.Detail("%s %s: %s, slowest %s", g.Colour, way, human.Count(g.sampleSize(), "good test request"), human.Span(slowest))
 		}
 		return err
 	})
 }
 
-// onAll calls f for all routes concurrently. Identical failures are reported once.
-func (g Gate) onAll(f func(i int, way Way) error) error {
+// openWays fills in an asker for each route, and waits until each gets a good response.
+func (g Gate) openWays(ctx context.Context, askers []asker) error {
+	throughProxy := slices.ContainsFunc(g.Ways, func(w Way) bool { return w.Proxy != "" })
+
+	// A proxy spreads its requests over all engines, so they warm up first.
+	for _, isProxyRound := range []bool{false, true} {
+		err := g.forEachWay(func(i int, way Way) (err error) {
+			if (way.Proxy != "") != isProxyRound {
+				return nil
+			}
+			if askers[i], err = way.open(ctx, g.World, g.Service, g.Colour); err != nil {
+				return services.Inconclusive(fmt.Errorf("cannot send test requests: %w", err))
+			}
+			if !isProxyRound && throughProxy { // a container may redirect all but its proxy
+				askers[i].visit = nil
+			}
+			if isProxyRound { // some engines may be reachable only this way
+				return g.awaitGoodAnswers(ctx, askers[i], len(g.Service.EnginesOf(g.Colour))*g.Service.Ports.Replicas())
+			}
+			return g.awaitGoodAnswers(ctx, askers[i], 1)
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// sendWarmup sends requests for a while, and ignores the responses.
+func (g Gate) sendWarmup(ctx context.Context, askers []asker, d time.Duration) {
+	warming, cancel := context.WithTimeout(ctx, d)
+	defer cancel()
+	_ = g.forEachWay(func(i int, _ Way) error {
+		for retry.Rest(warming, max(warmPace, g.Service.Gate.Interval), nil) {
+			_, _ = askers[i].ask(warming)
+		}
+		return nil
+	})
+}
+
+// forEachWay calls f for all routes concurrently. Identical failures are reported once.
+func (g Gate) forEachWay(f func(i int, way Way) error) error {
 	var wg safe.Group
 	errs := make([]error, len(g.Ways))
 	for i, way := range g.Ways {
 		wg.Go("ask "+way.String(), func() { errs[i] = f(i, way) })
 	}
 	wg.Wait()
+	return g.joinFailures(errs)
+}
+
+// joinFailures makes one error of those of all routes, or nil.
+func (g Gate) joinFailures(errs []error) error {
 	var causes, hints []string
 	ways := map[string][]string{}
 	for i, err := range errs {
 		if err == nil {
 			continue
 		}
-		bad := refusal{why: err.Error()}
-		if errors.As(err, &bad); !slices.Contains(hints, bad.hint) {
+		bad := wayFailure{why: err.Error()}
+		errors.As(err, &bad)
+		if !slices.Contains(hints, bad.hint) {
 			hints = append(hints, bad.hint)
 		}
 		if ways[bad.why] == nil {
@@ -113,6 +133,7 @@ func (g Gate) onAll(f func(i int, way Way) error) error {
 		}
 		ways[bad.why] = append(ways[bad.why], g.Ways[i].String())
 	}
+
 	if len(causes) == 0 {
 		return nil
 	}
@@ -128,29 +149,33 @@ func (g Gate) onAll(f func(i int, way Way) error) error {
 	return failure
 }
 
-// refusal is the failure of one route. hint starts with a semicolon.
-type refusal struct{ why, hint string }
+// wayFailure is the failure of one route. hint starts with a semicolon.
+type wayFailure struct{ why, hint string }
 
-func (r refusal) Error() string { return r.why + r.hint }
+func (r wayFailure) Error() string { return r.why + r.hint }
 
-// warm waits for need good responses in a row.
-func (g Gate) warm(ctx context.Context, x asker, need int) error {
-	last, hint := "no response", services.SlowStartHint
+// awaitGoodAnswers waits for need good responses in a row.
+func (g Gate) awaitGoodAnswers(ctx context.Context, x asker, need int) error {
+	last := "no response"
+	hint := services.SlowStartHint
 	for row := 0; row < need; {
 		a, err := x.ask(ctx)
 		why := judgeAnswer(g.Service.Gate, a, err)
 		if why == "" {
 			why = g.reachPage(ctx, x, a)
 		}
-		if row++; why == "" {
+		row++
+		if why == "" {
 			continue
 		}
-		if row = 0; ctx.Err() == nil {
-			last, hint = why, warmHint(a, err, x.inside)
+		row = 0
+		if ctx.Err() == nil {
+			last = why
+			hint = warmHint(a, err, x.inside)
 			actions.ReportWait(ctx, why)
 		}
 		if !retry.Rest(ctx, warmPace, nil) {
-			return refusal{last, "; not ready after " + human.Span(g.Service.Gate.Within) + hint}
+			return wayFailure{last, "; not ready after " + human.Span(g.Service.Gate.Within) + hint}
 		}
 	}
 	return nil
@@ -162,7 +187,8 @@ func (g Gate) reachPage(ctx context.Context, x asker, first traffic.Answer) (why
 		return ""
 	}
 
-	last, path := first, g.Service.Gate.Path
+	last := first
+	path := g.Service.Gate.Path
 	if first.Status < http.StatusBadRequest {
 		var err error
 		switch last, err = x.visit(ctx); {
@@ -193,14 +219,14 @@ func warmHint(a traffic.Answer, err error, inside uint16) string {
 	return services.SlowStartHint
 }
 
-// count sends the sample over one route, and calls good after each good response.
-func (g Gate) count(ctx context.Context, x asker, good func()) (slowest time.Duration, err error) {
+// sendSample sends the sample over one route, and calls good after each good response.
+func (g Gate) sendSample(ctx context.Context, x asker, good func()) (slowest time.Duration, err error) {
 	if x.ahead != nil {
-		x.ahead.left.Store(int64(g.size()))
+		x.ahead.left.Store(int64(g.sampleSize()))
 	}
 
 	began := time.Now()
-	for n := 1; n <= g.size() && (!g.Brief || time.Since(began) < briefSample); n++ {
+	for n := 1; n <= g.sampleSize() && (!g.Brief || time.Since(began) < briefSample); n++ {
 		a, err := x.ask(ctx)
 		// Each nginx worker shuns a server for a while after a failure, which may date from
 		// before the release started.
@@ -208,7 +234,7 @@ func (g Gate) count(ctx context.Context, x asker, good func()) (slowest time.Dur
 			a, err = x.ask(ctx)
 		}
 		if why := judgeAnswer(g.Service.Gate, a, err); why != "" {
-			return 0, refusal{why, "; it answered correctly before: if it needs time to warm up, set gate.warmup"}
+			return 0, wayFailure{why, "; it answered correctly before: if it needs time to warm up, set gate.warmup"}
 		}
 		good()
 		slowest = max(slowest, a.Took)

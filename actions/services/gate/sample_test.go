@@ -28,8 +28,8 @@ func sampled(t *testing.T, status func(n int) int) (asked int, err error) {
 		}}
 		starting, cancel := context.WithTimeout(t.Context(), g.Service.Gate.Within)
 		defer cancel()
-		if err = g.warm(starting, x, 1); err == nil {
-			_, err = g.count(t.Context(), x, func() {})
+		if err = g.awaitGoodAnswers(starting, x, 1); err == nil {
+			_, err = g.sendSample(t.Context(), x, func() {})
 		}
 	})
 	return asked, err

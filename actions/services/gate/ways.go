@@ -10,7 +10,6 @@ import (
 	"net/url"
 	"slices"
 	"strings"
-	"sync"
 	"syscall"
 
 	"ringside/actions"
@@ -57,36 +56,47 @@ type asker struct {
 // open returns an asker for w.
 func (w Way) open(ctx context.Context, world services.World, s fleet.Service, c fleet.Colour) (asker, error) {
 	if w.Proxy != "" {
-		i := slices.IndexFunc(world.Proxies(s.Name), func(x *traffic.Proxy) bool { return x.Spec().Name == w.Proxy })
-		if i < 0 {
-			return asker{}, fmt.Errorf("%s is no longer in the configuration", w.Proxy)
-		}
-		x := world.Proxies(s.Name)[i]
-		ask := func(ctx context.Context) (traffic.Answer, error) {
-			a, err := x.Preview(ctx, c, s.Gate.Path)
-			if err == nil && a.By == "" && a.Status >= 500 {
-				return a, fmt.Errorf("GET %s returned %d; the container may be missing", s.Gate.Path, a.Status)
-			}
-			if err == nil && a.By != c {
-				err = fmt.Errorf("the test request was answered by %s, not by %s", cmp.Or(string(a.By), "an unknown server"), c)
-			}
-			return a, err
-		}
-		visit := func(ctx context.Context) (traffic.Answer, error) { return x.Visit(ctx, c, s.Gate.Path) }
-		return asker{ask: ask, visit: visit, close: func() {}}, nil
+		return w.openThroughProxy(world, s, c)
 	}
+	return w.openOnEngine(ctx, world, s, c)
+}
+
+func (w Way) openThroughProxy(world services.World, s fleet.Service, c fleet.Colour) (asker, error) {
+	i := slices.IndexFunc(world.Proxies(s.Name), func(x *traffic.Proxy) bool { return x.Spec().Name == w.Proxy })
+	if i < 0 {
+		return asker{}, fmt.Errorf("%s is no longer in the configuration", w.Proxy)
+	}
+
+	x := world.Proxies(s.Name)[i]
+	ask := func(ctx context.Context) (traffic.Answer, error) {
+		a, err := x.Preview(ctx, c, s.Gate.Path)
+		if err == nil && a.By == "" && a.Status >= 500 {
+			return a, fmt.Errorf("GET %s returned %d; the container may be missing", s.Gate.Path, a.Status)
+		}
+		if err == nil && a.By != c {
+			err = fmt.Errorf("the test request was answered by %s, not by %s", cmp.Or(string(a.By), "an unknown server"), c)
+		}
+		return a, err
+	}
+	visit := func(ctx context.Context) (traffic.Answer, error) { return x.Visit(ctx, c, s.Gate.Path) }
+	return asker{ask: ask, visit: visit, close: func() {}}, nil
+}
+
+func (w Way) openOnEngine(ctx context.Context, world services.World, s fleet.Service, c fleet.Colour) (asker, error) {
 	e, ok := world.Engine(w.Engine)
 	if !ok {
 		return asker{}, fmt.Errorf("engine %s is not in the fleet any more", w.Engine)
 	}
+
 	at, err := netip.ParseAddrPort(s.Ports.On(w.Engine).Nth(w.Nth).Address(c))
 	if err != nil {
 		return asker{}, err
 	}
-	inside, err := owns(ctx, world, w.Engine, s, c, at)
+	inside, err := checkOwnsAddress(ctx, world, w.Engine, s, c, at)
 	if err != nil {
 		return asker{}, err
 	}
+
 	header, err := traffic.GateHeaders(ctx, s.Gate)
 	if err != nil {
 		return asker{}, err
@@ -114,14 +124,15 @@ func (w Way) open(ctx context.Context, world services.World, s fleet.Service, c 
 	return x, nil
 }
 
-// owns checks that the address belongs to one of the colour's containers, since a response
+// checkOwnsAddress checks that the address belongs to one of the colour's containers, since a response
 // from another program proves nothing. inside is the container port, or 0 with host
 // networking.
-func owns(ctx context.Context, w services.World, engine string, s fleet.Service, c fleet.Colour, at netip.AddrPort) (inside uint16, err error) {
+func checkOwnsAddress(ctx context.Context, w services.World, engine string, s fleet.Service, c fleet.Colour, at netip.AddrPort) (inside uint16, err error) {
 	list, err := services.WebContainers(ctx, w, engine, s.Name, c)
 	if err != nil {
 		return 0, err
 	}
+
 	for _, x := range list {
 		if x.State != docker.Running {
 			continue
@@ -130,7 +141,8 @@ func owns(ctx context.Context, w services.World, engine string, s fleet.Service,
 			return 0, nil
 		}
 		for _, p := range x.Ports {
-			if p.Public == at.Port() && p.Protocol == "tcp" && (p.IP == at.Addr() || p.IP.IsUnspecified()) {
+			hasAddress := p.IP == at.Addr() || p.IP.IsUnspecified()
+			if hasAddress && p.Public == at.Port() && p.Protocol == "tcp" {
 				return p.Private, nil
 			}
 		}
@@ -141,7 +153,7 @@ func owns(ctx context.Context, w services.World, engine string, s fleet.Service,
 // UserHost returns the host name that users request.
 func UserHost(s fleet.Service, otherwise string) string {
 	for _, t := range s.Traffic {
-		if u, err := url.Parse(t.URL); t.Host != "" || err == nil && u.Host != "" {
+		if u, err := url.Parse(t.URL); t.Host != "" || (err == nil && u.Host != "") {
 			return cmp.Or(t.Host, u.Host)
 		}
 	}
@@ -158,77 +170,80 @@ func FindWays(ctx context.Context, w services.World, st deployed.Service) (ways 
 	if st.Headless() {
 		return nil, nil
 	}
-	limited, cancel := bound.Silence(ctx, services.ReadLimit)
-	defer cancel()
-	var mu sync.Mutex
-	var wg safe.Group
-	found := map[string]Way{}
-	blind = map[string]string{}
-	try := func(name string, f func() (Way, error)) {
-		wg.Go("find a test route to "+name, func() {
-			way, err := f()
-			mu.Lock()
-			defer mu.Unlock()
-			if err != nil {
-				blind[name] = err.Error()
-			} else {
-				found[name] = way
-				delete(blind, name)
-			}
-		})
-	}
-	var names []string
-	for _, name := range st.EnginesOf(st.Live.Other()) {
-		names = append(names, name)
-		try(name, func() (Way, error) { return wayAt(limited, w, st, name) })
-	}
-	for _, x := range w.Proxies(st.Name) {
-		name := x.Spec().Name
-		names = append(names, name)
-		try(name, func() (Way, error) { return Way{Proxy: name}, wayThrough(ctx, x, st) })
-	}
-	wg.Wait()
+	engines := st.EnginesOf(st.Live.Other())
+	proxies := w.Proxies(st.Name)
+	engineErrs, proxyErrs := tryWays(ctx, w, st, engines, proxies)
 
-	if !slices.ContainsFunc(slices.Collect(maps.Values(found)), func(w Way) bool { return w.Proxy != "" }) {
-		doubted := slices.DeleteFunc(slices.Clone(st.EnginesOf(st.Live.Other())), func(name string) bool { return blind[name] == "" })
-		for _, name := range doubted {
-			try(name, func() (Way, error) { return Way{Engine: name}, knock(ctx, w, st, name) })
+	blind = map[string]string{}
+	for i, engine := range engines {
+		if engineErrs[i] != nil {
+			blind[engine] = engineErrs[i].Error()
+			continue
 		}
-		wg.Wait()
+		ways = append(ways, Way{Engine: engine})
+		for nth := 2; nth <= st.Ports.Count; nth++ {
+			ways = append(ways, Way{Engine: engine, Nth: nth})
+		}
 	}
-	for _, name := range names {
-		if way, ok := found[name]; ok {
-			ways = append(ways, way)
-			for way.Nth = 2; way.Engine != "" && way.Nth <= st.Ports.Count; way.Nth++ {
-				ways = append(ways, way)
-			}
+
+	for i, proxy := range proxies {
+		if proxyErrs[i] != nil {
+			blind[proxy.Spec().Name] = proxyErrs[i].Error()
+		} else {
+			ways = append(ways, Way{Proxy: proxy.Spec().Name})
 		}
 	}
 	return ways, blind
 }
 
-// wayAt tests the live colour at its own address on an engine.
-func wayAt(ctx context.Context, w services.World, st deployed.Service, engine string) (Way, error) {
-	way := Way{Engine: engine}
+// tryWays returns, for each engine and each proxy, why test requests cannot take it, or nil.
+func tryWays(ctx context.Context, w services.World, st deployed.Service, engines []string, proxies []*traffic.Proxy) (engineErrs, proxyErrs []error) {
+	limited, cancel := bound.Silence(ctx, services.ReadLimit)
+	defer cancel()
+	engineErrs = make([]error, len(engines))
+	proxyErrs = make([]error, len(proxies))
+
+	var wg safe.Group
+	for i, engine := range engines {
+		wg.Go("find a test route to "+engine, func() { engineErrs[i] = tryEngine(limited, w, st, engine) })
+	}
+	for i, proxy := range proxies {
+		wg.Go("find a test route through "+proxy.Spec().Name, func() { proxyErrs[i] = tryProxy(ctx, proxy, st) })
+	}
+	wg.Wait()
+
+	hasProxy := slices.Contains(proxyErrs, nil)
+	for i, engine := range engines {
+		if engineErrs[i] != nil && !hasProxy {
+			wg.Go("connect to "+engine, func() { engineErrs[i] = tryConnect(ctx, w, st, engine) })
+		}
+	}
+	wg.Wait()
+	return engineErrs, proxyErrs
+}
+
+// tryEngine tests the live colour at its own address on an engine.
+func tryEngine(ctx context.Context, w services.World, st deployed.Service, engine string) error {
 	live, _ := st.Colour(st.Live).On(engine)
 	switch c := live.Container; {
 	case st.EngineErr(engine) != nil:
-		return way, st.EngineErr(engine)
+		return st.EngineErr(engine)
 	case record.Adopted(c): // it may have another port
-		return way, reachable(w, st, engine)
+		return checkRoute(w, st, engine)
 	case c == nil || c.State != docker.Running || c.Health == docker.Unhealthy: // a test would prove nothing
-		return way, reachable(w, st, engine)
+		return checkRoute(w, st, engine)
 	}
-	x, err := way.open(ctx, w, st.Service, st.Live)
+
+	x, err := Way{Engine: engine}.open(ctx, w, st.Service, st.Live)
 	if err != nil {
-		return way, err
+		return err
 	}
 	defer x.close()
 	a, err := x.ask(ctx)
 	if err == nil && !st.Gate.Accepts(a.Status) && a.Status < 500 { // a 5xx status would only mean an unhealthy server
 		err = fmt.Errorf("GET %s returns %d when sent directly to live %s: users probably reach it by a different route, or it needs gate.host or gate.headers", st.Gate.Path, a.Status, st.Live)
 	}
-	return way, err
+	return err
 }
 
 func routeToIdle(w services.World, st deployed.Service, engine string) (docker.Route, error) {
@@ -240,7 +255,7 @@ func routeToIdle(w services.World, st deployed.Service, engine string) (docker.R
 	return e.RouteTo(at)
 }
 
-func reachable(w services.World, st deployed.Service, engine string) error {
+func checkRoute(w services.World, st deployed.Service, engine string) error {
 	route, err := routeToIdle(w, st, engine)
 	if err == nil {
 		route.Close()
@@ -248,9 +263,9 @@ func reachable(w services.World, st deployed.Service, engine string) error {
 	return err
 }
 
-// knock returns an error if the network keeps this machine from the idle colour's port. A refusal comes
+// tryConnect returns an error if the network keeps this machine from the idle colour's port. A refusal comes
 // from its host, and so proves the way.
-func knock(ctx context.Context, w services.World, st deployed.Service, engine string) error {
+func tryConnect(ctx context.Context, w services.World, st deployed.Service, engine string) error {
 	if err := st.EngineErr(engine); err != nil {
 		return err
 	}
@@ -275,9 +290,9 @@ func knock(ctx context.Context, w services.World, st deployed.Service, engine st
 	return err
 }
 
-// wayThrough checks that a proxy's responses identify the colour: a normal request must
+// tryProxy checks that a proxy's responses identify the colour: a normal request must
 // reach the live colour, and a test request for the idle colour must not.
-func wayThrough(ctx context.Context, x *traffic.Proxy, st deployed.Service) error {
+func tryProxy(ctx context.Context, x *traffic.Proxy, st deployed.Service) error {
 	if !x.Asks() {
 		return errors.New("it has no url, so no test requests can go through it")
 	}
@@ -292,8 +307,10 @@ func wayThrough(ctx context.Context, x *traffic.Proxy, st deployed.Service) erro
 
 	limited, cancel := bound.Silence(ctx, services.ReadLimit)
 	defer cancel()
-	switch a, err := x.Probe(limited, st.Gate.Path); {
-	case a.By == "" && (err != nil || a.Status >= 500) && !st.Colour(st.Live.Other()).Empty() && preview() == st.Live.Other():
+	a, err := x.Probe(limited, st.Gate.Path)
+	isLiveDown := a.By == "" && (err != nil || a.Status >= 500)
+	switch {
+	case isLiveDown && !st.Colour(st.Live.Other()).Empty() && preview() == st.Live.Other():
 		return nil
 	case err != nil:
 		return err
@@ -304,6 +321,7 @@ func wayThrough(ctx context.Context, x *traffic.Proxy, st deployed.Service) erro
 	case a.By != st.Live:
 		return fmt.Errorf("its responses come from %s, but %s is live", a.By, st.Live)
 	}
+
 	if preview() == st.Live {
 		return fmt.Errorf("test requests from here reach live %s: the proxy's rule for %s must allow this machine", st.Live, x.Spec().Preview)
 	}
@@ -331,7 +349,7 @@ func ChooseWays(ctx context.Context, t *services.Findings, w services.World, st 
 	return ways
 }
 
-// JoinReasons joins the reasons returned by Ways into one sentence.
+// JoinReasons joins the reasons returned by FindWays into one sentence.
 func JoinReasons(blind map[string]string) string {
 	var out []string
 	for _, name := range slices.Sorted(maps.Keys(blind)) {
@@ -347,6 +365,7 @@ func CheckPortFree(ctx context.Context, e *docker.Engine, s fleet.Service, c fle
 	if err != nil {
 		return err
 	}
+
 	route, err := e.RouteTo(at)
 	if err != nil {
 		return nil // the gate cannot reach it there either

@@ -30,13 +30,13 @@ func Check(ctx context.Context, t *services.Findings, env *actions.Env, w servic
 func (l Lock) Check(ctx context.Context, t *services.Findings, env *actions.Env) (takeover []string) {
 	s := l.Service
 	seen := map[string]bool{}
-	for _, m := range l.read(ctx, present.AnswerLimit) {
-		if m.is == nil {
+	for _, on := range l.read(ctx, present.AnswerLimit) {
+		if on.container == nil {
 			continue // no lock container, or an engine error that is reported elsewhere
 		}
-		takeover = append(takeover, m.is.ID)
-		lock := record.LockOf(s, m.is)
-		if seen[lock.Run] || l.Rival != "" && lock.Run == l.Rival {
+		takeover = append(takeover, on.container.ID)
+		lock := record.LockOf(s, on.container)
+		if seen[lock.Run] || l.isRival(lock.Run) {
 			continue
 		}
 		seen[lock.Run] = true
@@ -46,18 +46,20 @@ func (l Lock) Check(ctx context.Context, t *services.Findings, env *actions.Env)
 			}
 			continue
 		}
-		level, what := judgeHolder(ctx, env, s, m.is)
-		if mayLapse := what == askTheHolder && record.IsRenewed(m.is); mayLapse && l.seesLapse(ctx, m) {
-			level, what = actions.Note, "that run no longer responds; taking over its lock"
+
+		level, remedy := judgeHolder(ctx, env, s, on.container)
+		if mayLapse := remedy == askTheHolder && record.IsRenewed(on.container); mayLapse && l.seesLapse(ctx, on) {
+			level = actions.Note
+			remedy = "that run no longer responds; taking over its lock"
 		} else if mayLapse {
-			what += "; if that run has died, its lock expires within two minutes"
+			remedy += "; if that run has died, its lock expires within two minutes"
 		}
-		addLocked(t, s, lock, level, what)
+		addLocked(t, s, lock, level, remedy)
 	}
 	return takeover
 }
 
-// locked adds the finding about one lock.
+// addLocked adds the finding about one lock.
 func addLocked(t *services.Findings, s fleet.Service, lock actions.Lock, level actions.Level, advice string) {
 	*t = append(*t, actions.Finding{Guard: "service lock", Key: "held", Level: level, Subject: s.Name, Run: lock.Run,
 		Text: fmt.Sprintf("locked by %q: %s; %s", lock.Title, lock.Holder(), advice)})
@@ -89,6 +91,7 @@ func judgeHolder(ctx context.Context, env *actions.Env, s fleet.Service, c *dock
 			return actions.Note, "that run has ended; taking over its lock"
 		}
 	}
+
 	if l.Actor.SharesMachine(env.Actor) && ledger.HasEnded(l.Actor) {
 		return actions.Warn, "its process has ended, and left that run unfinished; taking over its lock"
 	}
@@ -99,7 +102,7 @@ func judgeHolder(ctx context.Context, env *actions.Env, s fleet.Service, c *dock
 }
 
 // FindHolder describes who has locked a service, on this machine or another. It returns "" if no
-// one has. Markers of runs known to be dead are ignored.
+// one has. Locks of runs known to be dead are ignored.
 func FindHolder(ctx context.Context, env *actions.Env, w services.World, s fleet.Service) (holder string, err error) {
 	if env.Ledger != nil {
 		held, err := env.Ledger.Locks(ctx)
@@ -113,6 +116,7 @@ func FindHolder(ctx context.Context, env *actions.Env, w services.World, s fleet
 			}
 		}
 	}
+
 	var t services.Findings
 	Check(ctx, &t, env, w, s)
 	for _, f := range t {
@@ -125,9 +129,9 @@ func FindHolder(ctx context.Context, env *actions.Env, w services.World, s fleet
 
 // seesLapse reports whether the run of a lock has stopped renewing its claim. The clock of its machine may be
 // behind, so a plan that is in no hurry also waits for the next renewal.
-func (l Lock) seesLapse(ctx context.Context, m lockContainer) bool {
-	before, err := m.engine.Records(ctx)
-	if err != nil || !record.HasLapsed(m.is, before, time.Now()) {
+func (l Lock) seesLapse(ctx context.Context, on engineLock) bool {
+	before, err := on.engine.Records(ctx)
+	if err != nil || !record.HasLapsed(on.container, before, time.Now()) {
 		return false
 	}
 	if l.Back || actions.WantsOnlyBlocks(ctx) {
@@ -135,7 +139,7 @@ func (l Lock) seesLapse(ctx context.Context, m lockContainer) bool {
 	}
 
 	_ = retry.Sleep(ctx, record.ClaimRenewal*3/2) // the next call fails too
-	after, err := m.engine.Records(ctx)
+	after, err := on.engine.Records(ctx)
 	added := slices.DeleteFunc(after, func(r docker.Record) bool { return slices.Contains(before, r) })
-	return err == nil && len(record.ClaimsOf(m.is.Labels[fleet.LabelRun], added)) == 0
+	return err == nil && len(record.ClaimsOf(on.container.Labels[fleet.LabelRun], added)) == 0
 }

@@ -62,13 +62,12 @@ func (l Lock) engines() []string { return slices.Sorted(slices.Values(l.Service.
 
 // Lock implements actions.Mutex.
 func (l Lock) Lock(ctx context.Context, run actions.RunRecord) error {
-	got := 0
-	markers := l.read(ctx, present.AnswerLimit)
+	taken := 0
 	var silent []error
-	for _, m := range markers {
-		err := m.err
+	for _, on := range l.read(ctx, present.AnswerLimit) {
+		err := on.err
 		if err == nil {
-			err = l.take(ctx, m.engine, run)
+			err = l.take(ctx, on.engine, run)
 		}
 		var held *actions.HeldError
 		switch {
@@ -78,10 +77,10 @@ func (l Lock) Lock(ctx context.Context, run actions.RunRecord) error {
 		case err != nil:
 			silent = append(silent, err) // an engine that is down must not prevent a rollback
 		default:
-			got++
+			taken++
 		}
 	}
-	if got == 0 && !l.Back {
+	if taken == 0 && !l.Back {
 		return fmt.Errorf("cannot lock service %s on any of its engines: %w", l.Service.Name, errors.Join(silent...))
 	}
 
@@ -94,30 +93,33 @@ func (l Lock) Lock(ctx context.Context, run actions.RunRecord) error {
 	return nil
 }
 
-// lockContainer is the state of the lock on one engine.
-type lockContainer struct {
-	engine *docker.Engine
-	is     *docker.Container // nil if there is no lock container
-	err    error             // the engine is unreachable
+// engineLock is the state of the lock on one engine.
+type engineLock struct {
+	engine    *docker.Engine
+	container *docker.Container // nil if there is no lock container
+	err       error             // the engine is unreachable
 }
 
 // read queries all engines concurrently, so that a hung engine costs only one timeout.
 // Results are in the order of l.engines.
-func (l Lock) read(ctx context.Context, limit time.Duration) []lockContainer {
+func (l Lock) read(ctx context.Context, limit time.Duration) []engineLock {
 	ctx, cancel := bound.Silence(ctx, limit)
 	defer cancel()
-	var out []lockContainer
+
+	var out []engineLock
 	for _, name := range l.engines() {
 		if e, ok := l.World.Engine(name); ok {
-			out = append(out, lockContainer{engine: e})
+			out = append(out, engineLock{engine: e})
 		}
 	}
+
 	var wg safe.Group
 	for i := range out {
 		wg.Go("read the lock of "+l.Service.Name, func() {
-			m := &out[i]
-			if m.is, m.err = m.engine.Get(ctx, l.name()); docker.IsNotFound(m.err) {
-				m.is, m.err = nil, nil
+			on := &out[i]
+			if on.container, on.err = on.engine.Get(ctx, l.name()); docker.IsNotFound(on.err) {
+				on.container = nil
+				on.err = nil
 			}
 		})
 	}
@@ -129,6 +131,7 @@ func (l Lock) read(ctx context.Context, limit time.Duration) []lockContainer {
 func (l Lock) take(ctx context.Context, e *docker.Engine, run actions.RunRecord) error {
 	ctx, cancel := bound.Silence(ctx, 2*present.AnswerLimit)
 	defer cancel()
+
 	for range 3 {
 		_, _, err := e.Create(ctx, l.name(), l.spec(run))
 		switch {
@@ -142,6 +145,7 @@ func (l Lock) take(ctx context.Context, e *docker.Engine, run actions.RunRecord)
 		case !docker.IsConflict(err):
 			return err
 		}
+
 		c, err := e.Get(ctx, l.name())
 		switch {
 		case docker.IsNotFound(err):
@@ -150,10 +154,10 @@ func (l Lock) take(ctx context.Context, e *docker.Engine, run actions.RunRecord)
 			return err
 		case c.Labels[fleet.LabelRun] == run.ID:
 			return nil
-		case l.Rival != "" && c.Labels[fleet.LabelRun] == l.Rival:
-		case !slices.Contains(l.Takeover, c.ID) && !((l.Back || run.Back) && record.LockOf(l.Service, c).Building):
+		case !l.mayReplace(c, run):
 			return &actions.HeldError{Target: l.Service.Target(), Lock: record.LockOf(l.Service, c)}
 		}
+
 		if err := e.Remove(ctx, c.ID, true, false); err != nil && !docker.IsNotFound(err) {
 			return err
 		}
@@ -164,16 +168,35 @@ func (l Lock) take(ctx context.Context, e *docker.Engine, run actions.RunRecord)
 	return fmt.Errorf("engine %s: the lock container %s keeps changing", e.Spec().Name, l.name())
 }
 
+// mayReplace reports whether a run may remove another run's lock container.
+func (l Lock) mayReplace(other *docker.Container, run actions.RunRecord) bool {
+	holder := record.LockOf(l.Service, other)
+	yieldsToRollback := holder.Building && (l.Back || run.Back)
+	return l.isRival(holder.Run) || yieldsToRollback || slices.Contains(l.Takeover, other.ID)
+}
+
+func (l Lock) isRival(run string) bool { return l.Rival != "" && run == l.Rival }
+
 func (l Lock) spec(run actions.RunRecord) docker.Spec {
 	var s docker.Spec
-	s.Config.Image, s.Config.Cmd = lockImage, []string{"locked"} // the engine requires a command, though it never runs
+	s.Config.Image = lockImage
+	s.Config.Cmd = []string{"locked"} // the engine requires a command, though it never runs
 	s.Host.NetworkMode = "none"
 	for k, v := range map[string]string{
-		fleet.LabelLock: l.Service.Name, fleet.LabelRun: run.ID, record.LabelLockTitle: run.Title, record.LabelLockKind: run.Kind, record.LabelLockUser: run.Actor.User, record.LabelLockHost: run.Actor.Host,
-		record.LabelLockMachine: run.Actor.Machine, record.LabelLockPID: strconv.Itoa(run.Actor.PID), record.LabelLockConsole: run.Actor.Console, record.LabelLockSince: time.Now().UTC().Format(time.RFC3339),
+		fleet.LabelLock:         l.Service.Name,
+		fleet.LabelRun:          run.ID,
+		record.LabelLockTitle:   run.Title,
+		record.LabelLockKind:    run.Kind,
+		record.LabelLockUser:    run.Actor.User,
+		record.LabelLockHost:    run.Actor.Host,
+		record.LabelLockMachine: run.Actor.Machine,
+		record.LabelLockPID:     strconv.Itoa(run.Actor.PID),
+		record.LabelLockConsole: run.Actor.Console,
+		record.LabelLockSince:   time.Now().UTC().Format(time.RFC3339),
 	} {
 		s.SetLabel(k, v)
 	}
+
 	s.SetLabel(record.LabelRenewed, "true")
 	if l.To != "" && !run.Back {
 		s.SetLabel(record.LabelLockTo, string(l.To))
@@ -185,6 +208,7 @@ func (l Lock) spec(run actions.RunRecord) docker.Spec {
 	if l.Rival != "" {
 		s.SetLabel(record.LabelLockTookOver, l.Rival)
 	}
+
 	if run.Building() {
 		s.SetLabel(record.LabelLockBuilding, "true")
 	}
@@ -195,23 +219,23 @@ func (l Lock) spec(run actions.RunRecord) docker.Spec {
 // yield to a rollback. It fails if a rollback has, or may have, taken one of them.
 func (l Lock) Claim(ctx context.Context, run string) error {
 	gone := fmt.Errorf("it gave way to a rollback of %s, or its lock was removed; check the service, then deploy the image", l.Service.Name)
-	for _, m := range l.read(ctx, claimLimit) {
-		if m.err != nil {
-			return fmt.Errorf("cannot tell whether this run still holds the lock of %s: %w", l.Service.Name, m.err)
+	for _, on := range l.read(ctx, claimLimit) {
+		if on.err != nil {
+			return fmt.Errorf("cannot tell whether this run still holds the lock of %s: %w", l.Service.Name, on.err)
 		}
-		if m.is == nil || m.is.Labels[fleet.LabelRun] != run {
+		if on.container == nil || on.container.Labels[fleet.LabelRun] != run {
 			return gone
 		}
-		was := record.LockOf(l.Service, m.is)
+		was := record.LockOf(l.Service, on.container)
 		if !was.Building {
 			continue
 		}
-		err := m.engine.Remove(ctx, m.is.ID, true, false)
+		err := on.engine.Remove(ctx, on.container.ID, true, false)
 		if docker.IsNotFound(err) {
 			return gone
 		}
 		if err == nil {
-			err = l.take(ctx, m.engine, actions.RunRecord{ID: run, Title: was.Title, Actor: was.Actor})
+			err = l.take(ctx, on.engine, actions.RunRecord{ID: run, Title: was.Title, Actor: was.Actor})
 		}
 		if err != nil {
 			return err
@@ -223,34 +247,14 @@ func (l Lock) Claim(ctx context.Context, run string) error {
 // Unlock implements actions.Mutex. It first records how the release has fared: by now, no user waits.
 func (l Lock) Unlock(ctx context.Context, run actions.RunRecord) error {
 	locks := l.read(ctx, present.AnswerLimit)
-	learned := services.HistoryIn([]actions.RunRecord{run}, l.Service)
-	if l.Rival != "" {
-		learned.Takeover = record.Takeover{From: l.Rival, By: run.ID}
-	}
-	hasNews := len(learned.Outcomes)+len(learned.Releases) > 0 || l.Rival != "" || l.Back // a rollback restores a pruned record too
-
-	var wg safe.Group
-	for _, m := range locks {
-		if mayHaveLeftovers := run.Earlier != nil || l.Rival != ""; m.err == nil && mayHaveLeftovers {
-			wg.Go("remove the claims of "+run.ID, func() {
-				records, _ := m.engine.Records(ctx) // they do no harm
-				removeLockClaims(ctx, m.engine, records, run.ID, l.Rival)
-			})
-		}
-		if m.err == nil && hasNews {
-			wg.Go("record the outcome of "+run.ID, func() {
-				_ = services.Amend(ctx, m.engine, l.Service.Name, func(h *record.History) { *h = record.Merge(*h, learned) }) // the ledger has it too
-			})
-		}
-	}
-	wg.Wait()
+	l.recordOutcome(ctx, locks, run)
 
 	var errs []error
-	for _, m := range locks {
-		err := m.err
-		if m.is != nil && m.is.Labels[fleet.LabelRun] == run.ID {
+	for _, on := range locks {
+		err := on.err
+		if on.container != nil && on.container.Labels[fleet.LabelRun] == run.ID {
 			limited, cancel := bound.Silence(ctx, 2*present.AnswerLimit)
-			err = m.engine.Remove(limited, m.is.ID, true, false)
+			err = on.engine.Remove(limited, on.container.ID, true, false)
 			cancel()
 		}
 		if err != nil && !docker.IsNotFound(err) && !l.Back {
@@ -258,4 +262,29 @@ func (l Lock) Unlock(ctx context.Context, run actions.RunRecord) error {
 		}
 	}
 	return errors.Join(errs...)
+}
+
+// recordOutcome stores what a run has shown of its release, and removes the claims that killed runs have left.
+func (l Lock) recordOutcome(ctx context.Context, locks []engineLock, run actions.RunRecord) {
+	learned := services.HistoryIn([]actions.RunRecord{run}, l.Service)
+	if l.Rival != "" {
+		learned.Takeover = record.Takeover{From: l.Rival, By: run.ID}
+	}
+	hasNews := len(learned.Outcomes)+len(learned.Releases) > 0 || l.Rival != "" || l.Back // a rollback restores a pruned record too
+
+	var wg safe.Group
+	for _, on := range locks {
+		if mayHaveLeftovers := run.Earlier != nil || l.Rival != ""; on.err == nil && mayHaveLeftovers {
+			wg.Go("remove the claims of "+run.ID, func() {
+				records, _ := on.engine.Records(ctx) // they do no harm
+				removeLockClaims(ctx, on.engine, records, run.ID, l.Rival)
+			})
+		}
+		if on.err == nil && hasNews {
+			wg.Go("record the outcome of "+run.ID, func() {
+				_ = services.Amend(ctx, on.engine, l.Service.Name, func(h *record.History) { *h = record.Merge(*h, learned) }) // the ledger has it too
+			})
+		}
+	}
+	wg.Wait()
 }

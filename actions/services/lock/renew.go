@@ -47,7 +47,8 @@ func KeepAlive(ctx context.Context, run actions.RunRecord, locks ...Lock) error 
 func (l Lock) renewOn(ctx context.Context, e *docker.Engine, run actions.RunRecord) error {
 	keeper := record.NewKeeper(e, run, nil)
 	began := time.Now().Round(0)
-	tried, renewed := began, began
+	tried := began
+	renewed := began
 
 	for retry.Sleep(ctx, yieldPace) == nil {
 		if time.Since(tried) < record.ClaimRenewal {

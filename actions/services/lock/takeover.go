@@ -32,7 +32,7 @@ type Rival struct {
 }
 
 // Seen is one reading of a service's lock containers.
-type Seen []lockContainer
+type Seen []engineLock
 
 // NowWithLocks is like Now, and reads the locks in the same round trips.
 func NowWithLocks(ctx context.Context, env *actions.Env, w services.World, s fleet.Service) (services.Present, Seen) {
@@ -50,23 +50,26 @@ func Read(ctx context.Context, w services.World, s fleet.Service) Seen {
 }
 
 // FindRival returns the run that a rollback takes over from, or a zero Rival. The lock guard reports
-// those that it can see; TakeOver adds a finding for any other.
+// those that it can see; FindRival adds a finding for any other.
 func FindRival(ctx context.Context, t *services.Findings, env *actions.Env, s fleet.Service, runs []actions.RunRecord, locks Seen) Rival {
 	for _, r := range runs {
 		var p struct{ Colour, To fleet.Colour }
-		yields := r.Alive && !r.Status.Final() && r.Consent.Given() && slices.Contains(GivesWay, r.Kind) && !r.Building()
+		isRunning := r.Alive && !r.Status.Final() && r.Consent.Given()
+		yields := isRunning && slices.Contains(GivesWay, r.Kind) && !r.Building()
 		if yields && json.Unmarshal(paramsFor(r, s), &p) == nil {
 			return Rival{r.ID, cmp.Or(p.Colour, p.To), p.Colour != "" && !r.Back}
 		}
 	}
 
-	for _, m := range locks {
-		if m.is == nil {
+	for _, on := range locks {
+		if on.container == nil {
 			continue
 		}
-		lock, to := record.LockOf(s, m.is), fleet.Colour(m.is.Labels[record.LabelLockTo])
-		level, _ := judgeHolder(ctx, env, s, m.is)
-		if level != actions.Block || lock.Building || to != fleet.Blue && to != fleet.Green {
+		lock := record.LockOf(s, on.container)
+		to := fleet.Colour(on.container.Labels[record.LabelLockTo])
+		level, _ := judgeHolder(ctx, env, s, on.container)
+		deploysOrSwaps := to == fleet.Blue || to == fleet.Green
+		if level != actions.Block || lock.Building || !deploysOrSwaps {
 			continue
 		}
 
@@ -74,7 +77,7 @@ func FindRival(ctx context.Context, t *services.Findings, env *actions.Env, s fl
 			addLocked(t, s, lock, actions.Warn, "this plan takes over, and the other run stops")
 			(*t)[len(*t)-1].Guard = actions.TakeoverGuard
 		}
-		return Rival{lock.Run, to, m.is.Labels[record.LabelLockDeploys] == "true"}
+		return Rival{lock.Run, to, on.container.Labels[record.LabelLockDeploys] == "true"}
 	}
 	return Rival{}
 }

@@ -81,7 +81,7 @@ type Params struct {
 	Rival      string                   `json:"rival,omitempty"`    // the run that a rollback takes over from
 	Replaces   bool                     `json:"replaces,omitempty"` // that run is about to replace the new colour
 	LostWeb    lostWeb                  `json:"lost_web,omitempty"`
-	Unrecorded map[string][]record.Part `json:"unrecorded,omitempty"` // see services.Unrecorded
+	Unrecorded map[string][]record.Part `json:"unrecorded,omitempty"` // see workers.FindUnrecorded
 	Adopted    []fleet.Target           `json:"adopted,omitempty"`    // workers and singletons of "docker compose up" that stop
 	Without    []string                 `json:"without,omitempty"`    // engines that the plan leaves alone
 	TakenOut   []record.Server          `json:"taken_out,omitempty"`  // servers that lack the new colour's release

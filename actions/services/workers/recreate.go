@@ -37,6 +37,7 @@ func (l lostPart) String() string { return l.Called() + " on " + l.engine.Spec()
 func (l lostPart) recreate(ctx context.Context, pr actions.Progress, s fleet.Service) error {
 	ctx, cancel := context.WithTimeout(ctx, RecreateLimit)
 	defer cancel()
+
 	spec, err := l.spec(ctx, pr, s)
 	if err != nil {
 		return err
@@ -55,7 +56,8 @@ func (l lostPart) recreate(ctx context.Context, pr actions.Progress, s fleet.Ser
 
 	spec.Inherit(l.Volumes, image.Volumes)
 	if l.Kind.Lasts() {
-		spec.Host.RestartPolicy.Name, spec.Host.RestartPolicy.MaximumRetryCount = docker.NoRestart, 0
+		spec.Host.RestartPolicy.Name = docker.NoRestart
+		spec.Host.RestartPolicy.MaximumRetryCount = 0
 	}
 	if _, err := e.MakeNetworks(ctx, spec); err != nil {
 		return err
@@ -63,6 +65,7 @@ func (l lostPart) recreate(ctx context.Context, pr actions.Progress, s fleet.Ser
 	if err := remains.Remove(ctx, pr, e, l.Name+record.Unready, false, false); err != nil && !docker.IsNotFound(err) {
 		return err
 	}
+
 	id, _, err := e.Create(ctx, l.Name+record.Unready, spec)
 	if err != nil {
 		return err
@@ -94,6 +97,7 @@ func (l lostPart) spec(ctx context.Context, pr actions.Progress, s fleet.Service
 			others = append(others, original.Settings())
 		}
 	}
+
 	today, unread := services.DefineToday(ctx, l.engine, s, l.release, l.Part)
 	spec, err := record.Unseal(l.Settings, l.release.Run, today.Spec, others)
 	if err != nil {
@@ -182,6 +186,7 @@ func plannedParts(runs []actions.RunRecord, run, engine string) (parts []record.
 			Engine, Sum string
 		}
 	}
+
 	i := slices.IndexFunc(runs, func(r actions.RunRecord) bool { return r.ID == run && r.Kind == "service.deploy" })
 	if i < 0 || json.Unmarshal(runs[i].Params, &p) != nil {
 		return nil, false

@@ -26,6 +26,7 @@ func changePolicy(ctx context.Context, e *docker.Engine, id, policy string) (err
 func Halt(ctx context.Context, e *docker.Engine, id string) error {
 	limited, cancel := context.WithTimeout(ctx, roleLimit)
 	defer cancel()
+
 	err := changePolicy(limited, e, id, docker.NoRestart)
 	var c *docker.Container
 	if err == nil {
@@ -47,12 +48,14 @@ func stopWithin(ctx context.Context, e *docker.Engine, c *docker.Container) erro
 	if c.Grace >= 0 {
 		limit = max(c.Grace, time.Minute) + roleLimit // the engine's default can be configured
 	}
+
 	waiting, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	err := e.Stop(waiting, c.ID, nil)
 	if err == nil || waiting.Err() == nil {
 		return err
 	}
+
 	looking, cancel := context.WithTimeout(ctx, roleLimit)
 	defer cancel()
 	if now, unread := e.Get(looking, c.ID); unread == nil && !services.IsActive(now) {

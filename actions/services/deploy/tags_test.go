@@ -37,7 +37,7 @@ func TestChoices(t *testing.T) {
 	put("traffic/web/haproxy", &traffic.Facts{View: &traffic.View{Live: fleet.Blue, Keeps: true, Kept: fleet.Blue}})
 	env := &actions.Env{Fleet: f, State: store.State}
 	var got []string
-	for _, c := range choices(env, []fleet.Target{f.Services[0].Target()}) {
+	for _, c := range listKnownTags(env, []fleet.Target{f.Services[0].Target()}) {
 		got = append(got, c.Value+": "+c.Note)
 	}
 	want := []string{
@@ -51,7 +51,7 @@ func TestChoices(t *testing.T) {
 	if strings.Join(got, "\n") != strings.Join(want, "\n") {
 		t.Errorf("got\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
 	}
-	if got := choices(env, []fleet.Target{f.Services[1].Target()}); got != nil {
+	if got := listKnownTags(env, []fleet.Target{f.Services[1].Target()}); got != nil {
 		t.Errorf("of a service of which nothing is known: %v", got)
 	}
 }

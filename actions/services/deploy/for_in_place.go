@@ -21,25 +21,20 @@ import (
 
 // PinProject returns the Compose project of a service's next release, or "" to leave it to the file.
 func PinProject(ctx context.Context, t *services.Findings, env *actions.Env, w services.World, st deployed.Service) string {
-	l := &look{deployment: &deployment{World: w}, env: env, s: st.Service, st: st, tenants: readTenants(ctx, w, st.Service)}
-	l.pinProject(ctx)
-	*t = append(*t, l.Findings...)
-	return l.s.Compose.Project
+	return readTenants(ctx, w, st.Service).pinProject(ctx, t, env.Fleet, st)
 }
 
 // JudgeWriters blocks a service on one engine from becoming the second that writes to some storage.
 func JudgeWriters(t *services.Findings, env *actions.Env, st deployed.Service, on sharing.Picture, storage []docker.Storage) {
-	l := &look{env: env, s: st.Service, st: st, tenants: tenants{st.Engines[0]: {Picture: on}}}
-	dataCheck{l}.judgeWriters(st.Engines[0], storage)
-	*t = append(*t, l.Findings...)
+	tenants{st.Engines[0]: {Picture: on}}.judgeWriters(t, env.Fleet, st.Service, st.Engines[0], storage)
 }
 
 // JudgeCheckout returns the commit of the Compose file, and warns if it is older than the live one.
 func JudgeCheckout(ctx context.Context, t *services.Findings, st deployed.Service, live deployed.Release) record.Origin {
-	l := &look{s: st.Service, st: st, args: actions.Args{"image": ComposeImage}, p: params{Was: live}}
-	differenceCheck{look: l}.judgeCommit(ctx)
-	*t = append(*t, l.Findings...)
-	return l.p.Origin
+	asked := request{service: st.Service, args: actions.Args{"image": ComposeImage}}
+	origin, findings := checkCommit(ctx, &facts{request: asked, state: st, live: live})
+	t.Include(findings)
+	return origin
 }
 
 // CheckMajorVersion fails if an image could not read a database's files.
@@ -58,12 +53,12 @@ func ParseTag(s fleet.Service, image string) (string, error) {
 	}
 	want, err := parseImage(image)
 	if err == nil {
-		err = want.fits(s)
+		err = want.checkRepository(s)
 	}
 	if err != nil {
 		return "", &actions.ArgumentError{Err: fmt.Errorf("image %q: %w", image, err)}
 	}
-	return strings.TrimSuffix(want.asked("")+"@"+want.digest, "@"), nil
+	return strings.TrimSuffix(want.displayName("")+"@"+want.digest, "@"), nil
 }
 
 // JudgeOutside warns if the variables of a service on one engine name another environment's database.
@@ -73,5 +68,5 @@ func JudgeOutside(ctx context.Context, t *services.Findings, env *actions.Env, w
 
 // CheckUpgraded fails for a database's image from before its last upgrade.
 func CheckUpgraded(h record.History, engine, part, image string) error {
-	return (&need{Engine: engine, Service: part}).followUpgrade(h, &compose.Container{Image: image})
+	return (&dependency{Engine: engine, Service: part}).followUpgrade(h, &compose.Container{Image: image})
 }

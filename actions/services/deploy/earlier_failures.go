@@ -13,11 +13,8 @@ import (
 	"ringside/backends/fleet"
 )
 
-// repeatCheck compares the release with those that were rolled back.
-type repeatCheck struct{ *look }
-
-// failed returns the versions whose latest deploy failed or was rolled back, whoever ran it.
-func failed(env *actions.Env, runs []actions.RunRecord, targets []fleet.Target) map[string]string {
+// listFailedVersions returns the versions whose latest deploy failed or was rolled back, whoever ran it.
+func listFailedVersions(env *actions.Env, runs []actions.RunRecord, targets []fleet.Target) map[string]string {
 	notes := failedDeploys(runs, targets[0])
 	for _, s := range deployed.Services(env.Fleet, env.State()) {
 		if s.Name != targets[0].Name {
@@ -70,37 +67,39 @@ func versionTriedBy(r actions.RunRecord) string {
 	return ""
 }
 
-// judgeRepeat finds a rolled back release that this one repeats unchanged. It only warns a plan that moves users.
-func (l repeatCheck) judgeRepeat(ctx context.Context) {
-	h := l.st.History
-	l.p.Origin.Local = l.p.Local[l.engines[0]]
-	if l.want.unbuilt != nil && l.p.Origin.Commit != "" {
-		l.p.Origin.Clean = build.Checkout(l.want.unbuilt.Dir).IsClean(ctx)
+// checkRepeat finds a rolled back release that this one repeats unchanged. It only warns a plan that moves users.
+// It adds to origin what tells such repeats.
+func checkRepeat(ctx context.Context, f *facts, origin record.Origin) (_ record.Origin, findings services.Findings) {
+	h := f.state.History
+	origin.Local = f.want.local[f.engines[0]]
+	if f.want.unbuilt != nil && origin.Commit != "" {
+		origin.Clean = build.Checkout(f.want.unbuilt.Dir).IsClean(ctx)
 	}
 
 	at := slices.IndexFunc(h.Releases, func(r record.Release) bool {
-		return l.hasImageOf(r) && h.RolledBack(r.Run) != nil && l.hasSettingsOf(ctx, r)
+		return f.hasImageOf(r, origin) && h.RolledBack(r.Run) != nil && f.hasSettingsOf(ctx, r)
 	})
 	if at < 0 {
-		return
+		return origin, findings
 	}
-	if live := h.Release(l.p.Was.Run); live != nil && l.hasImageOf(*live) && l.hasSettingsOf(ctx, *live) {
-		return // users have it already
+	if live := h.Release(f.live.Run); live != nil && f.hasImageOf(*live, origin) && f.hasSettingsOf(ctx, *live) {
+		return origin, findings // users have it already
 	}
 
 	level := actions.Note
-	if l.args["swap"] == "true" {
+	if f.hasFlag("swap") {
 		level = actions.Warn
 	}
 	earlier := h.Releases[at]
-	l.p.Origin.Repeats = h.Original(earlier.Run)
-	l.Include(services.CheckEarlierRollback(l.st, deployed.Release{Run: earlier.Run, Version: earlier.Version, Digest: earlier.Digest}, level))
+	origin.Repeats = h.Original(earlier.Run)
+	findings.Include(services.CheckEarlierRollback(f.state, deployed.Release{Run: earlier.Run, Version: earlier.Version, Digest: earlier.Digest}, level))
+	return origin, findings
 }
 
-func (l repeatCheck) hasImageOf(r record.Release) bool {
-	switch own := l.p.Origin; {
-	case l.p.Release.Digest != "":
-		return r.Digest == l.p.Release.Digest
+func (f *facts) hasImageOf(r record.Release, own record.Origin) bool {
+	switch {
+	case f.release.Digest != "":
+		return r.Digest == f.release.Digest
 	case own.Local != "":
 		return r.Local == own.Local
 	default: // it is yet to be built
@@ -109,18 +108,18 @@ func (l repeatCheck) hasImageOf(r record.Release) bool {
 }
 
 // hasSettingsOf defines a release again from today's files. What no engine has on record counts as the same.
-func (l repeatCheck) hasSettingsOf(ctx context.Context, r record.Release) bool {
-	for _, at := range l.st.Colour(r.Colour).Engines {
-		e, known := l.Engine(at.Engine)
+func (f *facts) hasSettingsOf(ctx context.Context, r record.Release) bool {
+	for _, at := range f.state.Colour(r.Colour).Engines {
+		e, known := f.Engine(at.Engine)
 		recorded := at.History.Release(r.Run)
 		if !known || recorded == nil {
 			continue
 		}
 
 		for name, sum := range recorded.Definitions() {
-			role, _ := l.s.Role(name)
-			w := wish{s: l.s, engine: at.Engine, remote: services.Remote(e), colour: r.Colour, role: role, tag: r.Version}
-			if _, err := w.unchanged(ctx, r.Run, sum); err != nil {
+			role, _ := f.service.Role(name)
+			w := composeQuery{service: f.service, engine: at.Engine, remote: services.Remote(e), colour: r.Colour, role: role, tag: r.Version}
+			if _, err := w.readUnchanged(ctx, r.Run, sum); err != nil {
 				return false
 			}
 		}
