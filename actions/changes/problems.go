@@ -15,7 +15,7 @@ import (
 func (s *Set) Problems(all *fleet.Fleet, state *watch.State, runs []actions.RunRecord, quiet map[string]string, now time.Time) (out []problem.Problem) {
 	for _, b := range s.Stores {
 		add := func(severity problem.Severity, id, text, do string, hosts ...string) {
-			out = append(out, problem.Problem{ID: "changes/" + b.Change.Name + "/" + id, System: "changes", Severity: severity, Subject: b.Target(),
+			out = append(out, problem.Problem{ID: problem.Changes.Symptom(id).Of(b.Change.Name), System: "changes", Severity: severity, Subject: b.Target(),
 				Text: text, Why: "based on its preview and run history", Do: do, Affects: hosts})
 		}
 		f, e := change.Latest(state, b)

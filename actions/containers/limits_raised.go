@@ -2,7 +2,6 @@ package containers
 
 import (
 	"encoding/json"
-	"strings"
 
 	"github.com/moby/moby/client/pkg/versions"
 
@@ -53,7 +52,7 @@ func askForRestart(p problem.Problem) problem.Problem {
 // findSurvivor returns the running container of a problem that more memory may cure, and its engine's
 // API version. For any other problem, it returns nil.
 func findSurvivor(p problem.Problem, state *watch.State) (c *docker.Container, api string) {
-	hasRestarted := strings.HasPrefix(p.ID, "docker/loop/") || strings.HasPrefix(p.ID, "docker/restarts/")
+	hasRestarted := p.ID.Has(problem.CrashLoop, problem.ContainerRestarted)
 	if !p.LacksMemory && !hasRestarted {
 		return nil, ""
 	}

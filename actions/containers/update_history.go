@@ -242,7 +242,7 @@ func RejectedImages(runs []actions.RunRecord, state *watch.State) (problems []pr
 			continue
 		}
 
-		p := problem.Problem{ID: "docker/rejected-image/" + a.Old.String(), Severity: problem.Warning, System: "docker", Subject: c.Target(), Since: a.ended,
+		p := problem.Problem{ID: problem.ImageRejected.Of(a.Old.String()), Severity: problem.Warning, System: "docker", Subject: c.Target(), Since: a.ended,
 			Text: "not updated: its new image " + a.fate(), Why: fmt.Sprintf("updates skip %s (%.19s)", docker.ShortImage(a.Ref), a.Offered)}
 		p.Advise("publish a fixed image, or try this one again: %s", adviseImage(c, facts.Containers, a.Ref))
 		problems = append(problems, p)
@@ -273,7 +273,7 @@ func problemOfSkip(c *docker.Container, why string, since time.Time) problem.Pro
 	t := c.Target()
 	consequence, _, _ := strings.Cut(why, ", ")
 	p := problem.Problem{
-		ID:       "docker/update-skipped/" + t.String(),
+		ID:       problem.UpdateSkipped.Of(t.String()),
 		Severity: problem.Warning,
 		System:   "docker",
 		Subject:  t,

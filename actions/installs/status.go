@@ -101,18 +101,18 @@ func (g *Group) Says() string {
 // Problems reports the installs that are stuck, except on quiet hosts.
 func Problems(all *fleet.Fleet, state *watch.State, runs []actions.RunRecord, quiet map[string]string) (out []problem.Problem) {
 	if _, e := install.Latest(state); e.Err != nil {
-		out = append(out, problem.Problem{ID: "installs/unread", System: "installs", Severity: problem.Warning, Subject: fleet.Target{Kind: fleet.KindInstall, Name: "installs"},
+		out = append(out, problem.Problem{ID: problem.InstallTrouble.Of("unread"), System: "installs", Severity: problem.Warning, Subject: fleet.Target{Kind: fleet.KindInstall, Name: "installs"},
 			Text: "cannot read the install records", Why: fleet.Short(e.Err), Do: "check Ringside's state directory"})
 	}
 	// A paused install is reported as an unfinished run.
 	for _, g := range Fold(slices.DeleteFunc(Hosts(all, state, runs), func(h Host) bool { return h.State != install.Stuck || quiet[h.Spec.Name] != "" })) {
-		p := problem.Problem{ID: "installs/" + g.key, System: "installs", Severity: problem.Warning, Subject: Target(g.Spec), Scope: install.Source, Since: g.Since,
+		p := problem.Problem{ID: problem.InstallTrouble.Of(g.key), System: "installs", Severity: problem.Warning, Subject: Target(g.Spec), Scope: install.Source, Since: g.Since,
 			Text: "install " + g.Says() + ": " + g.Cause, Why: g.Missing, Do: "fix the cause and retry, or set it aside"}
 
 		group := p
 		group.Subject.Name = g.Names
 		for _, h := range g.Hosts {
-			p.ID, p.Subject, p.Since = "installs/stuck/"+h.Spec.Name, Target(h.Spec), h.Since
+			p.ID, p.Subject, p.Since = problem.InstallTrouble.Of("stuck", h.Spec.Name), Target(h.Spec), h.Since
 			group.Members = append(group.Members, p)
 		}
 		out = append(out, group)

@@ -13,7 +13,13 @@ import (
 // AckOf returns the acknowledgement of a problem as it is now, with the effects that are listed under it
 // and the problems whose alert it shares.
 func AckOf(p Problem, all []Problem) actions.Ack {
-	a := actions.Ack{Problem: p.ID, Subject: p.Subject, Text: p.Text, Critical: p.Severity == Critical, Members: p.Extent()}
+	a := actions.Ack{
+		Problem:  string(p.ID),
+		Subject:  p.Subject,
+		Text:     p.Text,
+		Critical: p.Severity == Critical,
+		Members:  p.Extent(),
+	}
 	p.extendToLabels(a.Members)
 	for _, effect := range all {
 		if effect.Cause == p.ID || slices.Contains(p.SharesAlert, effect.ID) || slices.Contains(p.SharesAlert, effect.Cause) {
@@ -22,7 +28,7 @@ func AckOf(p Problem, all []Problem) actions.Ack {
 	}
 
 	if slices.ContainsFunc(p.Singles(), Problem.hasRecalledParts) { // AddNamedParts then goes by the text
-		maps.DeleteFunc(a.Members, func(id string, _ bool) bool { return strings.Contains(id, partMark) })
+		maps.DeleteFunc(a.Members, func(id string, _ bool) bool { return namesPart(id) })
 	}
 	return a
 }
@@ -84,7 +90,7 @@ func Acknowledge(problems []Problem, acks []actions.Ack, now time.Time) {
 		if a.Members == nil {
 			acks[i].Members = inferMembers(a, problems)
 		}
-		if strings.HasPrefix(a.Problem, "bmc/") {
+		if ID(a.Problem).Parse().System == BMC {
 			acks[i].Members = AddNamedParts(acks[i].Members, a.Text, problems...)
 		}
 	}
@@ -92,7 +98,8 @@ func Acknowledge(problems []Problem, acks []actions.Ack, now time.Time) {
 	index := IndexAcks(acks, now)
 	for i := range problems {
 		p := &problems[i]
-		p.Acked, p.Members = index.Explain(p.Extent()), slices.Clone(p.Members)
+		p.Acked = index.Explain(p.Extent())
+		p.Members = slices.Clone(p.Members)
 		for j, member := range p.Members {
 			p.Members[j].Acked = index.Explain(member.Extent())
 		}
@@ -114,7 +121,7 @@ func inferMembers(a actions.Ack, problems []Problem) map[string]bool {
 				saw = slices.Contains(hosts, single.Subject.Name)
 			}
 			for id := range single.Extent() {
-				if saw && !strings.Contains(id, partMark) {
+				if saw && !namesPart(id) {
 					members[id] = a.Critical
 				}
 			}

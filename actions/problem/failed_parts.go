@@ -15,6 +15,9 @@ import (
 // partMark joins a problem's ID and a part in an Extent.
 const partMark = "#part/"
 
+// namesPart reports whether an entry of an Extent is that of a failed part.
+func namesPart(entry string) bool { return strings.Contains(entry, partMark) }
+
 // extendToParts adds IDs for some of a problem's failed parts: one for the slot, and one for the unit in
 // it, so that a replacement that fails is news too.
 func (p Problem) extendToParts(extent map[string]bool, parts []bmcstate.Fault) {
@@ -24,7 +27,7 @@ func (p Problem) extendToParts(extent map[string]bool, parts []bmcstate.Fault) {
 		namesakes[key]++
 		critical := p.Severity == Critical && part.Health == bmcstate.Critical
 
-		id := p.ID + partMark + key
+		id := string(p.ID) + partMark + key
 		extent[fmt.Sprint(id, "/", namesakes[key])] = critical
 		if part.Serial != "" && !part.IsRebuilding() {
 			extent[id+"="+part.Serial] = critical
@@ -48,7 +51,7 @@ var unnamedFaults = lazyregexp.New(` and ([0-9]+) more`)
 // AddNamedParts returns a stored Extent with the parts that its text names. Releases up to 0.5 stored only the host.
 func AddNamedParts(stored map[string]bool, text string, problems ...Problem) map[string]bool {
 	for id := range stored {
-		if strings.Contains(id, partMark) {
+		if namesPart(id) {
 			return stored
 		}
 	}
@@ -56,7 +59,7 @@ func AddNamedParts(stored map[string]bool, text string, problems ...Problem) map
 	extent := maps.Clone(stored)
 	for _, p := range problems {
 		for _, single := range p.Singles() {
-			if _, saw := stored[single.ID]; saw && single.Parts != nil {
+			if _, saw := stored[string(single.ID)]; saw && single.Parts != nil {
 				single.extendToParts(extent, findNamedParts(single.Parts, text))
 			}
 		}

@@ -2,10 +2,8 @@ package problem
 
 import (
 	"slices"
-	"strings"
 
 	"ringside/backends/fleet"
-	"ringside/backends/ssh/survey"
 )
 
 // Component is what is unwell, whatever the symptom: a host, a unit, a disk, a container, a site.
@@ -26,103 +24,86 @@ func (f Fault) Includes(other Fault) bool {
 	return f.Component == other.Component && asWide && asSevere
 }
 
-// The words in IDs that are symptoms of one illness. Any other problem is a component of its own, so
-// that an acknowledged "certificate expires" hides no outage.
+// The symptoms of one illness. Any other problem is a component of its own, so that an acknowledged
+// "certificate expires" hides no outage.
 var (
-	siteSymptoms        = []string{"down", "broken", "status", "unexpected", "turned-away", "no-address", "slow", "unread"}
-	partialSiteSymptoms = []string{"dead-address", "no-ipv6", "h1-fails", "h2-fails", "other-answer", "expired", "wrong-name", "untrusted"}
-	containerSymptoms   = []string{"dead", "loop", "unhealthy", "oom", "restarting", "restarts", "exited"}
-	serviceSymptoms     = []string{"up", "unserved", "dark"}
+	hostSymptoms        = []Symptom{HostSilent, HostHung, HostGone, JumpFails}
+	engineSymptoms      = []Symptom{EngineSilent, EngineStale}
+	containerSymptoms   = []Symptom{ContainerDead, CrashLoop, ContainerUnhealthy, ContainerOOM, ContainerRestarting, ContainerRestarted, ContainerExited}
+	serviceSymptoms     = []Symptom{ServiceDown, ServiceUnserved, ServiceWithoutPower}
+	siteSymptoms        = listProbeSymptoms("down", "broken", "status", "unexpected", "turned-away", "no-address", "slow", "unread")
+	partialSiteSymptoms = listProbeSymptoms("dead-address", "no-ipv6", "h1-fails", "h2-fails", "other-answer", "expired", "wrong-name", "untrusted")
 )
 
-const NearlyFullProblem = "ssh///" + survey.KindDisk + "/nearly-full/"
-
-// FaultOf interprets an entry of an Extent. It needs only the ID, so it also serves for stored ones.
-func FaultOf(id string, critical bool) Fault {
-	f := Fault{Component: Component{Name: id}, Critical: critical}
-	system, rest, _ := strings.Cut(id, "/")
-	symptom, name, _ := strings.Cut(rest, "/")
-
-	switch system {
-	case survey.Name:
-		if c, ok := parseHostComponent(id); ok {
-			f.Component = c
-		}
-		if strings.HasPrefix(id, NearlyFullProblem) {
-			f.Partial = id
-		}
-	case "bmc":
-		if symptom == "hung" || symptom == "gone" {
-			f.Component = Component{Kind: fleet.KindHost, Host: name}
-		}
-	case "docker":
-		if symptom == "unreachable" || symptom == "stale" {
-			f.Component = Component{Kind: fleet.KindEngine, Name: name}
-		} else if slices.Contains(containerSymptoms, symptom) {
-			f.Component = Component{Kind: fleet.KindContainer, Name: name}
-		}
-	case "service":
-		if slices.Contains(serviceSymptoms, symptom) {
-			f.Component = Component{Kind: fleet.KindService, Name: name}
-		}
-	case "plugins":
-		f.Component = Component{Kind: system, Name: name}
-	case fleet.KindEndpoint:
-		if name, symptom = cutLast(rest); strings.Contains(symptom, ":") { // an address follows
-			name, symptom = cutLast(name)
-		}
-		if slices.Contains(partialSiteSymptoms, symptom) {
-			f.Partial = id
-		}
-		if f.Partial != "" || slices.Contains(siteSymptoms, symptom) {
-			f.Component = Component{Kind: fleet.KindEndpoint, Name: name}
-		}
+// listProbeSymptoms takes the kinds of an endpoint's findings.
+func listProbeSymptoms(kinds ...string) (symptoms []Symptom) {
+	for _, kind := range kinds {
+		symptoms = append(symptoms, Endpoints.Symptom(kind))
 	}
-	return f
+	return symptoms
 }
 
-// parseHostComponent reads an ID of the form ssh///KIND/KEY/HOST.
-func parseHostComponent(id string) (c Component, ok bool) {
-	finding, host := cutLast(strings.TrimPrefix(id, "ssh///"))
-	kind, key, _ := strings.Cut(finding, "/")
-	first, rest, hasBoth := strings.Cut(key, "/")
+// FaultOf interprets an entry of an Extent. It needs nothing else, so it also serves for stored ones.
+func FaultOf(entry string, critical bool) Fault {
+	id := ID(entry)
+	fault := Fault{Component: id.Component(), Critical: critical}
 
-	switch kind {
-	case survey.KindSSH:
-		return Component{Kind: fleet.KindHost, Host: host}, true
-	case survey.KindUnit: // NAME/SYMPTOM
-		return Component{fleet.KindUnit, host, first}, hasBoth
-	case survey.KindDisk: // SYMPTOM/PATH
-		return Component{survey.KindDisk, host, "/" + rest}, hasBoth
+	_, mount := id.Mount()
+	if mount == MountNearlyFull || id.Has(partialSiteSymptoms...) {
+		fault.Partial = entry
 	}
-	return c, false
+	return fault
 }
 
-func cutLast(path string) (before, last string) {
-	i := strings.LastIndexByte(path, '/')
-	return path[:max(i, 0)], path[i+1:]
+// Component returns what the problem of one target is about.
+func (id ID) Component() Component {
+	parsed := id.Parse()
+	if unit, _ := id.Unit(); unit != "" {
+		return Component{Kind: fleet.KindUnit, Host: parsed.Subject, Name: unit}
+	}
+	if path, _ := id.Mount(); path != "" {
+		return Component{Kind: KindMount, Host: parsed.Subject, Name: path}
+	}
+
+	isAmong := func(symptoms []Symptom) bool { return slices.Contains(symptoms, parsed.Symptom) }
+	switch {
+	case parsed.Symptom == FleetUnseen: // like a silent host, it may explain a failing site
+		return Component{Kind: fleet.KindHost, Host: "unseen"}
+	case isAmong(hostSymptoms):
+		return Component{Kind: fleet.KindHost, Host: parsed.Subject}
+	case isAmong(engineSymptoms):
+		return Component{Kind: fleet.KindEngine, Name: parsed.Subject}
+	case isAmong(containerSymptoms):
+		return Component{Kind: fleet.KindContainer, Name: parsed.Subject}
+	case isAmong(serviceSymptoms):
+		return Component{Kind: fleet.KindService, Name: parsed.Subject}
+	case isAmong(siteSymptoms), isAmong(partialSiteSymptoms):
+		return Component{Kind: fleet.KindEndpoint, Name: parsed.Subject}
+	case parsed.System == Plugins:
+		return Component{Kind: string(Plugins), Name: parsed.Subject}
+	}
+	return Component{Name: string(id)}
 }
+
+// KindMount is the kind of a component that is a host's file system.
+const KindMount = "disk"
 
 // Component returns what a problem is about. For a group, that is its first member.
 func (p Problem) Component() Component {
 	if len(p.Members) > 0 {
 		return p.Members[0].Component()
 	}
-	return FaultOf(p.ID, false).Component
+	return p.ID.Component()
 }
 
-// IsUnanswered reports whether p is about an unreachable engine or storage node.
-func IsUnanswered(p Problem) bool {
-	return strings.HasPrefix(p.ID, "docker/unreachable/") || p.Subject.Kind == fleet.KindNode && strings.Contains(p.ID, "/silent/")
+// IsUnanswered reports whether the problem is that an engine or a storage node gives no answer.
+func (p Problem) IsUnanswered() bool {
+	isSilentNode := p.Subject.Kind == fleet.KindNode && p.ID.Has(NodeSilent)
+	return isSilentNode || p.ID.Has(EngineSilent)
 }
 
-// IsSilence reports whether a problem is that a host, an engine or a storage node gives no answer.
-func IsSilence(p Problem) bool {
-	return IsUnanswered(p) || strings.HasPrefix(p.ID, "ssh///"+survey.KindSSH+"/")
-}
+// IsSilence reports whether the problem is that a host, an engine or a storage node gives no answer.
+func (p Problem) IsSilence() bool { return p.IsUnanswered() || p.ID.Has(HostSilent) }
 
-func IsEngineSilence(p Problem) bool { return strings.HasPrefix(p.ID, "docker/unreachable/") }
-
-func IsServiceFailure(p Problem) bool {
-	return p.Component().Kind == fleet.KindService || strings.HasPrefix(p.ID, "service/part-down/")
-}
+// IsServiceFailure reports whether a service is down, or a part that it needs.
+func (p Problem) IsServiceFailure() bool { return p.ID.Has(serviceSymptoms...) || p.ID.Has(PartDown) }

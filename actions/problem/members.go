@@ -14,10 +14,10 @@ func (p Problem) Extent() map[string]bool {
 	extent := map[string]bool{}
 	for _, single := range p.Singles() {
 		critical := single.Severity == Critical
-		extent[single.ID] = critical
+		extent[string(single.ID)] = critical
 		single.extendToParts(extent, single.Parts)
 		for _, name := range single.Affects {
-			extent[single.ID+"#"+name] = critical
+			extent[string(single.ID)+"#"+name] = critical
 		}
 	}
 	return extent
@@ -26,7 +26,7 @@ func (p Problem) Extent() map[string]bool {
 // SpeaksFor reports whether whoever is notified of p also gets what they need of another problem: p
 // is as severe, and has its environment and site. A machine that sees nothing has one problem, wherever it looks.
 func (p Problem) SpeaksFor(other Problem) bool {
-	if p.ID == UnseenProblem {
+	if p.ID.Has(FleetUnseen) {
 		return true
 	}
 	sameEnvironment := other.Subject.Environment == "" || other.Subject.Environment == p.Subject.Environment
@@ -36,11 +36,11 @@ func (p Problem) SpeaksFor(other Problem) bool {
 
 // DistinguishIDs gives a suffix to each problem whose ID an earlier one has.
 func DistinguishIDs(problems []Problem) {
-	taken := map[string]bool{}
+	taken := map[ID]bool{}
 	for i := range problems {
 		p := &problems[i]
 		for taken[p.ID] {
-			p.ID += "@" + p.Singles()[0].Subject.Name
+			p.ID = p.ID.withVariant(p.Singles()[0].Subject.Name)
 		}
 		taken[p.ID] = true
 	}

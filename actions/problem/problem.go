@@ -9,7 +9,6 @@ import (
 
 	"ringside/actions"
 	"ringside/backends/bmc/bmcstate"
-	"ringside/backends/endpoint"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
 )
@@ -27,15 +26,15 @@ func (s Severity) String() string { return [...]string{"", "warning", "critical"
 
 // Problem is something that needs an operator's attention.
 type Problem struct {
-	ID       string // stable for the life of the problem, and never made of its wording: "docker/unhealthy/ID"
+	ID       ID
 	Severity Severity
-	System   string // "docker"
+	System   string // as JSON and alerts name it: "docker", "hosts"
 	Subject  fleet.Target
 	Text     string    // what is wrong, in a few words
 	Why      string    // the evidence
 	Do       string    // the suggested fix
 	Since    time.Time // zero if unknown
-	Cause    string    // ID of the problem that caused this one, or ""
+	Cause    ID        // ID of the problem that caused this one, or ""
 	Acked    string    // "acknowledged by mika: disk ordered"; "" if unacknowledged
 	Planned  string    // "planned: reboot web1, by mika", if a live run explains it; only for display
 	Scope    string    // the source that reported it, if different from its subject; see Onset
@@ -53,7 +52,7 @@ type Problem struct {
 	LacksMemory bool
 	// MayBeJob is set if starting its container may repeat a job.
 	MayBeJob bool
-	// OnlyIfLeft marks the problem of a run that ends once nothing that it has left stands; see RateLeftovers.
+	// OnlyIfLeft marks the problem of a run that ends once nothing that it has left stands; see leftovers.Rate.
 	OnlyIfLeft bool
 
 	Before   string // what changed just before it: "4 min earlier: deploy web 1.9.6"
@@ -62,17 +61,21 @@ type Problem struct {
 	// Suspect is the stop or failure that may explain a failing site. Before names it.
 	Suspect *Problem
 	// SharesAlert has the IDs of the problems that are probably the same outage.
-	SharesAlert []string
+	SharesAlert []ID
 
 	Probe     *Probe         // set if requests to an endpoint fail, or cannot be sent
 	DarkHosts []string       // hosts that this problem leaves without power
 	Left      []actions.Left // by the run that is its subject
-	FormerID  string         // the ID that earlier releases stored in acknowledgements, if it differs
+	FormerID  ID             // the ID that earlier releases stored in acknowledgements, if it differs
 }
 
 // Is reports whether a stored ID means this problem.
-func (p Problem) Is(id string) bool {
-	return id == p.ID || id != "" && (id == p.FormerID || strings.HasPrefix(p.ID, id+"@"))
+func (p Problem) Is(stored string) bool {
+	id := ID(stored)
+	if id == p.ID {
+		return true
+	}
+	return id != "" && (id == p.FormerID || p.ID.isVariantOf(id))
 }
 
 // Advise sets Do, and keeps the advice among args.
@@ -118,9 +121,11 @@ const KindHosts = "hosts"
 
 // Probe is what a probe says about where a site's fault may be.
 type Probe struct {
-	Target           endpoint.Target
-	Connects         bool // something accepts its connections
-	MayBeServerFault bool // and not one of its DNS or its certificate
+	Service          string   // the one behind it, or ""
+	Hosts            []string // at its addresses, with "" for one that is unknown
+	NeedsProxy       bool     // this machine reaches it only through an HTTP proxy
+	Connects         bool     // something accepts its connections
+	MayBeServerFault bool     // and not one of its DNS or its certificate
 }
 
 // IsFailingSite reports whether the problem is that an endpoint's users are not served.
@@ -129,6 +134,7 @@ func (p Problem) IsFailingSite() bool { return p.Probe != nil && p.Severity == C
 // IsUnreachableSite reports whether no connection to an endpoint succeeds, which may be this machine's fault.
 func (p Problem) IsUnreachableSite() bool { return p.Probe != nil && !p.Probe.Connects }
 
+// HoldSuffix returns the words that end the text of a problem on a held host, or "" without a reason.
 func HoldSuffix(why string) string {
 	if why == "" {
 		return ""

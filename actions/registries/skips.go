@@ -45,7 +45,7 @@ func AddSkipped(problems []problem.Problem, skips []actions.Skip, state *watch.S
 		}
 
 		p := problem.Problem{
-			ID:       "registry/skipped/" + s.Target.Name + "/" + s.Finding.Subject,
+			ID:       problem.SyncSkipped.Of(s.Target.Name, s.Finding.Subject),
 			Severity: problem.Warning,
 			System:   "registry",
 			Subject:  s.Target,

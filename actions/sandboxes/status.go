@@ -2,7 +2,6 @@ package sandboxes
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -78,14 +77,14 @@ func (r *Row) trouble() (text, do string, command *advice.Advice) {
 func Problems(state *watch.State, now time.Time) (out []problem.Problem) {
 	for _, r := range Rows(state, now) {
 		if text, do, command := r.trouble(); text != "" {
-			out = append(out, problem.Problem{ID: fmt.Sprintf("sandboxes/%s/%s", r.State(r.Now), r.ID), System: "sandboxes", Severity: problem.Warning,
+			out = append(out, problem.Problem{ID: problem.Sandboxes.Symptom(string(r.State(r.Now))).Of(r.ID), System: "sandboxes", Severity: problem.Warning,
 				Subject: r.Target(), Scope: sandbox.Source + r.RunsOn.Name, Text: "sandbox " + text, Do: do, Advice: command,
 				Why: cmp.Or(r.Lost, strings.Join(r.InUse(), "; "), strings.TrimSuffix("it belongs to "+r.Owner+": "+r.Purpose, ": "))})
 		}
 	}
 	for e, f := range watch.Latest[*sandbox.Facts](state) {
 		if why := f.Skewed(); why != "" {
-			out = append(out, problem.Problem{ID: "sandboxes/clock/" + f.Provider.Name, System: "sandboxes", Severity: problem.Warning, Subject: f.Provider, Scope: e.Source,
+			out = append(out, problem.Problem{ID: problem.Sandboxes.Symptom("clock").Of(f.Provider.Name), System: "sandboxes", Severity: problem.Warning, Subject: f.Provider, Scope: e.Source,
 				Text: "no sandboxes are created or reaped here", Why: why, Do: "fix the incorrect clock"})
 		}
 	}

@@ -26,6 +26,7 @@ var layers = []layer{
 	{"views/cli", []string{".", "actions", "backends", "views/kit", "views/screen", "views/console", "views/hosts", "views/runs"}},
 	{"views/screen", []string{".", "actions", "backends", "keymap", "views/kit"}},
 	{"views", []string{".", "actions", "backends", "keymap", "views/kit", "views/screen"}}, // systems, which never import each other
+	{"actions/problem", []string{"actions", "backends/base", "backends/fleet", "backends/bmc/bmcstate"}},
 	{"actions", []string{".", "backends"}},
 	{"backends/base/poll", []string{"backends/base", "backends/fleet"}}, // it makes readings
 	{"backends/base", []string{"."}},
@@ -58,6 +59,12 @@ func breach(from, to string) string {
 	}
 	if f == "actions" && !below(t, "backends/base") && !below(t, "backends/fleet") && t != "backends/watch" {
 		return "the core knows no system"
+	}
+	if f == "actions/problem" && strings.HasPrefix(t, "actions/") {
+		return "problem is a leaf"
+	}
+	if below(f, "actions/monitoring") && below(t, "actions/services") {
+		return "problems use the reading of a service, and none of its plans"
 	}
 	if t == "" {
 		return "main is the top"
@@ -124,6 +131,9 @@ func TestBreach(t *testing.T) {
 		{"views/command", "ringside/backends/lab", false},
 		{"actions/containers", "ringside/backends/docker", true},
 		{"actions/containers", "ringside/actions", true},
+		{"actions/problem", "ringside/backends/bmc", false},
+		{"actions/problem", "ringside/actions/reading/present", false},
+		{"actions/monitoring/causes", "ringside/actions/services", false},
 		{"actions", "ringside/views/kit", false},
 		{"actions", "ringside/backends/docker", false},
 		{"actions", "ringside/backends/fleet", true},

@@ -36,10 +36,10 @@ func (w *Output) ProblemSection(problems []problem.Problem) Section {
 	s := Section{Print: func() error { return Emit(w, causes.ListRoots(problems), w.ProblemColumns()) }}
 	subjects := map[string]string{}
 	for _, p := range problems {
-		subjects[p.ID] = p.Subject.String()
+		subjects[string(p.ID)] = p.Subject.String()
 	}
 	for _, p := range problems {
-		r := problemRow{Cause: subjects[p.Cause], Kind: "problem", ID: p.ID, Severity: p.Severity.String(), System: p.System, Subject: p.Subject.String(), Text: p.Text, Why: p.Why, Do: p.Do, Acked: p.Acked, Advice: advice.List(p.Advice)}
+		r := problemRow{Cause: subjects[string(p.Cause)], Kind: "problem", ID: string(p.ID), Severity: p.Severity.String(), System: p.System, Subject: p.Subject.String(), Text: p.Text, Why: p.Why, Do: p.Do, Acked: p.Acked, Advice: advice.List(p.Advice)}
 		r.Before, r.Planned = p.Before, p.Planned
 		for _, single := range p.Singles() {
 			r.Members = append(r.Members, single.Subject.String())

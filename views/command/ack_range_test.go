@@ -12,7 +12,7 @@ import (
 func TestAckPicksARangeOutOfAGroup(t *testing.T) {
 	group := problem.Problem{ID: "stopped", Subject: fleet.Target{Kind: problem.KindHosts, Name: "h[1-3]"}}
 	for _, name := range []string{"h1", "h2", "h3"} {
-		group.Members = append(group.Members, problem.Problem{ID: "stopped/" + name, Subject: fleet.Target{Kind: problem.KindHosts, Name: name}})
+		group.Members = append(group.Members, problem.Problem{ID: problem.ID("stopped/" + name), Subject: fleet.Target{Kind: problem.KindHosts, Name: name}})
 	}
 
 	for name, want := range map[string][]string{"h[1-3]": {"stopped"}, "h[2-5]": {"stopped/h2", "stopped/h3"}, "h[4-5]": nil, "h[1-": nil} {

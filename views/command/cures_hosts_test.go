@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"ringside/actions/problem"
 	"ringside/backends/base/retry"
 	"ringside/backends/fleet"
 	"ringside/backends/lab"
@@ -16,7 +15,6 @@ import (
 	"ringside/backends/ssh/sshtest"
 	"ringside/backends/ssh/survey"
 	"ringside/views/cli"
-	"ringside/views/screen"
 )
 
 func TestCuresOfBMCs(t *testing.T) {
@@ -72,7 +70,7 @@ func TestCureOfAHungHost(t *testing.T) {
 	hasRebooted := func() bool { return countBoots() > before && b.lab.BMC("sw001").Running() }
 	once(t, hasRebooted, func() { farm.SetDown("sw001", false) })
 
-	followCure(t, b.patient, problem.HungProblem, "hosts.recover")
+	followCure(t, b.patient, "bmc/hung/", "hosts.recover")
 	b.wantContainers(t, "web running")
 }
 
@@ -103,7 +101,7 @@ func TestCuresOfOldKernelsAndConfigurations(t *testing.T) {
 	}
 
 	followCure(t, b.patient, "ssh///"+survey.KindStale, "units.restart")
-	followCure(t, b.patient, screen.RebootDue, "hosts.maintain")
+	followCure(t, b.patient, "ssh///kernel/", "hosts.maintain")
 	b.says(t, cli.ExitDone, "hosts check", "HOSTS OK - 4 of 4 answer")
 }
 

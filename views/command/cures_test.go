@@ -60,7 +60,7 @@ func (start patientFleet) examine(t *testing.T, use func(*cli.App, *screen.Snaps
 // no such problem is left. A cure is the ID of an action, or the start of a command.
 func followCure(t *testing.T, start patientFleet, id string, cures ...string) {
 	t.Helper()
-	isMeant := func(p problem.Problem) bool { return strings.HasPrefix(p.ID, id) }
+	isMeant := func(p problem.Problem) bool { return strings.HasPrefix(string(p.ID), id) }
 
 	for _, cure := range cures {
 		sshtest.Until(t, "the problem "+id, func() (isShown bool) {

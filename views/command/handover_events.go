@@ -55,7 +55,7 @@ func eventNotes(past timeline.Answer, open []problem.Problem) (out []handoverRow
 	listed := map[string]bool{}
 	for _, p := range open {
 		for _, single := range p.Singles() {
-			listed[single.ID] = true
+			listed[string(single.ID)] = true
 		}
 	}
 	for _, e := range past.Entries {

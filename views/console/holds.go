@@ -164,7 +164,7 @@ func (f *noteForms) askAck(targets []fleet.Target) tea.Cmd {
 // acknowledgeOne acknowledges only the problem with the given ID, not others with the same
 // subject.
 func (f *noteForms) acknowledgeOne(id string) tea.Cmd {
-	i := slices.IndexFunc(f.overview.snap.Problems, func(p problem.Problem) bool { return p.ID == id })
+	i := slices.IndexFunc(f.overview.snap.Problems, func(p problem.Problem) bool { return string(p.ID) == id })
 	if i < 0 {
 		return f.toasts.show(screen.Toast{Text: "this problem has cleared"})
 	}

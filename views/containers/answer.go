@@ -8,6 +8,7 @@ import (
 
 	tea "charm.land/bubbletea/v2"
 
+	"ringside/actions/problem"
 	"ringside/backends/base/human"
 	"ringside/backends/docker"
 	"ringside/backends/docker/sharing"
@@ -133,7 +134,7 @@ func (d *detail) overview() []string {
 	s := d.sheet()
 	a := d.item.answer(t, &d.s.snap)
 	for _, p := range d.s.snap.Problems {
-		if advisesThisPage := p.ID == "docker/unhealthy/"+d.item.c.ID; advisesThisPage {
+		if advisesThisPage := p.ID == problem.ContainerUnhealthy.Of(d.item.c.ID); advisesThisPage {
 			a.Points[0].Why = slices.DeleteFunc(a.Points[0].Why, func(why string) bool { return why == p.Do })
 		}
 	}

@@ -39,7 +39,7 @@ type trouble struct {
 const looping = "crash loop"
 
 func troubleOf(p problem.Problem) trouble {
-	return trouble{known: true, loop: strings.HasPrefix(p.ID, "docker/loop/"), sign: screen.SignOf(p)}
+	return trouble{known: true, loop: p.ID.Has(problem.CrashLoop), sign: screen.SignOf(p)}
 }
 
 // troubles returns the containers' problems, by engine and ID.

@@ -29,7 +29,7 @@ func incident(p *player) {
 	p.until("the alert", func(s tour.Sight) bool {
 		i := slices.IndexFunc(s.Problems, func(x problem.Problem) bool { return x.Advice != nil && slices.Contains(x.Advice.Targets, p.daemon()) })
 		if i >= 0 {
-			alert = s.Problems[i].ID
+			alert = string(s.Problems[i].ID)
 		}
 		return i >= 0
 	})

@@ -77,10 +77,10 @@ func powerLoss(p *player) {
 	p.until("the alarm", func(s tour.Sight) bool {
 		for _, x := range s.Problems {
 			if x.Subject.Kind == fleet.KindHost && x.Subject.Name == unplugged {
-				cause = x.ID
+				cause = string(x.ID)
 			}
 		}
-		return cause != "" && slices.ContainsFunc(s.Problems, func(x problem.Problem) bool { return x.Cause == cause })
+		return cause != "" && slices.ContainsFunc(s.Problems, func(x problem.Problem) bool { return string(x.Cause) == cause })
 	})
 	p.Console.Point(cause)
 	p.say("", "One line names the cause. Its effects are listed underneath.")

@@ -95,8 +95,8 @@ func TestProblems(t *testing.T) {
 	t.Parallel()
 	targets, snap := world()
 	var got []string
-	for _, p := range endpointrules.Problems(targets, snap.State) {
-		got = append(got, p.ID+": "+p.Text)
+	for _, p := range endpointrules.Problems(snap.Fleet, targets, snap.State) {
+		got = append(got, string(p.ID)+": "+p.Text)
 	}
 	if want := "endpoint/web.example/h3-fails: HTTP/3 fails on IPv6, endpoint/docs.example/unread: cannot be probed"; strings.Join(got, ", ") != want {
 		t.Error(got)

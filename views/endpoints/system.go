@@ -26,7 +26,7 @@ func System(targets []endpoint.Target) screen.System {
 		Name: name, Room: "services", Kinds: []string{fleet.KindEndpoint},
 		Sources:  watch.Sources(endpoint.Sources(targets)),
 		Screen:   func(func()) screen.Screen { return New(targets) },
-		Problems: func(s *screen.Snapshot) []problem.Problem { return endpointrules.Problems(targets, s.State) },
+		Problems: func(s *screen.Snapshot) []problem.Problem { return endpointrules.Problems(s.Fleet, targets, s.State) },
 		Line: func(s *screen.Snapshot) (summary.Row, summary.Census, bool) {
 			return homeLine(States(targets, s.State))
 		},

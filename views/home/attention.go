@@ -36,12 +36,12 @@ var attentionPane = screen.HomePane{
 // attention lists the root-cause problems with their subject, description and age. Their
 // effects are nested under them.
 func attention(s screen.Snapshot) (out []summary.Row) {
-	follow := map[string][]problem.Problem{}
+	follow := map[problem.ID][]problem.Problem{}
 	for _, p := range s.Problems {
 		follow[p.Cause] = append(follow[p.Cause], p)
 	}
 	for _, p := range follow[""] {
-		r := summary.Row{Key: p.ID, Problem: p.ID, Dim: p.Acked != "", Target: p.Subject, Sign: screen.SignOf(p),
+		r := summary.Row{Key: string(p.ID), Problem: string(p.ID), Dim: p.Acked != "", Target: p.Subject, Sign: screen.SignOf(p),
 			Cells: []string{p.Subject.String(), p.Line(), screen.Since(p.Since, s.Now)},
 			Why:   strings.Join(strings.Fields(p.Why), " ")}
 		if p.Subject.Kind == fleet.KindRun {
@@ -63,11 +63,8 @@ func attention(s screen.Snapshot) (out []summary.Row) {
 		if next := (screen.Systems{}).NextStep(s.Fleet, p); next.Does != screen.Looks && r.Run == "" {
 			r.Remedy = summary.Remedy{Key: keymap.FollowAdvice, Does: next.Does}
 		}
-		for _, x := range remedies {
-			if strings.HasPrefix(p.ID, x.problem) {
-				r.Remedy = x.Remedy
-				break
-			}
+		if remedy, has := remedies[p.ID.Parse().Symptom]; has {
+			r.Remedy = remedy
 		}
 		r.Effects = effects(p, follow[p.ID])
 		if namesSuspect {
@@ -109,19 +106,19 @@ func listNotices(s screen.Snapshot) (rows []summary.Row) {
 	return rows
 }
 
-// remedies maps problem ID prefixes to a key that is worth learning for them.
-var remedies = []struct {
-	problem string
-	summary.Remedy
-}{
-	{"bmc/unasked/", summary.Remedy{Key: keymap.ActOn, Does: "power on"}},
-	{"bmc/lost/", summary.Remedy{Key: keymap.ActOn, Does: "power on"}},
-	{"bmc/off/", summary.Remedy{Key: keymap.ActOn, Does: "power on"}},
-	{screen.RebootDue, summary.Remedy{Key: keymap.ActMaintain, Does: "reboot in waves"}},
-	{"docker/restart", readLogs},
-	{"images/base/", summary.Remedy{Key: keymap.Open, Does: "trace"}},
-	{"registry/lag/", summary.Remedy{Key: keymap.ActSync, Does: "sync"}},
+// remedies has a key that is worth learning for some symptoms.
+var remedies = map[problem.Symptom]summary.Remedy{
+	problem.UnexpectedlyOff:     powerOn,
+	problem.OffAfterPowerOn:     powerOn,
+	problem.HostOff:             powerOn,
+	problem.RebootDue:           {Key: keymap.ActMaintain, Does: "reboot in waves"},
+	problem.ContainerRestarting: readLogs,
+	problem.ContainerRestarted:  readLogs,
+	problem.FlawedBase:          {Key: keymap.Open, Does: "trace"},
+	problem.SyncLag:             {Key: keymap.ActSync, Does: "sync"},
 }
+
+var powerOn = summary.Remedy{Key: keymap.ActOn, Does: "power on"}
 
 var readLogs = summary.Remedy{Key: keymap.ShowLogs, Does: "logs"}
 

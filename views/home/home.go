@@ -301,7 +301,7 @@ func (s *Screen) Do(id keymap.ID) tea.Cmd {
 		if r.Advice != nil {
 			return screen.Send(screen.ActOn(r.Advice))
 		}
-		if i := slices.IndexFunc(s.snap.Problems, func(p problem.Problem) bool { return p.ID == r.Problem }); i >= 0 {
+		if i := slices.IndexFunc(s.snap.Problems, func(p problem.Problem) bool { return string(p.ID) == r.Problem }); i >= 0 {
 			return screen.Send(s.systems.NextStep(s.snap.Fleet, s.snap.Problems[i]).Msg)
 		}
 	case keymap.DeploySwap:

@@ -398,11 +398,11 @@ func TestCursorDoesNotFollowAnAcknowledgedProblem(t *testing.T) {
 	snap := picture(true)
 	s := home(snap, 80, 21, screen.Look{Theme: kit.NewTheme(true, false)})
 	first, next := snap.Problems[0], snap.Problems[1]
-	s.Show(first.ID)
+	s.Show(string(first.ID))
 	first.Acked = "acknowledged by aoi"
 	snap.Problems = append(snap.Problems[1:], first)
 	s.Refresh(snap)
-	if got := s.focused().selected().Key; got != next.ID {
+	if got := s.focused().selected().Key; got != string(next.ID) {
 		t.Errorf("cursor on %s, want %s", got, next.ID)
 	}
 }
@@ -422,7 +422,7 @@ func TestProblemsThatScrolledAwayAreCounted(t *testing.T) {
 func BenchmarkRefreshAndView(b *testing.B) {
 	snap := powered(picture(true))
 	for i := range 10_000 {
-		snap.Problems = append(snap.Problems, problem.Problem{ID: fmt.Sprint(i), Severity: problem.Warning, Text: "x"})
+		snap.Problems = append(snap.Problems, problem.Problem{ID: problem.ID(fmt.Sprint(i)), Severity: problem.Warning, Text: "x"})
 	}
 	s := home(snap, 80, 21, screen.Look{Theme: kit.NewTheme(true, false)})
 	b.Run("key", func(b *testing.B) {

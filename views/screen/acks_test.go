@@ -24,7 +24,7 @@ func TestAcknowledge(t *testing.T) {
 	snap.acknowledge()
 	var got []string
 	for _, p := range problems {
-		got = append(got, p.ID+":"+p.Acked)
+		got = append(got, string(p.ID)+":"+p.Acked)
 	}
 	if s := strings.Join(got, " "); s != "worse: expired: new: known:acknowledged by mika" {
 		t.Error(s)

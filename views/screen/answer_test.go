@@ -11,7 +11,7 @@ import (
 
 func TestAHostsAnswerHasOnlyItsOwnPartOfAProblem(t *testing.T) {
 	member := func(host string) problem.Problem {
-		return problem.Problem{ID: "ssh///unit/app/failed/" + host, Subject: fleet.Target{Kind: problem.KindHosts, Name: host}, Text: "app has failed", Why: "exit \x1b[2J1", Do: "start it"}
+		return problem.Problem{ID: problem.ID("ssh///unit/app/failed/" + host), Subject: fleet.Target{Kind: problem.KindHosts, Name: host}, Text: "app has failed", Why: "exit \x1b[2J1", Do: "start it"}
 	}
 	snap := &Snapshot{
 		Fleet:    &fleet.Fleet{Hosts: []fleet.Host{{Name: "h1"}, {Name: "h2"}}},

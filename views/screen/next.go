@@ -1,7 +1,6 @@
 package screen
 
 import (
-	"regexp"
 	"strings"
 
 	tea "charm.land/bubbletea/v2"
@@ -12,7 +11,6 @@ import (
 	"ringside/backends/base/shellquote"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
-	"ringside/backends/ssh/survey"
 )
 
 // NextStep is a problem's cure or, where Ringside has none, the next thing to look at.
@@ -24,18 +22,12 @@ type NextStep struct {
 // Looks is what a NextStep does that only shows the subject.
 const Looks = "look"
 
-// RebootDue starts the ID of a problem whose hosts need a reboot.
-const RebootDue = "ssh///" + survey.KindKernel + "/"
-
-// failedDisk finds the cluster and the disk in the ID of a problem.
-var failedDisk = regexp.MustCompile(`^swift/([^/]+)/disk/([^/]+)/`)
-
-// cures are the actions on a problem's own subject, by the start of its ID.
-var cures = []struct{ problem, does, action string }{
-	{"docker/dead/", "remove", "container.remove"},
-	{"docker/unhealthy/", "restart", "container.restart"},
-	{"docker/exited/", "start", "container.start"},
-	{"registry/lag/", "sync", "sync.run"},
+// cures are the actions on a problem's own subject.
+var cures = map[problem.Symptom]struct{ does, action string }{
+	problem.ContainerDead:      {"remove", "container.remove"},
+	problem.ContainerUnhealthy: {"restart", "container.restart"},
+	problem.ContainerExited:    {"start", "container.start"},
+	problem.SyncLag:            {"sync", "sync.run"},
 }
 
 // NextStep returns what one key does about a problem.
@@ -63,24 +55,22 @@ func (all Systems) NextStep(f *fleet.Fleet, p problem.Problem) NextStep {
 		return NextStep{does, ActOn(a)}
 	}
 
-	for _, cure := range cures {
-		if strings.HasPrefix(p.ID, cure.problem) && !p.MayBeJob {
-			return NextStep{cure.does, Act{Action: cure.action, Targets: []fleet.Target{p.Subject}}}
-		}
+	if cure, has := cures[p.ID.Parse().Symptom]; has && !p.MayBeJob {
+		return NextStep{cure.does, Act{Action: cure.action, Targets: []fleet.Target{p.Subject}}}
 	}
 
-	lacksChange := p.System == "changes" && (strings.HasSuffix(p.ID, "/failed") || strings.HasSuffix(p.ID, "/behind"))
-	disk := failedDisk.FindStringSubmatch(p.ID)
+	lacksChange := p.ID.Has(problem.ChangeFailed, problem.ChangeBehind)
+	cluster, disk := p.ID.FailedDisk()
 	switch dark := HostsNamed(f, poweredOff(p)); {
 	case dark != nil:
 		return NextStep{"power on", Act{Action: "power.on", Targets: dark}}
-	case strings.HasPrefix(p.ID, RebootDue):
+	case p.ID.Has(problem.RebootDue):
 		return NextStep{"reboot in waves", Act{Action: "hosts.maintain", Targets: Concerned(f, p), Args: actions.Args{}}}
 	case lacksChange && p.Affects != nil:
 		return NextStep{"apply", Command{"apply", p.Subject.Name, fleet.Fold(p.Affects)}}
-	case disk != nil:
+	case disk != "":
 		device := p.Subject
-		device.Kind, device.Scope, device.Name, device.ID = fleet.KindDevice, disk[1], p.Subject.Name+"/"+disk[2], ""
+		device.Kind, device.Scope, device.Name, device.ID = fleet.KindDevice, cluster, p.Subject.Name+"/"+disk, ""
 		return NextStep{"replace", Act{Action: "swift.replace", Targets: []fleet.Target{device}}}
 	case p.LacksMemory:
 		return NextStep{"raise limit", Act{Action: "container.limits", Targets: []fleet.Target{p.Subject}}}
@@ -90,23 +80,21 @@ func (all Systems) NextStep(f *fleet.Fleet, p problem.Problem) NextStep {
 	return NextStep{Looks, all.Inspect(p)}
 }
 
-var fullDisk = regexp.MustCompile(`^ssh///` + survey.KindDisk + `/(nearly-full|full|inodes)(/.*)/[^/]+$`)
-
 // evidenceFor returns what to look at, for a problem whose cure depends on an unknown cause.
 func (all Systems) evidenceFor(f *fleet.Fleet, p problem.Problem) (NextStep, bool) {
 	id := membersOf(p)[0].ID
-	switch disk := fullDisk.FindStringSubmatch(id); {
-	case disk != nil:
-		measure := []string{"du", "-xah", "-d", "4", disk[2]}
-		if disk[1] == "inodes" {
+	switch path, state := id.Mount(); {
+	case state.LacksRoom():
+		measure := []string{"du", "-xah", "-d", "4", path}
+		if state == problem.MountLacksInodes {
 			measure = append(measure, "--inodes")
 		}
 		command := advice.Advice{Command: "hosts run", Targets: Concerned(f, p)}.Argv()
 		return NextStep{"what fills it", Command(append(command, "--", shellquote.Join(measure...)+" | sort -rh | head -n 20"))}, true
-	case strings.HasPrefix(id, "ssh///"+survey.KindMarker+"/"), // the marker may be right, and the configuration wrong
-		strings.HasPrefix(id, "docker/rejected-image/"), // its advice would bring the bad image back
-		strings.HasPrefix(id, "team/restored/"),         // its advice is for other bastions
-		strings.HasPrefix(id, "bmc/") && p.Advice != nil && p.Advice.Command == "check":
+	case id.Has(problem.HostMarker), // the marker may be right, and the configuration wrong
+		id.Has(problem.ImageRejected), // its advice would bring the bad image back
+		id.Has(problem.TeamRestored),  // its advice is for other bastions
+		id.Parse().System == problem.BMC && p.Advice != nil && p.Advice.Command == "check":
 		return NextStep{Looks, all.Inspect(p)}, true
 	}
 	return NextStep{}, false
@@ -146,15 +134,13 @@ func Concerned(f *fleet.Fleet, p problem.Problem) []fleet.Target {
 	return targets
 }
 
-var (
-	unitProblem = regexp.MustCompile(`^ssh///` + survey.KindUnit + `/([^/]+)/(failed|frozen|job-failed)/`)
-	unitCures   = map[string]string{"failed": "start", "frozen": "restart"}
-)
+var unitCures = map[problem.UnitState]string{problem.UnitFailed: "start", problem.UnitFrozen: "restart"}
 
 // brokenUnit returns the daemon that a problem is about, and its state, or "".
-func brokenUnit(p problem.Problem) (unit, state string) {
-	if found := unitProblem.FindStringSubmatch(membersOf(p)[0].ID); found != nil {
-		return found[1], found[2]
+func brokenUnit(p problem.Problem) (string, problem.UnitState) {
+	switch unit, state := membersOf(p)[0].ID.Unit(); state {
+	case problem.UnitFailed, problem.UnitFrozen, problem.UnitJobFailed:
+		return unit, state
 	}
 	return "", ""
 }
@@ -168,7 +154,7 @@ func membersOf(p problem.Problem) []problem.Problem {
 
 // poweredOff names the hosts that a problem reports as off.
 func poweredOff(p problem.Problem) (names []string) {
-	if !strings.HasPrefix(p.ID, "bmc/off/") {
+	if !p.ID.Has(problem.HostOff) {
 		return p.DarkHosts
 	}
 	for _, member := range membersOf(p) {

@@ -11,7 +11,7 @@ import (
 func TestCuresOfHostsAndDaemons(t *testing.T) {
 	f := &fleet.Fleet{Hosts: []fleet.Host{{Name: "web1"}, {Name: "web2"}}}
 	onBoth := func(memberID string) problem.Problem {
-		return problem.Problem{ID: "a group", Subject: fleet.Target{Kind: problem.KindHosts, Name: "web[1-2]"}, Members: []problem.Problem{{ID: memberID}}}
+		return problem.Problem{ID: "a group", Subject: fleet.Target{Kind: problem.KindHosts, Name: "web[1-2]"}, Members: []problem.Problem{{ID: problem.ID(memberID)}}}
 	}
 
 	for want, p := range map[string]problem.Problem{

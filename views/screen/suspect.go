@@ -3,7 +3,6 @@ package screen
 import (
 	"cmp"
 	"slices"
-	"strings"
 	"time"
 
 	tea "charm.land/bubbletea/v2"
@@ -14,7 +13,6 @@ import (
 	"ringside/backends/docker/sharing"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
-	"ringside/backends/ssh/survey"
 	"ringside/views/kit"
 )
 
@@ -48,7 +46,10 @@ func (all Systems) Suspect(s *Snapshot, t fleet.Target) NextStep {
 	return NextStep{}
 }
 
-func isFullDisk(p problem.Problem) bool { return fullDisk.MatchString(membersOf(p)[0].ID) }
+func isFullDisk(p problem.Problem) bool {
+	_, state := membersOf(p)[0].ID.Mount()
+	return state.LacksRoom()
+}
 
 // problemsAround returns the causes of a target's problems, then the full disks of its host, and
 // then its own problems.
@@ -63,7 +64,8 @@ func (s *Snapshot) problemsAround(t fleet.Target) []problem.Problem {
 	for _, group := range s.Problems {
 		for _, p := range membersOf(group) {
 			isOnHost := p.Subject.Kind == problem.KindHosts && p.Subject.Name == host
-			isOfDaemon := isOnHost && strings.HasPrefix(p.ID, "ssh///"+survey.KindUnit+"/"+t.Name+"/")
+			unit, _ := p.ID.Unit()
+			isOfDaemon := isOnHost && unit == t.Name
 
 			switch {
 			case isOnHost && isFullDisk(p):

@@ -69,7 +69,8 @@ func (s *Screen) drawZones(w int) []string {
 // listProblems returns those of the cluster, and the index of the selected one.
 func (s *Screen) listProblems() (problems []problem.Problem, at int) {
 	for _, p := range s.snap.Problems {
-		if s.o != nil && strings.HasPrefix(p.ID, "swift/"+s.o.Cluster.Name+"/") {
+		id := p.ID.Parse()
+		if s.o != nil && id.System == problem.Swift && id.Subject == s.o.Cluster.Name {
 			problems = append(problems, p)
 		}
 	}

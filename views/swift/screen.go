@@ -7,6 +7,7 @@ import (
 
 	tea "charm.land/bubbletea/v2"
 
+	"ringside/actions/problem"
 	"ringside/backends/fleet"
 	"ringside/backends/swift"
 	"ringside/keymap"
@@ -33,7 +34,7 @@ type Screen struct {
 	prompt kit.Prompt
 	detail *detail // nil unless a node is open
 
-	problem string // the ID of the one that is selected on the overview
+	problem problem.ID // the ID of the one that is selected on the overview
 	ask     whatIf
 	found   *located // result of the last lookup, or nil
 	figures ringFigures

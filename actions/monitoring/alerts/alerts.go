@@ -143,7 +143,7 @@ func hostsOf(f *fleet.Fleet, t fleet.Target) (out []string) {
 // labels returns what identifies a problem's alert. None of it comes from the problem's wording.
 func labels(f *fleet.Fleet, p problem.Problem) map[string]string {
 	t := p.Subject
-	l := map[string]string{"alertname": "RingsideProblem", "problem": p.ID, "severity": p.Severity.String(), "system": p.System,
+	l := map[string]string{"alertname": "RingsideProblem", "problem": string(p.ID), "severity": p.Severity.String(), "system": p.System,
 		"kind": t.Kind, "subject": t.String(), "site": t.Site, "environment": t.Environment, "engine": t.Engine()}
 	if hosts := hostsOf(f, t); len(hosts) == 1 {
 		l["host"] = hosts[0]

@@ -100,7 +100,7 @@ func (t *Tracker) isConfirmed(r *round, s symptom) bool {
 // lacksWitness reports whether a silence may yet turn out to be that of its whole host, or of this
 // machine's network, because the hosts that could tell have not been read since.
 func lacksWitness(m Moment, p problem.Problem, since time.Time) bool {
-	if !problem.IsSilence(p) && !p.IsUnreachableSite() {
+	if !p.IsSilence() && !p.IsUnreachableSite() {
 		return false
 	}
 	if p.IsUnreachableSite() && m.Now.Sub(since) >= siteWitnessTime {

@@ -3,7 +3,6 @@ package alerts
 import (
 	"cmp"
 	"slices"
-	"strings"
 	"time"
 
 	"ringside/actions/problem"
@@ -63,7 +62,7 @@ func (in *Incident) describe(r *round, p problem.Problem) {
 	for _, effect := range r.effects[p.ID] {
 		in.caused = r.Now
 		for _, single := range effect.Singles() {
-			in.Effects = append(in.Effects, single.ID)
+			in.Effects = append(in.Effects, string(single.ID))
 		}
 	}
 	in.Effects = union(in.Effects, nil)
@@ -76,7 +75,7 @@ func (in *Incident) alignMembers(p problem.Problem) {
 	switch {
 	case in.Members == nil:
 		in.Members = map[string]Member{}
-	case !strings.HasPrefix(p.ID, problem.HealthProblem):
+	case !p.ID.Has(problem.HardwareFault):
 		return
 	case !p.Recalled:
 		saved := map[string]bool{}
@@ -160,7 +159,7 @@ func (in *Incident) lingers(r *round, isUnread func(source string) bool) bool {
 func (in *Incident) listAftermath(r *round) (out []symptom) {
 	ids := slices.Clone(in.Effects)
 	for _, host := range in.Dark {
-		ids = append(ids, "bmc/off/"+host)
+		ids = append(ids, string(problem.HostOff.Of(host)))
 	}
 	for _, id := range ids {
 		out = append(out, r.symptoms[componentOf(id)]...)

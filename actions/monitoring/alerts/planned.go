@@ -16,7 +16,7 @@ func MarkPlanned(m Moment) {
 	live := slices.DeleteFunc(slices.Clone(m.Runs), func(r actions.RunRecord) bool { return !r.Alive || r.Status.Final() })
 	for _, run := range live {
 		isUnexplained := func(p problem.Problem) bool {
-			return !problem.IsSilence(p) || !hasTakenDown(m, run, findHost(m, p))
+			return !p.IsSilence() || !hasTakenDown(m, run, findHost(m, p))
 		}
 		for i, p := range m.Problems {
 			if !slices.ContainsFunc(p.Singles(), isUnexplained) {

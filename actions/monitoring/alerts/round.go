@@ -3,7 +3,6 @@ package alerts
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"ringside/actions/monitoring/causes"
 	"ringside/actions/problem"
@@ -16,9 +15,9 @@ type round struct {
 	acks  problem.AckIndex
 
 	symptoms map[problem.Component][]symptom
-	effects  map[string][]problem.Problem // by the ID of their cause
-	alerting []problem.Problem            // most urgent first
-	partners map[string][]problem.Problem // by ID: the problems that are the same outage
+	effects  map[problem.ID][]problem.Problem // by the ID of their cause
+	alerting []problem.Problem                // most urgent first
+	partners map[problem.ID][]problem.Problem // by ID: the problems that are the same outage
 }
 
 // symptom is one entry in the Extent of a present problem.
@@ -33,7 +32,7 @@ type symptom struct {
 
 func newRound(m Moment, quiet []Quiet) *round {
 	r := &round{Moment: m, quiet: quiet, acks: problem.IndexAcks(m.Acks, m.Now),
-		symptoms: map[problem.Component][]symptom{}, effects: map[string][]problem.Problem{}, partners: map[string][]problem.Problem{}}
+		symptoms: map[problem.Component][]symptom{}, effects: map[problem.ID][]problem.Problem{}, partners: map[problem.ID][]problem.Problem{}}
 	for _, p := range m.Problems {
 		r.effects[p.Cause] = append(r.effects[p.Cause], p)
 		r.addSymptoms(p)
@@ -72,7 +71,7 @@ func (r *round) symptomsOf(p problem.Problem) (out []symptom) {
 	return out
 }
 
-func componentOf(id string) problem.Component { return problem.FaultOf(id, false).Component }
+func componentOf(id string) problem.Component { return problem.ID(id).Component() }
 
 func (r *round) isSilenced(p problem.Problem) bool {
 	return !slices.ContainsFunc(r.symptomsOf(p), func(s symptom) bool { return s.known == "" })
@@ -81,7 +80,7 @@ func (r *round) isSilenced(p problem.Problem) bool {
 // chooseAlerts finds the problems that need an alert: the causes, and whatever is critical and would
 // otherwise be silenced or routed together with something else.
 func (r *round) chooseAlerts() {
-	chosen := map[string]bool{}
+	chosen := map[problem.ID]bool{}
 	var choose func(p problem.Problem)
 	choose = func(p problem.Problem) {
 		if chosen[p.ID] {
@@ -100,7 +99,7 @@ func (r *round) chooseAlerts() {
 	}
 
 	for _, p := range causes.ListRoots(r.Problems) {
-		if !strings.HasPrefix(p.ID, "bmc/unasked-on/") { // usually the end of an outage
+		if !p.ID.Has(problem.UnexpectedlyOn) { // usually the end of an outage
 			choose(p)
 		}
 	}
@@ -108,7 +107,7 @@ func (r *round) chooseAlerts() {
 
 // findPartners pairs the critical problems that share an alert. They must reach the same people.
 func (r *round) findPartners() {
-	paging := map[string]problem.Problem{}
+	paging := map[problem.ID]problem.Problem{}
 	for _, p := range r.alerting {
 		if p.Severity == problem.Critical && !r.isSilenced(p) {
 			paging[p.ID] = p
@@ -130,7 +129,7 @@ func (r *round) findPartners() {
 // noticed them first.
 func (r *round) listEarlySigns(p problem.Problem) (signs []symptom) {
 	for _, effect := range r.effects[p.ID] {
-		isSilence := problem.IsSilence(effect) || effect.IsUnreachableSite()
+		isSilence := effect.IsSilence() || effect.IsUnreachableSite()
 		if isSilence && effect.Severity >= p.Severity && causes.BeganTogether(p, effect) {
 			signs = append(signs, r.symptomsOf(effect)...)
 		}

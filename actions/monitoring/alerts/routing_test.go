@@ -227,7 +227,7 @@ func TestAMemberThatFailsAgainIsNews(t *testing.T) {
 	s := newSite()
 	labels := func() map[string]string {
 		s.settle()
-		return s.tracker.Firing[s.snap.Problems[0].ID].Labels
+		return s.tracker.Firing[string(s.snap.Problems[0].ID)].Labels
 	}
 
 	s.cut("h00", "h04", "h05", "h01")

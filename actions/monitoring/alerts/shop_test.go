@@ -91,7 +91,7 @@ func newShop(t *testing.T, seed uint64) *shop {
 		},
 		Problems: func(snap *screen.Snapshot) []problem.Problem {
 			reports := hostrules.Reports(hosts, snap.State, snap.Quiet, s.now)
-			return slices.Concat(hostrules.Problems(reports, snap.Quiet), containerrules.Problems(s.fleet, snap.State, s.now), endpointrules.Problems(sites, snap.State))
+			return slices.Concat(hostrules.Problems(reports, snap.Quiet), containerrules.Problems(s.fleet, snap.State, s.now), endpointrules.Problems(s.fleet, sites, snap.State))
 		},
 	}})
 	if seed == 1 { // it is slow

@@ -80,7 +80,7 @@ func (t *Tracker) endIncidents(r *round) {
 		return endpointrules.IsUnread(e) || !ok && r.Now.Sub(t.began) < warmUp
 	}
 	for _, p := range r.Problems {
-		if in := t.Firing[p.ID]; in != nil {
+		if in := t.Firing[string(p.ID)]; in != nil {
 			in.alignMembers(p)
 		}
 	}
@@ -110,7 +110,7 @@ func (t *Tracker) coverAftermath(r *round, in *Incident) {
 	for _, s := range in.listAftermath(r) {
 		notifies := in.reaches(r, s) && !isSilenced
 		isBooting := s.Kind == fleet.KindEngine && in.gone != nil
-		awaitsReading := in.gone != nil && !in.gone.isConfirmed(r.Moment) && (problem.IsSilence(*s.single) || s.single.IsUnreachableSite())
+		awaitsReading := in.gone != nil && !in.gone.isConfirmed(r.Moment) && (s.single.IsSilence() || s.single.IsUnreachableSite())
 		if !s.Critical || notifies || isBooting || awaitsReading {
 			t.covered[s.id] = true
 		}
@@ -257,7 +257,7 @@ func (t *Tracker) fire(r *round, p problem.Problem) {
 	}
 	t.join(in, symptoms...)
 
-	key := p.ID
+	key := string(p.ID)
 	for t.Firing[key] != nil { // a group's ID can pass to other hosts
 		key += "+"
 	}

@@ -40,11 +40,11 @@ func TestAbsent(t *testing.T) {
 		list = GroupUnderAbsentHosts(f, s, list, readingtest.Noon)
 		effects := map[string][]string{}
 		for _, p := range list {
-			effects[p.Cause] = append(effects[p.Cause], p.ID)
+			effects[string(p.Cause)] = append(effects[string(p.Cause)], string(p.ID))
 		}
 		var got []string
 		for _, p := range ListRoots(list) {
-			got = append(got, fmt.Sprint(p.ID, " ", p.Severity, " ", slices.Sorted(slices.Values(effects[p.ID]))))
+			got = append(got, fmt.Sprint(p.ID, " ", p.Severity, " ", slices.Sorted(slices.Values(effects[string(p.ID)]))))
 		}
 		if slices.Sort(got); strings.Join(got, "; ") != c.want {
 			t.Errorf("%s: got %s", name, strings.Join(got, "; "))

@@ -18,7 +18,7 @@ func TestExplain(t *testing.T) {
 	f.Engines = []fleet.Engine{{Name: "dark", Host: "sw001"}, {Name: "hung", Host: "sw009"}}
 	list := powerrules.Problems(f, s, nil, nil, readingtest.Noon)
 	about := func(id, kind, scope, name string) {
-		list = append(list, problem.Problem{ID: id, Severity: problem.Critical, Subject: fleet.Target{Kind: kind, Scope: scope, Name: name}, Text: "ill"})
+		list = append(list, problem.Problem{ID: problem.ID(id), Severity: problem.Critical, Subject: fleet.Target{Kind: kind, Scope: scope, Name: name}, Text: "ill"})
 	}
 	about("docker/unreachable/dark", fleet.KindEngine, "", "dark")
 	about("docker/unhealthy/1", fleet.KindContainer, "dark", "web")

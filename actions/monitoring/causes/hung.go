@@ -19,28 +19,30 @@ import (
 )
 
 // GroupUnderHungHosts puts the problems of a host that is on, but answers nothing, under one problem. Hosts that
-// fall silent together share one. It comes after Absent.
+// fall silent together share one.
 func GroupUnderHungHosts(f *fleet.Fleet, s *watch.State, clusters []*swift.Overview, problems []problem.Problem, asked []powerlog.Request, quiet map[string]string, now time.Time) []problem.Problem {
 	causes := map[string]*problem.Problem{} // by host; nil if it is not hung
-	moved := map[string]string{}
+	moved := newCauses{}
 	var hung []string
 
 	for _, p := range problems {
 		hosts := silentHostsOf(f, p)
 		for _, name := range hosts {
 			if _, judged := causes[name]; !judged && quiet[name] == "" {
-				if causes[name] = hungProblem(f, s, clusters, name, asked, now); causes[name] != nil {
+				causes[name] = hungProblem(f, s, clusters, name, asked, now)
+				if causes[name] != nil {
 					hung = append(hung, name)
 				}
 			}
 			if cause := causes[name]; cause != nil {
-				cause.Severity, cause.Since = max(cause.Severity, p.Severity), watch.Earlier(cause.Since, p.Since)
+				absorb(cause, p)
 			}
 		}
 		if hosts != nil && !slices.ContainsFunc(hosts, func(name string) bool { return causes[name] == nil }) {
 			moved[p.ID] = causes[hosts[0]].ID
 		}
 	}
+
 	if hung == nil {
 		return problems
 	}
@@ -56,6 +58,7 @@ func GroupUnderHungHosts(f *fleet.Fleet, s *watch.State, clusters []*swift.Overv
 	for _, name := range hung {
 		singles = append(singles, *causes[name])
 	}
+
 	groups, grouped := groupSilent(singles)
 	moveUnder(problems, grouped)
 
@@ -71,9 +74,9 @@ func silentHostsOf(f *fleet.Fleet, p problem.Problem) (hosts []string) {
 	}
 
 	for _, single := range p.Singles() {
-		if problem.IsUnanswered(single) {
+		if single.IsUnanswered() {
 			hosts = append(hosts, f.HostOf(single.Subject))
-		} else if strings.HasPrefix(single.ID, "ssh///"+survey.KindSSH+"/") {
+		} else if single.ID.Has(problem.HostSilent) {
 			hosts = append(hosts, single.Subject.Name)
 		}
 	}
@@ -103,8 +106,15 @@ func hungProblem(f *fleet.Fleet, s *watch.State, clusters []*swift.Overview, nam
 		}
 	}
 
-	p := &problem.Problem{ID: problem.HungProblem + name, Severity: problem.Warning, System: "bmc", Subject: h.Target(), Text: "seems hung",
-		Why: "it is on, but gives no answer: " + strings.Join(life.Silent, ", ")}
+	p := &problem.Problem{
+		ID:       problem.HostHung.Of(name),
+		Severity: problem.Warning,
+		System:   "bmc",
+		Subject:  h.Target(),
+		Text:     "seems hung",
+		Why:      "it is on, but gives no answer: " + strings.Join(life.Silent, ", "),
+	}
+
 	if fleet.IsProduction(h.Environment) {
 		p.Severity = problem.Critical
 	}
@@ -143,7 +153,7 @@ const silentTogether = 2 * survey.Interval
 
 // groupSilent folds the hung hosts of a site and an environment that fell silent together. It also
 // returns the group's ID for the ID of each member.
-func groupSilent(hung []problem.Problem) (out []problem.Problem, grouped map[string]string) {
+func groupSilent(hung []problem.Problem) (out []problem.Problem, grouped newCauses) {
 	var sets [][]problem.Problem
 	for _, p := range hung {
 		i := slices.IndexFunc(sets, func(set []problem.Problem) bool {
@@ -158,7 +168,7 @@ func groupSilent(hung []problem.Problem) (out []problem.Problem, grouped map[str
 		}
 	}
 
-	grouped = map[string]string{}
+	grouped = newCauses{}
 	for _, set := range sets {
 		if len(set) < liveness.ManySilent {
 			out = append(out, set...)
@@ -175,10 +185,14 @@ func groupSilent(hung []problem.Problem) (out []problem.Problem, grouped map[str
 }
 
 func silentGroup(members []problem.Problem) problem.Problem {
-	group := problem.Problem{System: "bmc", Subject: members[0].Subject, Members: members,
-		Text: fmt.Sprintf("%d hosts stopped answering together", len(members)),
-		Why:  "they are powered on, and it is unlikely that all of them hang",
-		Do:   "check this machine's load and the network first"}
+	group := problem.Problem{
+		System:  "bmc",
+		Subject: members[0].Subject,
+		Members: members,
+		Text:    fmt.Sprintf("%d hosts stopped answering together", len(members)),
+		Why:     "they are powered on, and it is unlikely that all of them hang",
+		Do:      "check this machine's load and the network first",
+	}
 
 	var names []string
 	for i := range members {
@@ -188,12 +202,11 @@ func silentGroup(members []problem.Problem) problem.Problem {
 		p.Advice = nil
 
 		names = append(names, p.Subject.Name)
-		group.Severity = max(group.Severity, p.Severity)
-		group.Since = watch.Earlier(group.Since, p.Since)
+		absorb(&group, *p)
 	}
 
 	slices.Sort(names)
-	group.ID = problem.HungProblem + "together/" + names[0]
+	group.ID = problem.HostHung.Of("together", names[0])
 	group.Subject.Kind = problem.KindHosts
 	group.Subject.Name = fleet.Fold(names)
 	return group

@@ -66,9 +66,9 @@ func TestSilentHostsShareTheirCause(t *testing.T) {
 	}{
 		"a dead jump host":           {[]error{failure(ssh.Unreachable, ssh.Way{}), cutOff, cutOff}, "ssh/jump/h0", false},
 		"only the jump host answers": {[]error{nil, behind}, "ssh///ssh//h1", false},
-		"a neighbour behind it does": {[]error{nil, behind, nil}, problem.HungProblem + "h1", true},
-		"many at once":               {[]error{nil, mute, mute, mute}, problem.HungProblem + "together/h1", false},
-		"it greets":                  {[]error{failure(ssh.Slow, ssh.Way{})}, problem.HungProblem + "h0", false},
+		"a neighbour behind it does": {[]error{nil, behind, nil}, "bmc/hung/" + "h1", true},
+		"many at once":               {[]error{nil, mute, mute, mute}, "bmc/hung/" + "together/h1", false},
+		"it greets":                  {[]error{failure(ssh.Slow, ssh.Way{})}, "bmc/hung/" + "h0", false},
 	} {
 		now, f, store := time.Now(), &fleet.Fleet{}, watch.NewStore()
 		var problems []problem.Problem
@@ -86,7 +86,7 @@ func TestSilentHostsShareTheirCause(t *testing.T) {
 		}
 
 		got := ListRoots(GroupUnderJumpHosts(f, store.State(), GroupUnderHungHosts(f, store.State(), nil, problems, nil, nil, now)))
-		if len(got) != 1 || got[0].ID != c.want || (got[0].Advice != nil) != c.advised {
+		if len(got) != 1 || string(got[0].ID) != c.want || (got[0].Advice != nil) != c.advised {
 			t.Errorf("%s: got %+v; want only %s, with a recovery: %v", name, got, c.want, c.advised)
 		}
 	}

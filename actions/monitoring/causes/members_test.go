@@ -25,7 +25,7 @@ func TestCriticalEffectIsNotHiddenByItsCause(t *testing.T) {
 	} {
 		c.cause.ID = "off"
 		problems := []problem.Problem{c.cause, {ID: "quorum", Severity: problem.Critical, Cause: "off", Subject: fleet.Target{Kind: fleet.KindCluster, Environment: "production"}}}
-		if DetachCritical(&fleet.Fleet{}, problems, nil); problems[1].Cause != c.want {
+		if DetachCritical(&fleet.Fleet{}, problems, nil); string(problems[1].Cause) != c.want {
 			t.Errorf("%s: the effect's cause is %q, want %q", name, problems[1].Cause, c.want)
 		}
 	}

@@ -12,9 +12,8 @@ import (
 )
 
 // JoinSilences puts the silence of an engine or a proxy under that of its host, which is then as severe.
-// It comes after Unseen.
 func JoinSilences(f *fleet.Fleet, s *watch.State, problems []problem.Problem) {
-	moved := map[string]string{}
+	moved := newCauses{}
 	for i := range problems {
 		p := &problems[i]
 		host := findHostOfSilence(f, *p)
@@ -31,6 +30,7 @@ func JoinSilences(f *fleet.Fleet, s *watch.State, problems []problem.Problem) {
 		isHost := func(single problem.Problem) bool {
 			return single.Component() == problem.Component{Kind: fleet.KindHost, Host: host}
 		}
+
 		for k := range problems {
 			cause := &problems[k]
 			if member := slices.IndexFunc(cause.Members, isHost); member >= 0 && cause.Cause == "" {
@@ -49,13 +49,13 @@ func JoinSilences(f *fleet.Fleet, s *watch.State, problems []problem.Problem) {
 
 // findHostOfSilence returns the host of a silent engine or proxy, and "" for any other problem.
 func findHostOfSilence(f *fleet.Fleet, p problem.Problem) string {
-	if problem.IsEngineSilence(p) {
+	if p.ID.Has(problem.EngineSilent) {
 		return f.HostOf(p.Subject)
 	}
-	if path, isProxy := strings.CutPrefix(p.ID, "service/proxy/"); isProxy {
+	if p.ID.Has(problem.ProxySilent) {
 		service, _ := f.Service(p.Subject.Name)
 		for _, proxy := range service.Traffic {
-			if path == service.Name+"/"+proxy.Name {
+			if p.ID == problem.ProxySilent.Of(service.Name, proxy.Name) {
 				return proxy.SSH
 			}
 		}
@@ -65,7 +65,7 @@ func findHostOfSilence(f *fleet.Fleet, p problem.Problem) string {
 
 // blameDocker is for an engine whose host lives. It often has the host's name, and must not read like its loss.
 func blameDocker(engine *problem.Problem, host string, problems []problem.Problem) {
-	if !problem.IsEngineSilence(*engine) {
+	if !engine.ID.Has(problem.EngineSilent) {
 		return
 	}
 	engine.Text = strings.Replace(engine.Text, "no answer", "Docker does not answer", 1)

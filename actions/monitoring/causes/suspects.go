@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"ringside/actions/monitoring/notices"
-	"ringside/actions/monitoring/rules/endpointrules"
 	"ringside/actions/problem"
 	"ringside/actions/reading/deployed"
 	"ringside/backends/base/human"
@@ -35,7 +34,7 @@ const clockSkew = 10 * time.Second
 type suspect struct {
 	problem.Problem
 	host  string
-	root  string // the ID of the problem under which it is listed; "" for a stop
+	root  problem.ID // the ID of the problem under which it is listed; "" for a stop
 	says  string
 	isFar bool
 }
@@ -48,7 +47,6 @@ func NameSuspects(w deployed.Picture, problems []problem.Problem, stops []notice
 		return
 	}
 
-	hosts := endpointrules.HostsByAddress(w.Fleet.Addresses())
 	all := append(listFailures(w, problems), listStopped(stops)...)
 	for i := range problems {
 		site := &problems[i]
@@ -56,13 +54,14 @@ func NameSuspects(w deployed.Picture, problems []problem.Problem, stops []notice
 			continue
 		}
 
-		if candidates := listCandidates(w, hosts, *site, all, now); candidates != nil {
+		if candidates := listCandidates(w, *site, all, now); candidates != nil {
 			blame(site, chooseSuspect(preferOwnHosts(candidates, *site, now)), now)
 		}
 
-		service, hasService := endpointrules.ServiceBehind(w.Fleet, site.Probe.Target)
+		service, hasService := w.Fleet.Service(site.Probe.Service)
 		for _, p := range problems {
-			if hasService && problem.IsServiceFailure(p) && p.Subject.Name == service.Name && BeganTogether(*site, p) {
+			isOwnFailure := hasService && p.IsServiceFailure() && p.Subject.Name == service.Name
+			if isOwnFailure && BeganTogether(*site, p) {
 				site.SharesAlert = append(site.SharesAlert, cmp.Or(p.Cause, p.ID))
 			}
 		}
@@ -96,14 +95,14 @@ func BeganTogether(a, b problem.Problem) bool {
 func joinServiceFailures(services []deployed.Service, problems []problem.Problem) {
 	for i := range problems {
 		p := &problems[i]
-		if p.System != "services" || !problem.IsServiceFailure(*p) {
+		if p.System != "services" || !p.IsServiceFailure() {
 			continue
 		}
 
 		own := listLiveContainers(services, p.Subject.Name)
 		for _, other := range problems {
 			isOwn := slices.ContainsFunc(own, func(c *docker.Container) bool { return c != nil && c.ID == other.Subject.ID })
-			isSibling := other.ID != p.ID && other.Subject == p.Subject && problem.IsServiceFailure(other)
+			isSibling := other.ID != p.ID && other.Subject == p.Subject && other.IsServiceFailure()
 			if (isOwn || isSibling) && BeganTogether(*p, other) {
 				p.SharesAlert = append(p.SharesAlert, other.ID)
 			}
@@ -141,7 +140,8 @@ func listFailures(w deployed.Picture, problems []problem.Problem) (out []suspect
 			s.says = single.Subject.String() + ": " + what
 			if p.Planned != "" {
 				s.says = p.Planned
-				s.Do, s.Advice = "wait for that run, or ask whoever started it", nil
+				s.Do = "wait for that run, or ask whoever started it"
+				s.Advice = nil
 			}
 			out = append(out, s)
 		}
@@ -154,7 +154,12 @@ func AsStops(w deployed.Picture, hidden []notices.HiddenProblem) (stops []notice
 	for _, p := range hidden {
 		if c := p.Component(); c.Host != "" && canBreakSites(p.Problem) {
 			since := cmp.Or(findUnitChange(w, c), p.Since)
-			stops = append(stops, notices.Stop{Target: notices.ParseQuietName(w.Fleet, c.Host), Host: c.Host, State: p.Text + " (on hold)", Since: since})
+			stops = append(stops, notices.Stop{
+				Target: notices.ParseQuietName(w.Fleet, c.Host),
+				Host:   c.Host,
+				State:  p.Text + " (on hold)",
+				Since:  since,
+			})
 		}
 	}
 	return stops
@@ -200,25 +205,29 @@ func canBreakSites(p problem.Problem) bool {
 	case fleet.KindHost, fleet.KindContainer:
 		return true
 	case fleet.KindUnit:
-		return !strings.Contains(p.ID, "/job-failed/")
-	case survey.KindDisk:
-		return !strings.HasPrefix(p.ID, problem.NearlyFullProblem)
+		_, state := p.ID.Unit()
+		return state != problem.UnitJobFailed
+	case problem.KindMount:
+		_, state := p.ID.Mount()
+		return state != problem.MountNearlyFull
 	}
-	return p.DarkHosts != nil || strings.HasPrefix(p.ID, "bmc/off/") || problem.IsEngineSilence(p) || problem.IsServiceFailure(p)
+	return p.DarkHosts != nil || p.ID.Has(problem.HostOff, problem.EngineSilent) || p.IsServiceFailure()
 }
 
 // listCandidates returns the suspects that fit a site's place and time. Without a service, nothing says
 // which hosts are behind a proxy that still accepts connections, so all of its environment count.
-func listCandidates(w deployed.Picture, index endpointrules.HostsByAddress, site problem.Problem, all []suspect, now time.Time) (out []suspect) {
-	hosts := index.Serving(site.Probe.Target, w.State)
-	service, hasService := endpointrules.ServiceBehind(w.Fleet, site.Probe.Target)
+func listCandidates(w deployed.Picture, site problem.Problem, all []suspect, now time.Time) (out []suspect) {
+	hosts := slices.Clone(site.Probe.Hosts)
+	service, hasService := w.Fleet.Service(site.Probe.Service)
 	for _, name := range service.Engines {
 		engine, _ := w.Fleet.Engine(name)
 		hosts = append(hosts, engine.Host)
 	}
+
 	for _, proxy := range service.Traffic {
 		hosts = append(hosts, proxy.SSH)
 	}
+
 	hosts = slices.DeleteFunc(hosts, func(name string) bool { return name == "" })
 	looksFar := !hasService && (site.Probe.Connects || len(hosts) == 0)
 
@@ -229,7 +238,7 @@ func listCandidates(w deployed.Picture, index endpointrules.HostsByAddress, site
 		s.isFar = !isService && !isOnEngine && !slices.Contains(hosts, s.host)
 
 		samePlace := t.Environment == site.Subject.Environment && cmp.Or(site.Subject.Site, t.Site) == t.Site
-		fitsPlace := !s.isFar || looksFar && samePlace
+		fitsPlace := !s.isFar || (looksFar && samePlace)
 		if fitsPlace && (s.Since.IsZero() || s.beganWithin(site, now, suspectWithin, farSuspectWithin)) {
 			out = append(out, s)
 		}
@@ -258,7 +267,8 @@ func preferOwnHosts(candidates []suspect, site problem.Problem, now time.Time) [
 	noneCoincides := !slices.ContainsFunc(candidates, coincides)
 	fits := func(s suspect) bool {
 		isPaused := s.Since.IsZero() && s.Subject.Kind == fleet.KindContainer // Docker does not say since when
-		return !s.isFar && (coincides(s) || (isPaused && noneCoincides))
+		fitsTime := coincides(s) || (isPaused && noneCoincides)
+		return !s.isFar && fitsTime
 	}
 	if slices.ContainsFunc(candidates, fits) {
 		return slices.DeleteFunc(candidates, func(s suspect) bool { return s.isFar })
@@ -274,7 +284,7 @@ func chooseSuspect(candidates []suspect) suspect {
 
 	deeper := slices.DeleteFunc(candidates, func(s suspect) bool {
 		kind := s.Component().Kind
-		countsLast := kind == fleet.KindService || (kind == survey.KindDisk && s.Severity < problem.Critical)
+		countsLast := kind == fleet.KindService || (kind == problem.KindMount && s.Severity < problem.Critical)
 		return countsLast || s.Since.IsZero() || !BeganTogether(s.Problem, newest.Problem)
 	})
 	if len(deeper) == 0 {

@@ -44,7 +44,7 @@ func TestTheNewestStopIsTheSuspect(t *testing.T) {
 		}})
 		w := deployed.Picture{Fleet: &fleet.Fleet{Hosts: []fleet.Host{{Name: "lb1", IPs: []string{"192.0.2.1"}}}}, State: store.State()}
 
-		problems := endpointrules.Problems([]endpoint.Target{{Endpoint: fleet.Endpoint{Name: "www"}}}, w.State)
+		problems := endpointrules.Problems(w.Fleet, []endpoint.Target{{Endpoint: fleet.Endpoint{Name: "www"}}}, w.State)
 		problems[0].Since = failed
 		NameSuspects(w, problems, c.stops, failed.Add(time.Hour))
 		if got := problems[0]; got.Before != c.want || got.SharesAlert != nil {

@@ -10,6 +10,7 @@ import (
 	"ringside/actions/reading/liveness"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh/survey"
+	"ringside/backends/swift"
 	"ringside/backends/watch"
 )
 
@@ -18,17 +19,18 @@ const unseenAfter = 3 * time.Minute
 
 // GroupIfFleetIsUnseen adds one critical problem if no monitored production host has been readable for a while. Each
 // alone is only a warning then, because the fault may be this machine's. If engines or sites fell
-// silent with them, it does not wait, since each of those would page. It comes after CutOff.
+// silent with them, it does not wait, since each of those would page.
 func GroupIfFleetIsUnseen(f *fleet.Fleet, s *watch.State, problems []problem.Problem, quiet map[string]string, now time.Time) []problem.Problem {
 	var known time.Time // the timeline recalls it while any of its hosts is silent
-	if i := slices.IndexFunc(problems, func(p problem.Problem) bool { return p.ID == problem.UnseenProblem }); i >= 0 {
+	if i := indexOf(problems, problem.FleetUnseen.Alone()); i >= 0 {
 		known = problems[i].Since
 		problems = slices.Delete(problems, i, i+1)
 	}
 
-	if !slices.ContainsFunc(problems, problem.IsSilence) {
+	if !slices.ContainsFunc(problems, problem.Problem.IsSilence) {
 		return problems
 	}
+
 	hosts, last := findUnseenHosts(f, s, quiet)
 	if hosts == nil {
 		return problems
@@ -37,7 +39,7 @@ func GroupIfFleetIsUnseen(f *fleet.Fleet, s *watch.State, problems []problem.Pro
 	last.Since = watch.Earlier(known, last.Since)
 
 	unseen := problem.Problem{
-		ID:       problem.UnseenProblem,
+		ID:       problem.FleetUnseen.Alone(),
 		System:   "hosts",
 		Severity: problem.Critical,
 		Subject:  fleet.Target{Kind: problem.KindHosts, Name: fleet.Fold(hosts)},
@@ -46,14 +48,15 @@ func GroupIfFleetIsUnseen(f *fleet.Fleet, s *watch.State, problems []problem.Pro
 		Do:       "check this machine's network, its SSH keys and the jump host",
 		Since:    last.Since,
 	}
-	isCutOff := len(hosts) > 1 && !answersAny(s, survey.Name+"/")
-	moved := map[string]string{}
+
+	isCutOff := len(hosts) > 1 && !answersAny(s, survey.SourceOf(""))
+	moved := newCauses{}
 	for _, p := range problems {
-		isProduction := problem.IsSilence(p) && fleet.IsProduction(p.Subject.Environment)
+		isProduction := p.IsSilence() && fleet.IsProduction(p.Subject.Environment)
 		if isProduction {
 			unseen.Subject.Environment = p.Subject.Environment
 		}
-		if isProduction || isCutOff && isOutOfReach(s, p, last) {
+		if isProduction || (isCutOff && isOutOfReach(s, p, last)) {
 			moved[p.ID] = unseen.ID
 			moved[cmp.Or(p.Cause, p.ID)] = unseen.ID
 		}
@@ -62,11 +65,12 @@ func GroupIfFleetIsUnseen(f *fleet.Fleet, s *watch.State, problems []problem.Pro
 	pages := 0
 	for _, p := range problems {
 		isOlderOutage := !p.Since.IsZero() && last.Since.Sub(p.Since) > unseenAfter // it may be acknowledged
-		if moved[p.ID] == "" || p.Severity != problem.Critical || p.Cause != "" || isOlderOutage {
+		wouldPage := p.Severity == problem.Critical && p.Cause == ""
+		if moved[p.ID] == "" || !wouldPage || isOlderOutage {
 			continue
 		}
 
-		explainsIt := !problem.IsEngineSilence(p) && !strings.HasPrefix(p.ID, problem.JumpProblem) && !isOutOfReach(s, p, last)
+		explainsIt := !p.ID.Has(problem.EngineSilent) && !p.ID.Has(problem.JumpFails) && !isOutOfReach(s, p, last)
 		if explainsIt || len(hosts) == 1 {
 			return problems
 		}
@@ -74,8 +78,9 @@ func GroupIfFleetIsUnseen(f *fleet.Fleet, s *watch.State, problems []problem.Pro
 	}
 
 	onlyJumpPages := pages == 1 && slices.ContainsFunc(problems, func(p problem.Problem) bool {
-		return strings.HasPrefix(p.ID, problem.JumpProblem) && p.Severity == problem.Critical && moved[p.ID] != ""
+		return p.ID.Has(problem.JumpFails) && p.Severity == problem.Critical && moved[p.ID] != ""
 	})
+
 	mayWait := pages == 0 && known.IsZero() && now.Sub(last.Since) < unseenAfter
 	if len(moved) == 0 || mayWait || onlyJumpPages {
 		return problems
@@ -96,11 +101,10 @@ func isOutOfReach(s *watch.State, p problem.Problem, lastHost watch.Entry) bool 
 	case p.IsUnreachableSite(): // one that fails later proves that it could still be reached
 		return BeganTogether(p, problem.Problem{Since: lastHost.Since})
 	case p.Subject.Kind == fleet.KindCluster:
-		return !answersAny(s, "swift/"+p.Subject.Name+"/node/")
+		return !answersAny(s, swift.NodeSource(p.Subject.Name, ""))
 	}
 
-	silences := []string{"service/proxy/", "bmc/unreachable/", "bmc/gone/", "team/unreachable"}
-	return problem.IsSilence(p) || slices.ContainsFunc(silences, func(prefix string) bool { return strings.HasPrefix(p.ID, prefix) })
+	return p.IsSilence() || p.ID.Has(problem.ProxySilent, problem.BMCSilent, problem.HostGone, problem.TeamUnreachable)
 }
 
 // answersAny reports whether the latest poll of any source with the prefix has succeeded.
@@ -137,7 +141,7 @@ func findUnseenHosts(f *fleet.Fleet, s *watch.State, quiet map[string]string) (h
 func RateUnprobed(problems []problem.Problem, now time.Time) {
 	for i := range problems {
 		p := &problems[i]
-		isUnprobed := p.Probe != nil && strings.HasSuffix(p.ID, "/unread") && !p.Probe.Target.NeedsProxy()
+		isUnprobed := p.Probe != nil && p.ID.Has(problem.SiteUnprobed) && !p.Probe.NeedsProxy
 		if isUnprobed && fleet.IsProduction(p.Subject.Environment) && now.Sub(p.Since) >= unseenAfter {
 			p.Severity = problem.Critical
 		}

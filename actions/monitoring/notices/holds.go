@@ -60,7 +60,11 @@ type HiddenProblem struct {
 
 // FindHidden compares the problems that are shown with all that there would be if nothing were quiet.
 func FindHidden(w deployed.Picture, quiet map[string]string, shown, all []problem.Problem) (hidden []HiddenProblem) {
-	type sighting struct{ problem, held string }
+	type sighting struct {
+		id   problem.ID
+		held string
+	}
+
 	isListed := map[sighting]bool{}
 	for _, group := range shown {
 		for _, p := range group.Singles() {
@@ -93,14 +97,14 @@ func findQuietSubjects(f *fleet.Fleet, p problem.Problem, quiet map[string]strin
 	names := append([]string{f.HostOf(p.Subject)}, p.Affects...)
 	if p.Subject.Kind == problem.KindHosts {
 		names = []string{p.Subject.Name}
-		if rest, ofUnit := strings.CutPrefix(p.ID, "ssh///"+survey.KindUnit+"/"); ofUnit && quiet[p.Subject.Name] == "" {
-			unit, _, _ := strings.Cut(rest, "/")
+		if unit, _ := p.ID.Unit(); unit != "" && quiet[p.Subject.Name] == "" {
 			names[0] += "/" + unit
 		}
 	}
 	return slices.DeleteFunc(names, func(name string) bool { return quiet[name] == "" })
 }
 
+// ParseQuietName returns the host, or the unit of HOST/UNIT, that a key of the quiet targets means.
 func ParseQuietName(f *fleet.Fleet, name string) fleet.Target {
 	name, unit, isUnit := strings.Cut(name, "/")
 	host, _ := f.Host(name)
@@ -125,7 +129,8 @@ func DescribeHidden(f *fleet.Fleet, holds []actions.Hold, hidden []HiddenProblem
 				texts = append(texts, p.Text)
 			}
 		}
-		n.Subject, n.Why = foldTargets(n.Targets), human.Few(texts, 3)
+		n.Subject = foldTargets(n.Targets)
+		n.Why = human.Few(texts, 3)
 		notices = append(notices, n)
 	}
 	return notices

@@ -61,11 +61,13 @@ func DescribeStops(stops []Stop, services []deployed.Service) (notices []Notice)
 			isPart[part.Target().Key()] = true
 		}
 	}
+
 	stops = slices.DeleteFunc(slices.Clone(stops), func(s Stop) bool { return isPart[s.Target.Key()] })
 
 	likeness := func(s Stop) string {
 		return s.Target.Name + "/" + s.Target.Environment + "/" + s.State + "/" + s.Dismiss
 	}
+
 	for _, alike := range fleet.GroupBy(stops, likeness) {
 		newest := alike[0]
 		n := Notice{
@@ -78,8 +80,10 @@ func DescribeStops(stops []Stop, services []deployed.Service) (notices []Notice)
 
 		var places []string
 		for _, s := range alike {
-			n.Targets, places = append(n.Targets, s.Target), append(places, s.Target.Scope)
+			n.Targets = append(n.Targets, s.Target)
+			places = append(places, s.Target.Scope)
 		}
+
 		n.Subject = strings.TrimPrefix(fleet.Fold(places)+"/"+newest.Target.Name, "/")
 		if newest.Advice != nil {
 			n.Advice = advice.Action(newest.Advice.Action, n.Targets...)
@@ -102,7 +106,8 @@ func DescribeUnread(w deployed.Picture) []Notice {
 	if n.Targets == nil {
 		return nil
 	}
-	n.Subject, n.Count = foldTargets(n.Targets), len(n.Targets)
+	n.Subject = foldTargets(n.Targets)
+	n.Count = len(n.Targets)
 	return []Notice{n}
 }
 

@@ -76,8 +76,10 @@ func findStoppedUnits(w deployed.Picture, h *fleet.Host) (stops []Stop) {
 			Page:    listUnderUnits,
 			Dismiss: u.Dismissal(),
 		}
+
 		if u.HasRun {
-			stop.State, stop.Since = "stopped", entry.At.Add(-u.Ago)
+			stop.State = "stopped"
+			stop.Since = entry.At.Add(-u.Ago)
 		}
 		if u.ByItself {
 			stop.State = "stopped by itself"
@@ -112,8 +114,10 @@ func describeStoppedContainer(c *docker.Container, host string) Stop {
 		Page:    listUnderEndpoints,
 		Dismiss: shellquote.Join("docker", "update", "--restart", "no", c.Name),
 	}
+
 	if c.State == docker.Paused {
-		stop.State, stop.Since = "paused", time.Time{}
+		stop.State = "paused"
+		stop.Since = time.Time{}
 		stop.Advice = advice.Action("container.unpause", stop.Target)
 		stop.Dismiss = shellquote.Join("docker", "stop", c.Name) + " && " + stop.Dismiss
 	}
@@ -131,6 +135,7 @@ func findServersTakenOut(s *deployed.Service) (stops []Stop) {
 		if !slices.ContainsFunc(servers, deployed.TakesUsers) {
 			continue
 		}
+
 		for _, server := range servers {
 			if server.State == traffic.Off || server.State == traffic.Down {
 				stops = append(stops, Stop{

@@ -56,7 +56,7 @@ func (m *Memory) WithOthersFaults(f *fleet.Fleet, state *watch.State) *watch.Sta
 }
 
 func (m *Memory) listReportedFaults(h fleet.Host) []bmcstate.Fault {
-	e, isOpen := m.open[keyOf(problemPrefix, problem.HealthProblem+h.Name, h.Target())]
+	e, isOpen := m.open[keyOf(problemPrefix, string(problem.HardwareFault.Of(h.Name)), h.Target())]
 	if !isOpen {
 		return nil
 	}
@@ -75,7 +75,7 @@ func (m *Memory) indexHardware(e timeline.Event) {
 	if isForgotten {
 		m.forgotten[e.Key] = e.At
 	}
-	if isForgotten || isOpenProblem(e) && strings.HasPrefix(e.Problem, problem.HealthProblem) {
+	if isForgotten || (isOpenProblem(e) && problem.ID(e.Problem).Has(problem.HardwareFault)) {
 		m.faultyHosts[e.Targets[0].Name] = true
 	}
 }

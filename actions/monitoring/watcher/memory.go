@@ -5,7 +5,6 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"ringside/actions"
@@ -77,7 +76,7 @@ func recallProblem(e timeline.Event) problem.Problem {
 		subject.Kind = problem.KindHosts
 	}
 
-	p := problem.Recall(e.Problem, e.Detail, severity, subject, e.Text)
+	p := problem.Recall(problem.ID(e.Problem), e.Detail, severity, subject, e.Text)
 	p.Since = knownSince(e)
 	return p
 }
@@ -132,7 +131,7 @@ func (m *Memory) carryOver(e timeline.Event, state *watch.State, quiet map[strin
 			return p, true
 		}
 		p, lasts = containerrules.StillDead(state, p.Subject)
-		return p, lasts && p.ID == e.Problem
+		return p, lasts && string(p.ID) == e.Problem
 	case "bmc", "hosts":
 		_, held := quiet[p.Subject.Name]
 		if !held && isUnitStillFailed(state, p) {
@@ -140,7 +139,7 @@ func (m *Memory) carryOver(e timeline.Event, state *watch.State, quiet map[strin
 			return p, true
 		}
 
-		aboutSilence := slices.ContainsFunc([]string{"bmc/unreachable/", "bmc/gone/", "bmc/off/", problem.HungProblem, problem.JumpProblem}, func(prefix string) bool { return strings.HasPrefix(p.ID, prefix) })
+		aboutSilence := p.ID.Has(problem.BMCSilent, problem.HostGone, problem.HostOff, problem.HostHung, problem.JumpFails)
 		matters := p.Severity == problem.Critical || p.Parts != nil
 		if held || aboutSilence || !matters {
 			return p, false
@@ -160,10 +159,11 @@ func awaitsInspection(state *watch.State, t fleet.Target) bool {
 // isUnitStillFailed reports whether a problem is that of a unit which another bastion saw fail. This
 // one first read the host afterwards, and so takes the failure for an old one.
 func isUnitStillFailed(state *watch.State, p problem.Problem) bool {
+	unit, _ := p.ID.Unit()
 	facts, _ := survey.Latest(state, p.Subject.Name)
 	return facts != nil && slices.ContainsFunc(facts.Services.Items, func(s survey.Service) bool {
 		unreported := s.Failed() && s.FailedBefore && s.Listed == ""
-		return unreported && strings.Contains(p.ID, "/"+survey.KindUnit+"/"+s.Name+"/")
+		return unreported && s.Name == unit
 	})
 }
 

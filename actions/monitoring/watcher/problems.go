@@ -30,7 +30,7 @@ const (
 	calmFor   = 10 * time.Minute
 )
 
-func problemKey(p problem.Problem) string { return keyOf(problemPrefix, p.ID, p.Subject) }
+func problemKey(p problem.Problem) string { return keyOf(problemPrefix, string(p.ID), p.Subject) }
 
 func isOpenProblem(e timeline.Event) bool {
 	return e.Kind == timeline.Problem && e.Value != "" && len(e.Targets) > 0
@@ -43,8 +43,8 @@ func (w *Watcher) owns(e timeline.Event) bool {
 
 // isHistory reports whether a problem belongs in the timeline. The others have events of their own.
 func isHistory(p problem.Problem) bool {
-	ofTeam := p.System == "team" && p.ID != "team/unreachable"
-	return !ofTeam && !strings.HasPrefix(p.ID, "bmc/unasked-on/")
+	ofTeam := p.System == "team" && !p.ID.Has(problem.TeamUnreachable)
+	return !ofTeam && !p.ID.Has(problem.UnexpectedlyOn)
 }
 
 // measure returns a problem's value, which sorts by how bad it is. That of no problem is "".
@@ -174,11 +174,11 @@ func (w *Watcher) dateAfterClearings(events []timeline.Event) {
 
 func (w *Watcher) describeProblem(m alerts.Moment, p problem.Problem) timeline.Event {
 	e := timeline.Event{Kind: timeline.Problem, Verb: timeline.Opened, At: m.Now, Since: p.Since, Targets: timeline.Unfold(p.Subject), Text: p.Text,
-		Severity: p.Severity.String(), Problem: p.ID, Key: problemKey(p), Value: measure(p), Detail: p.System, Sources: alerts.SourcesOf(m, p)}
+		Severity: p.Severity.String(), Problem: string(p.ID), Key: problemKey(p), Value: measure(p), Detail: p.System, Sources: alerts.SourcesOf(m, p)}
 	if p.Subject.Kind == fleet.KindRun {
 		e.Run = p.Subject.ID
 	}
-	if w.role != Serve && problem.IsSilence(p) { // this machine may be the one that is cut off
+	if w.role != Serve && p.IsSilence() { // this machine may be the one that is cut off
 		e.Reason = "seen from " + w.host
 	}
 	e.Targets = append(e.Targets, findRelatives(m, p.Subject)...)
@@ -223,7 +223,7 @@ func (w *Watcher) closeProblems(m alerts.Moment, listed map[string]bool) (events
 		e.ID, e.Verb, e.At = "", timeline.Closed, timeBetween(s.differs, e.At, m.Now)
 		e.Value, e.Before, e.Sources = "", "", nil
 		e.Reason = ""
-		if _, held := quiet()[e.Targets[0].Name]; held && !problem.IsSilence(recallProblem(e)) {
+		if _, held := quiet()[e.Targets[0].Name]; held && !recallProblem(e).IsSilence() {
 			e.Reason = "or hidden by the hold on its host"
 		} else if s.skipped > 0 {
 			e.Reason = "flapping: it came back " + human.Count(s.skipped, "more time")
@@ -261,10 +261,10 @@ func isOutdated(m alerts.Moment, source string, stored timeline.Event) bool {
 
 // findSuccessor returns the text of the problem that has taken the place of a stored one, or "".
 func findSuccessor(m alerts.Moment, e timeline.Event) string {
-	was := problem.FaultOf(e.Problem, false).Component
+	was := problem.ID(e.Problem).Component()
 	for _, p := range m.Problems {
 		for _, single := range p.Singles() {
-			if single.Component() == was && single.ID != e.Problem {
+			if single.Component() == was && string(single.ID) != e.Problem {
 				return single.Text
 			}
 		}

@@ -110,7 +110,7 @@ func (w *world) expectStatus(after time.Duration, want ...string) {
 	w.t.Helper()
 	var got []string
 	for _, p := range w.start(watcher.Command)(after) {
-		got = append(got, p.ID)
+		got = append(got, string(p.ID))
 	}
 	if !slices.Equal(got, want) {
 		w.t.Errorf("problems %q, want %q", got, want)
@@ -259,7 +259,7 @@ func TestNewBastionSeesAUnitThatAnotherSawFail(t *testing.T) {
 	w.must(other.Observe(t.Context(), alerts.Moment{Fleet: w.fleet, State: w.read(), Problems: problems, Now: w.now}))
 
 	w.units = []survey.Service{{Name: "queue", Active: "failed", FailedBefore: true}}
-	w.expectStatus(time.Minute, problems[0].Singles()[0].ID)
+	w.expectStatus(time.Minute, string(problems[0].Singles()[0].ID))
 	w.units = []survey.Service{{Name: "queue", FailedBefore: true}, {Name: "legacy", Active: "failed", FailedBefore: true}}
 	w.expectStatus(time.Minute)
 }
@@ -417,7 +417,7 @@ func TestAnOldProbeClearsNothing(t *testing.T) {
 		store := watch.NewStore()
 		works := []*endpoint.Address{{Legs: [3]endpoint.Leg{{State: endpoint.Works}}}}
 		store.Put(fleet.Reading{Source: "endpoint/www", At: probed, Facts: &endpoint.Report{Addresses: works, Findings: findings}})
-		problems := endpointrules.Problems([]endpoint.Target{{Endpoint: fleet.Endpoint{Name: "www"}}}, store.State())
+		problems := endpointrules.Problems(&fleet.Fleet{}, []endpoint.Target{{Endpoint: fleet.Endpoint{Name: "www"}}}, store.State())
 
 		_, err := own.Recall(t.Context(), w.now)
 		w.must(err)

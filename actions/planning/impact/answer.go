@@ -30,7 +30,8 @@ func (l Loss) Finding() actions.Finding {
 	f := actions.NewFinding(l.ID, 0, l.Subject, l.Text)
 	_ = f.Level.UnmarshalText([]byte(l.Level)) // an unknown level becomes a warning
 	f.Transient = l.transient
-	f.Unchecked, f.Predicate = l.Unchecked(), l.predicate
+	f.Unchecked = l.Unchecked()
+	f.Predicate = l.predicate
 	f.Advice = l.Advice
 	f.Options = l.Options
 	f.Total = l.total

@@ -20,6 +20,7 @@ func DescribeDaemons(host string, f *survey.Facts) (notes []actions.Finding) {
 			containers = append(containers, c.Name)
 		}
 	}
+
 	if containers != nil {
 		notes = append(notes, actions.NewFinding("daemons/containers", actions.Note, host, "runs in Docker: "+human.Few(containers, 8)))
 	}
@@ -31,6 +32,7 @@ func DescribeDaemons(host string, f *survey.Facts) (notes []actions.Finding) {
 			byHand = append(byHand, s.Name)
 		}
 	}
+
 	if byHand != nil {
 		notes = append(notes, actions.NewFinding("daemons/not-enabled", actions.Note, host, "not enabled, so a boot may not start: "+human.Few(byHand, 8)))
 	}

@@ -17,6 +17,7 @@ func DiskLoss(o *swift.Overview, d *swift.DeviceView, leaving []*swift.DeviceVie
 	for _, other := range leaving {
 		gone = append(gone, other.ID())
 	}
+
 	effect, _ := o.WhatIf(swift.Selection{Devices: gone})
 	h := harmOf(o, effect)
 	var lost ringpush.PartitionCounts
@@ -28,6 +29,7 @@ func DiskLoss(o *swift.Overview, d *swift.DeviceView, leaving []*swift.DeviceVie
 			lost.Add(w.Policy, w.Harm().Unreadable)
 		}
 	}
+
 	add := func(key, level string, f ringpush.PartitionCounts, one, several, advice string) {
 		if f.Total > 0 {
 			l := loss("partitions/"+key, level, d.Label(), human.Plural(f.Total, "partition "+one, "partitions "+several)+": "+f.String()+advice)
@@ -42,17 +44,20 @@ func DiskLoss(o *swift.Overview, d *swift.DeviceView, leaving []*swift.DeviceVie
 	for _, other := range leaving {
 		out = append(out, loss("partitions/replacing", "note", other.Label(), "is being replaced too, and counts as lost"))
 	}
+
 	for _, b := range o.Rings.Broken {
 		if ringpush.IsUnknownRing(o, b) {
 			out = append(out, loss("partitions/unread", "block", d.Label(), b.Name+" cannot be read, so its partitions may have no other copy"))
 		}
 	}
+
 	out = append(out, DepartedLoss(o, []string{d.ID()})...)
 
 	level := "block"
 	if d.Dead() { // pulling it takes no copy away
 		level = "note"
 	}
+
 	evidence := dateCopies(o, level)
 	unchecked := len(evidence) > 0 && evidence[0].ID == "partitions/unchecked"
 	if len(out) == len(leaving) && !unchecked {
@@ -62,5 +67,5 @@ func DiskLoss(o *swift.Overview, d *swift.DeviceView, leaving []*swift.DeviceVie
 		}
 		out = append(out, loss("partitions/safe", "note", d.Label(), text))
 	}
-	return slices.Concat(out, evidence, describeAssumptions(o), unsettled(o))
+	return slices.Concat(out, evidence, describeAssumptions(o), describeUnsettledRings(o))
 }

@@ -62,13 +62,15 @@ func UnseenGuests(f *fleet.Fleet, s *watch.State, hosts ...string) (out []Loss) 
 
 // UnseenComputeNodes is like UnseenGuests, for OpenStack alone. A host's facts may be nil.
 func UnseenComputeNodes(f *fleet.Fleet, s *watch.State, hosts map[string]*survey.Facts) (out []Loss) {
-	level, why := "note", "no OpenStack is configured under clouds:"
+	level := "note"
+	why := "no OpenStack is configured under clouds:"
 	placements := map[string]cloud.Placement{}
 	for _, c := range fleet.Clouds.Of(f) {
 		if c.OpenStack == "" {
 			continue
 		}
-		level, why = "warn", "nova lists no compute node with its name or SSH address"
+		level = "warn"
+		why = "nova lists no compute node with its name or SSH address"
 
 		p := vms.PlacementOf(s, c.Name)
 		p.Unread = c.Name + ": " + cmp.Or(p.Unread, "not read yet")
@@ -79,6 +81,7 @@ func UnseenComputeNodes(f *fleet.Fleet, s *watch.State, hosts map[string]*survey
 			}
 		}
 	}
+
 	why = cmp.Or(ExplainHiddenGuests(f, s), why)
 
 	for _, host := range slices.Sorted(maps.Keys(hosts)) {
@@ -118,9 +121,11 @@ func runsNovaCompute(facts *survey.Facts) bool {
 	for _, service := range facts.Services.Items {
 		names = append(names, service.Name)
 	}
+
 	for _, container := range facts.Containers.Items {
 		names = append(names, container.Name)
 	}
+
 	for _, unit := range facts.Units {
 		names = append(names, unit.Name)
 	}

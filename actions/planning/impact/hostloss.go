@@ -49,9 +49,9 @@ func (l Loss) affecting(names []string) Loss {
 	return l
 }
 
-// losses has one function per system. A function added here applies to every plan that
+// lossFinders has one function per system. A function added here applies to every plan that
 // takes hosts down and every screen that previews the impact.
-var losses = []func(f *fleet.Fleet, s *watch.State, hosts map[string]bool, now time.Time) []Loss{
+var lossFinders = []func(f *fleet.Fleet, s *watch.State, hosts map[string]bool, now time.Time) []Loss{
 	containersOn,
 	unjoinedEngines,
 	partitionsOn,
@@ -70,7 +70,7 @@ func HostLoss(f *fleet.Fleet, s *watch.State, hosts []string, now time.Time) (ou
 	for _, h := range hosts {
 		set[h] = true
 	}
-	for _, ask := range losses {
+	for _, ask := range lossFinders {
 		out = append(out, ask(f, s, set, now)...)
 	}
 	return out
@@ -82,6 +82,7 @@ func containersOn(f *fleet.Fleet, s *watch.State, hosts map[string]bool, now tim
 		if e.Host == "" || !hosts[e.Host] {
 			continue
 		}
+
 		facts, entry := docker.Latest(s, e.Name)
 		l := Loss{ID: "containers/unread", Level: "warn", Subject: e.Host}
 		var names, lasting, stayDown []string
@@ -89,10 +90,10 @@ func containersOn(f *fleet.Fleet, s *watch.State, hosts map[string]bool, now tim
 			for _, c := range facts.Containers {
 				if c.State == docker.Running || c.State == docker.Paused || c.State == docker.Restarting {
 					names = append(names, c.Name)
-					if !meantToEnd(c) {
+					if !isJob(c) {
 						lasting = append(lasting, c.Name)
 					}
-					if !meantToEnd(c) && c.Policy == "no" {
+					if !isJob(c) && c.Policy == "no" {
 						stayDown = append(stayDown, c.Name)
 					}
 				}
@@ -105,9 +106,11 @@ func containersOn(f *fleet.Fleet, s *watch.State, hosts map[string]bool, now tim
 		case len(names) > 0 && entry.IsStale(now):
 			l.Text = fmt.Sprintf("ran %s on engine %s when last seen; the engine does not answer now: %s", human.Plural(len(names), "container", "containers"), e.Name, human.Some(names))
 		case len(names) > 0:
-			l.affects, l.transient = lasting, lasting == nil
+			l.affects = lasting
+			l.transient = lasting == nil
 			l.ID, l.Text = "containers/running", fmt.Sprintf("runs %s on engine %s: %s", human.Plural(len(names), "container", "containers"), e.Name, human.Some(names))
-			if slices.Sort(stayDown); stayDown != nil {
+			slices.Sort(stayDown)
+			if stayDown != nil {
 				l.Text += "; no restart policy restarts " + human.Some(stayDown)
 			}
 		case entry.IsStale(now):
@@ -120,8 +123,9 @@ func containersOn(f *fleet.Fleet, s *watch.State, hosts map[string]bool, now tim
 	return out
 }
 
-// meantToEnd reports whether a container is a job: Ringside's own, one from "compose run", or one that its engine
+// isJob reports whether a container is a job: Ringside's own, one from "compose run", or one that its engine
 // removes when it stops and that has no port for users.
-func meantToEnd(c *docker.Container) bool {
-	return c.IsScratch() || c.Labels["com.docker.compose.oneoff"] == "True" || (c.Fleeting && len(c.Ports) == 0)
+func isJob(c *docker.Container) bool {
+	isRemovedWithoutUsers := c.Fleeting && len(c.Ports) == 0
+	return c.IsScratch() || c.Labels["com.docker.compose.oneoff"] == "True" || isRemovedWithoutUsers
 }

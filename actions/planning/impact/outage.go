@@ -90,7 +90,8 @@ func (o Outage) DaemonLoss(f *fleet.Fleet, s *watch.State, now time.Time) (losse
 // ServiceLoss returns what services lose by the outage, whether with containers or with their hosts.
 func (o Outage) ServiceLoss(f *fleet.Fleet, s *watch.State, effect string) []Loss {
 	f, hosts := o.allHosts(f, s)
-	down, containers := setOf(hosts, o.EngineHosts), map[string]bool{}
+	down := setOf(hosts, o.EngineHosts)
+	containers := map[string]bool{}
 	for _, t := range o.Containers {
 		containers[t.ID] = true
 	}

@@ -60,6 +60,7 @@ func RestartLoss(f *fleet.Fleet, read func() *watch.State, restarts []Restart, n
 			losses = append(losses, proxies.warn("restart/pool", c.Name, "users reach no proxy"))
 		}
 	}
+
 	for _, s := range f.Services {
 		var hosts, kinds []string
 		for _, t := range s.Traffic {

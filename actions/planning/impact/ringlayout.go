@@ -27,12 +27,12 @@ type Setback struct {
 // in them does. An erasure code in few zones always needs them.
 func FindSetbacks(before, after ring.Tolerance, q ring.Quorum) (setbacks []Setback) {
 	const usual, leap = 0.1, 0.25
-	grows := func(was, is float64) bool { return was == 0 && is > 0 || is > was+RingNoise }
+	grows := func(was, is float64) bool { return (was == 0 && is > 0) || is > was+RingNoise }
 	for tier, was := range before {
 		is := after[tier]
 		leaps := !q.Erasure() && is.BelowQuorum > was.BelowQuorum+leap
 		quorumCounts := was.Unreadable == 0 && (was.BelowQuorum < usual || leaps)
-		if grows(was.Unreadable, is.Unreadable) || quorumCounts && grows(was.BelowQuorum, is.BelowQuorum) {
+		if grows(was.Unreadable, is.Unreadable) || (quorumCounts && grows(was.BelowQuorum, is.BelowQuorum)) {
 			setbacks = append(setbacks, Setback{Tier: tier, Before: was, After: is})
 		}
 	}
@@ -50,9 +50,13 @@ func (s Setback) Describe(o *swift.Overview) string {
 		}
 	}
 
-	harm, was, is := "unreadable", s.Before.Unreadable, s.After.Unreadable
+	harm := "unreadable"
+	was := s.Before.Unreadable
+	is := s.After.Unreadable
 	if is == 0 {
-		harm, was, is = "below write quorum", s.Before.BelowQuorum, s.After.BelowQuorum
+		harm = "below write quorum"
+		was = s.Before.BelowQuorum
+		is = s.After.BelowQuorum
 	}
 	return fmt.Sprintf("losing %s %s would leave %s of the partitions %s (now %s)", ring.Tiers[s.Tier], domain, formatShare(is), harm, formatShare(was))
 }
@@ -64,7 +68,8 @@ func formatShare(part float64) string { return fmt.Sprintf("%.0f%%", math.Ceil(1
 func DescribeTolerance(before, after ring.Tolerance) string {
 	var parts, tiers []string
 	describe := func(tier int) string {
-		was, is := describeOutage(before[tier]), describeOutage(after[tier])
+		was := describeOutage(before[tier])
+		is := describeOutage(after[tier])
 		if was == is {
 			return is + " (as now)"
 		}

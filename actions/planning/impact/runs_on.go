@@ -20,6 +20,7 @@ func RunsOn(f *fleet.Fleet, clusters []*swift.Overview, host string) (out []stri
 			}
 		}
 	}
+
 	for i, o := range clusters {
 		if len(o.NodesOf(host)) > 0 {
 			out = append(out, "Swift node of "+f.Clusters[i].Name)

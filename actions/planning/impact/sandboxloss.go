@@ -21,6 +21,7 @@ func sandboxesOn(f *fleet.Fleet, s *watch.State, hosts map[string]bool, _ time.T
 		if e.Host == "" || !hosts[e.Host] || facts == nil {
 			continue
 		}
+
 		var names []string
 		for _, c := range facts.Containers {
 			if name, owner := sandbox.Of(c); name != "" && c.State == docker.Running {
@@ -28,8 +29,15 @@ func sandboxesOn(f *fleet.Fleet, s *watch.State, hosts map[string]bool, _ time.T
 			}
 		}
 		slices.Sort(names)
-		if names = slices.Compact(names); names != nil {
-			out = append(out, Loss{ID: "sandboxes/down", Level: "warn", Subject: e.Host, affects: names, Text: fmt.Sprintf("takes down %s: %s", human.Count(len(names), "sandbox"), human.Some(names))})
+		names = slices.Compact(names)
+		if names != nil {
+			out = append(out, Loss{
+				ID:      "sandboxes/down",
+				Level:   "warn",
+				Subject: e.Host,
+				affects: names,
+				Text:    fmt.Sprintf("takes down %s: %s", human.Count(len(names), "sandbox"), human.Some(names)),
+			})
 		}
 	}
 	return out

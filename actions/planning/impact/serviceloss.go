@@ -36,8 +36,10 @@ func serviceLoss(svc *deployed.Service, away map[string]bool) Loss {
 		l.Text = "it runs there, and its live colour is unknown: " + svc.Why
 		return l
 	}
+
 	live := svc.Colour(svc.Live)
-	left, gone := live.ServingWhere(func(p deployed.EngineColour) bool { return !away[p.Engine] }), live.ServingWhere(func(p deployed.EngineColour) bool { return away[p.Engine] })
+	left := live.ServingWhere(func(p deployed.EngineColour) bool { return !away[p.Engine] })
+	gone := live.ServingWhere(func(p deployed.EngineColour) bool { return away[p.Engine] })
 	rel, _ := live.Release()
 	what := strings.TrimSpace(fmt.Sprintf("%s %s", svc.Live, rel.Version))
 	switch {
@@ -49,13 +51,13 @@ func serviceLoss(svc *deployed.Service, away map[string]bool) Loss {
 	case len(gone) > 0:
 		l.ID, l.Text = "services/reduced", fmt.Sprintf("live %s runs there; all users move to %s", what, human.Some(left))
 	default:
-		l.idle(svc, away)
+		l.idleColourLoss(svc, away)
 	}
 	return l
 }
 
-// idle handles hosts that run no containers of the live colour.
-func (l *Loss) idle(svc *deployed.Service, away map[string]bool) {
+// idleColourLoss handles hosts that run no containers of the live colour.
+func (l *Loss) idleColourLoss(svc *deployed.Service, away map[string]bool) {
 	other := svc.Colour(svc.Live.Other())
 	gone := other.ServingWhere(func(p deployed.EngineColour) bool { return away[p.Engine] })
 	switch rel, _ := other.Release(); {
@@ -81,20 +83,23 @@ func (l *Loss) savedLoss(svc *deployed.Service, c fleet.Colour, what string) {
 // LiveLoss returns one Loss for each service affected by losing the given containers, keyed
 // by ID. effect describes what happens to them, such as "goes away".
 func LiveLoss(list []deployed.Service, containers map[string]bool, effect string) (out []Loss) {
-	takes := func(p deployed.EngineColour) bool {
-		return p.Container != nil && containers[p.Container.ID] && p.Container.State == docker.Running &&
-			!slices.ContainsFunc(p.More, func(c *docker.Container) bool { return !containers[c.ID] && c.State == docker.Running })
+	losesAllWeb := func(p deployed.EngineColour) bool {
+		losesFirst := p.Container != nil && containers[p.Container.ID] && p.Container.State == docker.Running
+		staysUp := func(c *docker.Container) bool { return !containers[c.ID] && c.State == docker.Running }
+		return losesFirst && !slices.ContainsFunc(p.More, staysUp)
 	}
+
 	for i := range list {
 		svc := &list[i]
 		out = append(out, roleLoss(svc, containers, effect)...)
 		for _, c := range []*deployed.ColourState{&svc.Blue, &svc.Green} {
-			if !slices.ContainsFunc(c.Engines, takes) {
+			if !slices.ContainsFunc(c.Engines, losesAllWeb) {
 				continue
 			}
+
 			rel, _ := c.Release()
 			l := Loss{ID: "services/unknown", Level: "warn", Subject: svc.Name}
-			left := c.ServingWhere(func(p deployed.EngineColour) bool { return !takes(p) })
+			left := c.ServingWhere(func(p deployed.EngineColour) bool { return !losesAllWeb(p) })
 			name := strings.TrimSpace(string(c.Colour) + " " + rel.Version)
 			switch {
 			case svc.Live == "":
@@ -131,7 +136,13 @@ func roleLoss(s *deployed.Service, containers map[string]bool, effect string) (o
 	for _, p := range slices.Concat(s.Blue.Engines, s.Green.Engines) {
 		for _, r := range p.Roles {
 			if containers[r.ID] && r.Active() {
-				out = append(out, Loss{ID: "services/role", Level: "warn", Subject: s.Name, affects: []string{r.ID}, Text: fmt.Sprintf("its %s %s on %s %s", r.Kind(), r.Called(), p.Engine, effect)})
+				out = append(out, Loss{
+					ID:      "services/role",
+					Level:   "warn",
+					Subject: s.Name,
+					affects: []string{r.ID},
+					Text:    fmt.Sprintf("its %s %s on %s %s", r.Kind(), r.Called(), p.Engine, effect),
+				})
 			}
 		}
 	}

@@ -33,6 +33,7 @@ func HostSpared(f *fleet.Fleet, s *watch.State, hosts []string, losses []Loss, n
 	if f == nil {
 		return nil
 	}
+
 	f, hosts = vms.WithGuests(f, s, hosts)
 	add := func(system string, configured int, text string, at time.Time) {
 		if configured > 0 && !slices.ContainsFunc(losses, func(l Loss) bool { return strings.HasPrefix(l.ID, system+"/") }) {
@@ -40,7 +41,8 @@ func HostSpared(f *fleet.Fleet, s *watch.State, hosts []string, losses []Loss, n
 		}
 	}
 
-	text, at := "no engine is configured to run there", now
+	text := "no engine is configured to run there"
+	at := now
 	for _, e := range f.Engines {
 		if slices.Contains(hosts, e.Host) {
 			_, entry := docker.Latest(s, e.Name)
@@ -64,20 +66,24 @@ func unjoinedEngines(f *fleet.Fleet, s *watch.State, hosts map[string]bool, _ ti
 		if e.Host != "" {
 			continue
 		}
+
 		var names []string
-		if u, err := url.Parse(e.Address); err == nil && u.Hostname() != "" && u.Hostname() != "localhost" && !net.ParseIP(u.Hostname()).IsLoopback() { // a tunnel may lead anywhere
+		if u, err := url.Parse(e.Address); err == nil && namesOneMachine(u.Hostname()) {
 			names = append(names, u.Hostname())
 		}
+
 		facts, _ := docker.Latest(s, e.Name)
 		if facts != nil && facts.Hostname != "" {
 			names = append(names, facts.Hostname)
 		}
+
 		placed := facts != nil
 		for _, h := range f.Hosts {
 			if !slices.ContainsFunc(names, func(name string) bool { return answersTo(h, name) }) {
 				continue
 			}
-			if placed = true; hosts[h.Name] {
+			placed = true
+			if hosts[h.Name] {
 				out = append(out, loss("containers/unmatched", "warn", h.Name, fmt.Sprintf("engine %s has its name or address, but is not linked to a host: add host: %s to the engine", e.Name, h.Name)))
 			}
 		}
@@ -91,5 +97,12 @@ func unjoinedEngines(f *fleet.Fleet, s *watch.State, hosts map[string]bool, _ ti
 // answersTo reports whether a name or address is that of the host.
 func answersTo(h fleet.Host, name string) bool {
 	short, _, _ := strings.Cut(name, ".")
-	return strings.EqualFold(h.Name, short) || strings.EqualFold(h.Name, name) || slices.Contains(h.IPs, name) || h.SSH != nil && strings.EqualFold(h.SSH.Address, name)
+	isItsName := strings.EqualFold(h.Name, short) || strings.EqualFold(h.Name, name)
+	isItsLogin := h.SSH != nil && strings.EqualFold(h.SSH.Address, name)
+	return isItsName || isItsLogin || slices.Contains(h.IPs, name)
+}
+
+// namesOneMachine is false for loopback, where a tunnel may lead anywhere.
+func namesOneMachine(address string) bool {
+	return address != "" && address != "localhost" && !net.ParseIP(address).IsLoopback()
 }

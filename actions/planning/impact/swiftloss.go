@@ -24,9 +24,10 @@ func partitionsOn(f *fleet.Fleet, s *watch.State, hosts map[string]bool, now tim
 	for _, c := range f.Clusters {
 		o := swift.Latest(f, c, s, now, nil)
 		if o.Rings == nil {
-			out = append(out, loss("partitions/unread", "warn", c.Name, fmt.Sprintf("impact unknown: cannot read its rings to see if %s in it", are(slices.Sorted(maps.Keys(hosts))))))
+			out = append(out, loss("partitions/unread", "warn", c.Name, fmt.Sprintf("impact unknown: cannot read its rings to see if %s in it", sayIsOrAre(slices.Sorted(maps.Keys(hosts))))))
 			continue
 		}
+
 		var nodes []string
 		if o.Unmatched != nil {
 			out = append(out, loss("partitions/unmatched", "warn", c.Name, ringpush.DescribeUnmatched(o.Unmatched)))
@@ -34,38 +35,43 @@ func partitionsOn(f *fleet.Fleet, s *watch.State, hosts map[string]bool, now tim
 		if o.RingsErr != nil {
 			out = append(out, loss("partitions/unread", "warn", c.Name, "cannot reload its rings: the impact is based on the last good rings"))
 		}
+
 		for h := range hosts {
 			if len(o.NodesOf(h)) > 0 {
 				nodes = append(nodes, h)
 			}
 		}
+
 		out = append(out, DepartedLoss(o, slices.Collect(maps.Keys(hosts)))...)
 		if len(nodes) == 0 {
 			continue
 		}
+
 		for _, b := range o.Rings.Broken {
 			if ringpush.IsUnknownRing(o, b) {
 				out = append(out, loss("partitions/unread", "warn", c.Name, b.Name+" cannot be read: the impact on its partitions is unknown"))
 			}
 		}
+
 		for _, n := range o.Quarantine.Rising {
 			if !slices.Contains(nodes, n.Host) && o.Unhealed(n) {
 				gone := int(n.Facts.Quarantined.Value.New())
 				out = append(out, loss("partitions/quarantined", "warn", c.Name, fmt.Sprintf("%s quarantined on %s, and not every node has replicated since: the last good copies may be here", human.Plural(gone, "copy was", "copies were"), n.Label())))
 			}
 		}
+
 		effect, _ := o.WhatIf(swift.Selection{Nodes: nodes})
-		silent := unheard(o, s, nodes, now)
-		left := undrained(o, nodes)
+		silent := listSilentHosts(o, s, nodes, now)
+		left := listUndrainedDisks(o, nodes)
 		out = append(out, slices.DeleteFunc(clusterLoss(o, effect, nodes), func(l Loss) bool { return (silent != nil || left != nil) && l.ID == "partitions/safe" })...)
 		if left != nil {
 			out = append(out, loss("partitions/undrained", "warn", c.Name, fmt.Sprintf("%s not finished draining, and may hold the last copies: %s", human.Plural(len(left), "disk has", "disks have"), human.Some(ringpush.NameDisks(left)))).affecting(ringpush.NameDisks(left)).advise("; see ", advice.Command("swift settled", c.Name)))
 		}
 		if silent != nil {
-			out = append(out, loss("partitions/unknown", "warn", c.Name, fmt.Sprintf("%s not answering and already counted as down, but may still serve users", are(silent))).affecting(silent).advise("; see ", advice.Command("swift nodes", c.Name)))
+			out = append(out, loss("partitions/unknown", "warn", c.Name, fmt.Sprintf("%s not answering and already counted as down, but may still serve users", sayIsOrAre(silent))).affecting(silent).advise("; see ", advice.Command("swift nodes", c.Name)))
 		}
 		out = append(out, describeAssumptions(o)...)
-		out = append(out, unsettled(o)...)
+		out = append(out, describeUnsettledRings(o)...)
 		out = append(out, dateCopies(o, "note")...)
 	}
 	return out
@@ -78,29 +84,32 @@ const usualReplicas = 4
 // replicas is probably erasure coded, and its figures are too good.
 func describeAssumptions(o *swift.Overview) (out []Loss) {
 	var assumed []string
-	id, level := "partitions/assumed", "note"
+	id := "partitions/assumed"
+	level := "note"
 	for _, v := range o.Policies {
 		if !v.Ring.Assumed {
 			continue
 		}
 		assumed = append(assumed, v.Ring.Name)
 		if v.Ring.Rows() > usualReplicas {
-			id, level = "partitions/unread", "warn"
+			id = "partitions/unread"
+			level = "warn"
 		}
 	}
 
 	if assumed != nil {
 		out = append(out, loss(id, level, o.Cluster.Name, "no swift.conf describes "+human.Some(assumed)+": assumed to be replicated, but an erasure code fails sooner; set the cluster's swift_conf"))
 	}
+
 	for _, text := range ringpush.DescribeDamage(o) {
 		out = append(out, loss("partitions/damaged", "note", o.Cluster.Name, text))
 	}
 	return out
 }
 
-// unheard returns the hosts whose nodes do not answer, unless they are seen to be off. They may
+// listSilentHosts returns the hosts whose nodes do not answer, unless they are seen to be off. They may
 // only be out of this machine's reach.
-func unheard(o *swift.Overview, s *watch.State, hosts []string, now time.Time) (out []string) {
+func listSilentHosts(o *swift.Overview, s *watch.State, hosts []string, now time.Time) (out []string) {
 	for _, h := range hosts {
 		f, e := bmcstate.Latest(s, h)
 		if f != nil && f.Power == bmcstate.Off && !e.IsStale(now) {
@@ -114,9 +123,9 @@ func unheard(o *swift.Overview, s *watch.State, hosts []string, now time.Time) (
 	return out
 }
 
-// undrained returns the hosts' disks that still hold data which the rings assign elsewhere. The
+// listUndrainedDisks returns the hosts' disks that still hold data which the rings assign elsewhere. The
 // what-if analysis goes by the primaries, so it does not count those copies.
-func undrained(o *swift.Overview, hosts []string) (out []*swift.DeviceView) {
+func listUndrainedDisks(o *swift.Overview, hosts []string) (out []*swift.DeviceView) {
 	pushes := ringpush.Pushes(o)
 	for _, d := range o.Devices {
 		if !slices.Contains(hosts, d.Node.Host) {
@@ -128,7 +137,8 @@ func undrained(o *swift.Overview, hosts []string) (out []*swift.DeviceView) {
 			if p.Backlogs[d.ID()].Misplaced > 0 {
 				return drained || p.Policy.Figures.AtMost.Unreadable > 0
 			}
-			return drained && d.Leftover() && (p.Unlocated || p.Unprovable)
+			mayBeMoving := p.Unlocated || p.Unprovable
+			return drained && d.Leftover() && mayBeMoving
 		}
 		if len(d.Remains) > 0 || slices.ContainsFunc(pushes, isSource) {
 			out = append(out, d)
@@ -142,15 +152,15 @@ func (l Loss) HarmsPartitions() bool {
 	return slices.Contains([]string{"partitions/unreadable", "partitions/doubtful", "partitions/unarrived", "partitions/undrained", "partitions/quorum"}, l.ID)
 }
 
-// moving returns the rings whose replicas may not have arrived, without its being known which.
-func moving(o *swift.Overview) (out []ringpush.Push) {
+// listMovingRings returns the rings whose replicas may not have arrived, without its being known which.
+func listMovingRings(o *swift.Overview) (out []ringpush.Push) {
 	return slices.DeleteFunc(ringpush.Pushes(o), func(p ringpush.Push) bool { return !p.Unlocated && !p.Unprovable })
 }
 
-// unsettled reports rings that have not finished replicating since their last push. The
+// describeUnsettledRings reports rings that have not finished replicating since their last push. The
 // what-if analysis assumes that replicas are at their new locations, which may not be true
 // yet.
-func unsettled(o *swift.Overview) (out []Loss) {
+func describeUnsettledRings(o *swift.Overview) (out []Loss) {
 	var rings, unknown []string
 	for _, p := range ringpush.Pushes(o) {
 		switch title := p.Policy.Ring.Title(); {
@@ -205,7 +215,7 @@ type harm struct{ lost, doubtful, unarrived, weak, degraded ringpush.PartitionCo
 // harmOf sums up the effect. A rebalance moves one replica of a partition, so until a ring
 // has settled, a partition with none to spare may be lost.
 func harmOf(o *swift.Overview, effect []swift.WhatIf) (sum harm) {
-	pushes := moving(o)
+	pushes := listMovingRings(o)
 	for _, w := range effect {
 		h := w.Harm()
 		sum.lost.Add(w.Policy, h.Unreadable)
@@ -228,9 +238,10 @@ func clusterLoss(o *swift.Overview, effect []swift.WhatIf, nodes []string) (out 
 	if n := o.NodeCount().Unknown; n > 0 {
 		unknown = fmt.Sprintf("; worst case: %s as down", human.Plural(n, "unknown node counted", "unknown nodes counted"))
 	}
+
 	empty := slices.DeleteFunc(ringpush.ListBackfilling(o), func(d *swift.DeviceView) bool { return slices.Contains(nodes, d.Node.Host) })
 	if len(empty) > 0 {
-		unknown += fmt.Sprintf("; %s still backfilling and %s as down: %s", human.Plural(len(empty), "disk is", "disks are"), map[bool]string{true: "counts", false: "count"}[len(empty) == 1], human.Some(ringpush.NameDisks(empty)))
+		unknown += "; " + human.Plural(len(empty), "disk is still backfilling and counts", "disks are still backfilling and count") + " as down: " + human.Some(ringpush.NameDisks(empty))
 	}
 	if slices.ContainsFunc(o.Devices, func(d *swift.DeviceView) bool { return d.Awaited > 0 }) {
 		unknown += "; replicas that have not arrived count as down"
@@ -261,7 +272,7 @@ func clusterLoss(o *swift.Overview, effect []swift.WhatIf, nodes []string) (out 
 	return out
 }
 
-func are(names []string) string {
+func sayIsOrAre(names []string) string {
 	if len(names) == 1 {
 		return names[0] + " is"
 	}
@@ -272,7 +283,8 @@ func are(names []string) string {
 // the names of hosts or disks.
 func DepartedLoss(o *swift.Overview, names []string) []Loss {
 	var disks []string
-	level, text := "warn", "Ringside has not confirmed that the data of former Swift disks was copied to other disks: "
+	level := "warn"
+	text := "Ringside has not confirmed that the data of former Swift disks was copied to other disks: "
 	for _, v := range o.Policies {
 		for _, d := range o.FormerDisks(v) {
 			if !o.NamesDisk(names, d.ID) {
@@ -280,7 +292,8 @@ func DepartedLoss(o *swift.Overview, names []string) []Loss {
 			}
 			disks = append(disks, o.LabelDisk(d.ID))
 			if d.Stranded > 0 {
-				level, text = "block", "the last copies of some objects may be on former Swift disks: "
+				level = "block"
+				text = "the last copies of some objects may be on former Swift disks: "
 			}
 		}
 	}

@@ -66,17 +66,17 @@ func TestDisksThatHaveNotDrained(t *testing.T) {
 	d.Usage.Mounted, d.Usage.Size, d.Usage.Used = true, 100, 50
 	n.Host, n.Devices = "n4", []*swift.DeviceView{d}
 	o.Devices = n.Devices
-	if undrained(o, []string{"n4"}) != nil {
+	if listUndrainedDisks(o, []string{"n4"}) != nil {
 		t.Error("the ring has settled, so the data is not Swift's")
 	}
 	n.Skipping = []swift.Kind{swift.Object}
 	if p := ringpush.Pushes(o)[0]; p.Safe != ringpush.Uncertain {
 		t.Errorf("a pass that looked at nothing: %s, %q", p.Safe, p.Because)
 	}
-	if len(undrained(o, []string{"n4"})) != 1 || undrained(o, []string{"n1"}) != nil {
+	if len(listUndrainedDisks(o, []string{"n4"})) != 1 || listUndrainedDisks(o, []string{"n1"}) != nil {
 		t.Error("only n4 has data left to hand over")
 	}
-	if d.Usage.Used = 1; undrained(o, []string{"n4"}) != nil {
+	if d.Usage.Used = 1; listUndrainedDisks(o, []string{"n4"}) != nil {
 		t.Error("the disk is empty")
 	}
 }

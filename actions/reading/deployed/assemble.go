@@ -40,6 +40,7 @@ func ServiceOf(s fleet.Service, engines map[string]Reading[record.Holdings], pro
 			}
 		}
 	}
+
 	for _, t := range s.Traffic {
 		r := proxies[t.Name]
 		p := ProxyState{Name: t.Name, Kind: t.Kind(), Err: r.Err, At: r.At, Rates: r.Facts}
@@ -48,6 +49,7 @@ func ServiceOf(s fleet.Service, engines map[string]Reading[record.Holdings], pro
 		}
 		out.Proxies = append(out.Proxies, p)
 	}
+
 	for _, c := range []*ColourState{&out.Blue, &out.Green} {
 		c.sumTraffic(out.Proxies)
 		c.markBehind(out.Proxies)
@@ -56,7 +58,8 @@ func ServiceOf(s fleet.Service, engines map[string]Reading[record.Holdings], pro
 		}
 	}
 	out.MarkFailures()
-	if out.Live, out.Why = Live(out.Proxies); s.Headless() {
+	out.Live, out.Why = Live(out.Proxies)
+	if s.Headless() {
 		out.Live, out.Why = out.findWorkingColour()
 	}
 	if s.InPlace {
@@ -73,6 +76,7 @@ func (p *EngineColour) chooseContainers(service string, c fleet.Colour, all []*d
 			found = append(found, x)
 		}
 	}
+
 	slices.SortStableFunc(found, func(a, b *docker.Container) int {
 		if ra, rb := a.State == docker.Running, b.State == docker.Running; ra != rb {
 			if ra {
@@ -88,6 +92,7 @@ func (p *EngineColour) chooseContainers(service string, c fleet.Colour, all []*d
 		}
 		return b.Created.Compare(a.Created)
 	})
+
 	for i, x := range found {
 		switch {
 		case i == 0:
@@ -111,7 +116,9 @@ func (c *ColourState) sumTraffic(proxies []ProxyState) {
 		}
 		if p.Rates != nil && p.Rates.Rate(c.Colour).Known {
 			r := p.Rates.Rate(c.Colour)
-			c.Rate.Known, c.Rate.Requests, c.Rate.Errors = true, c.Rate.Requests+r.Requests, c.Rate.Errors+r.Errors
+			c.Rate.Known = true
+			c.Rate.Requests = c.Rate.Requests + r.Requests
+			c.Rate.Errors = c.Rate.Errors + r.Errors
 		}
 	}
 }
@@ -153,6 +160,7 @@ func (m *Memo) Services(f *fleet.Fleet, s *watch.State) []Service {
 	if len(f.Services) == 0 {
 		return nil
 	}
+
 	next := map[holder]record.Holdings{}
 	out := make([]Service, 0, len(f.Services))
 	for _, svc := range f.Services {

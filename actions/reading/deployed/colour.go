@@ -102,7 +102,13 @@ func (c *ColourState) Release() (r Release, same bool) {
 
 // ReleaseOf derives a container's release from its labels and image.
 func ReleaseOf(c *docker.Container) Release {
-	r := Release{Image: c.Labels[fleet.LabelImage], Digest: c.Digest, Run: c.Labels[fleet.LabelRun], By: c.Labels[fleet.LabelBy], At: c.Created}
+	r := Release{
+		Image:  c.Labels[fleet.LabelImage],
+		Digest: c.Digest,
+		Run:    c.Labels[fleet.LabelRun],
+		By:     c.Labels[fleet.LabelBy],
+		At:     c.Created,
+	}
 	if r.Image == "" {
 		r.Image = strings.TrimSuffix(c.Image+":"+c.Tag, ":")
 	}
@@ -128,6 +134,7 @@ func (c *ColourState) Up() (bool, string) {
 		case p.Container == nil && (!p.Headless || c.Empty()):
 			return false, fmt.Sprintf("there is no %s container on %s", c.Colour, p.Engine)
 		}
+
 		for _, x := range p.Web() {
 			if x.State != docker.Running {
 				return false, fmt.Sprintf("%s/%s is %s", p.Engine, x.Name, x.State)

@@ -11,7 +11,8 @@ import (
 
 // findRecord finds the record of the colour's release.
 func (p *EngineColour) findRecord(c fleet.Colour, h record.History) {
-	p.History, p.Record = h, h.KeptIn(c)
+	p.History = h
+	p.Record = h.KeptIn(c)
 	if lead := p.Lead(); lead != nil {
 		p.Record = h.Release(lead.Labels[fleet.LabelRun])
 	}
@@ -111,14 +112,15 @@ func (s *Service) LiveContainers(role string) (out []*docker.Container) {
 	for _, c := range []*ColourState{&s.Blue, &s.Green} {
 		hasUsers := c.Colour == live || s.Share().To == c.Colour
 		for _, p := range c.Engines {
-			if hasUsers && !p.Behind && (role == "" || role == s.Compose.Service) {
+			wantsWeb := role == "" || role == s.Compose.Service
+			if hasUsers && !p.Behind && wantsWeb {
 				out = append(out, p.Web()...)
 				if p.Unadopted != nil {
 					out = append(out, p.Unadopted)
 				}
 			}
 			for _, r := range p.Current() {
-				wanted := role == r.Called() || role == "" && r.Kind().Lasts()
+				wanted := role == r.Called() || (role == "" && r.Kind().Lasts())
 				if wanted && c.Colour == live {
 					out = append(out, r.Container)
 				}

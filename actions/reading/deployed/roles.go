@@ -111,17 +111,23 @@ func (s *Service) findWorkingColour() (live fleet.Colour, why string) {
 			} else if !p.Known {
 				why = p.Engine + " has not been polled yet"
 			}
+
 			for _, r := range p.Roles {
+				isFirstToRun := r.Active() && !active
+				isNewer := r.Active() == active && r.Started.After(started)
 				switch {
-				case !r.Kind().Lasts():
+				case !r.Kind().Lasts(): // a job says nothing of which colour is live
 				case r.State == docker.Created:
 					waiting = c.Colour
-				case live == "" || r.Active() && !active || r.Active() == active && r.Started.After(started):
-					live, active, started = c.Colour, r.Active(), r.Started
+				case live == "", isFirstToRun, isNewer:
+					live = c.Colour
+					active = r.Active()
+					started = r.Started
 				}
 			}
 		}
 	}
+
 	if why != "" && !active {
 		return "", why
 	}

@@ -52,6 +52,7 @@ func (s *Service) Ready(c fleet.Colour) (bool, string) {
 	if up, why := s.Colour(c).Up(); !up {
 		return false, why
 	}
+
 	for _, p := range s.Proxies {
 		if p.View == nil {
 			continue
@@ -134,6 +135,7 @@ func (s *Service) Share() (most traffic.Share) {
 	return most
 }
 
+// TakesUsers reports whether a proxy sends new requests to the server.
 func TakesUsers(s traffic.Server) bool {
 	return (s.State == traffic.Up || s.State == traffic.Unchecked) && !s.Idle
 }
@@ -141,5 +143,6 @@ func TakesUsers(s traffic.Server) bool {
 // IsNeverDeployed reports whether the engines have no trace of the service.
 func (s *Service) IsNeverDeployed() bool {
 	runsUnderCompose := slices.ContainsFunc(s.Colour(s.Live).Engines, func(p EngineColour) bool { return p.Unadopted != nil || p.mayHaveServed })
-	return s.Blue.Empty() && s.Green.Empty() && s.History.Releases == nil && !runsUnderCompose
+	hasNoContainers := s.Blue.Empty() && s.Green.Empty()
+	return hasNoContainers && s.History.Releases == nil && !runsUnderCompose
 }

@@ -32,13 +32,15 @@ func (s *Service) FindStoppedParts(engines map[string]Reading[record.Holdings]) 
 	if needs == nil {
 		needs = s.guessNeeds(live, engines)
 	}
+
 	for _, n := range needs {
 		on := engines[n.Engine]
 		if on.Err != nil || on.At.IsZero() || on.Facts.History.ComposeProject() == "" {
 			continue // its project was not read
 		}
 
-		part, runs := StoppedPart{Need: n}, false
+		part := StoppedPart{Need: n}
+		runs := false
 		for _, c := range on.Facts.Project {
 			if c.Service == n.Part {
 				part.Container = c
@@ -91,6 +93,7 @@ func ExcuseStoppedParts(f *fleet.Fleet, state *watch.State, list []Service, hold
 	}
 }
 
+// Target returns the part's container or, if that was removed, its engine.
 func (p StoppedPart) Target() fleet.Target {
 	if p.Container == nil {
 		return fleet.Target{Kind: fleet.KindEngine, Name: p.Engine}

@@ -44,7 +44,7 @@ func LifeOf(f *fleet.Fleet, s *watch.State, clusters []*swift.Overview, host str
 	}
 
 	facts, e := survey.Latest(s, host)
-	add("SSH", IsSSHSilent(e.Err), IsLoginRefused(e.Err) || e.Err == nil && e.Facts != nil)
+	add("SSH", IsSSHSilent(e.Err), IsLoginRefused(e.Err) || (e.Err == nil && e.Facts != nil))
 	if l.Silent != nil {
 		l.SSH = fleet.TroubleOf(e.Err)
 	}
@@ -56,6 +56,7 @@ func LifeOf(f *fleet.Fleet, s *watch.State, clusters []*swift.Overview, host str
 	if facts != nil && e.Err == nil {
 		l.Way = facts.Way
 	}
+
 	l.Stalled = ssh.IsStalled(e.Err) && !l.Way.Broken
 
 	for _, engine := range f.Engines {
@@ -65,12 +66,14 @@ func LifeOf(f *fleet.Fleet, s *watch.State, clusters []*swift.Overview, host str
 			l.Way = cmp.Or(l.Way, ssh.WayOf(e.Err))
 		}
 	}
+
 	for _, c := range clusters {
 		for _, n := range c.NodesOf(host) {
 			add("Swift", n.Err != nil || n.State == swift.Down, n.State == swift.Up)
 		}
 	}
-	l.Silent, l.Answers = slices.Compact(l.Silent), slices.Compact(l.Answers)
+	l.Silent = slices.Compact(l.Silent)
+	l.Answers = slices.Compact(l.Answers)
 	return l
 }
 
@@ -89,6 +92,7 @@ func Neighbours(f *fleet.Fleet, of fleet.Host) []string {
 			site = append(site, h.Name)
 		}
 	}
+
 	if rack == nil {
 		return site
 	}
@@ -119,10 +123,11 @@ func Witnesses(f *fleet.Fleet, s *watch.State, clusters []*swift.Overview, host 
 		showsLife := l.Answers != nil || l.Stalled
 		if way.Via != "" {
 			_, e := survey.Latest(s, name)
-			answeredSince := e.Err == nil && own.Since.Sub(e.At) < SameMoment
+			answeredSince := e.Err == nil && e.Facts != nil && own.Since.Sub(e.At) < SameMoment
 			answersNow := l.Stalled || l.SSH == ssh.Refused || IsLoginRefused(e.Err)
-			showsLife = answeredSince && e.Facts != nil || answersNow && !way.Unproven
+			showsLife = answeredSince || (answersNow && !way.Unproven)
 		}
+
 		if showsLife {
 			return Testimony{Answers: name}
 		}

@@ -9,7 +9,7 @@ import (
 	"ringside/actions"
 )
 
-// Cache is a caching version of Asks for repeated calls. It remembers requests from runs that
+// Cache is a caching version of ListRequests for repeated calls. It remembers requests from runs that
 // are no longer passed in, so that a host turned off last week does not look like an
 // unexpected outage. The zero value is ready to use. It is not safe for concurrent use.
 type Cache struct {
@@ -35,20 +35,23 @@ func (b *Cache) Read(runs []actions.RunRecord) []Request {
 	if b.runs == nil {
 		b.runs = map[string]cachedRun{}
 	}
+
 	news := false
 	for i := range runs {
 		r := &runs[i]
-		if _, ok := wants[r.Kind]; !ok {
+		if _, ok := requestsByAction[r.Kind]; !ok {
 			continue
 		}
 		was, known := b.runs[r.ID]
-		if known && !r.Alive && was.status == r.Status && was.alive == r.Alive && was.ended.Equal(r.Ended) {
+		isUnchanged := was.status == r.Status && was.alive == r.Alive && was.ended.Equal(r.Ended)
+		if known && !r.Alive && isUnchanged {
 			continue
 		}
 		now := cachedRun{r.Status, r.Alive, r.Ended, listRequestsOf(r)}
 		b.runs[r.ID] = now
 		news = news || !known || !slices.Equal(was.asks, now.asks)
 	}
+
 	if news {
 		b.rebuildList()
 	}
@@ -61,10 +64,13 @@ func (b *Cache) rebuildList() {
 	for _, p := range b.runs {
 		all = append(all, p.asks...)
 	}
+
 	slices.SortFunc(all, func(x, y Request) int {
 		return cmp.Or(y.At.Compare(x.At), strings.Compare(y.Run, x.Run), strings.Compare(x.Host, y.Host))
 	})
-	kept, used := map[string]int{}, map[string]bool{}
+
+	kept := map[string]int{}
+	used := map[string]bool{}
 	b.list = make([]Request, 0, len(all))
 	for _, a := range all {
 		if kept[a.Host]++; kept[a.Host] <= keptPerHost {
@@ -72,6 +78,7 @@ func (b *Cache) rebuildList() {
 			used[a.Run] = true
 		}
 	}
+
 	for id, p := range b.runs {
 		if !used[id] {
 			p.asks = nil // keep the entry, which is tiny, so the run is not read again

@@ -7,6 +7,7 @@ import (
 	"ringside/backends/bmc/bmcstate"
 )
 
+// Restarts reports whether the host goes down and comes back.
 func (a Request) Restarts() bool {
 	return a.Verb == bmcstate.Cycle || a.Verb == bmcstate.Reset || a.Verb == bmcstate.Restart
 }
@@ -44,8 +45,10 @@ func FindBehind(f *bmcstate.Facts, asked []Request) (last Request, ok bool) {
 			slack = failedSlack
 		}
 		within := !f.Changed.Before(a.At.Add(-askedSkew)) && (a.Until.IsZero() || !f.Changed.After(a.Until.Add(slack)))
-		if towards && within && (!ok || a.At.After(last.At)) {
-			last, ok = a, true
+		isNewest := !ok || a.At.After(last.At)
+		if towards && within && isNewest {
+			last = a
+			ok = true
 		}
 	}
 	return last, ok

@@ -20,9 +20,9 @@ const (
 // NotePowerCut marks the step of a restart once the host has lost its power.
 const NotePowerCut = "power-cut"
 
-// wants maps each kind of run to the request that it sends to a host, and to the request
+// requestsByAction maps each kind of run to the request that it sends to a host, and to the request
 // that its rollback sends.
-var wants = map[string]struct {
+var requestsByAction = map[string]struct {
 	verb bmcstate.Verb
 	want bmcstate.Power
 	back bmcstate.Verb
@@ -53,10 +53,11 @@ func ListRequests(runs []actions.RunRecord) []Request {
 }
 
 func listRequestsOf(r *actions.RunRecord) []Request {
-	w, ok := wants[r.Kind]
+	w, ok := requestsByAction[r.Kind]
 	if !ok {
 		return nil
 	}
+
 	out := make([]Request, 0, len(r.Steps))
 	latest := map[string]int{} // by host
 	for i := range r.Steps {
@@ -64,15 +65,28 @@ func listRequestsOf(r *actions.RunRecord) []Request {
 		if at, asked := latest[s.Target.Name]; asked && s.Key == KeyReturn && !s.Acted {
 			noteReturn(&out[at], r, s)
 		}
-		if !s.Acted || r.Kind == "hosts.maintain" && (s.Key != "reboot" || s.Undoing) {
+
+		isOtherMaintenance := r.Kind == "hosts.maintain" && (s.Key != "reboot" || s.Undoing)
+		if !s.Acted || isOtherMaintenance {
 			continue
 		}
 		if slices.Contains([]string{KeyNMI, KeyMount, KeyBootOnce, KeyEject}, s.Key) {
 			continue
 		}
 
-		a := Request{Host: s.Target.Name, Want: w.want, Verb: w.verb, By: r.Actor.User, Run: r.ID, At: s.Started, Until: s.Ended,
-			Failed: s.Status == actions.Failed, LeftOff: s.Notes[NotePowerCut] != nil, Installs: strings.HasPrefix(r.Kind, "install.")}
+		a := Request{
+			Host:     s.Target.Name,
+			Want:     w.want,
+			Verb:     w.verb,
+			By:       r.Actor.User,
+			Run:      r.ID,
+			At:       s.Started,
+			Until:    s.Ended,
+			Failed:   s.Status == actions.Failed,
+			LeftOff:  s.Notes[NotePowerCut] != nil,
+			Installs: strings.HasPrefix(r.Kind, "install."),
+		}
+
 		if s.Undoing {
 			a.Verb = w.back
 			a.Want = map[bmcstate.Power]bmcstate.Power{bmcstate.On: bmcstate.Off, bmcstate.Off: bmcstate.On}[w.want]
@@ -84,7 +98,8 @@ func listRequestsOf(r *actions.RunRecord) []Request {
 			noteReturn(&a, r, s)
 		}
 		if s.Status == actions.Running && !r.Alive {
-			a.Until, a.Failed = s.Started, true
+			a.Until = s.Started
+			a.Failed = true
 		}
 		latest[a.Host] = len(out)
 		out = append(out, a)

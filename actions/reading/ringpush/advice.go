@@ -28,6 +28,7 @@ func AdviseDelivery(o *swift.Overview, ringName string) *advice.Advice {
 	if !isRing || i < 0 || o.Cluster.NodesBy == "port" {
 		return nil
 	}
+
 	file := o.Files[i]
 	if !file.IsOursServed() || slices.ContainsFunc(file.Groups, func(g swift.Group) bool { return g.Version > ours.Version() }) {
 		return nil
@@ -60,7 +61,8 @@ func AdviseRelief(o *swift.Overview, disks ...*swift.DeviceView) *advice.Advice 
 	for _, d := range disks {
 		weight = max(weight, relievedShare*findCarriedWeight(o, d))
 	}
-	if weight = RoundWeight(weight); weight == 0 {
+	weight = RoundWeight(weight)
+	if weight == 0 {
 		return nil
 	}
 	return AdviseRingChange("rings.drain", o.Cluster, NameDisks(disks)...).With("weight", strconv.FormatFloat(weight, 'f', -1, 64))

@@ -16,6 +16,7 @@ type PartitionCounts struct {
 	replicas bool     // whether any ring is replicated
 }
 
+// Add counts n partitions of a ring.
 func (f *PartitionCounts) Add(p *swift.PolicyView, n int) {
 	if n <= 0 {
 		return
@@ -62,6 +63,7 @@ func ListDown(o *swift.Overview) (out []string) {
 	return out
 }
 
+// NameDisks returns the labels of disks.
 func NameDisks(list []*swift.DeviceView) []string {
 	names := make([]string, len(list))
 	for i, d := range list {

@@ -25,27 +25,27 @@ func JudgeEffect(l *swift.Outlook, v *swift.PolicyView, effect swift.PushEffect,
 		}
 	}
 
-	sameEverywhere(o, &p)
+	checkRingFiles(o, &p)
 	if p.Safe == No {
 		remedy := "compare with the ring that the nodes have"
 		if delivery := AdviseDelivery(o, v.Ring.Name); delivery != nil {
 			remedy += ", or finish its push first: " + delivery.String()
 		}
-		p.say(No, "%s", remedy)
+		p.addReason(No, "%s", remedy)
 		return p
 	}
 
 	p.checkRemainingCopies(effect)
 	p.checkReceivers(effect)
 	if failure := DescribeFailingReplication(o, v); failure != "" && effect.Live > 0 {
-		p.say(No, "%s", failure)
+		p.addReason(No, "%s", failure)
 	}
 	checkReading(o, &p)
 	if effect.Live > 0 {
 		checkStranded(o, &p)
 		checkPasses(o, &p)
 	}
-	relinked(o, &p)
+	checkRelinker(o, &p)
 	return p
 }
 
@@ -62,19 +62,19 @@ func (p *Push) checkRemainingCopies(e swift.PushEffect) {
 	}
 
 	if e.Unreadable > 0 {
-		p.say(No, "%s would keep too few live copies for a read; %s", human.Count(e.Unreadable, "partition"), remedy)
+		p.addReason(No, "%s would keep too few live copies for a read; %s", human.Count(e.Unreadable, "partition"), remedy)
 	}
 	if e.Abandoned > 0 {
-		p.say(No, "the last copies of %s may be on disks that are down; bring them back first, or push only if you accept the loss", human.Count(e.Abandoned, "partition"))
+		p.addReason(No, "the last copies of %s may be on disks that are down; bring them back first, or push only if you accept the loss", human.Count(e.Abandoned, "partition"))
 	}
 	if e.Several > 0 {
-		p.say(No, "%s would move several live replicas at once; push the ring after each rebalance", human.Count(e.Several, "partition"))
+		p.addReason(No, "%s would move several live replicas at once; push the ring after each rebalance", human.Count(e.Several, "partition"))
 	}
 	if e.Overtaken > 0 {
-		p.say(No, "%s would move again while a replica is still moving; wait with swift settled --wait", human.Count(e.Overtaken, "partition"))
+		p.addReason(No, "%s would move again while a replica is still moving; wait with swift settled --wait", human.Count(e.Overtaken, "partition"))
 	}
 	if e.Dropped != nil {
-		p.say(No, "it removes disks that still hold data: %s; keep them with weight 0", human.Some(NameDisks(e.Dropped)))
+		p.addReason(No, "it removes disks that still hold data: %s; keep them with weight 0", human.Some(NameDisks(e.Dropped)))
 	}
 }
 
@@ -95,10 +95,10 @@ func (p *Push) checkReceivers(e swift.PushEffect) {
 	}
 
 	if obstacles != nil {
-		p.say(No, "data would move to disks that cannot take it: %s", joinObstacles(slices.Compact(obstacles)))
+		p.addReason(No, "data would move to disks that cannot take it: %s", joinObstacles(slices.Compact(obstacles)))
 	}
 	if unknown != nil {
-		p.say(Uncertain, "data would move to disks that do not report: %s; check recon there", human.Some(unknown))
+		p.addReason(Uncertain, "data would move to disks that do not report: %s; check recon there", human.Some(unknown))
 	}
 }
 
@@ -106,8 +106,9 @@ func (p *Push) checkReceivers(e swift.PushEffect) {
 func DescribeFailingReplication(o *swift.Overview, v *swift.PolicyView) string {
 	isDamaged := func(d *swift.DeviceView) bool { return d.Damage != nil }
 	isObstructed := func(n *swift.NodeView) bool {
-		return slices.ContainsFunc(n.Devices, func(d *swift.DeviceView) bool { return !d.Dead() && Obstacle(d) != "" || isDamaged(d) })
+		return slices.ContainsFunc(n.Devices, func(d *swift.DeviceView) bool { return (!d.Dead() && Obstacle(d) != "") || isDamaged(d) })
 	}
+
 	// Such a disk also keeps handoffs from leaving.
 	anyObstacle := slices.ContainsFunc(o.Devices, func(d *swift.DeviceView) bool { return Obstacle(d) != "" || isDamaged(d) })
 	usesRsync := v.Ring.Kind == swift.Object && !v.Ring.Quorum().Erasure()
@@ -126,10 +127,13 @@ func DescribeFailingReplication(o *swift.Overview, v *swift.PolicyView) string {
 			failing = append(failing, n.Label())
 		}
 
-		last, took := pass.Last, pass.Took
+		last := pass.Last
+		took := pass.Took
 		if v.Ring.Quorum().Erasure() {
-			last, took = n.Facts.Reconstruction.Value.Last, n.Facts.Reconstruction.Value.Took
+			last = n.Facts.Reconstruction.Value.Last
+			took = n.Facts.Reconstruction.Value.Took
 		}
+
 		overdue := !last.IsZero() && o.Now.Sub(last) > max(PassLimit, 2*took)
 		if overdue || n.Skips(v.Ring) {
 			idle = append(idle, n.Label())

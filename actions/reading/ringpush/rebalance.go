@@ -85,7 +85,8 @@ func (p Push) listObstacles() (obstacles []string) {
 	return slices.Compact(obstacles)
 }
 
-const CheckReplication = "check that Swift can write to these disks, and that rsyncd and the replication daemons run"
+// ReplicationAdvice is for data that does not move, without a known obstacle.
+const ReplicationAdvice = "check that Swift can write to these disks, and that rsyncd and the replication daemons run"
 
 // ExplainWait returns what keeps the data from arriving, or "" if it only takes time.
 func (p Push) ExplainWait(o *swift.Overview) string {
@@ -96,10 +97,10 @@ func (p Push) ExplainWait(o *swift.Overview) string {
 		return failure
 	}
 	if p.StuckDisks() != nil && p.Dead != nil && p.Policy.Ring.Quorum().Erasure() {
-		return CheckReplication + "; Swift may also need fragments from the dead " + human.Some(NameDisks(p.Dead)) + ": mount or replace it"
+		return ReplicationAdvice + "; Swift may also need fragments from the dead " + human.Some(NameDisks(p.Dead)) + ": mount or replace it"
 	}
 	if p.StuckDisks() != nil {
-		return CheckReplication
+		return ReplicationAdvice
 	}
 	return ""
 }
@@ -114,7 +115,9 @@ func joinObstacles(obstacles []string) string {
 
 // DescribeEvidence gives the age of the oldest reading of some rings' data, or says that it was not checked.
 func DescribeEvidence(now time.Time, rings ...swift.Settling) string {
-	oldest, unchecked, failed := now, 0, false
+	oldest := now
+	unchecked := 0
+	failed := false
 	for _, s := range rings {
 		if s.At.Before(oldest) {
 			oldest = s.At
@@ -211,6 +214,7 @@ func Drains(o *swift.Overview) (out []Drain) {
 				drain.Remains = append(drain.Remains, d.Name+"/"+dir)
 			}
 		}
+
 		if len(drain.Remains) > 0 {
 			drain.Empty = No
 			drain.dead = NameDisks(slices.DeleteFunc(slices.Clone(o.Devices), func(d *swift.DeviceView) bool { return !d.Dead() || d.Parts == 0 }))

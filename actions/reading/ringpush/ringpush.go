@@ -46,9 +46,9 @@ func Pushes(o *swift.Overview) (out []Push) {
 	for _, v := range o.Policies {
 		p := Push{Policy: v, Pushed: v.Changed, Safe: Yes, Settling: o.Settling(v)}
 		if o.RingsErr != nil {
-			p.say(Uncertain, "cannot reload our ring files")
+			p.addReason(Uncertain, "cannot reload our ring files")
 		}
-		for _, look := range []func(*swift.Overview, *Push){sameEverywhere, checkStranded, checkData, checkReading, checkPasses, reachable, nameDeadDisks, countLiveCopies, relinked, hoursOver} {
+		for _, look := range []func(*swift.Overview, *Push){checkRingFiles, checkStranded, checkData, checkReading, checkPasses, checkTransfers, nameDeadDisks, countLiveCopies, checkRelinker, checkMinPartHours} {
 			look(o, &p)
 		}
 		out = append(out, p)
@@ -63,15 +63,15 @@ func Settled(pushes []Push) Answer {
 		worst = Uncertain
 	}
 	for _, p := range pushes {
-		if p.Safe == No || p.Safe == Uncertain && worst == Yes {
+		if p.Safe == No || (p.Safe == Uncertain && worst == Yes) {
 			worst = p.Safe
 		}
 	}
 	return worst
 }
 
-// say adds a reason. Reasons for No go before reasons for Uncertain.
-func (p *Push) say(a Answer, format string, args ...any) {
+// addReason adds a reason. Reasons for No go before reasons for Uncertain.
+func (p *Push) addReason(a Answer, format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
 	if a == No && p.Safe == Uncertain {
 		p.Because = append([]string{text}, p.Because...)
@@ -83,38 +83,45 @@ func (p *Push) say(a Answer, format string, args ...any) {
 	}
 }
 
-// sameEverywhere compares the ring file across all nodes and proxies.
-func sameEverywhere(o *swift.Overview, p *Push) {
+// checkRingFiles compares the ring file across all nodes and proxies.
+func checkRingFiles(o *swift.Overview, p *Push) {
 	silent := []string{}
 	for i := range o.Files {
 		a := &o.Files[i]
 		if a.Name != p.Policy.Ring.Name {
 			continue
 		}
-		right, what := a.Ours, "a ring that differs from ours"
+
+		right := a.Ours
+		what := "a ring that differs from ours"
 		if major := a.Majority(); major != nil && !a.OursDiffers() {
-			right, what = major.MD5, "a different ring"
+			right = major.MD5
+			what = "a different ring"
 		}
+
 		var others []string
 		for g := range a.Groups {
 			if a.Groups[g].MD5 != right {
 				others = append(others, a.Groups[g].Members...)
 			}
 		}
+
 		if len(others) > 0 {
-			p.say(No, "%s %s: %s", have(len(others)), what, human.Some(NameMembers(o, others)))
+			p.addReason(No, "%s %s: %s", countWithHave(len(others)), what, human.Some(NameMembers(o, others)))
 		}
 		if gone := append(append([]string(nil), a.Missing...), a.Unreadable...); len(gone) > 0 {
-			p.say(No, "%s no readable ring: %s", have(len(gone)), human.Some(NameMembers(o, gone)))
+			p.addReason(No, "%s no readable ring: %s", countWithHave(len(gone)), human.Some(NameMembers(o, gone)))
 		}
 		silent = append(silent, NameMembers(o, a.Unknown)...)
 	}
+
 	silent = slices.DeleteFunc(silent, func(name string) bool { return slices.Contains(p.exempt, name) })
 
 	remedy := ""
 	if slices.ContainsFunc(o.Nodes, func(n *swift.NodeView) bool { return n.State == swift.Down && slices.Contains(silent, n.Label()) }) {
 		remedy = "; bring a dead node back, or " + removeIt
 	}
+
 	for _, x := range o.Proxies { // o.Files covers only proxies that reported
 		if slices.Contains(p.exempt, swift.ProxyMember+x.Address) {
 			continue
@@ -130,11 +137,11 @@ func sameEverywhere(o *swift.Overview, p *Push) {
 		}
 	}
 	if len(silent) > 0 {
-		p.say(Uncertain, "%s: %s%s", human.Plural(len(silent), "does not report its ring", "do not report their rings"), human.Some(silent), remedy)
+		p.addReason(Uncertain, "%s: %s%s", human.Plural(len(silent), "does not report its ring", "do not report their rings"), human.Some(silent), remedy)
 	}
 }
 
-const letRead = "give each node ssh: with a login that can read its disks"
+const sshAdvice = "give each node ssh: with a login that can read its disks"
 
 // removeIt is the way out that needs a push, although the ring has not settled.
 const removeIt = "push a ring that only removes it (check that ring with swift diff --cluster)"
@@ -142,9 +149,9 @@ const removeIt = "push a ring that only removes it (check that ring with swift d
 // checkData reports the partitions that are on their way, and what holds them up.
 func checkData(o *swift.Overview, p *Push) {
 	if p.Waiting > p.Stranded {
-		p.say(No, "%s", p.Progress())
+		p.addReason(No, "%s", p.Progress())
 		if cause := p.ExplainWait(o); cause != "" {
-			p.say(No, "%s", cause)
+			p.addReason(No, "%s", cause)
 		}
 	}
 
@@ -159,13 +166,13 @@ func checkReading(o *swift.Overview, p *Push) {
 
 	switch subject, _, _ := strings.Cut(p.Unread, ": "); {
 	case p.Incomplete && strings.Contains(subject, "/"):
-		p.say(Uncertain, "data not checked on %s; let the SSH user read that disk, or unmount it if it is failing", p.Unread)
+		p.addReason(Uncertain, "data not checked on %s; let the SSH user read that disk, or unmount it if it is failing", p.Unread)
 		return
 	case p.Incomplete && p.Unread != "":
-		p.say(Uncertain, "data not checked on %s; try again when SSH answers there", p.Unread)
+		p.addReason(Uncertain, "data not checked on %s; try again when SSH answers there", p.Unread)
 		return
 	case p.Incomplete && p.Safe != No:
-		p.say(Uncertain, "%s; the next check continues where this one stopped", DescribeEvidence(o.Now, p.Settling))
+		p.addReason(Uncertain, "%s; the next check continues where this one stopped", DescribeEvidence(o.Now, p.Settling))
 	case p.Incomplete:
 	case p.Seen:
 		p.Notes = append(p.Notes, fmt.Sprintf("based on samples of %d objects per partition, compared by name", swift.SampleSize))
@@ -193,7 +200,7 @@ func checkPasses(_ *swift.Overview, p *Push) {
 		return
 	}
 	if p.Pushed.IsZero() {
-		p.say(Uncertain, "the ring's write time is unknown")
+		p.addReason(Uncertain, "the ring's write time is unknown")
 		return
 	}
 
@@ -201,9 +208,10 @@ func checkPasses(_ *swift.Overview, p *Push) {
 	if p.Policy.Ring.Quorum().Erasure() {
 		what = "reconstructed"
 	}
+
 	report := func(pass swift.Pass, a Answer, one, several, rest string) {
 		if nodes := p.Passes[pass]; nodes != nil {
-			p.say(a, "%s %s: %s", human.Plural(len(nodes), one, several), rest, human.Some(nodes))
+			p.addReason(a, "%s %s: %s", human.Plural(len(nodes), one, several), rest, human.Some(nodes))
 		}
 	}
 	report(swift.PassDue, No, "has", "have", "not "+what+" since")
@@ -214,18 +222,18 @@ func checkPasses(_ *swift.Overview, p *Push) {
 	report(swift.PassUndated, Uncertain, "has", "have", "finished no pass since Ringside first saw this ring there")
 
 	if nodes := p.Passes[swift.PassMasked]; nodes != nil {
-		p.say(Uncertain, "a dead disk's handoffs may hide failed transfers on %s: %s", human.Some(nodes), letRead)
+		p.addReason(Uncertain, "a dead disk's handoffs may hide failed transfers on %s: %s", human.Some(nodes), sshAdvice)
 	}
 	if p.Unprovable {
-		p.say(Uncertain, "fragments may not have arrived, and the reconstructor reports no failures: %s", letRead)
+		p.addReason(Uncertain, "fragments may not have arrived, and the reconstructor reports no failures: %s", sshAdvice)
 	} else if p.Backfilling != nil && p.Safe == Yes {
-		p.say(No, "%s still backfilling: %s", human.Plural(len(p.Backfilling), "disk is", "disks are"), human.Some(NameDisks(p.Backfilling)))
+		p.addReason(No, "%s still backfilling: %s", human.Plural(len(p.Backfilling), "disk is", "disks are"), human.Some(NameDisks(p.Backfilling)))
 	}
 }
 
-// reachable looks for other signs that transfers fail, if the data was not seen. They matter most
+// checkTransfers looks for other signs that transfers fail, if the data was not seen. They matter most
 // for an erasure-coded ring, since the reconstructor reports none itself.
-func reachable(o *swift.Overview, p *Push) {
+func checkTransfers(o *swift.Overview, p *Push) {
 	if p.Seen || p.Safe != Yes {
 		return
 	}
@@ -236,6 +244,7 @@ func reachable(o *swift.Overview, p *Push) {
 			unserved = append(unserved, n.Label())
 		}
 	}
+
 	for _, v := range o.Policies {
 		if p.Policy.Ring.Quorum().Erasure() && v.Ring.Kind == swift.Object && failing == nil {
 			failing = o.Settling(v).Passes[swift.PassFailed]
@@ -244,9 +253,9 @@ func reachable(o *swift.Overview, p *Push) {
 
 	switch {
 	case unserved != nil:
-		p.say(Uncertain, "%s no server on the replication address: %s", have(len(unserved)), human.Some(unserved))
+		p.addReason(Uncertain, "%s no server on the replication address: %s", countWithHave(len(unserved)), human.Some(unserved))
 	case failing != nil:
-		p.say(Uncertain, "%s failed to send replicas, so erasure-coded data may have failed too, which Swift does not report: %s", have(len(failing)), human.Some(failing))
+		p.addReason(Uncertain, "%s failed to send replicas, so erasure-coded data may have failed too, which Swift does not report: %s", countWithHave(len(failing)), human.Some(failing))
 	}
 }
 
@@ -255,10 +264,10 @@ func reachable(o *swift.Overview, p *Push) {
 func nameDeadDisks(_ *swift.Overview, p *Push) {
 	switch {
 	case p.DeadOnArrival != nil:
-		p.say(No, "%s: %s; mount each, or %s", human.Plural(len(p.DeadOnArrival), "new disk cannot take its data", "new disks cannot take their data"),
+		p.addReason(No, "%s: %s; mount each, or %s", human.Plural(len(p.DeadOnArrival), "new disk cannot take its data", "new disks cannot take their data"),
 			human.Some(NameDisks(p.DeadOnArrival)), removeIt)
 	case p.PerhapsNew != nil:
-		p.say(No, "the data for %s is on other disks, and may never have arrived; mount each disk, or use --previous to show that it is not new, or %s",
+		p.addReason(No, "the data for %s is on other disks, and may never have arrived; mount each disk, or use --previous to show that it is not new, or %s",
 			human.Some(NameDisks(p.PerhapsNew)), removeIt)
 	case p.Dead != nil:
 		p.Notes = append(p.Notes, "dead: "+human.Some(NameDisks(p.Dead))+"; the partitions there lack a replica until you replace or remove it")
@@ -269,43 +278,45 @@ func nameDeadDisks(_ *swift.Overview, p *Push) {
 // It also keeps "safe" from contradicting the cluster's figures.
 func countLiveCopies(o *swift.Overview, p *Push) {
 	if p.Bare > 0 {
-		p.say(No, "%s no spare live copy without %s; mount or replace each, or %s", human.Plural(p.Bare, "partition has", "partitions have"), human.Some(NameDisks(p.Dead)), removeIt)
+		p.addReason(No, "%s no spare live copy without %s; mount or replace each, or %s", human.Plural(p.Bare, "partition has", "partitions have"), human.Some(NameDisks(p.Dead)), removeIt)
 	}
 	if p.Safe != Yes {
 		return
 	}
 
 	if p.Policy.Off.Len() > len(p.Dead) {
-		p.say(Uncertain, "some of its servers do not answer; start them: %s", human.Some(ListDown(o)))
+		p.addReason(Uncertain, "some of its servers do not answer; start them: %s", human.Some(ListDown(o)))
 	} else if lost := p.Policy.Figures.AtMost.Unreadable; lost > 0 {
-		p.say(Uncertain, "%s may be unreadable; swift status shows why", human.Count(lost, "partition"))
+		p.addReason(Uncertain, "%s may be unreadable; swift status shows why", human.Count(lost, "partition"))
 	}
 }
 
-// relinked checks the current step of a partition power change. Replicators skip such a ring,
+// checkRelinker checks the current step of a partition power change. Replicators skip such a ring,
 // so their passes say nothing about it.
-func relinked(o *swift.Overview, p *Push) {
+func checkRelinker(o *swift.Overview, p *Push) {
 	r := p.Policy.Ring
 	if r.NextPartPower() == 0 {
 		return
 	}
+
 	var not []string
 	for _, n := range o.Nodes {
 		if n.InRing(r.Name) && !n.Relinked(r) {
 			not = append(not, n.Label())
 		}
 	}
+
 	step := "relink"
 	if r.NextPartPower() == r.PartPower() {
 		step = "cleanup"
 	}
 	if len(not) > 0 {
-		p.say(No, "%s not finished swift-object-relinker %s: %s", have(len(not)), step, human.Some(not))
+		p.addReason(No, "%s not finished swift-object-relinker %s: %s", countWithHave(len(not)), step, human.Some(not))
 	}
 }
 
-// hoursOver checks the builder's min_part_hours.
-func hoursOver(o *swift.Overview, p *Push) {
+// checkMinPartHours checks the builder's min_part_hours.
+func checkMinPartHours(o *swift.Overview, p *Push) {
 	b := p.Policy.Builder
 	if b == nil {
 		p.Left = "no builder file next to the rings: min_part_hours not checked"
@@ -315,8 +326,8 @@ func hoursOver(o *swift.Overview, p *Push) {
 		return
 	}
 	if wait := b.Wait(o.Now); wait > 0 {
-		p.say(No, "min_part_hours (%d h) expires in %s", b.MinPartHours, human.About(wait))
+		p.addReason(No, "min_part_hours (%d h) expires in %s", b.MinPartHours, human.About(wait))
 	}
 }
 
-func have(n int) string { return human.Plural(n, "has", "have") }
+func countWithHave(n int) string { return human.Plural(n, "has", "have") }

@@ -5,8 +5,10 @@ import (
 	"ringside/backends/swift"
 )
 
-const RecoverStranded = "mount each disk and put it back into the ring with weight 0, or accept the loss of its data with swift settled --forget DISK"
+// StrandedAdvice is for data on disks that have left the ring.
+const StrandedAdvice = "mount each disk and put it back into the ring with weight 0, or accept the loss of its data with swift settled --forget DISK"
 
+// NameStrandedDisks returns the labels of a ring's former disks that may hold last copies.
 func NameStrandedDisks(o *swift.Overview, v *swift.PolicyView) (labels []string) {
 	for _, d := range o.FormerDisks(v) {
 		if d.Stranded > 0 {
@@ -19,7 +21,7 @@ func NameStrandedDisks(o *swift.Overview, v *swift.PolicyView) (labels []string)
 // checkStranded reports the data that no replicator will ever move.
 func checkStranded(o *swift.Overview, p *Push) {
 	if p.Stranded > 0 {
-		p.say(No, "%s on %s, out of Swift's reach; %s", human.Plural(p.Stranded, "partition may have its last copies", "partitions may have their last copies"),
-			human.Some(NameStrandedDisks(o, p.Policy)), RecoverStranded)
+		p.addReason(No, "%s on %s, out of Swift's reach; %s", human.Plural(p.Stranded, "partition may have its last copies", "partitions may have their last copies"),
+			human.Some(NameStrandedDisks(o, p.Policy)), StrandedAdvice)
 	}
 }

@@ -18,14 +18,24 @@ func Running(s *watch.State) (out []registry.Running) {
 	for _, f := range watch.Latest[*docker.Facts](s) {
 		n += len(f.Containers)
 	}
+
 	out = make([]registry.Running, 0, n)
 	for _, f := range watch.Latest[*docker.Facts](s) {
 		for _, c := range f.Containers {
 			if c.State != docker.Running && c.State != docker.Paused && c.State != docker.Restarting {
 				continue
 			}
-			out = append(out, registry.Running{Engine: c.Engine, Site: c.Site, Environment: c.Environment,
-				Container: c.Name, ID: c.ID, Image: c.Image, Tag: c.Tag, Digest: c.Digest, Created: c.Created.UTC()})
+			out = append(out, registry.Running{
+				Engine:      c.Engine,
+				Site:        c.Site,
+				Environment: c.Environment,
+				Container:   c.Name,
+				ID:          c.ID,
+				Image:       c.Image,
+				Tag:         c.Tag,
+				Digest:      c.Digest,
+				Created:     c.Created.UTC(),
+			})
 		}
 	}
 	return out
@@ -65,11 +75,14 @@ type ImagesMemo struct {
 
 // Images joins the tags of all syncs with the images running on the engines.
 func (m *ImagesMemo) Images(f *fleet.Fleet, s *watch.State) *Images {
-	syncs, running := Syncs(s), Running(s)
+	syncs := Syncs(s)
+	running := Running(s)
 	if m.known != nil && slices.Equal(m.syncs, syncs) && slices.Equal(m.running, running) {
 		return m.known
 	}
 	columns, rows := registry.Matrix(syncs, f.Registries, running)
-	m.syncs, m.running, m.known = syncs, running, &Images{Registries: columns, Rows: rows}
+	m.syncs = syncs
+	m.running = running
+	m.known = &Images{Registries: columns, Rows: rows}
 	return m.known
 }

@@ -30,16 +30,19 @@ func PlacementOf(s *watch.State, name string) (p cloud.Placement) {
 		p = facts.Placement
 	}
 	if e.Err != nil {
-		p.Whole, p.Down, p.Unread = false, nil, fleet.Reason(e.Err)
+		p.Whole = false
+		p.Down = nil
+		p.Unread = fleet.Reason(e.Err)
 	}
 	return p
 }
 
-// nodeIndex finds hosts by the names that nova may have for them. Either side may lack the domain.
-type nodeIndex struct{ byName, byShortName map[string]string }
+// NodeIndex finds hosts by the names that nova may have for them. Either side may lack the domain.
+type NodeIndex struct{ byName, byShortName map[string]string }
 
-func IndexNodes(f *fleet.Fleet, includes func(host string) bool) nodeIndex {
-	x := nodeIndex{map[string]string{}, map[string]string{}}
+// IndexNodes indexes the included hosts.
+func IndexNodes(f *fleet.Fleet, includes func(host string) bool) NodeIndex {
+	x := NodeIndex{map[string]string{}, map[string]string{}}
 	for _, h := range f.Hosts {
 		if !includes(h.Name) {
 			continue
@@ -60,7 +63,7 @@ func IndexNodes(f *fleet.Fleet, includes func(host string) bool) nodeIndex {
 }
 
 // HostOf returns the host that a compute node is, or "".
-func (x nodeIndex) HostOf(node string) string {
+func (x NodeIndex) HostOf(node string) string {
 	if node == "" {
 		return ""
 	}
@@ -113,7 +116,7 @@ func findGuests(f *fleet.Fleet, s *watch.State, hosts map[string]bool) []Guest {
 
 // PlaceGuests returns a function that names the included host on which a cloud's guest runs, or "".
 func PlaceGuests(f *fleet.Fleet, includes func(host string) bool) func(c fleet.Cloud, node string) string {
-	nodes := sync.OnceValue(func() nodeIndex { return IndexNodes(f, includes) })
+	nodes := sync.OnceValue(func() NodeIndex { return IndexNodes(f, includes) })
 	return func(c fleet.Cloud, node string) string {
 		switch {
 		case c.Host != "" && includes(c.Host):
@@ -125,6 +128,7 @@ func PlaceGuests(f *fleet.Fleet, includes func(host string) bool) func(c fleet.C
 	}
 }
 
+// FindRunningGuests returns the guests on the hosts, apart from stopped ones.
 func FindRunningGuests(f *fleet.Fleet, s *watch.State, hosts map[string]bool) []Guest {
 	return slices.DeleteFunc(findGuests(f, s, hosts), func(g Guest) bool { return g.State == cloud.Stopped })
 }
@@ -138,6 +142,7 @@ func GuestsOf(f *fleet.Fleet, s *watch.State, hosts ...string) []Guest {
 	return findGuests(f, s, isWanted)
 }
 
+// NameGuests returns their names, with the project of each foreign one.
 func NameGuests(guests []Guest) (names []string) {
 	for _, g := range guests {
 		if g.Foreign {

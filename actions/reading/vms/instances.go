@@ -38,13 +38,17 @@ func IndexAddresses(f *fleet.Fleet) AddressIndex {
 			}
 		}
 	}
+
 	for _, h := range f.Hosts {
 		if h.BMC == nil {
-			if add(h.Target(), append([]string{h.Name}, h.IPs...)...); h.SSH != nil {
+			add(h.Target(), h.Name)
+			add(h.Target(), h.IPs...)
+			if h.SSH != nil {
 				add(h.Target(), h.SSH.Address)
 			}
 		}
 	}
+
 	for _, e := range f.Engines {
 		if u, err := url.Parse(e.Address); err == nil && e.Host == "" {
 			add(e.Target(), u.Hostname())
@@ -60,7 +64,8 @@ func (p AddressIndex) Of(in *cloud.Instance, site string) (out []fleet.Target) {
 	name, _, _ := strings.Cut(strings.ToLower(in.Name), ".")
 	for _, key := range append([]string{name}, in.Addresses...) {
 		for _, t := range p[key] {
-			if (site == "" || t.Site == "" || t.Site == site) && !slices.Contains(out, t) {
+			mayBeSameSite := site == "" || t.Site == "" || t.Site == site
+			if mayBeSameSite && !slices.Contains(out, t) {
 				out = append(out, t)
 			}
 		}
@@ -73,7 +78,8 @@ func (p AddressIndex) Of(in *cloud.Instance, site string) (out []fleet.Target) {
 // loss apply to instances too. A target is an instance or a hypervisor host.
 func AsHosts(f *fleet.Fleet, s *watch.State, targets []fleet.Target) (*fleet.Fleet, []string) {
 	var down []Guest
-	hypervisors, isTarget := map[string]bool{}, map[string]bool{}
+	hypervisors := map[string]bool{}
+	isTarget := map[string]bool{}
 	for _, t := range targets {
 		switch t.Kind {
 		case fleet.KindHost:
@@ -82,6 +88,7 @@ func AsHosts(f *fleet.Fleet, s *watch.State, targets []fleet.Target) (*fleet.Fle
 			isTarget[t.ID] = true
 		}
 	}
+
 	for _, c := range fleet.Clouds.Of(f) {
 		list, _ := Instances(s, c.Name)
 		for _, in := range list.Items {
@@ -90,12 +97,15 @@ func AsHosts(f *fleet.Fleet, s *watch.State, targets []fleet.Target) (*fleet.Fle
 			}
 		}
 	}
-	if down = append(down, FindRunningGuests(f, s, hypervisors)...); len(down) == 0 {
+
+	down = append(down, FindRunningGuests(f, s, hypervisors)...)
+	if len(down) == 0 {
 		return f, nil
 	}
 
 	copied := *f
-	copied.Hosts, copied.Engines = slices.Clone(f.Hosts), slices.Clone(f.Engines)
+	copied.Hosts = slices.Clone(f.Hosts)
+	copied.Engines = slices.Clone(f.Engines)
 	places := IndexAddresses(f)
 
 	var hosts []string
@@ -121,12 +131,16 @@ func (p AddressIndex) identifies(g Guest) bool {
 func adopt(f *fleet.Fleet, name string, in *cloud.Instance, places []fleet.Target) (hosts []string) {
 	for i := range f.Hosts {
 		if h := &f.Hosts[i]; slices.Contains(places, h.Target()) {
-			hosts, h.IPs = append(hosts, h.Name), slices.Concat(h.IPs, in.Addresses)
+			hosts = append(hosts, h.Name)
+			h.IPs = slices.Concat(h.IPs, in.Addresses)
 		}
 	}
+
 	if hosts == nil {
-		hosts, f.Hosts = []string{name}, append(f.Hosts, fleet.Host{Name: name, IPs: in.Addresses})
+		hosts = []string{name}
+		f.Hosts = append(f.Hosts, fleet.Host{Name: name, IPs: in.Addresses})
 	}
+
 	for i := range f.Engines {
 		if slices.Contains(places, f.Engines[i].Target()) {
 			f.Engines[i].Host = hosts[0]

@@ -60,7 +60,7 @@ func AbandonedRuns(runs []actions.RunRecord) (out []problem.Problem) {
 // describeColleaguesDrain is for a run that only its own account can continue.
 func describeColleaguesDrain(run actions.RunRecord, left []actions.Left) problem.Problem {
 	return problem.Problem{
-		ID:         "runs/abandoned/" + run.ID,
+		ID:         problem.Runs.Symptom("abandoned").Of(run.ID),
 		System:     "runs",
 		Severity:   problem.Warning,
 		Subject:    RunTarget(run),
@@ -118,7 +118,8 @@ func splitOffBroken(left []actions.Left) (broken, rest []actions.Left) {
 		if l.Broken != nil {
 			broken = append(broken, actions.Left{Run: l.Run, Target: l.Target, Broken: l.Broken})
 		}
-		if l.Broken = nil; !l.IsOver() {
+		l.Broken = nil
+		if !l.IsOver() {
 			rest = append(rest, l)
 		}
 	}
@@ -132,8 +133,17 @@ func brokenProblem(run actions.RunRecord, broken []actions.Left) problem.Problem
 	}
 	slices.Sort(lines)
 
-	p := problem.Problem{ID: "runs/broke/" + run.ID, System: "runs", Severity: problem.Warning, Subject: RunTarget(run), Since: run.Ended,
-		Text: "left something broken: " + run.Title, Why: human.Few(lines, 3), OnlyIfLeft: true, Left: broken}
+	p := problem.Problem{
+		ID:         problem.Runs.Symptom("broke").Of(run.ID),
+		System:     "runs",
+		Severity:   problem.Warning,
+		Subject:    RunTarget(run),
+		Since:      run.Ended,
+		Text:       "left something broken: " + run.Title,
+		Why:        human.Few(lines, 3),
+		OnlyIfLeft: true,
+		Left:       broken,
+	}
 
 	next := run.Continuation()
 	if broken[0].Target.Kind != fleet.KindHost { // its rollback has failed, perhaps because a later run is in the way
@@ -144,13 +154,23 @@ func brokenProblem(run actions.RunRecord, broken []actions.Left) problem.Problem
 }
 
 func abandonedProblem(run actions.RunRecord) problem.Problem {
-	p := problem.Problem{ID: "runs/abandoned/" + run.ID, System: "runs", Severity: problem.Warning, Subject: RunTarget(run), Since: run.Ended,
-		Text: "abandoned run: " + run.Title, Why: "the process of " + run.Actor.User + " on " + run.Actor.Host + " ended before the run did"}
+	p := problem.Problem{
+		ID:       problem.Runs.Symptom("abandoned").Of(run.ID),
+		System:   "runs",
+		Severity: problem.Warning,
+		Subject:  RunTarget(run),
+		Since:    run.Ended,
+		Text:     "abandoned run: " + run.Title,
+		Why:      "the process of " + run.Actor.User + " on " + run.Actor.Host + " ended before the run did",
+	}
+
 	if changes := run.Paused(); len(changes) > 0 {
-		p.Text, p.Why = "paused run: "+run.Title, changes[0]
+		p.Text = "paused run: " + run.Title
+		p.Why = changes[0]
 	}
 	if run.Status.Final() {
-		p.Text, p.Why = string(run.Status)+" run: "+run.Title, run.Error
+		p.Text = string(run.Status) + " run: " + run.Title
+		p.Why = run.Error
 	}
 	if isPausedAtHost(run) {
 		p.Text = "paused run: " + run.Title
@@ -172,7 +192,8 @@ func RunTarget(run actions.RunRecord) fleet.Target {
 	t := fleet.Target{Kind: fleet.KindRun, ID: run.ID, Name: run.ID}
 	for _, target := range run.Targets {
 		if t.Environment == "" || fleet.IsProduction(target.Environment) {
-			t.Site, t.Environment = target.Site, target.Environment
+			t.Site = target.Site
+			t.Environment = target.Environment
 		}
 	}
 	return t
@@ -183,7 +204,7 @@ func IsSuperseded(run actions.RunRecord, later []actions.RunRecord) bool {
 	system, _, _ := strings.Cut(run.Kind, ".")
 	redone := map[string]bool{}
 	for _, r := range later {
-		related := r.Kind == run.Kind || system == "service" && strings.HasPrefix(r.Kind, "service.")
+		related := r.Kind == run.Kind || (system == "service" && strings.HasPrefix(r.Kind, "service."))
 		if system == "rings" { // their target is the cluster, whichever disks they change
 			related = r.Title == run.Title
 		}

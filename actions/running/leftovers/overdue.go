@@ -22,8 +22,15 @@ func OverdueMaintenance(runs []actions.RunRecord, now time.Time) (out []problem.
 				continue
 			}
 
-			p := problem.Problem{ID: "runs/overdue/" + run.ID, System: "runs", Severity: problem.Warning, Subject: RunTarget(run), Since: since,
-				Text: "maintenance is overdue: " + run.Title, Why: "waiting for " + strings.Join(s.Notes[NoteWaiting], "")}
+			p := problem.Problem{
+				ID:       problem.Runs.Symptom("overdue").Of(run.ID),
+				System:   "runs",
+				Severity: problem.Warning,
+				Subject:  RunTarget(run),
+				Since:    since,
+				Text:     "maintenance is overdue: " + run.Title,
+				Why:      "waiting for " + strings.Join(s.Notes[NoteWaiting], ""),
+			}
 			p.Advise("fix what the run is waiting for; see %s", advice.Command("hosts waves", run.ID))
 			out = append(out, p)
 			break

@@ -23,7 +23,8 @@ const (
 // IsPaused reports whether a run has stopped partway, and somebody must resume it, roll it back or dismiss it.
 func IsPaused(run actions.RunRecord) bool {
 	takenOver := run.Status == actions.Interrupted && run.Ended.IsZero()
-	awaitsDecision := (run.Unfinished() && !takenOver) || (isPausedAtHost(run) && !run.Dismissed())
+	awaitsHost := isPausedAtHost(run) && !run.Dismissed()
+	awaitsDecision := (run.Unfinished() && !takenOver) || awaitsHost
 	return awaitsDecision && slices.ContainsFunc(run.Steps, actions.StepRecord.Ran)
 }
 
@@ -62,19 +63,20 @@ func Describe(left []actions.Left) string {
 // It drops those that the world shows mended.
 func Rate(w deployed.Picture, problems []problem.Problem, quiet map[string]string) []problem.Problem {
 	groups := sync.OnceValue(func() peers.Groups { return peers.NewView(w.Fleet, w.State).Groups() })
-	out := map[string]bool{} // of their pools
+	isOutOfPool := map[string]bool{}
 	for i := range problems {
 		p := &problems[i]
 		p.Left = findStillLeft(w, *p, problems)
 		for _, l := range p.Left {
-			out[l.Target.Name] = out[l.Target.Name] || (l.IsOutOfPool() && !l.NeedsProof)
+			isOutOfPool[l.Target.Name] = isOutOfPool[l.Target.Name] || (l.IsOutOfPool() && !l.NeedsProof)
 		}
 	}
 
 	for i := range problems {
 		p := &problems[i]
 		for _, l := range p.Left {
-			harmsUsers := l.Down || showsBroken(w, l) || (out[l.Target.Name] && groups().FindEmptied(l.Target.Name, out) != nil)
+			emptiesPool := isOutOfPool[l.Target.Name] && groups().FindEmptied(l.Target.Name, isOutOfPool) != nil
+			harmsUsers := l.Down || showsBroken(w, l) || emptiesPool
 			if harmsUsers && quiet[l.Target.Name] == "" {
 				p.Severity = max(p.Severity, rateLoss(l.Target, problems))
 			}

@@ -44,7 +44,7 @@ func StillLeft(w deployed.Picture, l actions.Left) actions.Left {
 		l.Drained = pooled == seenHarmed || (pooled == notSeen && !l.NeedsProof)
 	}
 
-	l.Broken = slices.DeleteFunc(slices.Clone(l.Broken), func(thing string) bool { return seeThing(w, l, thing) == seenWell })
+	l.Broken = slices.DeleteFunc(slices.Clone(l.Broken), func(thing string) bool { return seeBroken(w, l, thing) == seenWell })
 	return l
 }
 
@@ -53,7 +53,7 @@ func StillLeft(w deployed.Picture, l actions.Left) actions.Left {
 func showsBroken(w deployed.Picture, l actions.Left) bool {
 	return slices.ContainsFunc(l.Broken, func(thing string) bool {
 		isUnchallenged := l.Run.IsMarkedLasting() && !l.NeedsProof
-		return (isSeenByUsers(thing) && isUnchallenged) || seeThing(w, l, thing) == seenHarmed
+		return (isSeenByUsers(thing) && isUnchallenged) || seeBroken(w, l, thing) == seenHarmed
 	})
 }
 
@@ -113,8 +113,8 @@ func seeRunning(w deployed.Picture, t fleet.Target) sighting {
 	return notSeen
 }
 
-// seeThing looks for something that a run broke, by the name that package health gave it.
-func seeThing(w deployed.Picture, l actions.Left, thing string) sighting {
+// seeBroken looks for something that a run broke, by the name that package health gave it.
+func seeBroken(w deployed.Picture, l actions.Left, thing string) sighting {
 	kind, name, _ := strings.Cut(thing, " ")
 	if kind == "container" && l.Target.Kind == fleet.KindContainer {
 		if c, _ := findContainer(w, fleet.Target{Kind: fleet.KindContainer, Scope: l.Target.Scope, Name: name}); c != nil {

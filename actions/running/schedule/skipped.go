@@ -14,7 +14,6 @@ import (
 	"ringside/actions"
 	"ringside/actions/problem"
 	"ringside/actions/store/accounts"
-	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/records"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
@@ -171,7 +170,7 @@ func (s *Skipped) AddProblems(problems []problem.Problem, add AddSkips, state *w
 		return problems
 	}
 	for _, p := range open() {
-		isSkip := p.Subject.Kind == s.Kind && skipID.MatchString(p.ID)
+		isSkip := p.Subject.Kind == s.Kind && p.ID.Has(problem.UpdateSkipped, problem.SyncSkipped)
 		if !isSkip || slices.ContainsFunc(problems, func(known problem.Problem) bool { return known.ID == p.ID }) {
 			continue
 		}
@@ -181,5 +180,3 @@ func (s *Skipped) AddProblems(problems []problem.Problem, add AddSkips, state *w
 	}
 	return problems
 }
-
-var skipID = lazyregexp.New(`^\w+/(update-)?skipped/`)

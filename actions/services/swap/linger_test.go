@@ -30,7 +30,7 @@ func (r *rig) problems(t *testing.T, after time.Duration, ledger bool) string {
 	services.Linger(list, holds, runs, time.Now().Add(after))
 	var ids []string
 	for _, p := range servicerules.Problems(list) {
-		if ids = append(ids, p.ID); !strings.Contains(p.Text, "still running: ringside retire web") {
+		if ids = append(ids, string(p.ID)); !strings.Contains(p.Text, "still running: ringside retire web") {
 			t.Errorf("%s does not offer retire", p.Text)
 		}
 	}

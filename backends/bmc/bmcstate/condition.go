@@ -39,6 +39,7 @@ type Fault struct {
 	ReadAt  time.Time `json:",omitzero"`
 }
 
+// Rebuilding is the state of a new drive that is being filled.
 const Rebuilding = "rebuilding"
 
 // IsRebuilding reports whether the fault is only that of a new drive that is being filled.
@@ -53,6 +54,7 @@ const (
 	Unread  PartState = "unread"
 )
 
+// AddFault adds a failed part.
 func (c *Condition) AddFault(f Fault) {
 	c.Health = Worse(c.Health, f.Health)
 	c.Failed = append(c.Failed, f)
@@ -89,6 +91,7 @@ func (f *Facts) ListFaults() (faults []Fault) {
 	return faults
 }
 
+// ListSummaryFaults returns the faults from the BMC's own summary, without those of parts.
 func (f *Facts) ListSummaryFaults() []string {
 	if f.Parts == nil {
 		return f.Faults
@@ -96,6 +99,7 @@ func (f *Facts) ListSummaryFaults() []string {
 	return f.Faults[min(len(f.Parts.Failed), len(f.Faults)):]
 }
 
+// LabelOf returns the part that the text of a fault names.
 func LabelOf(fault string) string {
 	label, _, _ := strings.Cut(fault, ": ")
 	return label

@@ -33,8 +33,10 @@ const (
 // Faulty reports whether h is Warning or Critical.
 func (h Health) Faulty() bool { return h == Warning || h == Critical }
 
+// Rank orders health from unknown to critical.
 func (h Health) Rank() int { return slices.Index([]Health{OK, Warning, Critical}, h) }
 
+// Worse returns the health with the higher rank.
 func Worse(a, b Health) Health {
 	if b.Rank() > a.Rank() {
 		return b

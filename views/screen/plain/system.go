@@ -33,7 +33,7 @@ func System(y screen.System) screen.System {
 			}
 			failed[t.Entry.Source] = t.Entry.Err != nil
 			if severity := severities[t.Sign]; severity > 0 {
-				out = append(out, problem.Problem{ID: fmt.Sprintf("%s/%v/%s", y.Name, t.Sign, t.Target.Key()), System: y.Name,
+				out = append(out, problem.Problem{ID: problem.System(y.Name).Symptom(fmt.Sprint(t.Sign)).Of(t.Target.Key()), System: y.Name,
 					Severity: severity, Subject: t.Target, Text: t.Says, Why: strings.Join(t.More, "; "), Since: t.Entry.Since})
 			}
 		}

@@ -93,12 +93,12 @@ func TestOnset(t *testing.T) {
 	look := func(now time.Time, ids ...string) map[string]time.Time {
 		var ps []problem.Problem
 		for _, id := range ids {
-			ps = append(ps, problem.Problem{ID: id, Subject: fleet.Target{Scope: "tokyo-1"}})
+			ps = append(ps, problem.Problem{ID: problem.ID(id), Subject: fleet.Target{Scope: "tokyo-1"}})
 		}
 		o.Fill(ps, map[string]bool{"tokyo-1": true}, now)
 		got := map[string]time.Time{}
 		for _, p := range ps {
-			got[p.ID] = p.Since
+			got[string(p.ID)] = p.Since
 		}
 		return got
 	}

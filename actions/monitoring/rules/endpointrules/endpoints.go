@@ -3,6 +3,7 @@ package endpointrules
 
 import (
 	"slices"
+	"sync"
 
 	"ringside/actions/problem"
 	"ringside/backends/endpoint"
@@ -13,47 +14,84 @@ import (
 // IsUnread reports whether a source's latest poll says nothing about what it watches.
 func IsUnread(e watch.Entry) bool {
 	report, isProbe := e.Facts.(*endpoint.Report)
-	return e.Err != nil || isProbe && report.Stalled && report.Blind()
+	isBlindProbe := isProbe && report.Stalled && report.Blind()
+	return e.Err != nil || isBlindProbe
 }
 
 // Problems reports what the probes of endpoints have found.
-func Problems(targets []endpoint.Target, state *watch.State) (out []problem.Problem) {
+func Problems(f *fleet.Fleet, targets []endpoint.Target, state *watch.State) (out []problem.Problem) {
+	hosts := sync.OnceValue(func() HostsByAddress { return f.Addresses() })
 	for _, t := range targets {
-		report, e := endpoint.Latest(state, t)
-		p := problem.Problem{System: "endpoints", Severity: problem.Warning, Subject: t.Subject(), Scope: t.Source()}
-		if e.Err != nil {
-			p.ID, p.Text, p.Why = t.Source()+"/unread", "cannot be probed", fleet.Reason(e.Err)
-			p.Since = e.Since
-			p.Probe = &problem.Probe{Target: t}
-			out = append(out, p)
-			continue
-		}
-		if report == nil {
-			continue
-		}
-		for _, f := range report.Findings {
-			if f.Level == endpoint.Note {
-				break
-			}
-			p.ID, p.Text, p.Do, p.Severity = t.Source()+"/"+f.Kind, f.Text, f.Fix, problem.Warning
-			p.Advice = f.Advice
-			if slices.ContainsFunc(out, func(q problem.Problem) bool { return q.ID == p.ID }) {
-				p.ID += "/" + f.At[0].String()
-			}
-			if f.Level == endpoint.Critical {
-				p.Severity = problem.Critical
-			}
-			if p.Why = f.Users; f.Answered != "" {
-				p.Why += "; " + f.Answered
-			}
-
-			p.Probe = nil
-			if p.Component().Kind == fleet.KindEndpoint {
-				isAboutName := slices.Contains([]string{"no-address", "expired", "wrong-name", "untrusted"}, f.Kind)
-				p.Probe = &problem.Probe{Target: t, Connects: report.Connects(), MayBeServerFault: !isAboutName}
+		for _, p := range listProblemsOf(t, state) {
+			if p.Probe != nil {
+				service, _ := ServiceBehind(f, t)
+				p.Probe.Service = service.Name
+				p.Probe.Hosts = hosts().Serving(t, state)
+				p.Probe.NeedsProxy = t.NeedsProxy()
 			}
 			out = append(out, p)
 		}
 	}
 	return out
+}
+
+func listProblemsOf(t endpoint.Target, state *watch.State) (out []problem.Problem) {
+	report, entry := endpoint.Latest(state, t)
+	if entry.Err != nil {
+		p := newProblem(t, problem.SiteUnprobed)
+		p.Text = "cannot be probed"
+		p.Why = fleet.Reason(entry.Err)
+		p.Since = entry.Since
+		p.Probe = &problem.Probe{}
+		return []problem.Problem{p}
+	}
+
+	if report == nil {
+		return nil
+	}
+
+	isListed := map[string]bool{} // by kind
+	for _, finding := range report.Findings {
+		if finding.Level == endpoint.Note { // the worst come first
+			break
+		}
+
+		p := describeFinding(t, report, finding)
+		if isListed[finding.Kind] {
+			p.ID = problem.Endpoints.Symptom(finding.Kind).Of(t.Name, finding.At[0].String())
+		}
+		isListed[finding.Kind] = true
+		out = append(out, p)
+	}
+	return out
+}
+
+func newProblem(t endpoint.Target, symptom problem.Symptom) problem.Problem {
+	return problem.Problem{
+		ID:       symptom.Of(t.Name),
+		System:   "endpoints",
+		Severity: problem.Warning,
+		Subject:  t.Subject(),
+		Scope:    t.Source(),
+	}
+}
+
+func describeFinding(t endpoint.Target, report *endpoint.Report, finding endpoint.Finding) problem.Problem {
+	p := newProblem(t, problem.Endpoints.Symptom(finding.Kind))
+	p.Text = finding.Text
+	p.Why = finding.Users
+	p.Do = finding.Fix
+	p.Advice = finding.Advice
+	if finding.Answered != "" {
+		p.Why += "; " + finding.Answered
+	}
+	if finding.Level == endpoint.Critical {
+		p.Severity = problem.Critical
+	}
+
+	if failsRequests := p.Component().Kind == fleet.KindEndpoint; failsRequests {
+		isAboutName := slices.Contains([]string{"no-address", "expired", "wrong-name", "untrusted"}, finding.Kind)
+		p.Probe = &problem.Probe{Connects: report.Connects(), MayBeServerFault: !isAboutName}
+	}
+	return p
 }

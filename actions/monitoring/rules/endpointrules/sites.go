@@ -18,7 +18,7 @@ func ServiceBehind(f *fleet.Fleet, t endpoint.Target) (fleet.Service, bool) {
 	}
 
 	isSameSite := func(text string) bool { u, err := url.Parse(text); return err == nil && u.Host == own.Host }
-	leadsThere := func(x fleet.Traffic) bool { return x.Host == own.Host || x.Host == "" && isSameSite(x.URL) }
+	leadsThere := func(x fleet.Traffic) bool { return x.Host == own.Host || (x.Host == "" && isSameSite(x.URL)) }
 
 	var found []fleet.Service
 	for _, s := range f.Services {
@@ -26,6 +26,7 @@ func ServiceBehind(f *fleet.Fleet, t endpoint.Target) (fleet.Service, bool) {
 			found = append(found, s)
 		}
 	}
+
 	if len(found) != 1 {
 		return fleet.Service{}, false
 	}

@@ -24,9 +24,16 @@ func ListInUse(l *inventory.List) string {
 // InventoryProblems reports what is wrong with a list of hosts. changes says how it differs from the one in use.
 func InventoryProblems(l *inventory.List, changes string) (out []problem.Problem) {
 	add := func(id, text, why string) {
-		out = append(out, problem.Problem{ID: InventorySource + "/" + id, Severity: problem.Warning, System: "hosts",
-			Subject: fleet.Target{Kind: problem.KindHosts, Name: "inventory"}, Text: text, Why: why})
+		out = append(out, problem.Problem{
+			ID:       problem.Inventory.Symptom(id).Alone(),
+			Severity: problem.Warning,
+			System:   "hosts",
+			Subject:  fleet.Target{Kind: problem.KindHosts, Name: "inventory"},
+			Text:     text,
+			Why:      why,
+		})
 	}
+
 	if l.Warning != "" {
 		add("warning", l.Warning, ListInUse(l))
 	}

@@ -55,7 +55,7 @@ func HeldOutages(f *fleet.Fleet, state *watch.State, quiet map[string]string, no
 
 		host, _ := f.Host(name)
 		r := &Report{Host: host, Entry: entry}
-		p := ProblemOf(r, noAnswer(r, state, now))
+		p := ProblemOf(r, describeSilence(r, state, now))
 		p.Text += problem.HoldSuffix(quiet[name])
 		out = append(out, p)
 	}

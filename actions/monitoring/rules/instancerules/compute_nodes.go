@@ -26,9 +26,17 @@ func findDeadNodes(f *fleet.Fleet, s *watch.State) (out []problem.Problem) {
 }
 
 func describeDeadNode(f *fleet.Fleet, s *watch.State, c fleet.Cloud, node string) problem.Problem {
-	p := problem.Problem{ID: "instances/node-down/" + node, System: "instances", Severity: problem.Warning, Scope: fleet.KindCloud + "/" + c.Name,
-		Subject: fleet.Target{Kind: fleet.KindCloud, Name: c.Name, Site: c.Site, Environment: c.Environment},
-		Text:    "compute node " + node + " is down", Why: "nova reports its service as down", Do: "check the host and its nova-compute"}
+	p := problem.Problem{
+		ID:       problem.ComputeNodeDown.Of(node),
+		System:   "instances",
+		Severity: problem.Warning,
+		Scope:    fleet.KindCloud + "/" + c.Name,
+		Subject:  fleet.Target{Kind: fleet.KindCloud, Name: c.Name, Site: c.Site, Environment: c.Environment},
+		Text:     "compute node " + node + " is down",
+		Why:      "nova reports its service as down",
+		Do:       "check the host and its nova-compute",
+	}
+
 	if h, configured := f.Host(vms.IndexNodes(f, func(string) bool { return true }).HostOf(node)); configured {
 		p.Subject = h.Target()
 	}
@@ -39,7 +47,9 @@ func describeDeadNode(f *fleet.Fleet, s *watch.State, c fleet.Cloud, node string
 		}
 		return on
 	})
-	if p.Affects = vms.NameGuests(slices.DeleteFunc(guests, func(g vms.Guest) bool { return g.State == cloud.Stopped })); p.Affects != nil {
+
+	p.Affects = vms.NameGuests(slices.DeleteFunc(guests, func(g vms.Guest) bool { return g.State == cloud.Stopped }))
+	if p.Affects != nil {
 		p.Severity = problem.Critical
 		p.Text += ", with " + human.Count(len(p.Affects), "instance")
 		p.Why += "; state unknown: " + human.Some(p.Affects)

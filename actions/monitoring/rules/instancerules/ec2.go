@@ -67,7 +67,7 @@ func findEC2Trouble(c fleet.Cloud, list []cloud.Instance, source string) (out []
 	}
 
 	for _, kind := range ec2Troubles {
-		id := "instances/" + c.Name + "/" + kind.id
+		symptom := problem.Instances.Symptom(kind.id)
 		var members []problem.Problem
 		var evidence []string
 		for _, in := range list {
@@ -76,18 +76,27 @@ func findEC2Trouble(c fleet.Cloud, list []cloud.Instance, source string) (out []
 				continue
 			}
 
-			p := problem.Problem{ID: id + "/" + in.ID, System: "instances", Severity: problem.Warning, Subject: cloud.TargetOf(c, in), Scope: source, Text: text, Why: "EC2 reports this for " + in.ID}
+			p := problem.Problem{
+				ID:       symptom.Of(c.Name, in.ID),
+				System:   "instances",
+				Severity: problem.Warning,
+				Subject:  cloud.TargetOf(c, in),
+				Scope:    source,
+				Text:     text,
+				Why:      "EC2 reports this for " + in.ID,
+			}
 			p.Advise(kind.do, advice.Command(kind.command, in.ID))
 			members = append(members, p)
 			evidence = append(evidence, in.Name+": "+text)
 		}
+
 		if len(members) < 2 {
 			out = append(out, members...)
 			continue
 		}
 
 		out = append(out, problem.Problem{
-			ID:       id,
+			ID:       symptom.Of(c.Name),
 			System:   "instances",
 			Severity: problem.Warning,
 			Subject:  fleet.Target{Kind: fleet.KindCloud, Name: c.Name, Site: c.Site, Environment: c.Environment},

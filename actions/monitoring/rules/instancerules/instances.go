@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"ringside/actions/problem"
-	"ringside/actions/reading/vms"
 	"ringside/backends/base/human"
 	"ringside/backends/cloud"
 	"ringside/backends/fleet"
@@ -16,52 +15,90 @@ import (
 
 // Problems returns a few problems for each cloud and one for each dead compute node, regardless
 // of how many instances are affected.
-func Problems(f *fleet.Fleet, s *watch.State, now time.Time) (out []problem.Problem) {
-	out = findDeadNodes(f, s)
+func Problems(f *fleet.Fleet, s *watch.State, now time.Time) []problem.Problem {
+	out := findDeadNodes(f, s)
 	for _, c := range fleet.Clouds.Of(f) {
-		list, e := vms.Instances(s, c.Name)
-		add := func(id, text, why string, since time.Time) *problem.Problem {
-			out = append(out, problem.Problem{ID: "instances/" + c.Name + "/" + id, System: "instances", Severity: problem.Warning, Text: text, Why: why, Since: since, Scope: e.Source,
-				Subject: fleet.Target{Kind: fleet.KindCloud, Name: c.Name, Site: c.Site, Environment: c.Environment}})
-			return &out[len(out)-1]
+		facts, entry := cloud.Latest(s, c.Name)
+		switch {
+		case entry.Err != nil:
+			p := newProblem(c, "unread", "cannot list its instances", fleet.Reason(entry.Err))
+			p.Since = entry.Since
+			p.Advise("run: %s", advice.Command("check"))
+			out = append(out, p)
+		case facts != nil:
+			out = append(out, findGapsInReading(c, facts)...)
+			out = append(out, findEC2Trouble(c, facts.Instances.Items, entry.Source)...)
+			out = append(out, findNeglected(c, facts.Instances.Items, now)...)
 		}
-		if e.Err != nil {
-			add("unread", "cannot list its instances", fleet.Reason(e.Err), e.Since).Advise("run: %s", advice.Command("check"))
-			continue
-		}
-		if list.Missing != "" {
-			add("partial", "its list of instances is incomplete", list.Missing, time.Time{}).Advise("see which are unknown: %s", advice.Command("instances list", "state:unknown"))
-		}
-		if p := vms.PlacementOf(s, c.Name); p.Unread != "" && !p.Denied && list.Missing == "" {
-			add("guests", "cannot list the guests of its compute nodes", p.Unread, time.Time{}).Advise("try again: %s", advice.Command("instances list").WithFlag("all-projects"))
-		}
-		if facts, _ := cloud.Latest(s, c.Name); facts != nil && facts.ChecksUnread != "" {
-			add("checks", "cannot read its status checks", facts.ChecksUnread, time.Time{}).Advise("run: %s", advice.Command("check"))
-		}
-		out = append(out, findEC2Trouble(c, list.Items, e.Source)...)
+	}
+	return out
+}
 
-		for _, kind := range []struct {
-			id, one, several, do string
-			wanted               func(cloud.Instance) bool
-		}{
-			{"error", "has failed", "have failed", "see the fault on the Instances page", func(in cloud.Instance) bool { return in.State == cloud.Failed }},
-			{"unowned", "has no owner", "have no owner", "set one", func(in cloud.Instance) bool { return Unowned(in) }},
-			{"overdue", "runs past its end date", "run past their end date", "ask the owner, then stop it or extend the date", func(in cloud.Instance) bool { return Overdue(in, now) && sandbox.OfInstance(in) == nil }},
-		} {
-			if names := namesOf(list.Items, kind.wanted); names != nil {
-				p := add(kind.id, human.Plural(len(names), "instance "+kind.one, "instances "+kind.several), human.Some(names), time.Time{})
-				p.Do, p.Affects = kind.do, names
-				if kind.id == "unowned" {
-					var all []fleet.Target
-					for _, in := range list.Items {
-						if Unowned(in) {
-							all = append(all, cloud.TargetOf(c, in))
-						}
-					}
-					p.Advise("%s: %s", kind.do, advice.Action("instance.assign", all...).Needing("owner"))
-				}
-			}
+func newProblem(c fleet.Cloud, symptom, text, why string) problem.Problem {
+	return problem.Problem{
+		ID:       problem.Instances.Symptom(symptom).Of(c.Name),
+		System:   "instances",
+		Severity: problem.Warning,
+		Subject:  fleet.Target{Kind: fleet.KindCloud, Name: c.Name, Site: c.Site, Environment: c.Environment},
+		Scope:    cloud.SourceOf(c.Name),
+		Text:     text,
+		Why:      why,
+	}
+}
+
+func findGapsInReading(c fleet.Cloud, facts *cloud.Facts) (out []problem.Problem) {
+	switch {
+	case facts.Instances.Missing != "":
+		p := newProblem(c, "partial", "its list of instances is incomplete", facts.Instances.Missing)
+		p.Advise("see which are unknown: %s", advice.Command("instances list", "state:unknown"))
+		out = append(out, p)
+	case facts.Placement.Unread != "" && !facts.Placement.Denied:
+		p := newProblem(c, "guests", "cannot list the guests of its compute nodes", facts.Placement.Unread)
+		p.Advise("try again: %s", advice.Command("instances list").WithFlag("all-projects"))
+		out = append(out, p)
+	}
+
+	if facts.ChecksUnread != "" {
+		p := newProblem(c, "checks", "cannot read its status checks", facts.ChecksUnread)
+		p.Advise("run: %s", advice.Command("check"))
+		out = append(out, p)
+	}
+	return out
+}
+
+// findNeglected reports the instances that have failed, have no owner, or run past their end date.
+func findNeglected(c fleet.Cloud, list []cloud.Instance, now time.Time) (out []problem.Problem) {
+	describe := func(symptom string, names []string, one, several string) problem.Problem {
+		p := newProblem(c, symptom, human.Plural(len(names), one, several), human.Some(names))
+		p.Affects = names
+		return p
+	}
+
+	hasFailed := func(in cloud.Instance) bool { return in.State == cloud.Failed }
+	if names := namesOf(list, hasFailed); names != nil {
+		p := describe("error", names, "instance has failed", "instances have failed")
+		p.Do = "see the fault on the Instances page"
+		out = append(out, p)
+	}
+
+	var unowned []fleet.Target
+	for _, in := range list {
+		if Unowned(in) {
+			unowned = append(unowned, cloud.TargetOf(c, in))
 		}
+	}
+
+	if unowned != nil {
+		p := describe("unowned", namesOf(list, Unowned), "instance has no owner", "instances have no owner")
+		p.Advise("set one: %s", advice.Action("instance.assign", unowned...).Needing("owner"))
+		out = append(out, p)
+	}
+
+	isOverdue := func(in cloud.Instance) bool { return Overdue(in, now) && sandbox.OfInstance(in) == nil }
+	if names := namesOf(list, isOverdue); names != nil {
+		p := describe("overdue", names, "instance runs past its end date", "instances run past their end date")
+		p.Do = "ask the owner, then stop it or extend the date"
+		out = append(out, p)
 	}
 	return out
 }

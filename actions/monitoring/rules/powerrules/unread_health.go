@@ -25,6 +25,7 @@ func DescribeGap(gap bmcstate.Gap) GapWords {
 	advise := func(why, format string, command *advice.Advice) GapWords {
 		return GapWords{why, fmt.Sprintf(format, command), command}
 	}
+
 	details := advice.Command("power status").WithFlag("health").WithFlag("each")
 
 	switch gap {
@@ -55,12 +56,12 @@ func DescribeGap(gap bmcstate.Gap) GapWords {
 // unreadHealth collects the hosts whose parts were not all read.
 type unreadHealth map[bmcstate.Gap][]fleet.Target
 
-func (u unreadHealth) add(l *host) {
-	if !l.fresh() || l.facts.Parts == nil {
+func (u unreadHealth) add(h *hostReading) {
+	if !h.isFresh() || h.facts.Parts == nil {
 		return
 	}
-	if gap := l.facts.Parts.Gap; gap.NeedsAttention() {
-		u[gap] = append(u[gap], l.Host.Target())
+	if gap := h.facts.Parts.Gap; gap.NeedsAttention() {
+		u[gap] = append(u[gap], h.Target())
 	}
 }
 
@@ -77,7 +78,15 @@ func NameOrCount(hosts []string) string {
 func (u unreadHealth) problems() (out []problem.Problem) {
 	for _, gap := range slices.Sorted(maps.Keys(u)) {
 		words := DescribeGap(gap)
-		group := problem.Problem{ID: "bmc/unread-group/" + string(gap), Severity: problem.Warning, System: "bmc", Text: "health not fully read", Why: words.Why, Do: words.Do, Advice: words.Advice}
+		group := problem.Problem{
+			ID:       problem.BMC.Symptom("unread-group").Of(string(gap)),
+			Severity: problem.Warning,
+			System:   "bmc",
+			Text:     "health not fully read",
+			Why:      words.Why,
+			Do:       words.Do,
+			Advice:   words.Advice,
+		}
 
 		if gap == bmcstate.GapUnpinned {
 			group.Advise("run %s", advice.Action("power.pin", u[gap]...))
@@ -87,7 +96,8 @@ func (u unreadHealth) problems() (out []problem.Problem) {
 		var members []problem.Problem
 		for _, t := range u[gap] {
 			member := group
-			member.ID, member.Subject = "bmc/unread/"+t.Name, t
+			member.ID = problem.BMC.Symptom("unread").Of(t.Name)
+			member.Subject = t
 			members = append(members, member)
 			names = append(names, t.Name)
 		}
@@ -96,7 +106,8 @@ func (u unreadHealth) problems() (out []problem.Problem) {
 			out = append(out, members[0])
 			continue
 		}
-		group.Subject, group.Members = fleet.Target{Kind: fleet.KindSite, Name: NameOrCount(names)}, members
+		group.Subject = fleet.Target{Kind: fleet.KindSite, Name: NameOrCount(names)}
+		group.Members = members
 		out = append(out, group)
 	}
 	return out

@@ -23,6 +23,7 @@ func Problems(f *fleet.Fleet, s *watch.State, now time.Time) []problem.Problem {
 	if len(f.Syncs) == 0 { // nothing to compare, so skip listing containers
 		return nil
 	}
+
 	var out []problem.Problem
 	insecure := map[string]bool{}
 	for _, spec := range f.Syncs {
@@ -30,36 +31,50 @@ func Problems(f *fleet.Fleet, s *watch.State, now time.Time) []problem.Problem {
 		if !entry.Heard {
 			continue // not polled yet
 		}
-		out = append(out, syncTrouble(f, spec, entry, facts, now)...)
+
+		out = append(out, findUncompared(f, spec, entry, facts, now)...)
 		if facts == nil {
 			continue
 		}
-		out = append(out, lag(f, spec, facts, now)...)
+
+		out = append(out, findLag(f, spec, facts, now)...)
 		for _, side := range []registry.Side{facts.From, facts.To} {
 			if side.Insecure != "" && !insecure[side.Registry] {
 				insecure[side.Registry] = true
-				out = append(out, problem.Problem{ID: "registry/insecure/" + side.Registry, Severity: problem.Warning, System: "registry",
-					Subject: fleet.Target{Kind: fleet.KindRegistry, Name: side.Registry, Site: side.Site},
-					Text:    "connection is not verified", Why: side.Insecure, Do: "use TLS; for a private CA, set ca"})
+				out = append(out, problem.Problem{
+					ID:       problem.Registries.Symptom("insecure").Of(side.Registry),
+					Severity: problem.Warning,
+					System:   "registry",
+					Subject:  fleet.Target{Kind: fleet.KindRegistry, Name: side.Registry, Site: side.Site},
+					Text:     "connection is not verified",
+					Why:      side.Insecure,
+					Do:       "use TLS; for a private CA, set ca",
+				})
 			}
 		}
 	}
-	out = append(out, ran(f, s)...)
+	out = append(out, findChangedRunningTags(f, s)...)
 	problem.Sort(out)
 	return out
 }
 
-// syncTrouble reports a sync whose registries cannot be compared.
-func syncTrouble(f *fleet.Fleet, spec fleet.Sync, entry watch.Entry, facts *registry.Facts, now time.Time) []problem.Problem {
+// findUncompared reports a sync whose registries cannot be compared.
+func findUncompared(f *fleet.Fleet, spec fleet.Sync, entry watch.Entry, facts *registry.Facts, now time.Time) []problem.Problem {
 	p := problem.Problem{System: "registry", Subject: f.SyncTarget(spec)}
 	switch {
 	case entry.Err != nil:
-		p.ID, p.Severity, p.Since = "registry/unread/"+spec.Name, problem.Warning, entry.Since
-		p.Text, p.Why = "cannot be compared: "+reason(entry.Err), entry.Err.Error()
+		p.ID = problem.Registries.Symptom("unread").Of(spec.Name)
+		p.Severity = problem.Warning
+		p.Since = entry.Since
+		p.Text = "cannot be compared: " + explainError(entry.Err)
+		p.Why = entry.Err.Error()
 		p.Advise("Ringside keeps retrying; run %s to test both registries", advice.Command("check"))
 	case facts != nil && synced.IsStale(facts, now):
-		p.ID, p.Severity, p.Since = "registry/stale/"+spec.Name, problem.Warning, facts.Swept
-		p.Text, p.Why = "not compared recently", "the last comparison finished at "+facts.Swept.Local().Format(time.TimeOnly)
+		p.ID = problem.Registries.Symptom("stale").Of(spec.Name)
+		p.Severity = problem.Warning
+		p.Since = facts.Swept
+		p.Text = "not compared recently"
+		p.Why = "the last comparison finished at " + facts.Swept.Local().Format(time.TimeOnly)
 		p.Do = "press r to refresh"
 	default:
 		return nil
@@ -67,7 +82,7 @@ func syncTrouble(f *fleet.Fleet, spec fleet.Sync, entry watch.Entry, facts *regi
 	return []problem.Problem{p}
 }
 
-func reason(err error) string {
+func explainError(err error) string {
 	var e *fleet.Error
 	if errors.As(err, &e) {
 		return strings.TrimPrefix(e.Where, "registry ") + ": " + e.Why
@@ -79,8 +94,8 @@ func reason(err error) string {
 // reported as a problem. The interval of a cron schedule is assumed to be one day.
 const lagGrace = 5 * time.Minute
 
-// lag reports the tags that the target is still missing.
-func lag(f *fleet.Fleet, spec fleet.Sync, facts *registry.Facts, now time.Time) []problem.Problem {
+// findLag reports the tags that the target is still missing.
+func findLag(f *fleet.Fleet, spec fleet.Sync, facts *registry.Facts, now time.Time) []problem.Problem {
 	grace := time.Duration(0)
 	switch {
 	case spec.Every > 0:
@@ -88,12 +103,13 @@ func lag(f *fleet.Fleet, spec fleet.Sync, facts *registry.Facts, now time.Time) 
 	case spec.Schedule != "":
 		grace = 24*time.Hour + lagGrace
 	}
+
 	var names []string
 	var since time.Time
 	older := false // the lag predates the first comparison, so its start is unknown
 	for _, r := range facts.Repositories {
 		for _, t := range r.Tags {
-			if t.State != registry.Gone && t.State != registry.Moved || now.Sub(t.Since) < grace {
+			if (t.State != registry.Gone && t.State != registry.Moved) || now.Sub(t.Since) < grace {
 				continue
 			}
 			names = append(names, r.Name+":"+t.Name+" "+string(t.State))
@@ -103,14 +119,24 @@ func lag(f *fleet.Fleet, spec fleet.Sync, facts *registry.Facts, now time.Time) 
 			older = older || t.Older
 		}
 	}
+
 	if names == nil {
 		return nil
 	}
 	if older {
 		since = time.Time{}
 	}
-	p := problem.Problem{ID: "registry/lag/" + spec.Name, Severity: problem.Warning, System: "registry", Subject: f.SyncTarget(spec), Since: since,
-		Why: facts.To.Registry + " is behind " + facts.From.Registry, Do: "run the sync to copy the missing tags"}
+
+	p := problem.Problem{
+		ID:       problem.SyncLag.Of(spec.Name),
+		Severity: problem.Warning,
+		System:   "registry",
+		Subject:  f.SyncTarget(spec),
+		Since:    since,
+		Why:      facts.To.Registry + " is behind " + facts.From.Registry,
+		Do:       "run the sync to copy the missing tags",
+	}
+
 	p.Text = names[0]
 	if len(names) > 1 {
 		p.Text = fmt.Sprintf("%d tags behind: %s", len(names), human.Few(names, 2))
@@ -118,9 +144,9 @@ func lag(f *fleet.Fleet, spec fleet.Sync, facts *registry.Facts, now time.Time) 
 	return []problem.Problem{p}
 }
 
-// ran reports tags running in production that were deleted or moved in their registry.
+// findChangedRunningTags reports tags running in production that were deleted or moved in their registry.
 // Existing containers keep running, but a new one would get a different image or none.
-func ran(f *fleet.Fleet, s *watch.State) (out []problem.Problem) {
+func findChangedRunningTags(f *fleet.Fleet, s *watch.State) (out []problem.Problem) {
 	type key struct{ registry, repository, tag string }
 	by := map[key][]registry.Run{}
 	for _, r := range registry.Join(synced.Syncs(s), f.Registries, synced.Running(s)) {
@@ -129,16 +155,25 @@ func ran(f *fleet.Fleet, s *watch.State) (out []problem.Problem) {
 			by[k] = append(by[k], r)
 		}
 	}
+
 	for k, runs := range by {
 		spec, _ := f.Registry(k.registry)
-		p := problem.Problem{ID: "registry/ran/" + k.registry + "/" + k.repository + ":" + k.tag, Severity: problem.Warning, System: "registry", Subject: spec.TagTarget(k.repository, k.tag),
-			Text: "changed: production still runs the old image", Do: "deploy the new image, or give the old one its own tag"}
+		p := problem.Problem{
+			ID:       problem.Registries.Symptom("ran").Of(k.registry, k.repository+":"+k.tag),
+			Severity: problem.Warning,
+			System:   "registry",
+			Subject:  spec.TagTarget(k.repository, k.tag),
+			Text:     "changed: production still runs the old image",
+			Do:       "deploy the new image, or give the old one its own tag",
+		}
+
 		var where []string
 		for _, r := range runs {
 			where = append(where, r.Engine+"/"+r.Container)
 			if r.State == registry.RunsGone {
 				p.Severity = problem.Critical
-				p.Text, p.Do = "was deleted, but production runs it", "copy it back from the other registry, or containers cannot be recreated"
+				p.Text = "was deleted, but production runs it"
+				p.Do = "copy it back from the other registry, or containers cannot be recreated"
 			}
 		}
 		slices.Sort(where)

@@ -33,13 +33,14 @@ func isOnReadEngine(s *deployed.Service) bool {
 
 func lateBackupProblem(s *deployed.Service, due, now time.Time) problem.Problem {
 	p := problem.Problem{
-		ID:       "service/backup-late/" + s.Name,
+		ID:       problem.Services.Symptom("backup-late").Of(s.Name),
 		Severity: problem.Warning,
 		System:   "services",
 		Subject:  s.Target(),
 		Text:     "has no complete backup",
 		Why:      "backups.max_age is " + human.Span(s.Backups.MaxAge),
 	}
+
 	if good := s.History.BackedUp; !good.IsZero() {
 		p.Text = "its backup is late: the last complete one began " + human.Relative(good, now)
 		p.Since = due

@@ -20,8 +20,19 @@ func idleColourProblems(s *deployed.Service) (out []problem.Problem) {
 	cure := advice.Action("service.retire", s.Target())
 	retire := cure.String()
 	add := func(what string, since time.Time, text, why, do string) {
-		out = append(out, problem.Problem{ID: "service/" + what + "/" + s.Name, Severity: problem.Warning, System: "services", Subject: s.Target(), Since: since, Text: text, Why: why, Do: do, Advice: cure})
+		out = append(out, problem.Problem{
+			ID:       problem.Services.Symptom(what).Of(s.Name),
+			Severity: problem.Warning,
+			System:   "services",
+			Subject:  s.Target(),
+			Since:    since,
+			Text:     text,
+			Why:      why,
+			Do:       do,
+			Advice:   cure,
+		})
 	}
+
 	if idle := s.Colour(s.Live.Other()); idle.Lingers != nil {
 		r, _ := idle.Release()
 		name := strings.TrimSpace(string(idle.Colour) + " " + r.Version)
@@ -33,6 +44,7 @@ func idleColourProblems(s *deployed.Service) (out []problem.Problem) {
 				fmt.Sprintf("its rollback period of %s is over", human.Span(s.Hold))+twice, retire+" removes it; after that you cannot roll back")
 		}
 	}
+
 	var rivals []string
 	for _, c := range fleet.Colours {
 		for _, p := range s.Colour(c).Engines {
@@ -41,6 +53,7 @@ func idleColourProblems(s *deployed.Service) (out []problem.Problem) {
 			}
 		}
 	}
+
 	if len(rivals) > 0 {
 		add("rivals", time.Time{}, "a reboot may bring back a replaced release", "replaced, but still with a restart policy: "+human.Few(rivals, 3),
 			"the next deploy fixes this, and so does "+retire)

@@ -22,7 +22,7 @@ func unfinishedChangeProblems(s *deployed.Service) []problem.Problem {
 	}
 
 	p := problem.Problem{
-		ID:       "service/in-place/" + s.Name,
+		ID:       problem.Services.Symptom("in-place").Of(s.Name),
 		Severity: problem.Critical,
 		System:   "services",
 		Subject:  s.Target(),
@@ -30,6 +30,7 @@ func unfinishedChangeProblems(s *deployed.Service) []problem.Problem {
 		Text:     "may be down: a release was not finished",
 		Why:      "run " + change.Run + " has stopped its containers",
 	}
+
 	if mayStillRun {
 		p.Severity = problem.Warning
 		p.Text = "is still closed for someone else's release"

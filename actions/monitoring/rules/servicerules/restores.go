@@ -57,8 +57,10 @@ func restoreProblem(s *deployed.Service, state *watch.State, runs []actions.RunR
 	at := slices.IndexFunc(runs, func(r actions.RunRecord) bool { return r.ID == id })
 	p := problem.Problem{System: "services", Subject: s.Target()}
 
-	if (at >= 0 && runs[at].Alive) || (at < 0 && hasFreshClaim(s, state, id, now)) {
-		p.ID = "service/restoring/" + s.Name
+	runsHere := at >= 0 && runs[at].Alive
+	runsElsewhere := at < 0 && hasFreshClaim(s, state, id, now)
+	if runsHere || runsElsewhere {
+		p.ID = problem.Services.Symptom("restoring").Of(s.Name)
 		p.Severity = problem.Warning
 		p.Text = "down while its data is restored"
 		p.Why = "run " + id + " is in progress"
@@ -66,7 +68,7 @@ func restoreProblem(s *deployed.Service, state *watch.State, runs []actions.RunR
 		return p
 	}
 
-	p.ID = "service/half-restored/" + s.Name
+	p.ID = problem.Services.Symptom("half-restored").Of(s.Name)
 	p.Severity = problem.Critical
 	p.Text = "its data is half restored"
 	p.Why = "the restore in run " + id + " has not finished"

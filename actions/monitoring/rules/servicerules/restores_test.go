@@ -27,7 +27,7 @@ func TestNoProblemRecommendsAStartOnHalfRestoredData(t *testing.T) {
 		down := problem.Problem{Subject: shop.Target(), Advice: advice.Command("containers restart")}
 		got := AddRestores([]problem.Problem{down}, []deployed.Service{shop}, nil, c.runs, time.Now())
 
-		if len(got) != 2 || got[1].ID != c.id || cmp.Or(got[0].Advice, &advice.Advice{}).Command != c.command {
+		if len(got) != 2 || string(got[1].ID) != c.id || cmp.Or(got[0].Advice, &advice.Advice{}).Command != c.command {
 			t.Errorf("got %+v, want %s, and the advice %q", got, c.id, c.command)
 		}
 	}

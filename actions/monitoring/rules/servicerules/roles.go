@@ -16,38 +16,21 @@ func roleProblems(s *deployed.Service) (out []problem.Problem) {
 		return nil
 	}
 
-	var down, stray []string
-	for _, c := range []*deployed.ColourState{&s.Blue, &s.Green} {
-		for _, p := range c.Engines {
-			live, _ := s.Colour(s.Live).On(p.Engine)
-			if p.Err != nil || live.Behind {
-				continue // each is a problem of its own
-			}
-
-			for _, r := range p.Roles {
-				due := c.Colour == s.Live && (slices.Contains(p.Current(), r) || p.Record.Has(r.Name))
-				switch {
-				case !r.Kind().Lasts():
-				case due && r.Trouble() != "":
-					down = append(down, fmt.Sprintf("%s on %s %s", r.Called(), p.Engine, r.Trouble()))
-				case !due && r.Active():
-					stray = append(stray, r.Called()+" on "+p.Engine)
-				}
-			}
-			for _, part := range p.Missing() {
-				reportedAsDown := part.Role == "" && p.Container == nil
-				if c.Colour == s.Live && !reportedAsDown {
-					down = append(down, fmt.Sprintf("%s on %s has no container", part.Called(), p.Engine))
-				}
-			}
-		}
-	}
-
+	down, stray := findMisplacedRoles(s)
 	cure := deployed.SettleRoles(s.Service)
 	add := func(id string, severity problem.Severity, text, why string) {
-		out = append(out, problem.Problem{ID: "service/" + id + "/" + s.Name, Severity: severity, System: "services", Subject: s.Target(), Text: text, Why: why,
-			Do: "if a swap or rollback did not finish, resume it; otherwise run: " + cure.String(), Advice: cure})
+		out = append(out, problem.Problem{
+			ID:       problem.Services.Symptom(id).Of(s.Name),
+			Severity: severity,
+			System:   "services",
+			Subject:  s.Target(),
+			Text:     text,
+			Why:      why,
+			Do:       "if a swap or rollback did not finish, resume it; otherwise run: " + cure.String(),
+			Advice:   cure,
+		})
 	}
+
 	if down != nil && stray != nil {
 		add("role-down", problem.Critical, "background work of the live release is not running: "+human.Some(down), "it belongs to live "+string(s.Live))
 	} else if down != nil {
@@ -81,3 +64,35 @@ func doubledSingletons(s *deployed.Service) (names []string) {
 
 // RolesInOrder reports whether all parts of the live release work, and no others.
 func RolesInOrder(s *deployed.Service) bool { return s.Live == "" || roleProblems(s) == nil }
+
+// findMisplacedRoles names the parts of the live release that are down, and the stray ones of other releases that run.
+func findMisplacedRoles(s *deployed.Service) (down, stray []string) {
+	for _, c := range []*deployed.ColourState{&s.Blue, &s.Green} {
+		for _, p := range c.Engines {
+			live, _ := s.Colour(s.Live).On(p.Engine)
+			if p.Err != nil || live.Behind {
+				continue // each is a problem of its own
+			}
+
+			for _, r := range p.Roles {
+				due := c.Colour == s.Live && (slices.Contains(p.Current(), r) || p.Record.Has(r.Name))
+				switch {
+				case !r.Kind().Lasts():
+				case due && r.Trouble() != "":
+					down = append(down, fmt.Sprintf("%s on %s %s", r.Called(), p.Engine, r.Trouble()))
+				case !due && r.Active():
+					stray = append(stray, r.Called()+" on "+p.Engine)
+				}
+			}
+
+			for _, part := range p.Missing() {
+				reportedAsDown := part.Role == "" && p.Container == nil
+				if c.Colour == s.Live && !reportedAsDown {
+					down = append(down, fmt.Sprintf("%s on %s has no container", part.Called(), p.Engine))
+				}
+			}
+		}
+	}
+
+	return down, stray
+}

@@ -16,8 +16,14 @@ import (
 
 // downProblem reports a live colour that is not up, and the shortest way to serve its users again.
 func downProblem(s *deployed.Service, why string) problem.Problem {
-	p := problem.Problem{ID: "service/up/" + s.Name, Severity: problem.Critical, System: "services", Subject: s.Target(),
-		Text: fmt.Sprintf("%s is live but unhealthy: %s", s.Live, why), Why: "reported by its containers"}
+	p := problem.Problem{
+		ID:       problem.ServiceDown.Of(s.Name),
+		Severity: problem.Critical,
+		System:   "services",
+		Subject:  s.Target(),
+		Text:     fmt.Sprintf("%s is live but unhealthy: %s", s.Live, why),
+		Why:      "reported by its containers",
+	}
 
 	var looping, paused, failing []fleet.Target
 	var isRemoved bool
@@ -26,7 +32,8 @@ func downProblem(s *deployed.Service, why string) problem.Problem {
 		if engine.Behind {
 			continue
 		}
-		isRemoved = isRemoved || engine.Container == nil && engine.Record != nil
+
+		isRemoved = isRemoved || (engine.Container == nil && engine.Record != nil)
 
 		for _, c := range engine.Web() {
 			switch {
@@ -68,16 +75,18 @@ func findUnserved(s *deployed.Service) []problem.Problem {
 	var side traffic.Side
 	for _, proxy := range s.Proxies {
 		if live := proxy.View.Side(s.Live); proxy.Err == nil && len(live.Servers) > 0 && !slices.ContainsFunc(live.Servers, deployed.TakesUsers) {
-			proxies, side = append(proxies, proxy.Name), live
+			proxies = append(proxies, proxy.Name)
+			side = live
 		}
 	}
+
 	if proxies == nil {
 		return nil
 	}
 
 	_, why := side.Ready()
 	p := problem.Problem{
-		ID:       "service/unserved/" + s.Name,
+		ID:       problem.ServiceUnserved.Of(s.Name),
 		Severity: problem.Critical,
 		System:   "services",
 		Subject:  s.Target(),

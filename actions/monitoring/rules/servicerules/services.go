@@ -2,6 +2,7 @@
 package servicerules
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -10,7 +11,6 @@ import (
 	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/record"
 	"ringside/backends/docker"
-	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
 	"ringside/backends/traffic"
 )
@@ -18,83 +18,106 @@ import (
 // Problems returns the problems of the services, worst first.
 func Problems(list []deployed.Service) (out []problem.Problem) {
 	for i := range list {
-		svc := &list[i]
-		about := func(what string, severity problem.Severity, text, why, do string) {
-			out = append(out, problem.Problem{ID: "service/" + what + "/" + svc.Name, Severity: severity, System: "services", Subject: svc.Target(), Text: text, Why: why, Do: do})
-		}
-		settle := advice.Action("service.settle", svc.Target())
-		unsettled := func(what, text, why, do string) {
-			about(what, problem.Critical, text, why, do)
-			out[len(out)-1].Advice = settle
-		}
-
-		read := 0
-		for _, p := range svc.Proxies {
-			switch {
-			case p.Missed != "":
-				unsettled("late/"+p.Name, fmt.Sprintf("proxy %s may still send users to %s, not %s", p.Name, p.Missed.Other(), p.Missed),
-					"it was unreachable during the swap", "Ringside will switch it once it answers, or run: "+settle.String())
-			case p.Err != nil:
-				out = append(out, problem.Problem{ID: "service/proxy/" + svc.Name + "/" + p.Name, Severity: problem.Warning, System: "services", Subject: svc.Target(),
-					Text: "proxy " + p.Name + " does not answer", Why: p.Err.Error(), Do: "Ringside keeps retrying; users may still be served"})
-			case p.View != nil && !p.View.Agrees():
-				unsettled("half/"+p.Name, fmt.Sprintf("reloading proxy %s would switch users from %s to %s", p.Name, orName(p.View.Live, p.View.LiveName), orName(p.View.Kept, p.View.KeptName)),
-					"its running config and saved config differ", settle.String()+" saves the live colour")
-			}
-			if p.View != nil {
-				read++
-			}
-		}
-		if p, ok := canaryProblem(svc); ok {
+		s := &list[i]
+		out = append(out, proxyProblems(s)...)
+		if p, ok := canaryProblem(s); ok {
 			out = append(out, p)
 		}
-		if svc.InPlace && svc.History.Change.IsUnfinished() {
-			out = append(out, unfinishedChangeProblems(svc)...)
+
+		if s.InPlace && s.History.Change.IsUnfinished() {
+			out = append(out, unfinishedChangeProblems(s)...)
 			continue
 		}
-		out = append(out, stoppedPartProblems(svc)...)
-		if read < len(svc.Proxies) {
-			continue
-		}
-		if slices.ContainsFunc(svc.Proxies, func(p deployed.ProxyState) bool { return p.View.Unknown() }) {
-			unsettled("live", "the live colour is unknown", svc.Why, settle.String()+" reloads the proxy")
-			continue
-		}
-		lacksRelease := svc.Colour(svc.Live).Empty() && (svc.Headless() || svc.History.Releases == nil)
-		if isProxyless := svc.Headless() || svc.OwnProxy.Part != ""; isProxyless && (svc.Live == "" || lacksRelease) {
-			continue // an engine problem, or no release yet
-		}
-		if svc.Live == "" {
-			about("live", problem.Critical, "no colour is live on all proxies", svc.Why, "resume or roll back the unfinished run, or switch the proxy by hand")
-			continue
-		}
-		if svc.Unproven != "" && svc.Share().Percent == 0 {
-			about("unproven", problem.Warning, "a swap did not finish, so the live release was not watched for errors", "run "+svc.Unproven+" ended after it moved users", "resume that run or roll it back")
-		}
-		out = slices.Concat(out, roleProblems(svc), behindProblems(svc))
-		c := svc.Colour(svc.Live)
-		if slices.ContainsFunc(c.Engines, func(p deployed.EngineColour) bool { return p.Err != nil || !p.Known }) {
-			continue // already reported as an engine problem
-		}
-		if svc.IsNeverDeployed() {
-			continue
-		}
-		if ok, why := c.Up(); !ok && !c.ServedByCompose() {
-			out = append(out, downProblem(svc, why))
-			continue
-		}
-		out = append(out, findUnserved(svc)...)
-		out = append(out, idleColourProblems(svc)...)
+		out = append(out, stoppedPartProblems(s)...)
+		out = append(out, liveColourProblems(s)...)
 	}
+
 	problem.Sort(out)
 	return out
 }
 
-func orName(c fleet.Colour, name string) string {
-	if c != "" {
-		return string(c)
+func newProblem(s *deployed.Service, id problem.ID, severity problem.Severity) problem.Problem {
+	return problem.Problem{ID: id, Severity: severity, System: "services", Subject: s.Target()}
+}
+
+func proxyProblems(s *deployed.Service) (out []problem.Problem) {
+	settle := advice.Action("service.settle", s.Target())
+	for _, proxy := range s.Proxies {
+		var p problem.Problem
+		switch view := proxy.View; {
+		case proxy.Missed != "":
+			p = newProblem(s, problem.Services.Symptom("late").Of(proxy.Name, s.Name), problem.Critical)
+			p.Text = fmt.Sprintf("proxy %s may still send users to %s, not %s", proxy.Name, proxy.Missed.Other(), proxy.Missed)
+			p.Why = "it was unreachable during the swap"
+			p.Advise("Ringside will switch it once it answers, or run: %s", settle)
+		case proxy.Err != nil:
+			p = newProblem(s, problem.ProxySilent.Of(s.Name, proxy.Name), problem.Warning)
+			p.Text = "proxy " + proxy.Name + " does not answer"
+			p.Why = proxy.Err.Error()
+			p.Do = "Ringside keeps retrying; users may still be served"
+		case view != nil && !view.Agrees():
+			p = newProblem(s, problem.Services.Symptom("half").Of(proxy.Name, s.Name), problem.Critical)
+			p.Text = fmt.Sprintf("reloading proxy %s would switch users from %s to %s", proxy.Name, cmp.Or(string(view.Live), view.LiveName), cmp.Or(string(view.Kept), view.KeptName))
+			p.Why = "its running config and saved config differ"
+			p.Advise("%s saves the live colour", settle)
+		default:
+			continue
+		}
+		out = append(out, p)
 	}
-	return name
+	return out
+}
+
+// liveColourProblems reports that no colour is live, or else what is wrong with the live release.
+func liveColourProblems(s *deployed.Service) []problem.Problem {
+	if slices.ContainsFunc(s.Proxies, func(p deployed.ProxyState) bool { return p.View == nil }) {
+		return nil // the proxy's own problem
+	}
+
+	p := newProblem(s, problem.Services.Symptom("live").Of(s.Name), problem.Critical)
+	p.Why = s.Why
+	isProxyless := s.Headless() || s.OwnProxy.Part != ""
+	lacksRelease := s.Colour(s.Live).Empty() && (s.Headless() || s.History.Releases == nil)
+
+	switch {
+	case slices.ContainsFunc(s.Proxies, func(p deployed.ProxyState) bool { return p.View.Unknown() }):
+		p.Text = "the live colour is unknown"
+		p.Advise("%s reloads the proxy", advice.Action("service.settle", s.Target()))
+	case isProxyless && (s.Live == "" || lacksRelease):
+		return nil // an engine's problem, or no release yet
+	case s.Live == "":
+		p.Text = "no colour is live on all proxies"
+		p.Do = "resume or roll back the unfinished run, or switch the proxy by hand"
+	default:
+		return slices.Concat(unprovenProblems(s), roleProblems(s), behindProblems(s), servingProblems(s))
+	}
+	return []problem.Problem{p}
+}
+
+func unprovenProblems(s *deployed.Service) []problem.Problem {
+	if s.Unproven == "" || s.Share().Percent > 0 {
+		return nil
+	}
+
+	p := newProblem(s, problem.Services.Symptom("unproven").Of(s.Name), problem.Warning)
+	p.Text = "a swap did not finish, so the live release was not watched for errors"
+	p.Why = "run " + s.Unproven + " ended after it moved users"
+	p.Do = "resume that run or roll it back"
+	return []problem.Problem{p}
+}
+
+// servingProblems reports a live colour that does not serve its users. If it is up, the idle one is judged too.
+func servingProblems(s *deployed.Service) []problem.Problem {
+	live := s.Colour(s.Live)
+	isUnread := func(p deployed.EngineColour) bool { return p.Err != nil || !p.Known } // the engine's own problem
+	if slices.ContainsFunc(live.Engines, isUnread) || s.IsNeverDeployed() {
+		return nil
+	}
+
+	if isUp, why := live.Up(); !isUp && !live.ServedByCompose() {
+		return []problem.Problem{downProblem(s, why)}
+	}
+	return append(findUnserved(s), idleColourProblems(s)...)
 }
 
 // canaryProblem returns the problem of a canary that no run is known to watch.
@@ -103,31 +126,50 @@ func canaryProblem(s *deployed.Service) (p problem.Problem, ok bool) {
 	if share.Percent == 0 || s.Running {
 		return p, false
 	}
+
 	r, _ := s.Colour(share.To).Release()
-	p = problem.Problem{ID: "service/canary/" + s.Name, Severity: problem.Warning, System: "services", Subject: s.Target(),
-		Text: fmt.Sprintf("%d %% of users are on the canary %s", share.Percent, strings.TrimSpace(string(share.To)+" "+r.Version)),
-		Why:  "no run in Ringside's records is watching it"}
+	p = problem.Problem{
+		ID:       problem.Services.Symptom("canary").Of(s.Name),
+		Severity: problem.Warning,
+		System:   "services",
+		Subject:  s.Target(),
+		Text:     fmt.Sprintf("%d %% of users are on the canary %s", share.Percent, strings.TrimSpace(string(share.To)+" "+r.Version)),
+		Why:      "no run in Ringside's records is watching it",
+	}
 	p.Advise("%s ends it at once", advice.Action("service.rollback", s.Target()))
 	if s.Unfinished != "" {
-		p.Severity, p.Text = problem.Critical, p.Text+", and no run is watching it"
-		p.Why, p.Do = "run "+s.Unfinished+" was interrupted", p.Do+", or resume that run"
+		p.Severity = problem.Critical
+		p.Text = p.Text + ", and no run is watching it"
+		p.Why = "run " + s.Unfinished + " was interrupted"
+		p.Do = p.Do + ", or resume that run"
 	}
 	return p, true
 }
 
 // behindProblems returns the engines that answer again, but lack the live release.
 func behindProblems(s *deployed.Service) (out []problem.Problem) {
-	live, cure := s.Colour(s.Live), deployed.CatchUp(s.Service)
+	live := s.Colour(s.Live)
+	cure := deployed.CatchUp(s.Service)
 	for _, p := range live.Engines {
 		if !p.Behind || !p.Known || p.Err != nil {
 			continue
 		}
 
-		behind := problem.Problem{ID: "service/behind/" + p.Engine + "/" + s.Name, Severity: problem.Warning, System: "services", Subject: s.Target(),
-			Text: p.Engine + " gets no users: it lacks the live release", Why: "the release was deployed without this engine", Do: "catch up: " + cure.String(), Advice: cure}
+		behind := problem.Problem{
+			ID:       problem.Services.Symptom("behind").Of(p.Engine, s.Name),
+			Severity: problem.Warning,
+			System:   "services",
+			Subject:  s.Target(),
+			Text:     p.Engine + " gets no users: it lacks the live release",
+			Why:      "the release was deployed without this engine",
+			Do:       "catch up: " + cure.String(),
+			Advice:   cure,
+		}
+
 		for _, server := range live.Record().TakenOut {
 			if server.Engine == p.Engine && sendsUsersTo(s, server) {
-				behind.Severity, behind.Text = problem.Critical, "some users get an old release: "+server.Proxy+" uses "+p.Engine+" again"
+				behind.Severity = problem.Critical
+				behind.Text = "some users get an old release: " + server.Proxy + " uses " + p.Engine + " again"
 			}
 		}
 		out = append(out, behind)
@@ -151,7 +193,7 @@ func stoppedPartProblems(s *deployed.Service) (out []problem.Problem) {
 
 	for _, part := range s.Stopped {
 		p := problem.Problem{
-			ID:       "service/part-down/" + part.Engine + "/" + part.Part + "/" + s.Name,
+			ID:       problem.PartDown.Of(part.Engine, part.Part, s.Name),
 			Severity: problem.Critical,
 			System:   "services",
 			Subject:  s.Target(),

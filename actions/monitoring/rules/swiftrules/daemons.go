@@ -11,12 +11,12 @@ import (
 	"ringside/backends/swift"
 )
 
-// failingDaemons reports sharder and relinker errors. The relinker's figures stay in a
+// checkSharderAndRelinker reports sharder and relinker errors. The relinker's figures stay in a
 // node's cache indefinitely, so they count only during a partition power change.
-func failingDaemons(l *cluster) {
-	relinking := slices.ContainsFunc(l.o.Policies, func(p *swift.PolicyView) bool { return p.Ring.NextPartPower() > 0 })
+func checkSharderAndRelinker(c *cluster) {
+	relinking := slices.ContainsFunc(c.overview.Policies, func(p *swift.PolicyView) bool { return p.Ring.NextPartPower() > 0 })
 	var sharders, relinkers []*swift.NodeView
-	for _, n := range l.o.Nodes {
+	for _, n := range c.overview.Nodes {
 		if n.Facts == nil {
 			continue
 		}
@@ -27,82 +27,114 @@ func failingDaemons(l *cluster) {
 			relinkers = append(relinkers, n)
 		}
 	}
-	l.each(sharders, "sharder", problem.Warning, noTime,
-		func(n *swift.NodeView) string {
+
+	c.addForNodes(sharders, nodeProblem{
+		symptom:  problem.Swift.Symptom("sharder"),
+		severity: problem.Warning,
+		text: func(n *swift.NodeView) string {
 			return "the sharder failed on " + human.Count(int(n.Facts.Sharding.Value.Failure), "container")
-		}, "have a failing sharder",
-		func(*swift.NodeView) string {
-			return "in its last cycle; large containers stay slow until they are sharded"
 		},
-		"check the log of swift-container-sharder")
-	l.each(relinkers, "relinker", problem.Warning, noTime,
-		func(n *swift.NodeView) string {
+		textOfMany: "have a failing sharder",
+		why:        always("in its last cycle; large containers stay slow until they are sharded"),
+		do:         "check the log of swift-container-sharder",
+	})
+
+	c.addForNodes(relinkers, nodeProblem{
+		symptom:  problem.Swift.Symptom("relinker"),
+		severity: problem.Warning,
+		text: func(n *swift.NodeView) string {
 			return "the relinker reports " + human.Count(int(n.Facts.Relinker.Value.Errors), "error")
-		}, "have relinker errors",
-		func(*swift.NodeView) string { return "objects that were not relinked become unreadable on this node" },
-		"run swift-object-relinker again before the next step of the partition power change")
+		},
+		textOfMany: "have relinker errors",
+		why:        always("objects that were not relinked become unreadable on this node"),
+		do:         "run swift-object-relinker again before the next step of the partition power change",
+	})
 }
 
-func waitingUpdates(l *cluster) {
+func checkPendingUpdates(c *cluster) {
 	var list []*swift.NodeView
-	for _, n := range l.o.Nodes {
+	for _, n := range c.overview.Nodes {
 		if n.Facts == nil || !n.Facts.Async.Known() {
 			continue
 		}
 		a := n.Facts.Async.Value
 		stuck := a.Pending > asyncLimit && a.Pending >= a.Before
-		if !a.Earlier.IsZero() && (stuck || a.Pending >= asyncLeast && a.Pending >= 10*a.Before) {
+		hasLeapt := a.Pending >= asyncLeast && a.Pending >= 10*a.Before
+		if !a.Earlier.IsZero() && (stuck || hasLeapt) {
 			list = append(list, n)
 		}
 	}
-	l.each(list, "async", problem.Warning, func(*swift.NodeView) time.Time { return time.Time{} },
-		func(n *swift.NodeView) string {
+
+	c.addForNodes(list, nodeProblem{
+		symptom:  problem.Swift.Symptom("async"),
+		severity: problem.Warning,
+		text: func(n *swift.NodeView) string {
 			return fmt.Sprintf("%d container updates pending and not draining", n.Facts.Async.Value.Pending)
-		}, "have a container update backlog that is not draining",
-		func(n *swift.NodeView) string {
+		},
+		textOfMany: "have a container update backlog that is not draining",
+		why: func(n *swift.NodeView) string {
 			a := n.Facts.Async.Value
-			return fmt.Sprintf("%d were pending %s earlier; counted %s ago by swift-recon-cron", a.Before, human.About(a.Counted.Sub(a.Earlier)), human.About(l.o.Now.Sub(a.Counted)))
-		}, "check the container servers and the object updater")
+			return fmt.Sprintf("%d were pending %s earlier; counted %s ago by swift-recon-cron", a.Before, human.About(a.Counted.Sub(a.Earlier)), human.About(c.overview.Now.Sub(a.Counted)))
+		},
+		do: "check the container servers and the object updater",
+	})
 }
 
-// absentCounts reports nodes that have never counted their pending updates.
-func absentCounts(l *cluster) {
-	l.each(l.reporting(func(n *swift.NodeView) bool { return n.Facts.Async.Null }), "async-never", problem.Warning, noTime,
-		func(*swift.NodeView) string { return "pending updates were never counted" }, "have never counted their pending updates",
-		func(*swift.NodeView) string { return "a backlog of container updates would go unnoticed" }, "run swift-recon-cron from cron")
+// checkUpdatesAreCounted reports nodes that have never counted their pending updates.
+func checkUpdatesAreCounted(c *cluster) {
+	nodes := c.selectNodes(func(n *swift.NodeView) bool { return n.Facts.Async.Null })
+	c.addForNodes(nodes, nodeProblem{
+		symptom:    problem.Swift.Symptom("async-never"),
+		severity:   problem.Warning,
+		text:       always("pending updates were never counted"),
+		textOfMany: "have never counted their pending updates",
+		why:        always("a backlog of container updates would go unnoticed"),
+		do:         "run swift-recon-cron from cron",
+	})
 }
 
-// staleCounts reports nodes whose count of pending updates is too old to say anything.
-func staleCounts(l *cluster) {
-	age := func(n *swift.NodeView) time.Duration { return l.o.Now.Sub(n.Facts.Async.Value.Counted) }
-	list := l.reporting(func(n *swift.NodeView) bool {
+// checkAgeOfCounts reports nodes whose count of pending updates is too old to say anything.
+func checkAgeOfCounts(c *cluster) {
+	age := func(n *swift.NodeView) time.Duration { return c.overview.Now.Sub(n.Facts.Async.Value.Counted) }
+	list := c.selectNodes(func(n *swift.NodeView) bool {
 		return !n.Facts.Async.Value.Counted.IsZero() && age(n) > ringpush.PassLimit
 	})
-	l.each(list, "async-stale", problem.Warning, noTime,
-		func(n *swift.NodeView) string {
+
+	c.addForNodes(list, nodeProblem{
+		symptom:  problem.Swift.Symptom("async-stale"),
+		severity: problem.Warning,
+		text: func(n *swift.NodeView) string {
 			return "pending updates were last counted " + human.About(age(n)) + " ago"
-		}, "no longer count their pending updates",
-		func(n *swift.NodeView) string {
+		},
+		textOfMany: "no longer count their pending updates",
+		why: func(n *swift.NodeView) string {
 			return fmt.Sprintf("%d were pending at that time", n.Facts.Async.Value.Pending)
 		},
-		"check the cron job of swift-recon-cron")
+		do: "check the cron job of swift-recon-cron",
+	})
 }
 
 // driveLimit is how many kernel errors make a node's disks a problem before one has failed.
 const driveLimit = 20
 
-// driveErrors reports the kernel errors that swift-drive-audit found.
-func driveErrors(l *cluster) {
-	list := l.reporting(func(n *swift.NodeView) bool {
+// checkDriveErrors reports the kernel errors that swift-drive-audit found.
+func checkDriveErrors(c *cluster) {
+	list := c.selectNodes(func(n *swift.NodeView) bool {
 		return n.Facts.DriveErrors.Value >= driveLimit && !slices.ContainsFunc(n.Devices, func(d *swift.DeviceView) bool {
 			return d.State == swift.Faulty || d.State == swift.Unmounted
 		})
 	})
-	l.each(list, "drive-errors", problem.Warning, noTime,
-		func(n *swift.NodeView) string {
+
+	c.addForNodes(list, nodeProblem{
+		symptom:  problem.Swift.Symptom("drive-errors"),
+		severity: problem.Warning,
+		text: func(n *swift.NodeView) string {
 			return fmt.Sprintf("a disk may be failing: %d drive errors", n.Facts.DriveErrors.Value)
-		}, "report drive errors",
-		func(*swift.NodeView) string { return "swift-drive-audit found them in the kernel log" }, "read the kernel log and the disks' SMART data")
+		},
+		textOfMany: "report drive errors",
+		why:        always("swift-drive-audit found them in the kernel log"),
+		do:         "read the kernel log and the disks' SMART data",
+	})
 }
 
 const (

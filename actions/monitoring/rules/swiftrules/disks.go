@@ -3,7 +3,6 @@ package swiftrules
 import (
 	"fmt"
 	"slices"
-	"time"
 
 	"ringside/actions/problem"
 	"ringside/actions/reading/ringpush"
@@ -11,52 +10,90 @@ import (
 	"ringside/backends/swift"
 )
 
-func badDisks(l *cluster) {
-	if l.o.MountCheckOff {
+func checkFailedDisks(c *cluster) {
+	if c.overview.MountCheckOff {
 		return
 	}
+
 	words := map[swift.DeviceState]string{swift.Unmounted: "is not mounted", swift.Faulty: "has I/O errors", swift.Absent: "is in the rings but not on the node"}
 	var list []*swift.DeviceView
-	for _, d := range l.o.Devices {
+	for _, d := range c.overview.Devices {
 		if words[d.State] != "" {
 			list = append(list, d)
 		}
 	}
+
 	const few = 4
 	do := "replace it; until then, set its weight to 0 and rebalance"
 	for _, d := range list {
-		l.on(d.Node, "disk/"+d.Name, problem.Warning, time.Time{}, "disk "+d.Name+" "+words[d.State], d.Why, do)
+		c.add(problem.Problem{
+			ID:       c.idOf(problem.SwiftDiskFailed, d.Name, d.Node.Name),
+			Severity: problem.Warning,
+			Subject:  c.overview.Target(d.Node),
+			Text:     "disk " + d.Name + " " + words[d.State],
+			Why:      d.Why,
+			Do:       do,
+		})
 	}
+
 	if len(list) > few {
-		l.add("disks", problem.Warning, time.Time{}, fmt.Sprintf("%d of %d disks have failed", len(list), len(l.o.Devices)), human.Some(ringpush.NameDisks(list)), do)
-		l.group(len(list))
+		c.add(problem.Problem{
+			ID:       c.idOf(problem.Swift.Symptom("disks")),
+			Severity: problem.Warning,
+			Text:     fmt.Sprintf("%d of %d disks have failed", len(list), len(c.overview.Devices)),
+			Why:      human.Some(ringpush.NameDisks(list)),
+			Do:       do,
+		})
+		c.groupLast(len(list))
 	}
 }
 
-func damagedDisks(l *cluster) {
-	for _, d := range l.o.Devices {
+func checkDamagedDisks(c *cluster) {
+	for _, d := range c.overview.Devices {
 		if d.Damage != nil {
-			l.on(d.Node, "damaged/"+d.Name, problem.Warning, time.Time{}, "disk "+d.Name+" has damaged directories", human.Few(d.Damage, 2), "repair its file system, or drain or replace it")
+			c.add(problem.Problem{
+				ID:       c.idOf(problem.Swift.Symptom("damaged"), d.Name, d.Node.Name),
+				Severity: problem.Warning,
+				Subject:  c.overview.Target(d.Node),
+				Text:     "disk " + d.Name + " has damaged directories",
+				Why:      human.Few(d.Damage, 2),
+				Do:       "repair its file system, or drain or replace it",
+			})
 		}
 	}
 }
 
-// emptyDisks reports disks that are up but still missing their data.
-func emptyDisks(l *cluster) {
+// checkBackfillingDisks reports disks that are up but still missing their data.
+func checkBackfillingDisks(c *cluster) {
 	const few, do = 4, "keep the other copies up until every node has replicated"
-	list := ringpush.ListBackfilling(l.o)
+	list := ringpush.ListBackfilling(c.overview)
 	for _, d := range list {
-		l.on(d.Node, "empty/"+d.Name, problem.Warning, d.Usage.Since, "disk "+d.Name+" is still backfilling", d.Lacks(), do)
+		c.add(problem.Problem{
+			ID:       c.idOf(problem.Swift.Symptom("empty"), d.Name, d.Node.Name),
+			Severity: problem.Warning,
+			Subject:  c.overview.Target(d.Node),
+			Since:    d.Usage.Since,
+			Text:     "disk " + d.Name + " is still backfilling",
+			Why:      d.Lacks(),
+			Do:       do,
+		})
 	}
+
 	if len(list) > few {
-		l.add("empty", problem.Warning, time.Time{}, fmt.Sprintf("%d disks are still backfilling", len(list)), human.Some(ringpush.NameDisks(list))+"; "+list[0].Lacks(), do)
-		l.group(len(list))
+		c.add(problem.Problem{
+			ID:       c.idOf(problem.Swift.Symptom("empty")),
+			Severity: problem.Warning,
+			Text:     fmt.Sprintf("%d disks are still backfilling", len(list)),
+			Why:      human.Some(ringpush.NameDisks(list)) + "; " + list[0].Lacks(),
+			Do:       do,
+		})
+		c.groupLast(len(list))
 	}
 }
 
-func fullDisks(l *cluster) {
+func checkFullDisks(c *cluster) {
 	var soon, full []*swift.DeviceView
-	for _, d := range l.o.Devices {
+	for _, d := range c.overview.Devices {
 		used, known := d.Fullness()
 		in, fills := d.Full()
 		switch {
@@ -66,28 +103,46 @@ func fullDisks(l *cluster) {
 			soon = append(soon, d)
 		}
 	}
+
 	slices.SortStableFunc(soon, func(a, b *swift.DeviceView) int {
 		x, _ := a.Full()
 		y, _ := b.Full()
 		return int(x - y)
 	})
-	tell := func(list []*swift.DeviceView, id string, s problem.Severity, one func(*swift.DeviceView) string, many string) {
+
+	report := func(list []*swift.DeviceView, id string, s problem.Severity, one func(*swift.DeviceView) string, many string) {
 		const do = "add disks or move weight elsewhere: a full disk returns 507 and writes go to handoffs"
 		for _, d := range list {
-			l.on(d.Node, id+"/"+d.Name, s, time.Time{}, "disk "+d.Name+" is "+one(d), fmt.Sprintf("%.1f GB of %.1f GB left", float64(d.Usage.Avail)/(1<<30), float64(d.Usage.Size)/(1<<30)), do)
-			l.offer("add disks, or lower its weight", ringpush.AdviseRelief(l.o, d))
+			c.add(problem.Problem{
+				ID:       c.idOf(problem.Swift.Symptom(id), d.Name, d.Node.Name),
+				Severity: s,
+				Subject:  c.overview.Target(d.Node),
+				Text:     "disk " + d.Name + " is " + one(d),
+				Why:      fmt.Sprintf("%.1f GB of %.1f GB left", float64(d.Usage.Avail)/(1<<30), float64(d.Usage.Size)/(1<<30)),
+				Do:       do,
+			})
+			c.offer("add disks, or lower its weight", ringpush.AdviseRelief(c.overview, d))
 		}
+
 		if len(list) > 1 {
-			l.add(id, s, time.Time{}, fmt.Sprintf("%d disks are %s", len(list), many), human.Some(ringpush.NameDisks(list))+"; the first is "+one(list[0]), do)
-			l.offer("add disks, or lower their weight", ringpush.AdviseRelief(l.o, list...))
-			l.group(len(list))
+			c.add(problem.Problem{
+				ID:       c.idOf(problem.Swift.Symptom(id)),
+				Severity: s,
+				Text:     fmt.Sprintf("%d disks are %s", len(list), many),
+				Why:      human.Some(ringpush.NameDisks(list)) + "; the first is " + one(list[0]),
+				Do:       do,
+			})
+			c.offer("add disks, or lower their weight", ringpush.AdviseRelief(c.overview, list...))
+			c.groupLast(len(list))
 		}
 	}
-	tell(full, "full", problem.Critical, func(d *swift.DeviceView) string {
+
+	report(full, "full", problem.Critical, func(d *swift.DeviceView) string {
 		used, _ := d.Fullness()
 		return fmt.Sprintf("%.0f%% full", used*100)
 	}, fmt.Sprintf("over %.0f%% full", ringpush.FullLimit*100))
-	tell(soon, "filling", problem.Warning, func(d *swift.DeviceView) string {
+
+	report(soon, "filling", problem.Warning, func(d *swift.DeviceView) string {
 		in, _ := d.Full()
 		return "full in " + human.About(in) + " at this rate"
 	}, "full within "+human.About(ringpush.FullWithin)+" at this rate")

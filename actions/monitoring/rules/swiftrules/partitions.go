@@ -1,33 +1,51 @@
 package swiftrules
 
 import (
-	"time"
-
 	"ringside/actions/problem"
 	"ringside/actions/reading/ringpush"
 	"ringside/backends/base/human"
 )
 
-func lostPartitions(l *cluster) {
+func checkPartitions(c *cluster) {
 	var lost, weak, doubtful ringpush.PartitionCounts
-	for _, p := range l.o.Policies {
-		c := p.Figures.AtLeast
-		doubtful.Add(p, p.Figures.AtMost.Unreadable-c.Unreadable)
-		lost.Add(p, c.Unreadable)
-		weak.Add(p, c.BelowQuorum-c.Unreadable)
+	for _, p := range c.overview.Policies {
+		surely := p.Figures.AtLeast
+		doubtful.Add(p, p.Figures.AtMost.Unreadable-surely.Unreadable)
+		lost.Add(p, surely.Unreadable)
+		weak.Add(p, surely.BelowQuorum-surely.Unreadable)
 	}
+
 	why := "no node or disk is down"
-	if off := ringpush.ListDown(l.o); off != nil {
+	if off := ringpush.ListDown(c.overview); off != nil {
 		why = "down: " + human.Some(off)
 	}
 	if lost.Total > 0 {
-		l.add("unreadable", problem.Critical, time.Time{}, "partitions are unreadable: "+lost.String(), "all their primaries are down; "+why, "bring back one of their nodes or disks; press 4 to see which are down")
+		c.add(problem.Problem{
+			ID:       c.idOf(problem.PartitionsUnreadable),
+			Severity: problem.Critical,
+			Text:     "partitions are unreadable: " + lost.String(),
+			Why:      "all their primaries are down; " + why,
+			Do:       "bring back one of their nodes or disks; press 4 to see which are down",
+		})
 	}
-	if empty := ringpush.ListBackfilling(l.o); doubtful.Total > 0 && len(empty) > 0 && l.o.NodeCount().Unknown == 0 {
-		l.add("perhaps-unreadable", problem.Critical, time.Time{}, "partitions may be unreadable: up to "+doubtful.String(), "their last copies are on disks that are still backfilling: "+human.Some(ringpush.NameDisks(empty))+"; "+why,
-			"bring back a node or disk that has them")
+
+	if empty := ringpush.ListBackfilling(c.overview); doubtful.Total > 0 && len(empty) > 0 && c.overview.NodeCount().Unknown == 0 {
+		c.add(problem.Problem{
+			ID:       c.idOf(problem.Swift.Symptom("perhaps-unreadable")),
+			Severity: problem.Critical,
+			Text:     "partitions may be unreadable: up to " + doubtful.String(),
+			Why:      "their last copies are on disks that are still backfilling: " + human.Some(ringpush.NameDisks(empty)) + "; " + why,
+			Do:       "bring back a node or disk that has them",
+		})
 	}
+
 	if weak.Total > 0 {
-		l.add("quorum", problem.Critical, time.Time{}, "below primary quorum: "+weak.String()+"; "+weak.DescribeWrites(), why, "take nothing else down; press 4 to see what is down")
+		c.add(problem.Problem{
+			ID:       c.idOf(problem.BelowQuorum),
+			Severity: problem.Critical,
+			Text:     "below primary quorum: " + weak.String() + "; " + weak.DescribeWrites(),
+			Why:      why,
+			Do:       "take nothing else down; press 4 to see what is down",
+		})
 	}
 }

@@ -1,53 +1,97 @@
 package swiftrules
 
 import (
-	"time"
-
 	"ringside/actions/problem"
 	"ringside/actions/reading/ringpush"
 	"ringside/backends/base/human"
 	"ringside/backends/swift"
 )
 
-// oddProxies judges proxies like storage nodes: they compute every location and timestamp.
-func oddProxies(l *cluster) {
-	for _, p := range l.o.Proxies {
+// checkProxySettings judges proxies like storage nodes: they compute every location and timestamp.
+func checkProxySettings(c *cluster) {
+	for _, p := range c.overview.Proxies {
 		if p.ConfDiffers {
-			l.add("conf/proxy/"+p.Address, problem.Warning, time.Time{}, "proxy "+p.Address+" has a different swift.conf",
-				"with a changed hash suffix, it finds no objects and stores new ones in the wrong place", "compare it with a healthy node")
+			c.add(problem.Problem{
+				ID:       c.idOf(problem.Swift.Symptom("conf"), "proxy", p.Address),
+				Severity: problem.Warning,
+				Text:     "proxy " + p.Address + " has a different swift.conf",
+				Why:      "with a changed hash suffix, it finds no objects and stores new ones in the wrong place",
+				Do:       "compare it with a healthy node",
+			})
 		}
+
 		if p.Drift.Abs() > ringpush.DriftLimit {
-			l.add("clock/proxy/"+p.Address, problem.Warning, time.Time{}, "the clock of proxy "+p.Address+" is off by "+human.About(p.Drift.Abs()),
-				"relative to most nodes; with clock drift, a write can be accepted and then lost", "check its time sync (NTP)")
+			c.add(problem.Problem{
+				ID:       c.idOf(problem.Swift.Symptom("clock"), "proxy", p.Address),
+				Severity: problem.Warning,
+				Text:     "the clock of proxy " + p.Address + " is off by " + human.About(p.Drift.Abs()),
+				Why:      "relative to most nodes; with clock drift, a write can be accepted and then lost",
+				Do:       "check its time sync (NTP)",
+			})
 		}
 	}
 }
 
-func deafProxies(l *cluster) {
-	for _, p := range l.o.Proxies {
+func checkProxiesAnswer(c *cluster) {
+	for _, p := range c.overview.Proxies {
 		switch {
 		case p.Disabled:
 			severity := problem.Warning
-			if l.o.ProxyCount().Up == 0 {
+			if c.overview.ProxyCount().Up == 0 {
 				severity = problem.Critical
 			}
-			l.add("proxy/"+p.Address, severity, p.Since, "proxy "+p.Address+" is out of service", p.Why, "if its maintenance is over, remove the health check's disable_path file")
+			c.add(problem.Problem{
+				ID:       c.idOf(problem.Swift.Symptom("proxy"), p.Address),
+				Severity: severity,
+				Since:    p.Since,
+				Text:     "proxy " + p.Address + " is out of service",
+				Why:      p.Why,
+				Do:       "if its maintenance is over, remove the health check's disable_path file",
+			})
 		case p.State == swift.Down:
-			l.add("proxy/"+p.Address, problem.Critical, p.Since, "proxy "+p.Address+" does not answer", p.Why, "check its host")
+			c.add(problem.Problem{
+				ID:       c.idOf(problem.Swift.Symptom("proxy"), p.Address),
+				Severity: problem.Critical,
+				Since:    p.Since,
+				Text:     "proxy " + p.Address + " does not answer",
+				Why:      p.Why,
+				Do:       "check its host",
+			})
 		}
 	}
-	if l.o.APIErr != nil && (len(l.o.Proxies) == 0 || l.o.Proxies[0].State == swift.Up) {
-		if t := swift.TroubleOf(l.o.APIErr); t == swift.BadLogin || t == swift.NoSecret {
-			l.add("api", problem.Warning, l.o.APISince, "API login refused", l.o.APIErr.Error(), "check the cluster's auth: settings, then run")
-			l.adviseCheck()
+
+	if c.overview.APIErr != nil && (len(c.overview.Proxies) == 0 || c.overview.Proxies[0].State == swift.Up) {
+		if t := swift.TroubleOf(c.overview.APIErr); t == swift.BadLogin || t == swift.NoSecret {
+			c.add(problem.Problem{
+				ID:       c.idOf(problem.Swift.Symptom("api")),
+				Severity: problem.Warning,
+				Since:    c.overview.APISince,
+				Text:     "API login refused",
+				Why:      c.overview.APIErr.Error(),
+				Do:       "check the cluster's auth: settings, then run",
+			})
+			c.adviseCheck()
 		} else {
-			l.add("api", problem.Warning, l.o.APISince, "API requests fail", l.o.APIErr.Error(), "check the proxy's log, and that it can reach memcached")
+			c.add(problem.Problem{
+				ID:       c.idOf(problem.Swift.Symptom("api")),
+				Severity: problem.Warning,
+				Since:    c.overview.APISince,
+				Text:     "API requests fail",
+				Why:      c.overview.APIErr.Error(),
+				Do:       "check the proxy's log, and that it can reach memcached",
+			})
 		}
 	}
 }
 
-func openLinks(l *cluster) {
-	if l.o.API != nil && l.o.API.Insecure != "" {
-		l.add("insecure", problem.Warning, time.Time{}, "the API connection is not secure", l.o.API.Insecure, "use https; for a private CA, set tls: {ca}")
+func checkAPISecurity(c *cluster) {
+	if c.overview.API != nil && c.overview.API.Insecure != "" {
+		c.add(problem.Problem{
+			ID:       c.idOf(problem.Swift.Symptom("insecure")),
+			Severity: problem.Warning,
+			Text:     "the API connection is not secure",
+			Why:      c.overview.API.Insecure,
+			Do:       "use https; for a private CA, set tls: {ca}",
+		})
 	}
 }

@@ -3,7 +3,6 @@ package swiftrules
 import (
 	"fmt"
 	"strings"
-	"time"
 
 	"ringside/actions/problem"
 	"ringside/actions/reading/ringpush"
@@ -11,83 +10,131 @@ import (
 	"ringside/backends/swift"
 )
 
-func unreadRings(l *cluster) {
-	switch o := l.o; {
+func checkRingsAreRead(c *cluster) {
+	switch o := c.overview; {
 	case o.Rings == nil && o.RingsErr == nil: // not read yet
 	case o.Rings == nil:
-		l.add("rings", problem.Critical, time.Time{}, "cluster state unknown: cannot read its rings", o.RingsErr.Error(), "check clusters: in the configuration, then run")
-		l.adviseCheck()
+		c.add(problem.Problem{
+			ID:       c.idOf(problem.Swift.Symptom("rings")),
+			Severity: problem.Critical,
+			Text:     "cluster state unknown: cannot read its rings",
+			Why:      o.RingsErr.Error(),
+			Do:       "check clusters: in the configuration, then run",
+		})
+		c.adviseCheck()
 	case o.RingsErr != nil:
-		l.add("rings", problem.Warning, time.Time{}, "cannot reload its rings; using the last good ones", o.RingsErr.Error(), "run")
-		l.adviseCheck()
+		c.add(problem.Problem{
+			ID:       c.idOf(problem.Swift.Symptom("rings")),
+			Severity: problem.Warning,
+			Text:     "cannot reload its rings; using the last good ones",
+			Why:      o.RingsErr.Error(),
+			Do:       "run",
+		})
+		c.adviseCheck()
 	default:
 		for _, b := range o.Rings.Broken {
-			severity, text := problem.Warning, b.Name+" cannot be read here"
+			severity := problem.Warning
+			text := b.Name + " cannot be read here"
 			switch {
 			case ringpush.IsUnknownRing(o, b):
-				severity, text = problem.Critical, text+": its partitions are unknown"
+				severity = problem.Critical
+				text = text + ": its partitions are unknown"
 			case strings.HasSuffix(b.Name, ".ring.gz"):
 				text += "; using the last good one"
 			case b.Name == "swift.conf" && o.Rings.Conf == nil:
 				text += ": assuming all policies are replicated"
 			}
-			l.add("rings/"+b.Name, severity, time.Time{}, text, o.Rings.From+": "+b.Why, "restore it from a node with an intact copy")
+
+			c.add(problem.Problem{
+				ID:       c.idOf(problem.Swift.Symptom("rings"), b.Name),
+				Severity: severity,
+				Text:     text,
+				Why:      o.Rings.From + ": " + b.Why,
+				Do:       "restore it from a node with an intact copy",
+			})
 		}
 	}
 }
 
-func staleRings(l *cluster) {
-	for i := range l.o.Files {
-		a := &l.o.Files[i]
-		if a.Name == "swift.conf" {
+func checkRingsAgree(c *cluster) {
+	for i := range c.overview.Files {
+		file := &c.overview.Files[i]
+		if file.Name == "swift.conf" {
 			continue
 		}
+
 		for _, x := range []struct {
 			id, what, why string
 			list          []string
-		}{{"missing", "no " + a.Name + " ring file", "swift-recon reports this as a match", a.Missing}, {"unreadable", "an unreadable " + a.Name + " ring file", "its servers will fail to restart", a.Unreadable}} {
+		}{{"missing", "no " + file.Name + " ring file", "swift-recon reports this as a match", file.Missing}, {"unreadable", "an unreadable " + file.Name + " ring file", "its servers will fail to restart", file.Unreadable}} {
 			if len(x.list) > 0 {
-				l.add(x.id+"/"+a.Name, problem.Critical, time.Time{}, owners(ringpush.NameMembers(l.o, x.list))+" "+x.what, human.Some(ringpush.NameMembers(l.o, x.list))+"; "+x.why, "copy the ring there")
-				l.affecting(ringpush.NameMembers(l.o, x.list))
+				c.add(problem.Problem{
+					ID:       c.idOf(problem.Swift.Symptom(x.id), file.Name),
+					Severity: problem.Critical,
+					Text:     sayWhoHas(ringpush.NameMembers(c.overview, x.list)) + " " + x.what,
+					Why:      human.Some(ringpush.NameMembers(c.overview, x.list)) + "; " + x.why,
+					Do:       "copy the ring there",
+				})
+				c.setAffected(ringpush.NameMembers(c.overview, x.list))
 				if x.id == "missing" {
-					l.offer("deliver it", ringpush.AdviseDelivery(l.o, a.Name))
+					c.offer("deliver it", ringpush.AdviseDelivery(c.overview, file.Name))
 				}
 			}
 		}
-		major := a.Majority()
-		behind, who := 0, []string(nil)
-		for g := range a.Groups {
-			if group := &a.Groups[g]; group != major {
+
+		major := file.Majority()
+		behind := 0
+		who := []string(nil)
+		for g := range file.Groups {
+			if group := &file.Groups[g]; group != major {
 				behind = max(behind, group.Behind)
 				who = append(who, group.Members...)
 			}
 		}
+
 		if len(who) > 0 {
-			text := owners(ringpush.NameMembers(l.o, who)) + " a different " + a.Name + " ring"
+			text := sayWhoHas(ringpush.NameMembers(c.overview, who)) + " a different " + file.Name + " ring"
 			if behind > 0 {
-				text += ", " + map[bool]string{true: "up to "}[len(who) > 1] + human.Plural(behind, "version", "versions") + " behind"
+				text += ", "
+				if len(who) > 1 {
+					text += "up to "
+				}
+				text += human.Plural(behind, "version", "versions") + " behind"
 			}
-			l.add("stale/"+a.Name, problem.Warning, time.Time{}, text, human.Some(ringpush.NameMembers(l.o, who))+most(major), "push the ring to all nodes and proxies, then compare again")
-			l.affecting(ringpush.NameMembers(l.o, who))
-			l.offer("finish its push", ringpush.AdviseDelivery(l.o, a.Name))
+
+			c.add(problem.Problem{
+				ID:       c.idOf(problem.Swift.Symptom("stale"), file.Name),
+				Severity: problem.Warning,
+				Text:     text,
+				Why:      human.Some(ringpush.NameMembers(c.overview, who)) + describeMajority(major),
+				Do:       "push the ring to all nodes and proxies, then compare again",
+			})
+			c.setAffected(ringpush.NameMembers(c.overview, who))
+			c.offer("finish its push", ringpush.AdviseDelivery(c.overview, file.Name))
 		}
-		if a.OursDiffers() {
-			l.add("ours/"+a.Name, problem.Warning, time.Time{}, "our "+a.Name+" ring file differs from the majority",
-				"the numbers shown are based on "+l.o.Rings.From, "update our copy: what-if depends on it")
+
+		if file.OursDiffers() {
+			c.add(problem.Problem{
+				ID:       c.idOf(problem.Swift.Symptom("ours"), file.Name),
+				Severity: problem.Warning,
+				Text:     "our " + file.Name + " ring file differs from the majority",
+				Why:      "the numbers shown are based on " + c.overview.Rings.From,
+				Do:       "update our copy: what-if depends on it",
+			})
 		}
 	}
 }
 
-// most describes the ring file that most nodes have.
-func most(g *swift.Group) string {
+// describeMajority describes the ring file that most nodes have.
+func describeMajority(g *swift.Group) string {
 	if g.Version == 0 {
 		return "; most have MD5 " + g.MD5
 	}
 	return fmt.Sprintf("; most have version %d", g.Version)
 }
 
-// owners returns a subject and verb: "sw001 has", "14 nodes have".
-func owners(names []string) string {
+// sayWhoHas returns a subject and verb: "sw001 has", "14 nodes have".
+func sayWhoHas(names []string) string {
 	switch len(names) {
 	case 1:
 		return names[0] + " has"
@@ -97,10 +144,16 @@ func owners(names []string) string {
 	return fmt.Sprintf("%d nodes have", len(names))
 }
 
-// unmatchedNodes reports ring nodes that are no host of the fleet. No plan for a host can tell
+// checkNodesMatchHosts reports ring nodes that are no host of the fleet. No plan for a host can tell
 // what it does to them.
-func unmatchedNodes(l *cluster) {
-	if list := l.o.Unmatched; list != nil {
-		l.add("unmatched", problem.Warning, time.Time{}, ringpush.DescribeUnmatched(list), "Ringside cannot tell which partitions go down with a host", "add the missing hosts or addresses to the configuration")
+func checkNodesMatchHosts(c *cluster) {
+	if list := c.overview.Unmatched; list != nil {
+		c.add(problem.Problem{
+			ID:       c.idOf(problem.Swift.Symptom("unmatched")),
+			Severity: problem.Warning,
+			Text:     ringpush.DescribeUnmatched(list),
+			Why:      "Ringside cannot tell which partitions go down with a host",
+			Do:       "add the missing hosts or addresses to the configuration",
+		})
 	}
 }

@@ -2,6 +2,7 @@
 package swiftrules
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -15,82 +16,140 @@ import (
 // Problems returns a cluster's problems, worst first. Hosts in the quiet map are on hold and
 // are not reported as unreachable.
 func Problems(o *swift.Overview, quiet map[string]string) []problem.Problem {
-	l := &cluster{o: o, quiet: quiet}
-	for _, look := range clusterLooks {
-		look(l)
+	c := &cluster{overview: o, quiet: quiet}
+	for _, check := range checks {
+		check(c)
 	}
-	problem.Sort(l.out)
-	return l.out
+	problem.Sort(c.problems)
+	return c.problems
 }
 
 // cluster collects the problems found in an overview.
 type cluster struct {
-	o     *swift.Overview
-	quiet map[string]string
-	out   []problem.Problem
+	overview *swift.Overview
+	quiet    map[string]string
+	problems []problem.Problem
 }
 
-// clusterLooks lists the checks, one for each kind of problem.
-var clusterLooks = []func(*cluster){
-	unreadRings, unmatchedNodes, lostPartitions, silentNodes, deadServers, badDisks, damagedDisks, emptyDisks, stuckRebalances, fullDisks, driftingConf, staleRings, returnedNodes, oldPasses, wrongClocks,
-	waitingUpdates, absentCounts, staleCounts, failingDaemons, idleReplicators, skippingReplicators, unservedReplication, failingReplication, driveErrors, oddProxies, deafProxies, openLinks,
+// checks lists the checks, one for each kind of problem.
+var checks = []func(*cluster){
+	checkRingsAreRead,
+	checkNodesMatchHosts,
+	checkPartitions,
+	checkNodesAnswer,
+	checkServersAnswer,
+	checkFailedDisks,
+	checkDamagedDisks,
+	checkBackfillingDisks,
+	checkRebalances,
+	checkFullDisks,
+	checkConfAndQuarantine,
+	checkRingsAgree,
+	checkRemovedNodes,
+	checkAgeOfPasses,
+	checkClocks,
+	checkPendingUpdates,
+	checkUpdatesAreCounted,
+	checkAgeOfCounts,
+	checkSharderAndRelinker,
+	checkReplicatorsRun,
+	checkEmptyPasses,
+	checkReplicationServers,
+	checkTransfers,
+	checkDriveErrors,
+	checkProxySettings,
+	checkProxiesAnswer,
+	checkAPISecurity,
 }
 
-// add records a cluster-wide problem. id must be unique within the cluster.
-func (l *cluster) add(id string, s problem.Severity, since time.Time, text, why, do string) {
-	l.out = append(l.out, problem.Problem{ID: "swift/" + l.o.Cluster.Name + "/" + id, Severity: s, System: "swift",
-		Subject: l.o.Cluster.Target(), Text: text, Why: why, Do: do, Since: since})
+// idOf returns the ID of a problem within the cluster.
+func (c *cluster) idOf(symptom problem.Symptom, details ...string) problem.ID {
+	return symptom.Of(c.overview.Cluster.Name, details...)
 }
 
-// adviseCheck ends the Do of the newest problem with the command that tests the connections.
-func (l *cluster) adviseCheck() {
-	p := &l.out[len(l.out)-1]
-	p.Advise("%s %s", p.Do, advice.Command("check"))
+// add records a problem. Without a subject, it is one of the whole cluster.
+func (c *cluster) add(p problem.Problem) {
+	p.System = "swift"
+	p.Subject = cmp.Or(p.Subject, c.overview.Cluster.Target())
+	c.problems = append(c.problems, p)
 }
 
-// affecting sets the Affects of the newest problem.
-func (l *cluster) affecting(names []string) { l.out[len(l.out)-1].Affects = names }
-
-// on records a problem on one node.
-func (l *cluster) on(n *swift.NodeView, id string, s problem.Severity, since time.Time, text, why, do string) {
-	l.add(id+"/"+n.Name, s, since, text, why, do)
-	l.out[len(l.out)-1].Subject = l.o.Target(n)
+// nodeProblem words a problem that several nodes may share.
+type nodeProblem struct {
+	symptom    problem.Symptom
+	details    []string // of its ID
+	severity   problem.Severity
+	since      func(*swift.NodeView) time.Time // nil if unknown
+	text       func(*swift.NodeView) string
+	textOfMany string // follows "3 of 8 nodes"
+	why        func(*swift.NodeView) string
+	do         string
 }
 
-// each records a problem shared by several nodes: once per node if there are only a few,
-// and otherwise once for the cluster.
-func (l *cluster) each(list []*swift.NodeView, id string, s problem.Severity, since func(*swift.NodeView) time.Time,
-	one func(*swift.NodeView) string, many string, why func(*swift.NodeView) string, do string) {
+// always returns a wording that is the same for every node.
+func always(text string) func(*swift.NodeView) string {
+	return func(*swift.NodeView) string { return text }
+}
+
+// addForNodes records a problem for each node, and groups them if there are more than a few.
+func (c *cluster) addForNodes(nodes []*swift.NodeView, shared nodeProblem) {
 	const few = 2
-	for _, n := range list {
-		l.on(n, id, s, since(n), one(n), why(n), do)
+
+	var names []string
+	var onsets []time.Time
+	for _, n := range nodes {
+		p := problem.Problem{
+			ID:       c.idOf(shared.symptom, append(shared.details, n.Name)...),
+			Severity: shared.severity,
+			Subject:  c.overview.Target(n),
+			Text:     shared.text(n),
+			Why:      shared.why(n),
+			Do:       shared.do,
+		}
+
+		if shared.since != nil {
+			p.Since = shared.since(n)
+		}
+
+		c.add(p)
+		names = append(names, n.Label())
+		onsets = append(onsets, p.Since)
 	}
-	if len(list) <= few {
+
+	if len(nodes) <= few {
 		return
 	}
 
-	names := make([]string, len(list))
-	first := since(list[0])
-	for i, n := range list {
-		names[i] = n.Label()
-		if at := since(n); at.Before(first) {
-			first = at
-		}
-	}
-	l.add(id, s, first, fmt.Sprintf("%d of %d nodes %s", len(list), len(l.o.Nodes), many), fleet.Fold(names)+"; "+why(list[0]), do)
-	l.group(len(list))
+	c.add(problem.Problem{
+		ID:       c.idOf(shared.symptom, shared.details...),
+		Severity: shared.severity,
+		Since:    slices.MinFunc(onsets, time.Time.Compare),
+		Text:     fmt.Sprintf("%d of %d nodes %s", len(nodes), len(c.overview.Nodes), shared.textOfMany),
+		Why:      fleet.Fold(names) + "; " + shared.why(nodes[0]),
+		Do:       shared.do,
+	})
+	c.groupLast(len(nodes))
 }
 
-// group makes the newest problem the group of the count problems before it.
-func (l *cluster) group(count int) {
-	last := len(l.out) - 1
-	l.out[last].Members = slices.Clone(l.out[last-count : last])
-	l.out = slices.Delete(l.out, last-count, last)
+// adviseCheck ends the Do of the newest problem with the command that tests the connections.
+func (c *cluster) adviseCheck() {
+	p := &c.problems[len(c.problems)-1]
+	p.Advise("%s %s", p.Do, advice.Command("check"))
+}
+
+// setAffected sets the Affects of the newest problem.
+func (c *cluster) setAffected(names []string) { c.problems[len(c.problems)-1].Affects = names }
+
+// groupLast makes the newest problem the group of the count problems before it.
+func (c *cluster) groupLast(count int) {
+	last := len(c.problems) - 1
+	c.problems[last].Members = slices.Clone(c.problems[last-count : last])
+	c.problems = slices.Delete(c.problems, last-count, last)
 }
 
 // offer makes a command the Do of the newest problem, unless that is nil.
-func (l *cluster) offer(lead string, command *advice.Advice) {
+func (c *cluster) offer(lead string, command *advice.Advice) {
 	if command != nil {
-		l.out[len(l.out)-1].Advise("%s: %s", lead, command)
+		c.problems[len(c.problems)-1].Advise("%s: %s", lead, command)
 	}
 }

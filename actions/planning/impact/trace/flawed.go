@@ -68,7 +68,7 @@ func (w *World) Problems(rebuildable func(*Trace) []fleet.Target) (out []problem
 	}
 	for _, b := range fleet.FlawedBases.Of(w.Fleet) {
 		t := w.Trace(b.Image)
-		p := problem.Problem{ID: "images/base/" + b.Name, System: "images", Severity: problem.Warning, Subject: Target(b)}
+		p := problem.Problem{ID: problem.FlawedBase.Of(b.Name), System: "images", Severity: problem.Warning, Subject: Target(b)}
 		switch {
 		case len(t.Containers) > 0:
 			p.Text, p.Do = t.Summary(), "rebuild these images on a fixed base, and replace their containers"
@@ -78,12 +78,12 @@ func (w *World) Problems(rebuildable func(*Trace) []fleet.Target) (out []problem
 			}
 			t.adviseCure(&p, rebuildable(t))
 		case len(t.Unknown) > 0:
-			p.ID, p.Text = "images/unknown/"+b.Name, human.Count(len(t.Unknown), "container")+" may have this base image"
+			p.ID, p.Text = problem.Images.Symptom("unknown").Of(b.Name), human.Count(len(t.Unknown), "container")+" may have this base image"
 			p.Why, p.Do = t.Gap(), "recreate them from images that the engine has"
 		case t.moved() != "":
 			p.Text, p.Why, p.Do = t.moved(), b.Image+" may now point to a newer image", "specify the flawed image by digest in flawed_bases"
 		case len(t.Roots) == 0 && len(w.Unread) == 0:
-			p.ID, p.Text = "images/untraced/"+b.Name, "cannot be traced, because its layers are unknown"
+			p.ID, p.Text = problem.Images.Symptom("untraced").Of(b.Name), "cannot be traced, because its layers are unknown"
 			p.Why, p.Do = "no engine or registry has reported "+b.Image, "pull it on one engine, or remove the entry from flawed_bases"
 		default:
 			continue

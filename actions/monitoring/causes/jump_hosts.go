@@ -7,29 +7,31 @@ import (
 
 	"ringside/actions/problem"
 	"ringside/actions/reading/liveness"
+	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh"
 	"ringside/backends/ssh/survey"
+	"ringside/backends/traffic"
 	"ringside/backends/watch"
 )
 
-// GroupUnderJumpHosts puts the problems that a failed jump host causes under one problem. It comes after Hung.
+// GroupUnderJumpHosts puts the problems that a failed jump host causes under one problem.
 func GroupUnderJumpHosts(f *fleet.Fleet, s *watch.State, problems []problem.Problem) []problem.Problem {
 	causes := map[string]*problem.Problem{} // by jump host
-	moved := map[string]string{}
+	moved := newCauses{}
 
-	deadProxies := sync.OnceValue(func() map[string]bool { return findDeadProxies(s) })
+	deadProxies := sync.OnceValue(func() map[string]bool { return findDeadProxies(f, s) })
 	for _, p := range problems {
 		err := readingErrorOf(s, p)
 		way := ssh.WayOf(err)
-		isCutOff := way.Broken || way.Unproven && deadProxies()[way.Via]
+		isCutOff := way.Broken || (way.Unproven && deadProxies()[way.Via])
 		if !isCutOff || p.Cause != "" {
 			continue
 		}
 
 		cause := causes[way.Via]
 		if cause == nil {
-			cause = &problem.Problem{ID: problem.JumpProblem + way.Via, System: "hosts", Text: "jump host fails; hosts behind it unknown"}
+			cause = &problem.Problem{ID: problem.JumpFails.Of(way.Via), System: "hosts", Text: "jump host fails; hosts behind it unknown"}
 			if !way.Broken {
 				cause.Text = "no host answers through it; hosts behind it unknown"
 			}
@@ -39,6 +41,7 @@ func GroupUnderJumpHosts(f *fleet.Fleet, s *watch.State, problems []problem.Prob
 			}
 			causes[way.Via] = cause
 		}
+
 		if p.Severity > cause.Severity {
 			cause.Severity = p.Severity
 			cause.Subject = fleet.Target{Kind: problem.KindHosts, Name: way.Via, Site: p.Subject.Site, Environment: p.Subject.Environment}
@@ -46,6 +49,7 @@ func GroupUnderJumpHosts(f *fleet.Fleet, s *watch.State, problems []problem.Prob
 		cause.Since = watch.Earlier(cause.Since, p.Since)
 		moved[p.ID] = cause.ID
 	}
+
 	if len(causes) == 0 {
 		return problems
 	}
@@ -65,12 +69,12 @@ func GroupUnderJumpHosts(f *fleet.Fleet, s *watch.State, problems []problem.Prob
 
 // findDeadProxies judges the hops that Ringside cannot ask, such as that of a ProxyCommand. One
 // counts as dead if many hosts are silent behind it, and none answers.
-func findDeadProxies(s *watch.State) map[string]bool {
-	silent, answers := map[string]int{}, map[string]bool{}
-	for e := range s.All() {
-		facts, _ := e.Facts.(*survey.Facts)
+func findDeadProxies(f *fleet.Fleet, s *watch.State) map[string]bool {
+	silent := map[string]int{}
+	answers := map[string]bool{}
+	for i := range f.Hosts {
+		facts, e := survey.Latest(s, f.Hosts[i].Name)
 		switch {
-		case !strings.HasPrefix(e.Source, survey.Name+"/"):
 		case liveness.IsSSHSilent(e.Err) && fleet.TroubleOf(e.Err) != ssh.Refused:
 			silent[ssh.WayOf(e.Err).Via]++
 		case e.Err != nil:
@@ -89,16 +93,16 @@ func findDeadProxies(s *watch.State) map[string]bool {
 
 // readingErrorOf returns the error of the reading that a problem is about, or nil.
 func readingErrorOf(s *watch.State, p problem.Problem) error {
-	var source string
-	switch single := p.Singles()[0]; {
-	case strings.HasPrefix(single.ID, "ssh///"+survey.KindSSH+"/"):
-		source = survey.Name + "/" + single.Subject.Name
-	case single.Subject.Kind == fleet.KindEngine && problem.IsUnanswered(single):
-		source = "docker/" + single.Subject.Name
-	case strings.HasPrefix(single.ID, "service/proxy/"):
-		source = "traffic/" + strings.TrimPrefix(single.ID, "service/proxy/")
+	var entry watch.Entry
+	single := p.Singles()[0]
+	switch id := single.ID.Parse(); id.Symptom {
+	case problem.HostSilent:
+		_, entry = survey.Latest(s, single.Subject.Name)
+	case problem.EngineSilent:
+		_, entry = docker.Latest(s, single.Subject.Name)
+	case problem.ProxySilent:
+		service, proxy, _ := strings.Cut(id.Subject, "/")
+		_, entry = traffic.Latest(s, service, proxy)
 	}
-
-	e, _ := s.Entry(source)
-	return e.Err
+	return entry.Err
 }

@@ -26,10 +26,10 @@ func TestFalloutBlamesPartitions(t *testing.T) {
 		problems := append([]problem.Problem{{ID: "outage", DarkHosts: c.dark}}, swiftrules.Problems(o, nil)...)
 		quorum, nodes := 0, 0
 		for _, p := range GroupUnderPowerLoss(r.Fleet, problems, []*swift.Overview{o}, nil) {
-			if strings.HasSuffix(p.ID, "/quorum") && p.Cause == c.cause {
+			if strings.HasSuffix(string(p.ID), "/quorum") && string(p.Cause) == c.cause {
 				quorum++
 			}
-			if strings.Contains(p.ID, "/silent/") && p.Cause == "outage" {
+			if strings.Contains(string(p.ID), "/silent/") && p.Cause == "outage" {
 				nodes++
 			}
 		}
