@@ -181,7 +181,7 @@ func (h *host) missingSwift(now *picture, was *before) string {
 				return "its storage node, which does not answer"
 			case len(n.Dead()) > 0:
 				return "its " + n.Dead()[0].String()
-			case !n.Facts.RingMD5.Known() || n.StaleRings != nil:
+			case !swift.IsKnown(n.Facts.RingMD5) || n.StaleRings != nil:
 				return "the right rings " + human.Few(n.StaleRings, 3)
 			case n.ConfDiffers:
 				return "the right swift.conf"

@@ -38,7 +38,8 @@ const (
 	standInLogin = "ringside"
 )
 
-func (d *redfish) newBridge(ctx context.Context) (*bridge, error) {
+// newBridge is no method, so that the packages that use a Controller do not load gofish's types.
+func newBridge(ctx context.Context, d *redfish) (*bridge, error) {
 	_, m, err := d.manager(ctx)
 	if err != nil {
 		return nil, err

@@ -28,7 +28,7 @@ func (c *Controller) SendNMI(ctx context.Context) error {
 			return d.power(ctx, interrupt)
 		}
 
-		b, err := r.newBridge(ctx)
+		b, err := newBridge(ctx, r)
 		if err != nil {
 			return err
 		}
@@ -49,7 +49,7 @@ func (c *Controller) Screenshot(ctx context.Context) (p Picture, err error) {
 		if err != nil {
 			return err
 		}
-		b, err := d.newBridge(ctx)
+		b, err := newBridge(ctx, d)
 		if err != nil {
 			return err
 		}

@@ -88,7 +88,7 @@ func (w *walk) takeInventory(ctx context.Context) ([]Part, error) {
 	}
 
 	firmware, skipped := w.listFirmware(ctx)
-	b, err := w.d.newBridge(ctx)
+	b, err := newBridge(ctx, w.d)
 	if err != nil {
 		return parts, err
 	}

@@ -116,7 +116,7 @@ func (d *redfish) setSlot(ctx context.Context, slot *mediaSlot, image string) er
 		return d.change(ctx, slot.path, slot.ETag, body)
 	}
 
-	b, err := d.newBridge(ctx)
+	b, err := newBridge(ctx, d)
 	if err != nil {
 		return err
 	}

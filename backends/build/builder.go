@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"ringside/backends/base/evidence"
+	"ringside/backends/base/safe"
 	"ringside/backends/docker"
 	"ringside/backends/docker/dockerfile"
 )
@@ -32,8 +33,8 @@ type Builder struct {
 	// SupplySibling returns the image of a part that a build reads. The default is BuildSibling.
 	SupplySibling func(context.Context, docker.Sibling) (image string, _ error)
 
-	builds sync.Map // by part and tag, a func() error that runs once
-	pulls  sync.Map // likewise, by dockerfile.Image
+	builds safe.Map // by part and tag, a func() error that runs once
+	pulls  safe.Map // likewise, by dockerfile.Image
 
 	mu       sync.Mutex
 	lines    []string

@@ -15,7 +15,7 @@ import (
 )
 
 // act runs one operation on a container.
-func (e *Engine) act(id, verb string, do func(*client.Client) error) error {
+func (e *Engine) act(id, verb string, do func(client.APIClient) error) error {
 	cl, err := e.open()
 	if err != nil {
 		return err
@@ -28,7 +28,7 @@ func (e *Engine) act(id, verb string, do func(*client.Client) error) error {
 
 // Start starts a container. Starting a running container is not an error.
 func (e *Engine) Start(ctx context.Context, id string) error {
-	return e.act(id, "start", func(cl *client.Client) error {
+	return e.act(id, "start", func(cl client.APIClient) error {
 		_, err := cl.ContainerStart(ctx, id, client.ContainerStartOptions{})
 		return err
 	})
@@ -38,7 +38,7 @@ func (e *Engine) Start(ctx context.Context, id string) error {
 // container's or engine's default). It returns when the container has stopped or the engine
 // stops responding.
 func (e *Engine) Stop(ctx context.Context, id string, timeout *time.Duration) error {
-	return e.act(id, "stop", func(cl *client.Client) error {
+	return e.act(id, "stop", func(cl client.APIClient) error {
 		ctx, cancel := context.WithCancelCause(ctx)
 		defer cancel(nil)
 		safe.Go("liveness check for "+e.Name(), func() { e.expectLife(ctx, cl, "stop container "+id, cancel) })
@@ -49,7 +49,7 @@ func (e *Engine) Stop(ctx context.Context, id string, timeout *time.Duration) er
 
 // Restart stops a container, as Stop does, and starts it again.
 func (e *Engine) Restart(ctx context.Context, id string, timeout *time.Duration) error {
-	return e.act(id, "restart", func(cl *client.Client) error {
+	return e.act(id, "restart", func(cl client.APIClient) error {
 		_, err := cl.ContainerRestart(ctx, id, client.ContainerRestartOptions{Timeout: seconds(timeout)})
 		return err
 	})
@@ -66,7 +66,7 @@ func seconds(d *time.Duration) *int {
 
 // Kill sends a signal ("" is SIGKILL).
 func (e *Engine) Kill(ctx context.Context, id, signal string) error {
-	return e.act(id, "kill", func(cl *client.Client) error {
+	return e.act(id, "kill", func(cl client.APIClient) error {
 		_, err := cl.ContainerKill(ctx, id, client.ContainerKillOptions{Signal: signal})
 		return err
 	})
@@ -74,7 +74,7 @@ func (e *Engine) Kill(ctx context.Context, id, signal string) error {
 
 // Pause freezes a container.
 func (e *Engine) Pause(ctx context.Context, id string) error {
-	return e.act(id, "pause", func(cl *client.Client) error {
+	return e.act(id, "pause", func(cl client.APIClient) error {
 		_, err := cl.ContainerPause(ctx, id, client.ContainerPauseOptions{})
 		return err
 	})
@@ -82,7 +82,7 @@ func (e *Engine) Pause(ctx context.Context, id string) error {
 
 // Unpause resumes a paused container.
 func (e *Engine) Unpause(ctx context.Context, id string) error {
-	return e.act(id, "unpause", func(cl *client.Client) error {
+	return e.act(id, "unpause", func(cl client.APIClient) error {
 		_, err := cl.ContainerUnpause(ctx, id, client.ContainerUnpauseOptions{})
 		return err
 	})
@@ -93,7 +93,7 @@ func (e *Engine) Unpause(ctx context.Context, id string) error {
 // example after a crash, is not an error, so the container may still exist briefly after
 // Remove returns.
 func (e *Engine) Remove(ctx context.Context, id string, force, volumes bool) error {
-	return e.act(id, "remove", func(cl *client.Client) error {
+	return e.act(id, "remove", func(cl client.APIClient) error {
 		_, err := cl.ContainerRemove(ctx, id, client.ContainerRemoveOptions{Force: force, RemoveVolumes: volumes})
 		if errdefs.IsConflict(err) && says("is already in progress")(err) {
 			return nil
@@ -107,7 +107,7 @@ func (e *Engine) Rename(ctx context.Context, id, name string) error {
 	if err := e.checkID(name); err != nil {
 		return err
 	}
-	return e.act(id, "rename", func(cl *client.Client) error {
+	return e.act(id, "rename", func(cl client.APIClient) error {
 		_, err := cl.ContainerRename(ctx, id, client.ContainerRenameOptions{NewName: name})
 		return err
 	})
@@ -117,7 +117,7 @@ func (e *Engine) Rename(ctx context.Context, id, name string) error {
 // a limit, so 0 is replaced by the host's total, with a warning. Changing the memory limit
 // preserves the amount of swap.
 func (e *Engine) Update(ctx context.Context, id string, c LimitChange) (warnings []string, err error) {
-	err = e.act(id, "change limits of", func(cl *client.Client) error {
+	err = e.act(id, "change limits of", func(cl client.APIClient) error {
 		in, err := cl.ContainerInspect(ctx, id, client.ContainerInspectOptions{})
 		if err != nil {
 			return err

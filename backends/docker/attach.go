@@ -37,7 +37,7 @@ func (e *Engine) AttachTo(ctx context.Context, id string, a Attachment) error {
 		return err
 	}
 	input := c.TTY && in.Container.Config.OpenStdin
-	at, err := e.hijack(ctx, cl.ClientVersion(), func(ctx context.Context, own *client.Client) (client.HijackedResponse, error) {
+	at, err := e.hijack(ctx, cl.ClientVersion(), func(ctx context.Context, own client.APIClient) (client.HijackedResponse, error) {
 		at, err := own.ContainerAttach(ctx, c.ID, client.ContainerAttachOptions{Stream: true, Stdin: input, Stdout: true, Stderr: true})
 		return at.HijackedResponse, err
 	})

@@ -345,7 +345,7 @@ func (e *Engine) MakeNetworks(ctx context.Context, s Spec) (made []string, err e
 
 // twin reports whether someone else concurrently created a network with the same name.
 // Engines allow duplicate names; the older network wins.
-func (e *Engine) twin(ctx context.Context, cl *client.Client, name, id string) bool {
+func (e *Engine) twin(ctx context.Context, cl client.APIClient, name, id string) bool {
 	list, err := cl.NetworkList(ctx, client.NetworkListOptions{})
 	if err != nil {
 		return false

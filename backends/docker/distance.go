@@ -43,7 +43,7 @@ const distantLanes = 8
 
 // openForReading is like open. Over SSH it also negotiates the API version, once for all callers,
 // and meanwhile opens the connections for the requests that follow.
-func (e *Engine) openForReading(ctx context.Context) (*client.Client, error) {
+func (e *Engine) openForReading(ctx context.Context) (client.APIClient, error) {
 	cl, err := e.open()
 	r := e.routeOverSSH()
 	if err != nil || r == nil || !r.host.IsShared() {

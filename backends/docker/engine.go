@@ -36,8 +36,8 @@ type Engine struct {
 	logins    map[string]fleet.Credential // by registry host
 	pool      *ssh.Pool                   // nil if it shares no SSH connection
 
-	negotiating chan struct{}                 // a lock
-	negotiated  atomic.Pointer[client.Client] // the client that knows the API version
+	negotiating chan struct{} // a lock
+	negotiated  atomic.Value  // the client that knows the API version
 	guesses     guesses
 	pipelines   [2]atomic.Pointer[pipeline] // idle ones
 
@@ -47,7 +47,7 @@ type Engine struct {
 	mu     sync.Mutex
 	link   *link // nil until first use
 	line   *bound.Transport
-	client *client.Client
+	client client.APIClient
 	closed bool
 }
 
@@ -131,12 +131,12 @@ func (e *Engine) Close() error {
 }
 
 // open returns the client, creating it on first use.
-func (e *Engine) open() (*client.Client, error) {
+func (e *Engine) open() (client.APIClient, error) {
 	cl, err := e.opened()
 	return cl, e.fail("connect", err)
 }
 
-func (e *Engine) opened() (*client.Client, error) {
+func (e *Engine) opened() (client.APIClient, error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if e.closed {
@@ -162,7 +162,7 @@ func (e *Engine) opened() (*client.Client, error) {
 
 // reopen returns a new client on the same link, to renegotiate the API version in case the
 // engine was replaced by an older one.
-func (e *Engine) reopen() (*client.Client, error) {
+func (e *Engine) reopen() (client.APIClient, error) {
 	e.mu.Lock()
 	line := e.line
 	e.client = nil
@@ -197,7 +197,7 @@ const idleConnections = 24
 const engineHost = "tcp://engine.invalid"
 
 // newClient creates a client on the engine's link. The caller must hold e.mu.
-func (e *Engine) newClient() (*client.Client, error) {
+func (e *Engine) newClient() (client.APIClient, error) {
 	if e.line == nil {
 		e.line = bound.NewTransport(&http.Transport{
 			DialContext:         e.link.dial,
@@ -212,7 +212,7 @@ func (e *Engine) newClient() (*client.Client, error) {
 	if isRemote := e.link.ssh != nil || e.link.host != "" && !isLoopback(e.link.host); isRemote {
 		transport = progress{transport}
 	}
-	return client.New(
+	return newAPIClient(
 		client.WithHost(engineHost+e.link.path), // must be first: it rejects custom transports
 		client.WithHTTPClient(&http.Client{Transport: transport, CheckRedirect: client.CheckRedirect}),
 		client.WithUserAgent("ringside"),
@@ -221,16 +221,26 @@ func (e *Engine) newClient() (*client.Client, error) {
 
 // attacher creates a client for calls that hijack their connection and therefore do their
 // own dialling.
-func (e *Engine) attacher(version string) (*client.Client, error) {
+func (e *Engine) attacher(version string) (client.APIClient, error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if e.link == nil {
 		return nil, errClosed
 	}
-	return client.New(
+	return newAPIClient(
 		client.WithHost(engineHost+e.link.path), // must be first: it installs its own dialer
 		client.WithHTTPClient(&http.Client{Transport: bound.Upgrades(e.link.dial)}),
 		client.WithAPIVersion(version),
 		client.WithUserAgent("ringside"),
 	)
+}
+
+// newAPIClient returns an interface, so that the packages that use an Engine do not load the types of the
+// client's tracing.
+func newAPIClient(options ...client.Opt) (client.APIClient, error) {
+	cl, err := client.New(options...)
+	if err != nil {
+		return nil, err
+	}
+	return cl, nil
 }

@@ -76,7 +76,7 @@ func (e *Engine) Pipe(ctx context.Context, id string, argv []string, s Streams) 
 	return e.execResult(ctx, cl, exec, op)
 }
 
-func hasExited(ctx context.Context, cl *client.Client, exec string) bool {
+func hasExited(ctx context.Context, cl client.APIClient, exec string) bool {
 	r, err := cl.ExecInspect(ctx, exec, client.ExecInspectOptions{})
 	return err == nil && !r.Running
 }

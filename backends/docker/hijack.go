@@ -14,7 +14,7 @@ const openLimit = 30 * time.Second
 
 // hijack opens a stream, and gives up after openLimit or when ctx is done. The library heeds neither
 // while it waits for the engine's answer.
-func (e *Engine) hijack(ctx context.Context, version string, open func(context.Context, *client.Client) (client.HijackedResponse, error)) (*client.HijackedResponse, error) {
+func (e *Engine) hijack(ctx context.Context, version string, open func(context.Context, client.APIClient) (client.HijackedResponse, error)) (*client.HijackedResponse, error) {
 	own, err := e.attacher(version)
 	if err != nil {
 		return nil, err
@@ -45,14 +45,14 @@ func (e *Engine) hijack(ctx context.Context, version string, open func(context.C
 }
 
 // startExec starts a command in a container, and returns the engine's ID for it and its stream.
-func (e *Engine) startExec(ctx context.Context, cl *client.Client, id string, o client.ExecCreateOptions) (exec string, _ *client.HijackedResponse, _ error) {
+func (e *Engine) startExec(ctx context.Context, cl client.APIClient, id string, o client.ExecCreateOptions) (exec string, _ *client.HijackedResponse, _ error) {
 	limited, cancel := context.WithTimeout(ctx, openLimit)
 	defer cancel()
 	x, err := cl.ExecCreate(limited, id, o)
 	if err != nil {
 		return "", nil, err
 	}
-	stream, err := e.hijack(ctx, cl.ClientVersion(), func(ctx context.Context, own *client.Client) (client.HijackedResponse, error) {
+	stream, err := e.hijack(ctx, cl.ClientVersion(), func(ctx context.Context, own client.APIClient) (client.HijackedResponse, error) {
 		at, err := own.ExecAttach(ctx, x.ID, client.ExecAttachOptions{TTY: o.TTY})
 		return at.HijackedResponse, err
 	})

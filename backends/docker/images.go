@@ -83,7 +83,7 @@ const (
 
 // listImages asks up to five times, because the containerd image store fails to list its images
 // if one of them is deleted meanwhile.
-func listImages(ctx context.Context, cl *client.Client, o client.ImageListOptions) (client.ImageListResult, error) {
+func listImages(ctx context.Context, cl client.APIClient, o client.ImageListOptions) (client.ImageListResult, error) {
 	pause := retry.Backoff{Min: 50 * time.Millisecond}
 	for try := 1; ; try++ {
 		list, err := cl.ImageList(ctx, o)
@@ -189,7 +189,7 @@ type layering struct {
 }
 
 // withLayers fills in the layers of images and returns those that still exist.
-func (e *Engine) withLayers(ctx context.Context, cl *client.Client, images []*Image, sized bool) ([]*Image, error) {
+func (e *Engine) withLayers(ctx context.Context, cl client.APIClient, images []*Image, sized bool) ([]*Image, error) {
 	var before map[string]layering
 	if p := e.stock.layers.Load(); p != nil {
 		before = *p
@@ -228,7 +228,7 @@ func (e *Engine) withLayers(ctx context.Context, cl *client.Client, images []*Im
 	return slices.DeleteFunc(images, func(img *Image) bool { _, ok := now[img.ID]; return !ok }), failed
 }
 
-func readLayers(ctx context.Context, cl *client.Client, img *Image, sized bool) (layering, error) {
+func readLayers(ctx context.Context, cl client.APIClient, img *Image, sized bool) (layering, error) {
 	id, err := imageName(img.ID)
 	if err != nil {
 		return layering{}, err

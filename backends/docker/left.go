@@ -81,7 +81,7 @@ type FileInfo = container.PathStat
 
 // StatFile does not follow a link.
 func (e *Engine) StatFile(ctx context.Context, id, file string) (info FileInfo, err error) {
-	err = e.act(id, "read the files of", func(cl *client.Client) error {
+	err = e.act(id, "read the files of", func(cl client.APIClient) error {
 		r, err := cl.ContainerStatPath(ctx, id, client.ContainerStatPathOptions{Path: file})
 		info = r.Stat
 		return err

@@ -16,7 +16,7 @@ import (
 // listing is one reading of some containers.
 type listing struct {
 	*Engine
-	cl      *client.Client
+	cl      client.APIClient
 	options client.ContainerListOptions
 
 	items   []container.Summary
@@ -24,7 +24,7 @@ type listing struct {
 	digests map[string][]string // by image ID
 }
 
-func (e *Engine) newListing(cl *client.Client, filters client.Filters) *listing {
+func (e *Engine) newListing(cl client.APIClient, filters client.Filters) *listing {
 	return &listing{Engine: e, cl: cl, options: client.ContainerListOptions{All: true, Filters: filters}, knowns: map[string]known{}, digests: map[string][]string{}}
 }
 

@@ -91,7 +91,7 @@ const (
 )
 
 // expectLife cancels a call if the engine stops responding.
-func (e *Engine) expectLife(ctx context.Context, cl *client.Client, op string, cancel context.CancelCauseFunc) {
+func (e *Engine) expectLife(ctx context.Context, cl client.APIClient, op string, cancel context.CancelCauseFunc) {
 	for retry.Sleep(ctx, lifePause) == nil {
 		limited, done := context.WithTimeout(ctx, lifeLimit)
 		_, err := cl.Ping(limited, client.PingOptions{})

@@ -49,7 +49,7 @@ func (e *Engine) Put(ctx context.Context, id string, files []File) error {
 			unread = err
 		}
 	})
-	err := e.act(id, "copy files to", func(cl *client.Client) error {
+	err := e.act(id, "copy files to", func(cl client.APIClient) error {
 		_, err := cl.CopyToContainer(ctx, id, client.CopyToContainerOptions{DestinationPath: "/", Content: r})
 		return err
 	})
@@ -152,7 +152,7 @@ func (e *Engine) Within(volume Resource, name, target string, readOnly bool) mou
 
 // CopyBetween copies a file or directory to the same place in another container.
 func (e *Engine) CopyBetween(ctx context.Context, from, to, name string) error {
-	return e.act(to, "copy files to", func(cl *client.Client) error {
+	return e.act(to, "copy files to", func(cl client.APIClient) error {
 		source, err := cl.CopyFromContainer(ctx, from, client.CopyFromContainerOptions{SourcePath: name})
 		if err != nil {
 			return err

@@ -76,7 +76,7 @@ func (e *Engine) inspect(ctx context.Context, id string) (*client.ContainerInspe
 }
 
 // listOne reads the fields of a container that only the list and its image have.
-func (e *Engine) listOne(ctx context.Context, cl *client.Client, id, image string) (*listing, error) {
+func (e *Engine) listOne(ctx context.Context, cl client.APIClient, id, image string) (*listing, error) {
 	l := e.newListing(cl, make(client.Filters).Add("id", id))
 	return l, e.together(
 		func() error { return l.readItems(ctx) },
@@ -85,7 +85,7 @@ func (e *Engine) listOne(ctx context.Context, cl *client.Client, id, image strin
 }
 
 // ping negotiates the API version.
-func (e *Engine) ping(ctx context.Context, cl *client.Client) error {
+func (e *Engine) ping(ctx context.Context, cl client.APIClient) error {
 	_, err := cl.Ping(ctx, client.PingOptions{NegotiateAPIVersion: true})
 	if err == nil {
 		e.negotiated.Store(cl)
@@ -94,7 +94,7 @@ func (e *Engine) ping(ctx context.Context, cl *client.Client) error {
 }
 
 // readEngine reads the engine's own details.
-func (e *Engine) readEngine(ctx context.Context, cl *client.Client) (*Facts, error) {
+func (e *Engine) readEngine(ctx context.Context, cl client.APIClient) (*Facts, error) {
 	r, err := cl.Info(ctx, client.InfoOptions{})
 	if err != nil {
 		return nil, e.fail("read engine info", err)
@@ -117,7 +117,7 @@ func (e *Engine) readEngine(ctx context.Context, cl *client.Client) (*Facts, err
 }
 
 // readList returns the sorted container list. If ids is nil, it lists all containers.
-func (e *Engine) readList(ctx context.Context, cl *client.Client, ids []string, digests map[string][]string) ([]*Container, error) {
+func (e *Engine) readList(ctx context.Context, cl client.APIClient, ids []string, digests map[string][]string) ([]*Container, error) {
 	l := e.newListing(cl, nil)
 	l.digests = digests
 	if ids != nil {
@@ -130,7 +130,7 @@ func (e *Engine) readList(ctx context.Context, cl *client.Client, ids []string, 
 }
 
 // readDigests returns the repository digests of every image, by image ID.
-func (e *Engine) readDigests(ctx context.Context, cl *client.Client) (map[string][]string, error) {
+func (e *Engine) readDigests(ctx context.Context, cl client.APIClient) (map[string][]string, error) {
 	images, err := listImages(ctx, cl, client.ImageListOptions{All: true})
 	if err != nil {
 		return nil, e.fail("list images", err)
@@ -148,7 +148,7 @@ func (e *Engine) readDigests(ctx context.Context, cl *client.Client) (map[string
 // omitted: usually they were just removed, as the next listing will show. limit applies to
 // each request, because the engine hangs on a stuck container. inspectAll returns an error
 // only if ctx is done or the engine exceeds a size limit.
-func (e *Engine) inspectAll(ctx context.Context, cl *client.Client, ids []string, limit time.Duration) (map[string]known, error) {
+func (e *Engine) inspectAll(ctx context.Context, cl client.APIClient, ids []string, limit time.Duration) (map[string]known, error) {
 	var (
 		over error
 		mu   sync.Mutex

@@ -75,7 +75,7 @@ func (e *Engine) Shell(ctx context.Context, id string, o ShellOptions) (exitCode
 }
 
 // execResult waits for the exit code, which may arrive slightly after the stream ends.
-func (e *Engine) execResult(ctx context.Context, cl *client.Client, exec, op string) (int, error) {
+func (e *Engine) execResult(ctx context.Context, cl client.APIClient, exec, op string) (int, error) {
 	for {
 		r, err := cl.ExecInspect(ctx, exec, client.ExecInspectOptions{})
 		if err != nil {
@@ -92,7 +92,7 @@ func (e *Engine) execResult(ctx context.Context, cl *client.Client, exec, op str
 
 // followSize sends the terminal size initially and after every change. It retries the first
 // resize until the command has started.
-func followSize(ctx context.Context, cl *client.Client, exec string, o ShellOptions) {
+func followSize(ctx context.Context, cl client.APIClient, exec string, o ShellOptions) {
 	if o.Size == nil {
 		return
 	}
@@ -119,7 +119,7 @@ func followSize(ctx context.Context, cl *client.Client, exec string, o ShellOpti
 	}
 }
 
-func findShell(ctx context.Context, cl *client.Client, id string) (string, error) {
+func findShell(ctx context.Context, cl client.APIClient, id string) (string, error) {
 	for _, sh := range shells {
 		_, err := cl.ContainerStatPath(ctx, id, client.ContainerStatPathOptions{Path: sh})
 		if err == nil {

@@ -136,7 +136,7 @@ func (e *Engine) Sample(ctx context.Context, ids []string, gap time.Duration) (*
 
 // sample polls each container once, a few at a time. Stopped containers are omitted; err
 // reports any other failure.
-func (e *Engine) sample(ctx context.Context, cl *client.Client, ids []string) (samples map[string]sample, err error) {
+func (e *Engine) sample(ctx context.Context, cl client.APIClient, ids []string) (samples map[string]sample, err error) {
 	var (
 		mu   sync.Mutex
 		wg   safe.Group
@@ -167,7 +167,7 @@ func (e *Engine) sample(ctx context.Context, cl *client.Client, ids []string) (s
 }
 
 // poll reads one sample. ok is false if the container is not running.
-func poll(ctx context.Context, cl *client.Client, id string) (s sample, ok bool, err error) {
+func poll(ctx context.Context, cl client.APIClient, id string) (s sample, ok bool, err error) {
 	r, err := cl.ContainerStats(ctx, id, client.ContainerStatsOptions{})
 	if err != nil {
 		return sample{}, false, err

@@ -265,7 +265,7 @@ func (s Spec) Policy() string { return policy(s.Host.RestartPolicy) }
 func (e *Engine) SetPolicy(ctx context.Context, id, policy string) error {
 	name, count, _ := strings.Cut(policy, ":")
 	retries, _ := strconv.Atoi(count)
-	return e.act(id, "change the restart policy of", func(cl *client.Client) error {
+	return e.act(id, "change the restart policy of", func(cl client.APIClient) error {
 		_, err := cl.ContainerUpdate(ctx, id, client.ContainerUpdateOptions{RestartPolicy: &container.RestartPolicy{Name: container.RestartPolicyMode(name), MaximumRetryCount: retries}})
 		return err
 	})

@@ -24,7 +24,7 @@ type transfer struct {
 	moved  atomic.Bool
 }
 
-func (e *Engine) beginTransfer(ctx context.Context, cl *client.Client, op string) (context.Context, *transfer) {
+func (e *Engine) beginTransfer(ctx context.Context, cl client.APIClient, op string) (context.Context, *transfer) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	t := &transfer{engine: e, op: op, end: cancel}
 	safe.Go("liveness check for "+e.Name(), func() {

@@ -100,7 +100,7 @@ func (e *Engine) session(ctx context.Context, t *table, report func(fleet.Readin
 
 // firstAnswer pings the engine with a short timeout, so that a dead engine does not appear
 // to be still connecting.
-func (e *Engine) firstAnswer(ctx context.Context, cl *client.Client) error {
+func (e *Engine) firstAnswer(ctx context.Context, cl client.APIClient) error {
 	ctx, cancel := bound.Silence(ctx, answerLimit)
 	defer cancel()
 	return e.ping(ctx, cl)
@@ -117,7 +117,7 @@ func cause(ctx context.Context, err error) error {
 // watcher is the state of one session. Only run's goroutine uses its table.
 type watcher struct {
 	*Engine
-	cl     *client.Client
+	cl     client.APIClient
 	engine *Facts // without containers
 	table  *table
 	facts  *Facts        // as last reported

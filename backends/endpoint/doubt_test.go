@@ -131,7 +131,7 @@ func TestTimeLimits(t *testing.T) {
 		{slow, 0, 10 * time.Second, "9s 9s true"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			p, err := Target{Endpoint: fleet.Endpoint{URL: usual, Timeout: c.timeout}, Limit: c.flag}.prober()
+			p, err := newProber(Target{Endpoint: fleet.Endpoint{URL: usual, Timeout: c.timeout}, Limit: c.flag})
 			check(t, err)
 			ctx, stop := context.WithTimeout(t.Context(), c.caller)
 			defer stop()
@@ -162,7 +162,7 @@ func TestHintsAreComparedWithDNSNotWithTheHostsFile(t *testing.T) {
 	t.Parallel()
 	target, _ := rig{}.start(t)
 	target.Limit = 2 * time.Minute
-	p, err := target.prober()
+	p, err := newProber(target)
 	check(t, err)
 	for hint, stale := range map[string]bool{"127.0.0.1": false, "192.0.2.1": true} {
 		r := &Report{Record: &Record{Hints: []netip.Addr{netip.MustParseAddr(hint)}}, Addresses: []*Address{{At: netip.MustParseAddrPort("127.0.0.9:443")}}}

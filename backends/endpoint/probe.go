@@ -20,7 +20,7 @@ func Probe(ctx context.Context, t Target) (*Report, error) {
 	fail := func(err error) (*Report, error) {
 		return nil, &fleet.Error{Where: "endpoint " + t.Name, Op: "probe", Why: fleet.Reason(err), Err: err}
 	}
-	p, err := t.prober()
+	p, err := newProber(t)
 	if err != nil {
 		return fail(err)
 	}

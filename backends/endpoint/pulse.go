@@ -37,7 +37,7 @@ func (t Target) listPulses(r *Report) (pulses []pulse) {
 
 // answersAsBefore reports whether the name still resolves, and the request gets the same status.
 func (t Target) answersAsBefore(ctx context.Context, before pulse) bool {
-	p, err := t.prober()
+	p, err := newProber(t)
 	if err != nil {
 		return false
 	}

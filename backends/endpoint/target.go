@@ -196,7 +196,8 @@ type prober struct {
 // isPlain reports whether the URL has no TLS. Browsers then use only HTTP/1.1.
 func (p *prober) isPlain() bool { return p.url.Scheme == "http" }
 
-func (t Target) prober() (p *prober, err error) {
+// newProber is no method, so that the packages that use a Target do not compile quic-go's generic types again.
+func newProber(t Target) (p *prober, err error) {
 	p = &prober{Target: t}
 	p.Limit, p.patience = cmp.Or(t.Limit, t.Timeout, usualLimit), cmp.Or(t.Limit, t.Timeout, usualPatience)
 	if p.url, p.port, err = fleet.ParseEndpointURL(t.URL); err != nil {

@@ -8,7 +8,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/regclient/regclient"
 	"github.com/regclient/regclient/types/descriptor"
 
 	"ringside/backends/base/human"
@@ -155,7 +154,7 @@ func (b *delivery) look(ctx context.Context) (there bool, err error) {
 
 // mount asks the target to mount the blob from another of its repositories.
 func (b *delivery) mount(ctx context.Context, from string) error {
-	return b.to.do(ctx, "mount a blob in "+b.TargetRepository, b.patient(&b.target), func(ctx context.Context, rc *regclient.RegClient) error {
+	return b.to.do(ctx, "mount a blob in "+b.TargetRepository, b.patient(&b.target), func(ctx context.Context, rc libraryClient) error {
 		return rc.BlobMount(ctx, b.to.ref(from, ""), b.to.ref(b.TargetRepository, ""), b.desc)
 	})
 }
@@ -174,7 +173,7 @@ func (b *delivery) exists(ctx context.Context) (bool, error) {
 		return b.to.servesBlob(ctx, b.TargetRepository, b.desc, b.patient(&b.target))
 	}
 
-	err := b.to.do(ctx, "check for a blob in "+b.TargetRepository, b.patient(&b.target), func(ctx context.Context, rc *regclient.RegClient) error {
+	err := b.to.do(ctx, "check for a blob in "+b.TargetRepository, b.patient(&b.target), func(ctx context.Context, rc libraryClient) error {
 		rd, err := rc.BlobHead(ctx, b.to.ref(b.TargetRepository, ""), b.desc)
 		if err == nil {
 			rd.Close()
@@ -218,7 +217,7 @@ func (b *delivery) attempt(outer context.Context) (sent int64, err error) {
 			return 0, err
 		}
 	}
-	err = b.to.do(ctx, "upload a blob to "+b.TargetRepository, up, func(ctx context.Context, rc *regclient.RegClient) error {
+	err = b.to.do(ctx, "upload a blob to "+b.TargetRepository, up, func(ctx context.Context, rc libraryClient) error {
 		_, err := rc.BlobPut(ctx, b.to.ref(b.TargetRepository, ""), b.desc, body)
 		return err
 	})
@@ -312,7 +311,7 @@ func (c *content) open() error {
 		return c.from.fail(op, in, err)
 	}
 	// Bypass the do method, because the call must outlive this function.
-	whole, err := client.BlobGet(withCall(c.ctx, in), c.from.ref(c.Repository, ""), c.desc)
+	whole, err := client.library.BlobGet(withCall(c.ctx, in), c.from.ref(c.Repository, ""), c.desc)
 	if err = c.from.fail(op, in, err); err != nil {
 		if denied(err) {
 			c.from.drop(client)

@@ -8,7 +8,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/regclient/regclient"
 	"github.com/regclient/regclient/types/manifest"
 
 	"ringside/backends/fleet"
@@ -305,7 +304,7 @@ func (r *run) digestTags(ctx context.Context, digest string) ([]string, error) {
 func (r *run) send(ctx context.Context, n *node, reference string) error {
 	c := r.patient(&r.target)
 	c.subject = n.subject
-	err := r.to.do(ctx, "write "+name(r.TargetRepository, reference), c, func(ctx context.Context, rc *regclient.RegClient) error {
+	err := r.to.do(ctx, "write "+name(r.TargetRepository, reference), c, func(ctx context.Context, rc libraryClient) error {
 		return rc.ManifestPut(ctx, r.to.ref(r.TargetRepository, reference), n.manifest)
 	})
 	if err == nil {

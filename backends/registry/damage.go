@@ -5,9 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
-	"sync"
 
-	"github.com/regclient/regclient"
 	"github.com/regclient/regclient/types/descriptor"
 	"github.com/regclient/regclient/types/manifest"
 
@@ -42,7 +40,7 @@ var errLostPart = errors.New("the target is missing a blob or manifest")
 type partsCheck struct {
 	*Sync
 	repository *Repository
-	whole      sync.Map // by digest
+	whole      safe.Map // by digest
 }
 
 func (c *partsCheck) checkManifest(ctx context.Context, digest string, depth int) error {
@@ -107,7 +105,7 @@ func (r *Registry) servesBlob(ctx context.Context, repository string, b descript
 	b.Data = nil // or the library would not ask
 	c.sample = true
 
-	err = r.do(ctx, "check a blob in "+repository, c, func(ctx context.Context, rc *regclient.RegClient) error {
+	err = r.do(ctx, "check a blob in "+repository, c, func(ctx context.Context, rc libraryClient) error {
 		ctx, cancel := context.WithTimeout(ctx, c.patience+stallLimit)
 		defer cancel()
 

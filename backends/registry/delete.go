@@ -6,7 +6,6 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 
-	"github.com/regclient/regclient"
 	"github.com/regclient/regclient/types/manifest"
 
 	"ringside/backends/fleet"
@@ -55,7 +54,7 @@ func (r *Registry) DeleteTag(ctx context.Context, repository, tag, expect string
 // deleteReference deletes a manifest by tag or digest (distribution specification,
 // "Deleting tags", "Deleting manifests").
 func (r *Registry) deleteReference(ctx context.Context, op, repository, reference string) error {
-	return r.do(ctx, op, reading(nil), func(ctx context.Context, rc *regclient.RegClient) error {
+	return r.do(ctx, op, reading(nil), func(ctx context.Context, rc libraryClient) error {
 		ref := r.ref(repository, "")
 		ref.Digest = reference // the library puts this in the path verbatim
 		return rc.ManifestDelete(ctx, ref)
@@ -77,7 +76,7 @@ func (r *Registry) replaceAndDelete(ctx context.Context, op, repository, tag str
 	if err != nil {
 		return err
 	}
-	err = r.do(ctx, op, reading(nil), func(ctx context.Context, rc *regclient.RegClient) error {
+	err = r.do(ctx, op, reading(nil), func(ctx context.Context, rc libraryClient) error {
 		return rc.TagDelete(ctx, r.ref(repository, tag))
 	})
 	if err != nil {
@@ -96,7 +95,7 @@ func (r *Registry) IsPlaceholder(ctx context.Context, repository, tag, digest st
 func (r *Registry) restore(ctx context.Context, repository, tag string, m manifest.Manifest) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), lookLimit)
 	defer cancel()
-	_ = r.do(ctx, "restore "+name(repository, tag), reading(nil), func(ctx context.Context, rc *regclient.RegClient) error {
+	_ = r.do(ctx, "restore "+name(repository, tag), reading(nil), func(ctx context.Context, rc libraryClient) error {
 		return rc.ManifestPut(ctx, r.ref(repository, tag), m)
 	}) // the caller reports the original error
 }

@@ -6,7 +6,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/regclient/regclient"
 	"github.com/regclient/regclient/types/descriptor"
 	"github.com/regclient/regclient/types/manifest"
 	v1 "github.com/regclient/regclient/types/oci/v1"
@@ -146,7 +145,7 @@ func (r *Registry) config(ctx context.Context, repository string, m manifest.Man
 	if err != nil || d.Size > maxConfig {
 		return out, err
 	}
-	err = r.do(ctx, "read the configuration of "+repository, reading(nil), func(ctx context.Context, rc *regclient.RegClient) error {
+	err = r.do(ctx, "read the configuration of "+repository, reading(nil), func(ctx context.Context, rc libraryClient) error {
 		c, err := rc.BlobGetOCIConfig(ctx, r.ref(repository, ""), d)
 		if err == nil {
 			out = c.GetConfig()

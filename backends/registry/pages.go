@@ -9,8 +9,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/regclient/regclient"
-
 	"ringside/backends/base/lazyregexp"
 	"ringside/backends/fleet"
 )
@@ -103,12 +101,12 @@ func nextPage(base *url.URL, headers []string) (*url.URL, error) {
 
 // list reads every page of a list. read asks the library for the first page and returns its
 // entries. If the list breaks off, the error satisfies isCut.
-func (r *Registry) list(ctx context.Context, op string, c *call, p *pager, read func(context.Context, *regclient.RegClient) ([]string, error)) (all []string, err error) {
+func (r *Registry) list(ctx context.Context, op string, c *call, p *pager, read func(context.Context, libraryClient) ([]string, error)) (all []string, err error) {
 	c.pages = p
 	visited := map[string]bool{}
 	for n := 0; ; n++ {
 		var got []string
-		err := r.do(ctx, op, c, func(ctx context.Context, rc *regclient.RegClient) (err error) {
+		err := r.do(ctx, op, c, func(ctx context.Context, rc libraryClient) (err error) {
 			p.next, p.answered, p.bad = nil, false, nil
 			if got, err = read(ctx, rc); err != nil {
 				return err

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/regclient/regclient"
 	"github.com/regclient/regclient/types/manifest"
 
 	"ringside/backends/base/safe"
@@ -28,7 +27,7 @@ func (r *Registry) referrers(ctx context.Context, repository, digest string, c *
 		return nil, nil
 	}
 	p := &pager{path: "/referrers/" + digest, what: "referrers"}
-	out, err = r.list(ctx, "list the referrers of "+name(repository, digest), c, p, func(ctx context.Context, rc *regclient.RegClient) (out []string, err error) {
+	out, err = r.list(ctx, "list the referrers of "+name(repository, digest), c, p, func(ctx context.Context, rc libraryClient) (out []string, err error) {
 		l, err := rc.ReferrerList(ctx, r.ref(repository, digest))
 		if err == nil && len(l.Tags) == 0 {
 			for _, d := range l.Descriptors {

@@ -55,8 +55,8 @@ type Registry struct {
 
 // session is a client of the library, with one reading of the credentials.
 type session struct {
-	*regclient.RegClient
-	worked atomic.Bool // the registry has accepted it
+	library libraryClient
+	worked  atomic.Bool // the registry has accepted it
 }
 
 // New returns a Registry for spec. It does not open any connections.
@@ -124,7 +124,7 @@ func (r *Registry) open(ctx context.Context) (*session, error) {
 	if r.spec.PlainHTTP {
 		host.TLS = config.TLSDisabled
 	}
-	r.client = &session{RegClient: regclient.New(
+	r.client = &session{library: regclient.New(
 		regclient.WithConfigHost(*host),
 		regclient.WithSlog(slog.New(slog.DiscardHandler)),
 		regclient.WithUserAgent("ringside"),
@@ -139,13 +139,13 @@ func (r *Registry) open(ctx context.Context) (*session, error) {
 // do runs one library operation. If the registry denies a login that has worked before, the
 // login may have expired, so do reads it again and repeats the operation once. An upload has
 // consumed its content by then; its caller repeats it.
-func (r *Registry) do(ctx context.Context, op string, c *call, f func(context.Context, *regclient.RegClient) error) error {
+func (r *Registry) do(ctx context.Context, op string, c *call, f func(context.Context, libraryClient) error) error {
 	for again := c.upload == nil; ; again = false {
 		client, err := r.open(ctx)
 		if err != nil {
 			return r.fail(op, c, cmp.Or(ctx.Err(), err))
 		}
-		if err = f(withCall(ctx, c), client.RegClient); err != nil {
+		if err = f(withCall(ctx, c), client.library); err != nil {
 			err = r.fail(op, c, cmp.Or(ctx.Err(), err))
 		}
 		if !denied(err) {
@@ -211,7 +211,7 @@ func (r *Registry) ref(repository, reference string) ref.Ref {
 
 // Ping checks that the registry is reachable and accepts the login.
 func (r *Registry) Ping(ctx context.Context) error {
-	return r.do(ctx, "connect", reading(nil), func(ctx context.Context, rc *regclient.RegClient) error {
+	return r.do(ctx, "connect", reading(nil), func(ctx context.Context, rc libraryClient) error {
 		_, err := rc.Ping(ctx, r.ref("", ""))
 		return err
 	})
@@ -221,7 +221,7 @@ func (r *Registry) Ping(ctx context.Context) error {
 // not offer one, in which case it fails with Unsupported or Forbidden.
 func (r *Registry) repositories(ctx context.Context, stats *Stats) ([]string, error) {
 	const page = 1000
-	names, err := r.list(ctx, "list repositories", reading(stats), &pager{path: "/_catalog", what: "repositories"}, func(ctx context.Context, rc *regclient.RegClient) ([]string, error) {
+	names, err := r.list(ctx, "list repositories", reading(stats), &pager{path: "/_catalog", what: "repositories"}, func(ctx context.Context, rc libraryClient) ([]string, error) {
 		list, err := rc.RepoList(ctx, r.spec.Address, scheme.WithRepoLimit(page))
 		if err != nil {
 			return nil, err
@@ -247,7 +247,7 @@ func (r *Registry) Tags(ctx context.Context, repository string) ([]string, error
 }
 
 func (r *Registry) tags(ctx context.Context, repository string, stats *Stats) ([]string, error) {
-	tags, err := r.list(ctx, "list the tags of "+repository, reading(stats), &pager{path: "/tags/list", what: "tags"}, func(ctx context.Context, rc *regclient.RegClient) ([]string, error) {
+	tags, err := r.list(ctx, "list the tags of "+repository, reading(stats), &pager{path: "/tags/list", what: "tags"}, func(ctx context.Context, rc libraryClient) ([]string, error) {
 		list, err := rc.TagList(ctx, r.ref(repository, ""))
 		if err != nil {
 			return nil, err
@@ -265,7 +265,7 @@ func (r *Registry) Digest(ctx context.Context, repository, tag string) (string, 
 
 func (r *Registry) digest(ctx context.Context, repository, reference string, c *call) (digest string, err error) {
 	op := "look up " + name(repository, reference)
-	err = r.do(ctx, op, c, func(ctx context.Context, rc *regclient.RegClient) error {
+	err = r.do(ctx, op, c, func(ctx context.Context, rc libraryClient) error {
 		m, err := rc.ManifestHead(ctx, r.ref(repository, reference), regclient.WithManifestRequireDigest())
 		if err == nil {
 			digest = string(m.GetDescriptor().Digest)
@@ -302,7 +302,7 @@ func Short(digest string) string {
 
 // manifestOf reads a manifest by tag or digest.
 func (r *Registry) manifestOf(ctx context.Context, repository, reference string, c *call) (m manifest.Manifest, err error) {
-	err = r.do(ctx, "read "+name(repository, reference), c, func(ctx context.Context, rc *regclient.RegClient) error {
+	err = r.do(ctx, "read "+name(repository, reference), c, func(ctx context.Context, rc libraryClient) error {
 		m, err = rc.ManifestGet(ctx, r.ref(repository, reference))
 		return err
 	})

@@ -12,7 +12,6 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/regclient/regclient"
 	"github.com/regclient/regclient/types/descriptor"
 	"github.com/regclient/regclient/types/errs"
 
@@ -45,7 +44,7 @@ func (r *Registry) takes(ctx context.Context, repository string) error {
 	nobodys.Digest = nobodys.DigestAlgo().FromString(rand.Text())
 	c := reading(nil)
 	c.bare = true // some registries refuse mounts but accept uploads
-	err := r.do(ctx, "write to "+repository, c, func(ctx context.Context, rc *regclient.RegClient) error {
+	err := r.do(ctx, "write to "+repository, c, func(ctx context.Context, rc libraryClient) error {
 		err := rc.BlobMount(ctx, ref, ref, nobodys)
 		if errors.Is(err, errs.ErrMountReturnedLocation) {
 			return nil
@@ -101,7 +100,7 @@ func (r *Registry) CreateProject(ctx context.Context, project string) error {
 // harbor sends a request to Harbor's own API, using the registry's login.
 func (r *Registry) harbor(ctx context.Context, op, method, query string, body any) error {
 	c := reading(nil)
-	return r.do(ctx, op, c, func(ctx context.Context, _ *regclient.RegClient) error {
+	return r.do(ctx, op, c, func(ctx context.Context, _ libraryClient) error {
 		who, err := loginFor(ctx, r.spec, r.credentials)
 		if err != nil {
 			return err

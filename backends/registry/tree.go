@@ -6,7 +6,6 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/regclient/regclient"
 	"github.com/regclient/regclient/types/descriptor"
 	"github.com/regclient/regclient/types/manifest"
 	"github.com/regclient/regclient/types/mediatype"
@@ -78,7 +77,7 @@ func (w *walk) known(ctx context.Context, blobs []descriptor.Descriptor) (out []
 
 // blobSize returns the size of a blob.
 func (r *Registry) blobSize(ctx context.Context, repository string, b descriptor.Descriptor, c *call) (size int64, err error) {
-	err = r.do(ctx, "check for a blob in "+repository, c, func(ctx context.Context, rc *regclient.RegClient) error {
+	err = r.do(ctx, "check for a blob in "+repository, c, func(ctx context.Context, rc libraryClient) error {
 		rd, err := rc.BlobHead(ctx, r.ref(repository, ""), b)
 		if err == nil {
 			size = rd.GetDescriptor().Size

@@ -28,7 +28,7 @@ type supplier struct {
 	sandbox *Sandbox
 	members []compose.Member
 	builder *build.Builder
-	images  sync.Map // by compose.Supply, a func() (image, error)
+	images  safe.Map // by compose.Supply, a func() (image, error)
 }
 
 // supply pulls and builds the images of all members concurrently. A build waits for the images that it reads.

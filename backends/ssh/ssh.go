@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"ringside/backends/base/bound"
+	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
 )
 
@@ -49,8 +50,8 @@ type Pool struct {
 	links   map[linkKey]*link
 	open    map[*conn]bool
 	masters atomic.Int32
-	proxies sync.Map // *proxy by name
-	tunnels sync.Map // the *tunnel that run, as keys
+	proxies safe.Map // *proxy by name
+	tunnels safe.Map // the *tunnel that run, as keys
 
 	config resolver
 	keys   fileCache[identity]

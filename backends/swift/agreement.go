@@ -68,7 +68,7 @@ func (o *Overview) agreements() {
 			a.take(by, n.Name, slices.Contains(nodes[i].rings, r.Name), n.ringMD5(r.Name))
 		}
 		for _, p := range o.Proxies {
-			if p.Facts != nil && p.Facts.RingMD5.Known() && p.State != Down {
+			if p.Facts != nil && IsKnown(p.Facts.RingMD5) && p.State != Down {
 				a.take(by, ProxyMember+p.Address, true, sumOf(p.Facts.RingMD5, r.Name))
 			}
 		}
@@ -79,13 +79,13 @@ func (o *Overview) agreements() {
 	by := map[string][]string{}
 	for _, n := range o.Nodes {
 		s := sum{}
-		if n.Facts != nil && n.State == Up && n.Facts.SwiftConf.Known() {
+		if n.Facts != nil && n.State == Up && IsKnown(n.Facts.SwiftConf) {
 			s = sum{n.Facts.SwiftConf.Value, true, true}
 		}
 		a.take(by, n.Name, true, s)
 	}
 	for _, p := range o.Proxies {
-		if p.Facts != nil && p.Facts.SwiftConf.Known() && p.State != Down {
+		if p.Facts != nil && IsKnown(p.Facts.SwiftConf) && p.State != Down {
 			a.take(by, ProxyMember+p.Address, true, sum{p.Facts.SwiftConf.Value, true, true})
 		}
 	}
@@ -152,7 +152,7 @@ func sumOf(s Timed[map[string]string], name string) sum {
 }
 
 func (n *NodeView) ringMD5(name string) sum {
-	if n.Facts == nil || n.State != Up || !n.Facts.RingMD5.Known() {
+	if n.Facts == nil || n.State != Up || !IsKnown(n.Facts.RingMD5) {
 		return sum{}
 	}
 	return sumOf(n.Facts.RingMD5, name)

@@ -121,7 +121,7 @@ func TestWrongKey(t *testing.T) {
 	spec := w.spec
 	spec.Auth = nil
 	c = New(w.fleet, spec)
-	if a, err := c.Ping(t.Context()); err != nil || a.Account != "" || len(a.Policies) != 2 || a.Totals.Known() {
+	if a, err := c.Ping(t.Context()); err != nil || a.Account != "" || len(a.Policies) != 2 || IsKnown(a.Totals) {
 		t.Errorf("without a login: %+v, %v", a, err)
 	}
 	if _, err := c.WriteTest(t.Context(), NewTestObject("")); TroubleOf(err) != BadLogin {

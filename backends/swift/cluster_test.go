@@ -214,7 +214,7 @@ func TestCalmCluster(t *testing.T) {
 			if n.Host != "sw003" || n.State != Up || n.Zone != 3 || !n.DriftKnown || n.Drift.Abs() > margin || n.Facts.Version.Value != "2.33.0" {
 				t.Errorf("%+v", n)
 			}
-			if n.Facts.Memory.Known() || n.Facts.Memory.Why() != "not read yet" {
+			if IsKnown(n.Facts.Memory) || WhyUnknown(n.Facts.Memory) != "not read yet" {
 				t.Error("the memory is read although nobody looks")
 			}
 			if s := n.Facts.Servers; len(s) != 1 || s[0].Up.Err != nil || len(s[0].Kinds) != 3 {
@@ -322,7 +322,7 @@ func TestFaults(t *testing.T) {
 		}},
 		{"a check fails", func(w *world) { w.lab.Fail("sw001", "diskusage", 500) }, func(t *testing.T, o *Overview) bool {
 			n := o.mustNode(t, "sw001")
-			return n.State == Up && n.Facts.Usage.Err != nil && n.Facts.Usage.Known() && strings.Contains(n.Facts.Usage.Err.Error(), "one disk with I/O errors")
+			return n.State == Up && n.Facts.Usage.Err != nil && IsKnown(n.Facts.Usage) && strings.Contains(n.Facts.Usage.Err.Error(), "one disk with I/O errors")
 		}},
 		{"a disk holds a check back", func(w *world) { w.lab.Stick("sw001", "diskusage", true) }, func(t *testing.T, o *Overview) bool {
 			n := o.mustNode(t, "sw001")
@@ -671,8 +671,8 @@ func TestLook(t *testing.T) {
 	w.watch()
 	o := w.until("a calm cluster", allUp)
 	w.Look([]string{o.mustNode(t, "sw001").Name})
-	o = w.until("its memory", func(o *Overview) bool { return o.mustNode(t, "sw001").Facts.Memory.Known() })
-	if o.mustNode(t, "sw002").Facts.Memory.Known() {
+	o = w.until("its memory", func(o *Overview) bool { return IsKnown(o.mustNode(t, "sw001").Facts.Memory) })
+	if IsKnown(o.mustNode(t, "sw002").Facts.Memory) {
 		t.Error("the memory of a node is read that nobody looks at")
 	}
 }

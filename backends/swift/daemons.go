@@ -122,10 +122,10 @@ func auditorTroubles(n *Node, now time.Time) (out []string) {
 		a, objects, trouble := n.Auditor.Of(k), n.Replication.Object, ""
 		switch {
 		case !slices.ContainsFunc(n.Servers, func(s Server) bool { return slices.Contains(s.Kinds, k) }):
-		case k == Object && a.Null && objects.Known() && objects.Value.Attempted == 0: // the auditor reports nothing until there is an object
+		case k == Object && a.Null && IsKnown(objects) && objects.Value.Attempted == 0: // the auditor reports nothing until there is an object
 		case a.Null:
 			trouble = "has never reported"
-		case !a.Known():
+		case !IsKnown(*a):
 			trouble = "cannot be read"
 		case !a.Value.Latest.IsZero() && now.Sub(a.Value.Latest) > auditorSilence:
 			trouble = "has not reported for over " + human.Span(auditorSilence)

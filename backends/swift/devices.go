@@ -169,16 +169,16 @@ func (d *DeviceView) said(mountCheckOff bool) (DeviceState, string) {
 	f := d.Node.Facts
 	dirs := f.Directories
 	switch {
-	case !dirs.Known() && !f.Unmounted.Known() && !f.Usage.Known():
-		return NotKnown, cmp.Or(dirs.Why(), "not read yet")
-	case dirs.Known() && !dirs.Value.Readable:
+	case !IsKnown(dirs) && !IsKnown(f.Unmounted) && !IsKnown(f.Usage):
+		return NotKnown, cmp.Or(WhyUnknown(dirs), "not read yet")
+	case IsKnown(dirs) && !dirs.Value.Readable:
 		return NotKnown, "the node cannot list " + dirs.Value.Root
-	case dirs.Known() && !slices.Contains(dirs.Value.Names, d.Name):
+	case IsKnown(dirs) && !slices.Contains(dirs.Value.Names, d.Name):
 		return Absent, "missing directory " + dirs.Value.Root + "/" + d.Name
 	}
 	var at time.Time
-	state, why := NotKnown, cmp.Or(f.Unmounted.Why(), "not read yet")
-	if f.Unmounted.Known() {
+	state, why := NotKnown, cmp.Or(WhyUnknown(f.Unmounted), "not read yet")
+	if IsKnown(f.Unmounted) {
 		at, state, why = f.Unmounted.At, DeviceOK, ""
 		if i := slices.IndexFunc(f.Unmounted.Value, func(m Mount) bool { return m.Device == d.Name }); i >= 0 {
 			state, why = mountState(f.Unmounted.Value[i].Fault)
@@ -205,7 +205,7 @@ func mountState(fault string) (DeviceState, string) {
 
 // strays records the entries under a node's /srv/node that are not in any ring.
 func (o *Overview) strays(n *NodeView) {
-	if n.Facts == nil || !n.Facts.Directories.Known() {
+	if n.Facts == nil || !IsKnown(n.Facts.Directories) {
 		return
 	}
 	for _, name := range n.Facts.Directories.Value.Names {

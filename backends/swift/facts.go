@@ -30,13 +30,14 @@ type Timed[T any] struct {
 	Err   error     // error from the latest attempt, if any
 }
 
-// Known reports whether Value is valid.
-func (s Timed[T]) Known() bool { return !s.At.IsZero() && !s.Null }
+// IsKnown reports whether Value is valid. Timed has no methods, since each package that uses a Node would
+// compile them again for every T.
+func IsKnown[T any](s Timed[T]) bool { return !s.At.IsZero() && !s.Null }
 
-// Why returns the reason the value is unknown, or "" if it is known.
-func (s Timed[T]) Why() string {
+// WhyUnknown returns the reason the value is unknown, or "" if it is known.
+func WhyUnknown[T any](s Timed[T]) string {
 	switch {
-	case s.Known():
+	case IsKnown(s):
 		return ""
 	case s.Null:
 		return "never ran, or its cache file is broken"

@@ -113,8 +113,8 @@ func TestSeen(t *testing.T) {
 		{Timed[int]{Err: fmt.Errorf("refused")}, false, "refused"},
 		{Timed[int]{Value: 1, At: t0, Err: fmt.Errorf("refused")}, true, ""},
 	} {
-		if c.s.Known() != c.known || c.s.Why() != c.why {
-			t.Errorf("%+v: %v %q", c.s, c.s.Known(), c.s.Why())
+		if IsKnown(c.s) != c.known || WhyUnknown(c.s) != c.why {
+			t.Errorf("%+v: %v %q", c.s, IsKnown(c.s), WhyUnknown(c.s))
 		}
 	}
 }

@@ -160,10 +160,10 @@ func (n *NodeView) PassBegan(r ring.Named) (at time.Time, known bool) {
 		return at, false
 	case r.Quorum().Erasure():
 		s := n.Facts.Reconstruction
-		at, known = s.Value.Last.Add(-s.Value.Took), s.Known() && !s.Value.Last.IsZero()
+		at, known = s.Value.Last.Add(-s.Value.Took), IsKnown(s) && !s.Value.Last.IsZero()
 	default:
 		s := n.Facts.Replication.Of(r.Kind)
-		at, known = s.Value.Last.Add(-s.Value.Took), s.Known() && !s.Value.Last.IsZero()
+		at, known = s.Value.Last.Add(-s.Value.Took), IsKnown(*s) && !s.Value.Last.IsZero()
 	}
 	if !known {
 		return time.Time{}, false

@@ -434,7 +434,7 @@ func realPartPower(t *testing.T, r *rig, w *world) {
 	w.until("the relinker", func(o *Overview) bool {
 		s := o.mustNode(t, "n1").Facts.Relinker
 		p, _ := o.Policy("silver2x")
-		return o.mustNode(t, "n1").Relinked(p.Ring) && !o.mustNode(t, "n2").Relinked(p.Ring) && s.Known() && s.Value.Step == "relink" && s.Value.Done == s.Value.Total && s.Value.Total > 0 && s.Value.Errors == 0
+		return o.mustNode(t, "n1").Relinked(p.Ring) && !o.mustNode(t, "n2").Relinked(p.Ring) && IsKnown(s) && s.Value.Step == "relink" && s.Value.Done == s.Value.Total && s.Value.Total > 0 && s.Value.Errors == 0
 	})
 }
 
@@ -459,7 +459,7 @@ func realHashSuffix(t *testing.T, r *rig, w *world) {
 		t.Errorf("%d of %d objects are in quarantine", q.Objects, len(found))
 	}
 	// The auditor's own count does not match what it quarantined.
-	if a := o.mustNode(t, "n2").Facts.Auditor.Object; a.Known() && a.Value.Quarantined == q.Objects {
+	if a := o.mustNode(t, "n2").Facts.Auditor.Object; IsKnown(a) && a.Value.Quarantined == q.Objects {
 		t.Log("the auditor's figure happens to be right")
 	}
 	back()

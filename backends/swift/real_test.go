@@ -148,7 +148,7 @@ func serversUp(o *Overview) bool {
 			return false
 		}
 		for _, s := range n.Facts.Servers {
-			if s.Up.Err != nil || !s.Up.Known() {
+			if s.Up.Err != nil || !IsKnown(s.Up) {
 				return false
 			}
 		}

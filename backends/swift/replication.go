@@ -51,13 +51,13 @@ func (o *Overview) replication() {
 		o.Replication = append(o.Replication, o.passes(k, false, func(f *Node) (pass, bool, bool) {
 			s := f.Replication.Of(k)
 			r := s.Value
-			return pass{r.Last, r.Took, r.Failure, r.Synced, r.Attempted}, s.Known(), s.Null
+			return pass{r.Last, r.Took, r.Failure, r.Synced, r.Attempted}, IsKnown(*s), s.Null
 		}))
 	}
 	if ec {
 		o.Replication = append(o.Replication, o.passes(Object, true, func(f *Node) (pass, bool, bool) {
 			s := f.Reconstruction
-			return pass{last: s.Value.Last, took: s.Value.Took}, s.Known(), s.Null
+			return pass{last: s.Value.Last, took: s.Value.Took}, IsKnown(s), s.Null
 		}))
 	}
 	o.victims()

@@ -29,7 +29,7 @@ func TestSweepHostsReadsDisksButNoStatistics(t *testing.T) {
 	w.SweepHosts(t.Context(), []string{"sw003"}, w.put)
 
 	n := w.overview().mustNode(t, "sw003")
-	if n.State != Up || len(n.Dead()) > 0 || n.Facts.Load.Known() {
+	if n.State != Up || len(n.Dead()) > 0 || IsKnown(n.Facts.Load) {
 		t.Errorf("got %v, the dead servers %v and the load %+v; want it up, whole and without a load", n.State, n.Dead(), n.Facts.Load)
 	}
 	for _, d := range n.Devices {

@@ -16,7 +16,7 @@ type VersionView struct {
 func (o *Overview) versions() {
 	by := map[string][]string{}
 	for _, n := range o.Nodes {
-		if n.Facts != nil && n.Facts.Version.Known() {
+		if n.Facts != nil && IsKnown(n.Facts.Version) {
 			by[n.Facts.Version.Value] = append(by[n.Facts.Version.Value], n.Name)
 		}
 	}
@@ -41,7 +41,7 @@ type ClockView struct {
 func (o *Overview) clocks() {
 	var skews []time.Duration
 	for _, n := range o.Nodes {
-		if n.Facts != nil && n.Facts.Clock.Known() && n.State == Up {
+		if n.Facts != nil && IsKnown(n.Facts.Clock) && n.State == Up {
 			skews = append(skews, n.Facts.Clock.Value.Skew)
 			o.Clock.Within = max(o.Clock.Within, n.Facts.Clock.Value.Round/2)
 		}
@@ -56,12 +56,12 @@ func (o *Overview) clocks() {
 	}
 	o.Clock.Ours = -median
 	for _, p := range o.Proxies {
-		if p.Facts != nil && p.Facts.Clock.Known() && p.State == Up {
+		if p.Facts != nil && IsKnown(p.Facts.Clock) && p.State == Up {
 			p.Drift = p.Facts.Clock.Value.Skew - median
 		}
 	}
 	for _, n := range o.Nodes {
-		if n.Facts == nil || !n.Facts.Clock.Known() || n.State != Up {
+		if n.Facts == nil || !IsKnown(n.Facts.Clock) || n.State != Up {
 			continue
 		}
 		n.Drift, n.DriftKnown = n.Facts.Clock.Value.Skew-median, true
@@ -82,7 +82,7 @@ type QuarantineView struct {
 func (o *Overview) quarantine() {
 	q := &o.Quarantine
 	for _, n := range o.Nodes {
-		if n.Facts == nil || !n.Facts.Quarantined.Known() {
+		if n.Facts == nil || !IsKnown(n.Facts.Quarantined) {
 			continue
 		}
 		v := n.Facts.Quarantined.Value
@@ -114,7 +114,7 @@ func (o *Overview) async() {
 		if !n.place.has(Object) {
 			continue
 		}
-		if n.Facts == nil || !n.Facts.Async.Known() {
+		if n.Facts == nil || !IsKnown(n.Facts.Async) {
 			a.Unknown++
 			continue
 		}

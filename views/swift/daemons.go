@@ -15,7 +15,7 @@ import (
 func (p *page) daemons(f *swift.Node, now time.Time) {
 	for _, k := range []swift.Kind{swift.Container, swift.Object} {
 		u := f.Updater.Of(k)
-		p.seen(shortKinds[k]+" updater", u.At, u.Why(), now, func() (string, sign) {
+		p.seen(shortKinds[k]+" updater", u.At, swift.WhyUnknown(*u), now, func() (string, sign) {
 			text := "sweep took " + took(u.Value.Took)
 			if u.Value.Failures > 0 {
 				return text + fmt.Sprintf(", %s failed, the oldest is %s old", human.Count(u.Value.Failures, "update"), kit.Age(u.Value.Oldest)), warn
@@ -25,7 +25,7 @@ func (p *page) daemons(f *swift.Node, now time.Time) {
 	}
 	for _, k := range swift.Kinds {
 		a := f.Auditor.Of(k)
-		p.seen(shortKinds[k]+" auditor", a.At, a.Why(), now, func() (string, sign) {
+		p.seen(shortKinds[k]+" auditor", a.At, swift.WhyUnknown(*a), now, func() (string, sign) {
 			text := "running"
 			if !a.Value.Started.IsZero() {
 				text = "pass started " + screen.Since(a.Value.Started, now) + " ago"
@@ -36,7 +36,7 @@ func (p *page) daemons(f *swift.Node, now time.Time) {
 			return text, good
 		})
 	}
-	p.seen("sharder", f.Sharding.At, f.Sharding.Why(), now, func() (string, sign) {
+	p.seen("sharder", f.Sharding.At, swift.WhyUnknown(f.Sharding), now, func() (string, sign) {
 		s := f.Sharding.Value
 		text := fmt.Sprintf("cycle ended %s ago, %s to shard", screen.Since(s.Last, now), human.Count(s.Candidates, "container"))
 		if s.Failure > 0 {
@@ -44,10 +44,10 @@ func (p *page) daemons(f *swift.Node, now time.Time) {
 		}
 		return text, good
 	})
-	p.seen("expirer", f.Expirer.At, f.Expirer.Why(), now, func() (string, sign) {
+	p.seen("expirer", f.Expirer.At, swift.WhyUnknown(f.Expirer), now, func() (string, sign) {
 		return fmt.Sprintf("last pass took %s, %s expired", took(f.Expirer.Value.Took), human.Count(f.Expirer.Value.Expired, "object")), good
 	})
-	if r := f.Relinker; r.Known() { // the relinker runs only during a partition power change
+	if r := f.Relinker; swift.IsKnown(r) { // the relinker runs only during a partition power change
 		p.seen("relinker", r.At, "", now, func() (string, sign) {
 			text := fmt.Sprintf("%s: %d of %d partitions", r.Value.Step, r.Value.Done, r.Value.Total)
 			if r.Value.Errors > 0 {

@@ -109,9 +109,9 @@ func (p *page) nodeLines(o *swift.Overview, n *swift.NodeView) {
 	p.Head("Replication")
 	for _, k := range swift.Kinds {
 		r := f.Replication.Of(k)
-		p.seen(string(k), r.At, r.Why(), now, func() (string, sign) { return passWords(r.Value, now) })
+		p.seen(string(k), r.At, swift.WhyUnknown(*r), now, func() (string, sign) { return passWords(r.Value, now) })
 	}
-	if r := f.Reconstruction; r.Known() {
+	if r := f.Reconstruction; swift.IsKnown(r) {
 		p.seen("reconstruct", r.At, "", now, func() (string, sign) {
 			return "ended " + screen.Since(r.Value.Last, now) + " ago, took " + kit.Age(r.Value.Took), late(r.Value.Last, now)
 		})
@@ -223,7 +223,7 @@ func (p *page) files(o *swift.Overview, n *swift.NodeView, f *swift.Node, now ti
 }
 
 func (p *page) health(n *swift.NodeView, f *swift.Node, now time.Time) {
-	p.seen("quarantine", f.Quarantined.At, f.Quarantined.Why(), now, func() (string, sign) {
+	p.seen("quarantine", f.Quarantined.At, swift.WhyUnknown(f.Quarantined), now, func() (string, sign) {
 		q := f.Quarantined.Value
 		text := human.Count(q.Accounts, "account") + ", " + human.Count(q.Containers, "container") + ", " + human.Count(q.Objects, "object")
 		if q.New() > 0 {
@@ -231,7 +231,7 @@ func (p *page) health(n *swift.NodeView, f *swift.Node, now time.Time) {
 		}
 		return text, good
 	})
-	p.seen("async", f.Async.At, f.Async.Why(), now, func() (string, sign) {
+	p.seen("async", f.Async.At, swift.WhyUnknown(f.Async), now, func() (string, sign) {
 		a := f.Async.Value
 		text := fmt.Sprintf("%d pending", a.Pending)
 		if !a.Counted.IsZero() {
@@ -242,7 +242,7 @@ func (p *page) health(n *swift.NodeView, f *swift.Node, now time.Time) {
 		}
 		return text, good
 	})
-	p.seen("clock", f.Clock.At, f.Clock.Why(), now, func() (string, sign) {
+	p.seen("clock", f.Clock.At, swift.WhyUnknown(f.Clock), now, func() (string, sign) {
 		if !n.DriftKnown {
 			return "compared to this machine: " + drift(f.Clock.Value.Skew), good
 		}
@@ -252,25 +252,25 @@ func (p *page) health(n *swift.NodeView, f *swift.Node, now time.Time) {
 		}
 		return drift(n.Drift) + " from most nodes", look
 	})
-	p.seen("load", f.Load.At, f.Load.Why(), now, func() (string, sign) {
+	p.seen("load", f.Load.At, swift.WhyUnknown(f.Load), now, func() (string, sign) {
 		return fmt.Sprintf("%.1f %.1f %.1f", f.Load.Value.One, f.Load.Value.Five, f.Load.Value.Fifteen), good
 	})
-	if f.Memory.Known() {
+	if swift.IsKnown(f.Memory) {
 		p.seen("memory", f.Memory.At, "", now, func() (string, sign) {
 			return size(f.Memory.Value.Available) + " of " + size(f.Memory.Value.Total) + " available", good
 		})
 	}
-	if f.Sockets.Known() {
+	if swift.IsKnown(f.Sockets) {
 		p.seen("sockets", f.Sockets.At, "", now, func() (string, sign) {
 			return fmt.Sprintf("%d in use, %d waiting, %d orphans", f.Sockets.Value.InUse, f.Sockets.Value.TimeWait, f.Sockets.Value.Orphan), good
 		})
 	}
-	if f.DriveErrors.Known() {
+	if swift.IsKnown(f.DriveErrors) {
 		look := good
 		if f.DriveErrors.Value > 0 {
 			look = warn
 		}
 		p.Fact(look, "drive audit", human.Count(f.DriveErrors.Value, "error"))
 	}
-	p.seen("version", f.Version.At, f.Version.Why(), now, func() (string, sign) { return "Swift " + f.Version.Value, good })
+	p.seen("version", f.Version.At, swift.WhyUnknown(f.Version), now, func() (string, sign) { return "Swift " + f.Version.Value, good })
 }

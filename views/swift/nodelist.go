@@ -90,20 +90,20 @@ var nodeOrders = []lists.Order[*node]{
 		return float64(n.pass.Unix())
 	}},
 	{ID: "quar", Letter: "q", Title: "quarantine, newest first, then largest", Number: func(n *node) float64 {
-		if n.Facts == nil || !n.Facts.Quarantined.Known() {
+		if n.Facts == nil || !swift.IsKnown(n.Facts.Quarantined) {
 			return math.NaN()
 		}
 		q := n.Facts.Quarantined.Value
 		return -1e9*float64(q.New()) - float64(q.Total())
 	}},
 	{ID: "async", Letter: "y", Title: "async pending, most first", Number: func(n *node) float64 {
-		if n.Facts == nil || !n.Facts.Async.Known() {
+		if n.Facts == nil || !swift.IsKnown(n.Facts.Async) {
 			return math.NaN()
 		}
 		return -float64(n.Facts.Async.Value.Pending)
 	}},
 	{ID: "load", Letter: "l", Title: "load, highest first", Number: func(n *node) float64 {
-		if n.Facts == nil || !n.Facts.Load.Known() {
+		if n.Facts == nil || !swift.IsKnown(n.Facts.Load) {
 			return math.NaN()
 		}
 		return -n.Facts.Load.Value.One
@@ -210,7 +210,7 @@ var nodeColumns = []lists.Column[*Screen, *node]{
 		}
 	}},
 	{Column: kit.Column{Key: "quar", Title: "QUAR", Min: 4, Want: 7, Right: true, Priority: 3}, Cell: func(s *Screen, n *node) kit.Cell {
-		if n.Facts == nil || !n.Facts.Quarantined.Known() {
+		if n.Facts == nil || !swift.IsKnown(n.Facts.Quarantined) {
 			return s.unknown()
 		}
 		q := n.Facts.Quarantined.Value
@@ -231,7 +231,7 @@ var nodeColumns = []lists.Column[*Screen, *node]{
 		return kit.Cell{Text: kit.Age(age), Style: s.look.Theme.Warn}
 	}},
 	{Column: kit.Column{Key: "load", Title: "LOAD", Min: 5, Want: 5, Right: true, Priority: 4}, Cell: func(s *Screen, n *node) kit.Cell {
-		if n.Facts == nil || !n.Facts.Load.Known() {
+		if n.Facts == nil || !swift.IsKnown(n.Facts.Load) {
 			return s.unknown()
 		}
 		return kit.Cell{Text: fmt.Sprintf("%.1f", n.Facts.Load.Value.One)}
@@ -247,7 +247,7 @@ var nodeColumns = []lists.Column[*Screen, *node]{
 		return c
 	}},
 	{Column: kit.Column{Key: "version", Title: "VERSION", Min: 7, Want: 8, Priority: 6}, Cell: func(s *Screen, n *node) kit.Cell {
-		if n.Facts == nil || !n.Facts.Version.Known() {
+		if n.Facts == nil || !swift.IsKnown(n.Facts.Version) {
 			return s.unknown()
 		}
 		return kit.Cell{Text: n.Facts.Version.Value}
@@ -260,7 +260,7 @@ var nodeColumns = []lists.Column[*Screen, *node]{
 
 // asyncCell shows the count with its age, because only a cron job updates it.
 func asyncCell(s *Screen, n *node) kit.Cell {
-	if n.Facts == nil || !n.Facts.Async.Known() {
+	if n.Facts == nil || !swift.IsKnown(n.Facts.Async) {
 		return s.unknown()
 	}
 	a := n.Facts.Async.Value

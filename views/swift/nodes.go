@@ -147,9 +147,9 @@ func oldestPass(f *swift.Node) (at time.Time, ok bool) {
 	}
 	for _, k := range swift.Kinds {
 		r := f.Replication.Of(k)
-		take(r.Value.Last, r.Known())
+		take(r.Value.Last, swift.IsKnown(*r))
 	}
-	take(f.Reconstruction.Value.Last, f.Reconstruction.Known())
+	take(f.Reconstruction.Value.Last, swift.IsKnown(f.Reconstruction))
 	return at, ok
 }
 
@@ -169,12 +169,12 @@ func suspicion(n *node, now time.Time) string {
 		add(true, "%s", d.Says())
 	}
 	q := f.Quarantined
-	add(n.ConfDiffers && q.Known() && q.Value.New() > 0, "stop its auditors: swift.conf differs and quarantine is growing")
+	add(n.ConfDiffers && swift.IsKnown(q) && q.Value.New() > 0, "stop its auditors: swift.conf differs and quarantine is growing")
 	add(n.ok < len(n.Devices), "%s", badDisks(n))
 	add(n.files.missing > 0 || n.files.odd > 0, "%s", ringTrouble(n))
-	add(n.ConfDiffers && !(q.Known() && q.Value.New() > 0), "swift.conf differs")
+	add(n.ConfDiffers && !(swift.IsKnown(q) && q.Value.New() > 0), "swift.conf differs")
 	add(n.passed && now.Sub(n.pass) > ringpush.PassLimit, "last replication pass ended %s ago", screen.Since(n.pass, now))
-	add(q.Known() && q.Value.New() > 0 && !n.ConfDiffers, "%d newly quarantined", q.Value.New())
+	add(swift.IsKnown(q) && q.Value.New() > 0 && !n.ConfDiffers, "%d newly quarantined", q.Value.New())
 	add(n.DriftKnown && n.Drift.Abs() > ringpush.DriftLimit, "clock is off by %s", drift(n.Drift))
 	add(n.Accuser, "cannot replicate to most nodes: check its own disks")
 	return strings.Join(parts, "; ")
@@ -268,7 +268,7 @@ func tallies(t *kit.Theme, total int, list []tally) string {
 
 func nodeSign(n *node) sign {
 	switch {
-	case n.files.missing > 0, n.State == swift.Up && n.ConfDiffers && n.Facts.Quarantined.Known() && n.Facts.Quarantined.Value.New() > 0:
+	case n.files.missing > 0, n.State == swift.Up && n.ConfDiffers && swift.IsKnown(n.Facts.Quarantined) && n.Facts.Quarantined.Value.New() > 0:
 		return bad
 	case n.State == swift.Down:
 		return warn

@@ -241,7 +241,7 @@ func (p *page) api(o *swift.Overview) {
 		login = "no login"
 	}
 	p.Plain("account", login)
-	if t := a.Totals; t.Known() {
+	if t := a.Totals; swift.IsKnown(t) {
 		p.Plain("contains", p.Dot(human.Count(t.Value.Containers, "container"), human.Count(t.Value.Objects, "object"), size(t.Value.Bytes), "read "+screen.Minutes(t.At, o.Now)+" ago"))
 	}
 	if a.Insecure != "" {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"ringside/actions"
@@ -51,7 +50,7 @@ type PeerReader struct {
 	// AskSites, if set, gets a host's front pages, and those at the ports to which a front sends its users.
 	AskSites func(ctx context.Context, host string, facts *survey.Facts, proxied []int) (peers.Sites, answers.LatestRequests)
 
-	fronts sync.Map // by host: a datedFront
+	fronts safe.Map // by host: a datedFront
 }
 
 type datedFront struct {

@@ -126,7 +126,7 @@ func checkRingFiles(o *swift.Overview, p *Push) {
 		if slices.Contains(p.exempt, swift.ProxyMember+x.Address) {
 			continue
 		}
-		if x.Facts == nil || !x.Facts.RingMD5.Known() || x.State == swift.Down {
+		if x.Facts == nil || !swift.IsKnown(x.Facts.RingMD5) || x.State == swift.Down {
 			silent = append(silent, "proxy "+x.Address)
 			if x.State == swift.Up {
 				remedy = "; add recon to the proxy's pipeline, or give its host ssh: and this address as ip:"

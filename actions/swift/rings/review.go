@@ -248,7 +248,7 @@ func (g goal) checkDestinations(l *swift.Outlook) (findings []actions.Finding) {
 			err = errors.New(ringpush.Obstacle(d))
 		case d.Node.ConfDiffers:
 			err = fmt.Errorf("%s has a different swift.conf: copy the cluster's file there", d.Node.Label())
-		case isNew && (!d.RemainsKnown || !d.Node.Facts.SwiftConf.Known()):
+		case isNew && (!d.RemainsKnown || !swift.IsKnown(d.Node.Facts.SwiftConf)):
 			err = fmt.Errorf("%s could not be read: check recon on its node, and that the SSH login can read the disk", d.Label())
 		case isNew && len(d.Remains) > 0:
 			findings = append(findings, block("not-empty", "deleted objects may come back: %s has old data in %s; format it", d.Label(), strings.Join(d.Remains, ", ")))

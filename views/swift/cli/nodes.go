@@ -66,23 +66,23 @@ func nodeRows(o *swift.Overview) []nodeRow {
 		}
 		if f := n.Facts; f != nil {
 			r.Age = seconds(o.Now.Sub(n.At))
-			if f.Replication.Object.Known() && !f.Replication.Object.Value.Last.IsZero() {
+			if swift.IsKnown(f.Replication.Object) && !f.Replication.Object.Value.Last.IsZero() {
 				r.Replicated = seconds(o.Now.Sub(f.Replication.Object.Value.Last))
 			}
-			if f.Quarantined.Known() {
+			if swift.IsKnown(f.Quarantined) {
 				total := f.Quarantined.Value.Total()
 				r.Quarantined = &total
 			}
-			if f.Async.Known() {
+			if swift.IsKnown(f.Async) {
 				r.AsyncPending = &f.Async.Value.Pending
 				if !f.Async.Value.Counted.IsZero() {
 					r.AsyncAge = seconds(o.Now.Sub(f.Async.Value.Counted))
 				}
 			}
-			if f.Load.Known() {
+			if swift.IsKnown(f.Load) {
 				r.Load = &f.Load.Value.One
 			}
-			if f.Version.Known() {
+			if swift.IsKnown(f.Version) {
 				r.Version = &f.Version.Value
 			}
 		}

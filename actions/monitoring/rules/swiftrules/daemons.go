@@ -54,7 +54,7 @@ func checkSharderAndRelinker(c *cluster) {
 func checkPendingUpdates(c *cluster) {
 	var list []*swift.NodeView
 	for _, n := range c.overview.Nodes {
-		if n.Facts == nil || !n.Facts.Async.Known() {
+		if n.Facts == nil || !swift.IsKnown(n.Facts.Async) {
 			continue
 		}
 		a := n.Facts.Async.Value

@@ -41,7 +41,7 @@ type DB struct {
 	stop  context.CancelFunc
 
 	opening sync.Mutex
-	pool    *pgxpool.Pool
+	pool    connections
 
 	mu   sync.Mutex
 	away error // nil while the database answers
@@ -68,7 +68,7 @@ func (d *DB) Close() {
 	})
 }
 
-func (d *DB) open(ctx context.Context) (*pgxpool.Pool, error) {
+func (d *DB) open(ctx context.Context) (connections, error) {
 	d.opening.Lock()
 	defer d.opening.Unlock()
 	if d.pool != nil || d.life.Err() != nil {
@@ -98,8 +98,12 @@ func (d *DB) open(ctx context.Context) (*pgxpool.Pool, error) {
 	}
 	c.MaxConns = 4
 	c.ShouldPing = func(context.Context, pgxpool.ShouldPingParams) bool { return false } // Call retries instead
-	d.pool, err = pgxpool.NewWithConfig(d.life, c)
-	return d.pool, err
+	pool, err := pgxpool.NewWithConfig(d.life, c)
+	if err != nil {
+		return nil, err
+	}
+	d.pool = pool
+	return pool, nil
 }
 
 // namesSeveralServers reports whether there may be a primary to look for. That costs a round trip.
@@ -263,3 +267,14 @@ func unusable(err error) error {
 
 // Text returns a string as the database may have it: without secrets, and without NUL.
 func Text(s string) string { return strings.ReplaceAll(secrets.Mask(s), "\x00", "") }
+
+// connections is what Ringside uses of pgx's pool. Behind an interface, its generic types are not compiled
+// again in each package that uses a DB.
+type connections interface {
+	Begin(context.Context) (pgx.Tx, error)
+	Exec(ctx context.Context, query string, args ...any) (pgconn.CommandTag, error)
+	QueryRow(ctx context.Context, query string, args ...any) pgx.Row
+	Config() *pgxpool.Config
+	Reset()
+	Close()
+}
