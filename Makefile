@@ -16,8 +16,9 @@ check: lint ## lint, then run the quick suite; do this before a commit
 
 lint: export GOGC := 400
 lint: export GOMEMLIMIT := 6GiB
-lint: ## check the format and go.mod, and run vet and staticcheck
+lint: ## check the format and go.mod, lint the scripts, and run vet and staticcheck
 	@files=$$(gofmt -l .) && [ -z "$$files" ] || { echo "not formatted; run gofmt -w" $$files; exit 1; }
+	scripts/lint/run
 	go mod tidy -diff
 	go vet ./...
 	go run honnef.co/go/tools/cmd/staticcheck@v0.8.2 ./...

@@ -21,6 +21,10 @@ jobs:
       - uses: actions/setup-go@v6
         with:
           go-version-file: go.mod
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - run: micromamba create -y -p ./build/.linters -f scripts/lint/environment.yml
       - run: make lint
       - run: RINGSIDE_TEST_SLOW=1 go test ./...
 

@@ -29,6 +29,11 @@ import threading
 import time
 from os.path import join
 
+MYPY = False  # Python 2.7 has neither annotations nor typing, so the types are comments
+if MYPY:
+    from typing import Any, Dict, Iterator, List, Optional, Tuple
+    Request = Dict[str, Any]
+
 SUFFIX = re.compile(r'[0-9a-f]{3}$')
 PARTITION = re.compile(r'[0-9]{1,9}$')
 OBJECT = re.compile(r'(\d{1,10})\.(\d{5})[^#]*(?:#(\d+)(#d)?)?\.(data|ts)$')
@@ -40,6 +45,7 @@ DAMAGE = (errno.EIO, errno.EBADMSG, errno.ELOOP, errno.ENODATA, 117)  # the last
 
 
 def list_names(path, damage=None):
+    # type: (str, Optional[List[OSError]]) -> List[str]
     """Replication removes directories while they are read. Given a list, it takes the errors of damaged ones."""
     try:
         return os.listdir(path)
@@ -52,12 +58,14 @@ def list_names(path, damage=None):
 
 
 def count_files(path, damage):
+    # type: (str, List[OSError]) -> int
     if os.path.isfile(path):
         return 1
     return sum(count_files(join(path, n), damage) for n in list_names(path, damage) if not BOOKKEEPING.match(n))
 
 
 def read_object(path, damage):
+    # type: (str, List[OSError]) -> Iterator[Tuple[int, int]]
     """Yields the time and the fragments of each file that counts."""
     names = list_names(path, damage)
     if any(n.endswith('.db') for n in names):
@@ -76,13 +84,16 @@ def read_object(path, damage):
 
 
 def number_name(suffix, name):
+    # type: (str, str) -> int
     digest = hashlib.sha256(json.dumps(name).encode()).hexdigest()
     return int(suffix + digest[:12], 16)
 
 
 def sample_partition(path, cutoff, size, damage):
+    # type: (str, float, int, List[OSError]) -> List[int]
     """Begins at the end, which rsync fills last. Deletions do not fill a sample, and new writes hardly."""
-    numbers, filled = [], 0
+    numbers = []  # type: List[int]
+    filled = 0.0
     suffixes = sorted(filter(SUFFIX.match, list_names(path, damage)), reverse=True)
     for count, suffix in enumerate(suffixes):
         if filled >= size and count >= LEAST_SUFFIXES:
@@ -99,6 +110,7 @@ def sample_partition(path, cutoff, size, damage):
 
 
 def describe_access(path, stores):
+    # type: (str, List[str]) -> Iterator[str]
     if stores:
         yield 'used'
     if os.statvfs(path).f_flag & 1:  # ST_RDONLY
@@ -109,6 +121,7 @@ def describe_access(path, stores):
 
 
 def read_store(request, disk, store):
+    # type: (Request, str, str) -> Iterator[str]
     root = join(request['root'], disk)
     path = join(root, store)
     wanted = (request['sample'] or {}).get(store, [])
@@ -120,7 +133,7 @@ def read_store(request, disk, store):
     if listed:
         yield ' '.join(['list', store] + list(parts))
     for part in parts.intersection(map(str, wanted)):
-        damage = []
+        damage = []  # type: List[OSError]
         numbers = sample_partition(join(path, part), request['cutoffs'][store], request['size'], damage)
         yield ' '.join(['sample', store, part] + ['%d' % n for n in numbers])
 
@@ -131,13 +144,15 @@ def read_store(request, disk, store):
 
 
 def name_path(error, root):
+    # type: (OSError, str) -> str
     return re.sub(r'[^!-~]', '?', os.path.relpath(error.filename, root))
 
 
 def has_data(path, store):
+    # type: (str, str) -> bool
     """Swift never removes a partition that it cannot read to its end, so samples judge that one."""
     for name in list_names(path):
-        damage = []
+        damage = []  # type: List[OSError]
         if not BOOKKEEPING.match(name) and count_files(join(path, name), damage):
             if not damage or store.startswith('async_pending'):
                 return True
@@ -145,6 +160,7 @@ def has_data(path, store):
 
 
 def read_disk(request, disk, lines):
+    # type: (Request, str, List[str]) -> None
     path = join(request['root'], disk)
     try:
         stores = sorted(filter(STORE.match, os.listdir(path)))
@@ -155,11 +171,12 @@ def read_disk(request, disk, lines):
             lines.extend(read_store(request, disk, store))
     except Exception as e:
         lines[1:] = ['failed %s' % (getattr(e, 'strerror', None) or type(e).__name__)]
-        if getattr(e, 'errno', None) in DAMAGE and e.filename not in (None, path):
+        if isinstance(e, EnvironmentError) and e.errno in DAMAGE and e.filename not in (None, path):
             lines[1] += ' in ' + name_path(e, path)
 
 
 def is_visible(path):
+    # type: (str) -> bool
     """If Swift has mounts of its own, this login sees at most their empty mount points."""
     try:
         return os.path.ismount(path) or bool(list_names(path))
@@ -168,6 +185,7 @@ def is_visible(path):
 
 
 def print_disks(request):
+    # type: (Request) -> None
     disks = request['disks'] or []
     if not any(is_visible(join(request['root'], d)) for d in disks):
         print('blind the login sees no disks in ' + request['root'])
@@ -183,6 +201,7 @@ def print_disks(request):
 
 
 def print_rings(directory):
+    # type: (str) -> None
     """A copy can keep its modification time, but not its change time."""
     try:
         for name in list_names(directory):
@@ -197,6 +216,7 @@ def print_rings(directory):
 
 
 def main():
+    # type: () -> None
     request = json.load(sys.stdin)
     signal.alarm(request['seconds'])  # nobody waits for the answer after that
     os.nice(10)

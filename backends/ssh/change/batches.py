@@ -18,26 +18,26 @@ OF_PROGRESS = re.compile(r"\b(changed|skipped|stat)\b")
 WRITERS = ("copy", "template", "lineinfile", "blockinfile", "assemble")
 
 
-def stop(why):
+def stop(why: str) -> NoReturn:
     write(refused=why)
     sys.exit(4)  # Ansible would go on after an exception in a callback
 
 
-def unfit(why):
+def unfit(why: object) -> str:
     return "backups, markers and holds do not work under ansible-core %s (%s); choose another version with program:" % (VERSION, why)
 
 
-def check_strategy(play):
+def check_strategy(play: Play) -> None:
     name = re.sub(r"^ansible\.(builtin|legacy)\.", "", str(play.strategy))
     if name not in STRATEGIES and "{{" not in name:
         stop("markers and holds cannot be checked under the strategy %s; use linear, free or host_pinned" % name)
 
 
-def in_fleet(name):
+def in_fleet(name: str) -> str:
     return THIS_MACHINE if name in HERE and name not in RULES["hosts"] else RULES["names"].get(name, name)
 
 
-def tasks_in(items):
+def tasks_in(items: Iterable[Any]) -> Iterator[Task]:
     for item in items:
         if hasattr(item, "rescue"):
             for task in tasks_in(list(item.block) + list(item.rescue) + list(item.always)):
@@ -46,11 +46,11 @@ def tasks_in(items):
             yield item
 
 
-def words_in(value):
+def words_in(value: object) -> Set[str]:
     return set(re.findall(r"\w+", str(value)))
 
 
-def conditions_of(task):
+def conditions_of(task: Optional[Task]) -> Set[str]:
     """Returns a task's conditions, with those of the blocks and includes around it."""
     if task is None:
         return set()
@@ -58,7 +58,7 @@ def conditions_of(task):
     return conditions_of(task._parent).union(map(str, own))
 
 
-def tie_of(task):
+def tie_of(task: Task) -> Optional[str]:
     """Returns what makes a task depend on which hosts share its batch, or None."""
     module = module_of(task)
     if module == "meta":
@@ -70,7 +70,7 @@ def tie_of(task):
     return next((word for word in ("run_once", "any_errors_fatal", "throttle") if getattr(task, word)), None)
 
 
-def ties_in_file(include):
+def ties_in_file(include: Task) -> List[str]:
     """Returns the ties in the file of an include_tasks, as far as its text shows them."""
     try:
         name, loader = str(include.args.get("_raw_params") or include.args.get("file")), include.get_loader()
@@ -83,19 +83,21 @@ def ties_in_file(include):
 class Pace:
     """Where the playbook stands. Each worker inherits a copy."""
 
-    def __init__(self):
-        self.executor, self.known_groups = None, None
+    def __init__(self) -> None:
+        self.executor: Executor = None
+        self.known_groups: Optional[Set[str]] = None
         self.play = 0  # counted from 1
-        self.peers = set()  # the play's hosts
-        self.produced = set()  # the variables that its tasks set
-        self.unseen = set()  # the variables whose real values a dry run lacks
-        self.branches = {}  # for each of those, the play's conditions on it
+        self.peers: Set[str] = set()  # the play's hosts
+        self.produced: Set[str] = set()  # the variables that its tasks set
+        self.unseen: Set[str] = set()  # the variables whose real values a dry run lacks
+        self.branches: Dict[str, Set[FrozenSet[str]]] = {}  # for each of those, the play's conditions on it
         self.of_check_mode = {"ansible_check_mode"}  # with the facts that were set from it
-        self.ahead = []  # its batches that have not begun
+        self.ahead: List[Any] = []  # its batches that have not begun
         self.split = False  # they are smaller than its own
-        self.admitted = None if RULES.get("batches") is None else set()
+        self.admitted: Optional[Set[str]] = None if RULES.get("batches") is None else set()
+        self.admitter: int  # the process that has opened the latest gate
 
-    def batches_of(self, executor, play):
+    def batches_of(self, executor: Executor, play: Play) -> Batches:
         check_strategy(play)
         self.executor, self.play, self.produced, self.split = executor, self.play + 1, set(), False
         self.branches = {}
@@ -108,7 +110,7 @@ class Pace:
         self.describe(play, own)
         return own
 
-    def describe(self, play, own):
+    def describe(self, play: Play, own: Batches) -> None:
         inventory = self.executor._inventory
         if self.known_groups is None:
             self.known_groups = set(inventory.groups)
@@ -131,7 +133,7 @@ class Pace:
             if "{{" in str(task.tags) or task.evaluate_tags(play.only_tags, play.skip_tags, {}):
                 self.note_task(task)
 
-    def describe_rest(self, plays):
+    def describe_rest(self, plays: Sequence[Play]) -> None:
         """Describes the plays that a dry run did not reach."""
         if self.executor is None or self.admitted is not None:
             return
@@ -143,7 +145,7 @@ class Pace:
             except Exception:  # its templates are not filled in
                 write(play=self.play, outline=dict(name=play.get_name(), open=True))
 
-    def planned_batches(self, play, own):
+    def planned_batches(self, play: Play, own: Batches) -> Batches:
         planned = [dict(batch, number=n) for n, batch in enumerate(RULES["batches"]) if batch["play"] == self.play]
         if planned and planned[0].get("open"):
             self.ahead = planned * len(own) if planned[0]["hosts"] else []
@@ -160,7 +162,7 @@ class Pace:
         self.split = len(planned) > 1 and not play.serial
         return [members for _, members in filled if members]
 
-    def begin_batch(self):
+    def begin_batch(self) -> None:
         batch = self.ahead.pop(0) if self.ahead else None
         if batch is None:
             return
@@ -193,11 +195,11 @@ class Pace:
         open(begun, "w").close()
         self.admitted, self.admitter = set(leave["hosts"]).union(name for name in HERE if name not in RULES["hosts"]), leave["pid"]
 
-    def was_cut_short(self, bad):
+    def was_cut_short(self, bad: List[str]) -> bool:
         """Reports whether Ansible has left out batches, or hosts that did not fail."""
         return bool(self.ahead or self.executor and set(self.executor._tqm._failed_hosts).difference(bad))
 
-    def tie(self, what, host=None):
+    def tie(self, what: str, host: Optional[str] = None) -> None:
         """Notes that the play needs its own batches. If that comes too late, the play ends."""
         if self.split:
             why = 'the play uses %s, which the preview did not see; give it serial: "100%%" to keep its hosts together' % what
@@ -206,10 +208,11 @@ class Pace:
             open(flag("tie %d %s" % (self.play, what)), "w").close()
             write(play=self.play, tie=what)
 
-    def note_task(self, task):
+    def note_task(self, task: Task) -> None:
         self.produced.update(registered_by(task), task.args if module_of(task) == "set_fact" else [])
-        if tie_of(task):
-            self.tie(tie_of(task))
+        tie = tie_of(task)
+        if tie:
+            self.tie(tie)
 
         # A dry run may skip the task, and never evaluate what it reads.
         text = str(task.get_ds())
@@ -218,7 +221,7 @@ class Pace:
             if self.produced.difference(own).intersection(words_in(text)):
                 self.tie("hostvars")
 
-    def note_branches(self, task):
+    def note_branches(self, task: Task) -> None:
         """Ties a play whose hosts may take different ways, if a dry run cannot tell who takes which."""
         if module_of(task) == "set_fact":
             for variables in (self.unseen, self.of_check_mode):
@@ -238,7 +241,7 @@ class Pace:
             if len(ways) > 1:
                 self.tie("conditions on a result that a dry run cannot see")
 
-    def hangs_on_check_mode(self, task, variables):
+    def hangs_on_check_mode(self, task: Task, variables: Values) -> bool:
         """Reports whether a task's conditions reach ansible_check_mode through other variables."""
         ahead, seen = words_in(task.when) - {"ansible_check_mode"}, set()
         while ahead and not ahead & self.of_check_mode:
@@ -247,32 +250,32 @@ class Pace:
             ahead = words_in(" ".join(templates)) - seen
         return bool(ahead)
 
-    def note_read(self, host, owner, variable):
+    def note_read(self, host: Optional[str], owner: Optional[str], variable: str) -> None:
         if owner == host or owner not in self.peers:
             return
         is_fact = str(variable).startswith("ansible_") and variable not in ADDRESSES
         if variable in self.produced or is_fact and not self.split:  # the preview has cached the facts
             self.tie("hostvars", host)
 
-    def is_picking(self, condition):
+    def is_picking(self, condition: str) -> bool:
         if re.search(r"inventory_hostname|group", condition):
             return True
         of_progress = OF_PROGRESS.search(condition) and self.produced & words_in(condition)
         return not (of_progress or OF_STATE.search(condition))
 
-    def picks_hosts(self, task):
+    def picks_hosts(self, task: Task) -> bool:
         """Reports whether a condition may keep a task to some of the play's hosts."""
         return any(map(self.is_picking, conditions_of(task)))
 
 
-def label_variables(self, host):
+def label_variables(self: Any, host: str) -> object:
     variables = variables_of(self, host)
     if isinstance(variables, HostVarsVars):
         variables._ringside_owner = str(host)
     return variables
 
 
-def watch_variable(self, name):
+def watch_variable(self: Any, name: str) -> object:
     if current:
         pace.note_read(current.get("inventory_hostname"), getattr(self, "_ringside_owner", None), name)
     return variable_of(self, name)
@@ -294,7 +297,7 @@ PRIVATE_NAMES_OF_CONTROL = {
 }
 
 
-def require(private_names):
+def require(private_names: Dict[str, str]) -> None:
     """Raises an error unless each class has its names, or a constructor that mentions them."""
     for path, names in private_names.items():
         module, _, title = path.rpartition(".")
@@ -306,13 +309,16 @@ def require(private_names):
                 raise AttributeError("it lacks %s.%s" % (title, name))
 
 
-def wrap(owner, method, wrapper):
+def wrap(owner: type, method: str, wrapper: Callable[..., Any]) -> Callable[..., Any]:
     original = getattr(owner, method)
     setattr(owner, method, wrapper)
     return original
 
 
-pace, current, upcoming, local_play = Pace(), {}, {}, False
+pace: Pace = Pace()
+current: Values = {}
+upcoming: Values = {}
+local_play: bool = False
 if OURS:
     try:
         from ansible.executor.playbook_executor import PlaybookExecutor

@@ -5,9 +5,20 @@ import hashlib
 import json
 import os
 import re
+from typing import Any, Callable, Dict, FrozenSet, Iterable, Iterator, List, NoReturn, Optional, Sequence, Set, Tuple
 
 from ansible import context
 from ansible.plugins.callback import CallbackBase
+
+# Ansible publishes no types, and its classes differ between versions.
+Executor = Any
+Host = Any
+Play = Any
+Result = Any
+Stats = Any
+Task = Any
+Batches = List[List[Host]]
+Values = Dict[str, Any]  # a task's arguments, variables or result
 
 OUT = os.environ["RINGSIDE_OUT"]
 # A playbook may start another Ansible, which inherits this plugin and is none of its business.
@@ -19,52 +30,52 @@ PACKAGES = ("apt", "package", "apk", "pacman", "zypper", "apt_rpm", "opkg", "xbp
 REBOOT = re.compile(r"(^|[;&|\n])\s*(sudo\s+)?(/\S+/)?((systemctl\s+)?reboot|shutdown\s+-r)(\s|;|$)")
 
 
-def write(**line):
+def write(**line: object) -> None:
     if OURS:
         fd = os.open(os.path.join(OUT, "report"), os.O_WRONLY | os.O_APPEND | os.O_CREAT, 0o600)
         os.write(fd, (json.dumps(line) + "\n").encode())
         os.close(fd)
 
 
-def flag(key):
+def flag(key: str) -> str:
     """Returns the path of a file by which Ansible's processes tell each other something."""
     return os.path.join(OUT, "flag-" + hashlib.sha256(key.encode()).hexdigest())
 
 
-def begun(host, task):
+def begun(host: str, task: Task) -> str:
     """no_log hides why a task was skipped. This flag says that it was not for its condition."""
     return flag("begun %s %s" % (host, task._uuid))
 
 
-def hidden(host, task):
+def hidden(host: Optional[str], task: Task) -> str:
     """This flag says that a variable in a task's conditions depends on ansible_check_mode."""
     return flag("hidden %s %s" % (host, task._uuid))
 
 
-def installed(machine, service="*"):
+def installed(machine: Optional[str], service: str = "*") -> str:
     """This flag says that a real run would have written a service's file by now. A package may bring any."""
     return flag("installed %s %s" % (machine, re.sub(r"@.*|\.service$", "", os.path.basename(service))))
 
 
-def module_of(task):
+def module_of(task: Task) -> str:
     return task.action.split(".")[-1]
 
 
-def registered_by(task):
+def registered_by(task: Task) -> Set[str]:
     """Since ansible-core 2.21, register is a mapping with any number of variables."""
     return set(map(str, task.register if isinstance(task.register, dict) else filter(None, [task.register])))
 
 
-def parts_of(result):
+def parts_of(result: Result) -> Tuple[str, Task, Values]:
     """Returns the host's name, the task and the values of a result. They are public since ansible-core 2.19."""
     host, task, values = (getattr(result, name if hasattr(result, name) else "_" + name) for name in ("host", "task", "result"))
     return host.get_name(), task, values
 
 
-def needed(method):
+def needed(method: Callable[..., None]) -> Callable[..., None]:
     """Ends the playbook if a callback fails. Ansible would only warn, and go on without backups or gates."""
     @functools.wraps(method)
-    def guarded(*args, **more):
+    def guarded(*args: Any, **more: Any) -> None:
         try:
             return method(*args, **more)
         except Exception as fault:
@@ -73,27 +84,27 @@ def needed(method):
     return guarded
 
 
-def service_of(args):
+def service_of(args: Values) -> object:
     return args.get("name") or args.get("service") or args.get("unit") or ""
 
 
-def packages_of(task, args):
+def packages_of(task: Task, args: Values) -> object:
     is_package = module_of(task) in PACKAGES + ("dnf", "dnf5", "yum")
     return is_package and (args.get("name") or args.get("package") or args.get("pkg") or args.get("deb")) or ""
 
 
-def reboots(task):
+def reboots(task: Task) -> bool:
     command = str(task.args.get("_raw_params") or task.args.get("cmd") or "") if module_of(task) in COMMANDS else ""
     return module_of(task) == "reboot" or bool(REBOOT.search(command))
 
 
-def existed(r):
+def existed(r: Values) -> bool:
     """Reports whether the result of the file module is about something that was there before."""
-    before = r["diff"].get("before") if hasattr(r.get("diff"), "get") else None
+    before: Any = r["diff"].get("before") if hasattr(r.get("diff"), "get") else None
     return hasattr(before, "get") and before.get("state") != "absent"
 
 
-def written(module, args, r):
+def written(module: str, args: Values, r: Values) -> Tuple[str, bool]:
     """Returns the path that a task writes, and whether it may write any file beneath it."""
     path = str(r.get("dest") or args.get("dest") or args.get("path") or args.get("destfile") or module in NAMED_FILES and args.get("name") or "")
     diffs = r.get("diff") or []
@@ -113,20 +124,20 @@ def written(module, args, r):
     return path, False
 
 
-def mode_of(args):
+def mode_of(args: Values) -> str:
     mode = args.get("mode")
     return "%o" % mode if isinstance(mode, int) else str(mode or "")
 
 
-def is_set(value):
+def is_set(value: object) -> bool:
     return str(value).lower() not in ("", "none", "false", "no", "0")
 
 
-def complaint_in(r):
+def complaint_in(r: Values) -> str:
     return mask(str(r.get("msg", ""))) + (" (exit code %s)" % r["rc"] if r.get("rc") else "")
 
 
-def save_output(host, r):
+def save_output(host: str, r: Values) -> str:
     """Keeps the last megabyte of what a failed task printed, and returns the file's name. no_log leaves nothing."""
     text = "\n".join(mask(str(r[key])) for key in ("stdout", "module_stdout", "stderr", "module_stderr") if r.get(key))
     if not text or not OURS or RULES.get("on_host") or context.CLIARGS.get("check"):
@@ -139,7 +150,7 @@ def save_output(host, r):
     return name
 
 
-def note_echoes(task, r):
+def note_echoes(task: Task, r: Values) -> None:
     """Lists the variables of a task's environment that its masked result still repeats. Ringside masks the secret ones, and removes the list."""
     if not OURS or RULES.get("on_host") or context.CLIARGS.get("check"):
         return
@@ -151,7 +162,7 @@ def note_echoes(task, r):
             file.write("".join(echoed).encode(errors="replace"))
 
 
-def failed_hosts(stats):
+def failed_hosts(stats: Stats) -> List[str]:
     return sorted(h for h in stats.processed if stats.summarize(h)["failures"] or stats.summarize(h)["unreachable"])
 
 
@@ -160,13 +171,15 @@ class CallbackModule(CallbackBase):
     CALLBACK_TYPE = "aggregate"
     CALLBACK_NAME = "ringside"
 
-    plays, started, early = (), (), False
-    turns = {}
-    steps = {}  # by task: its number, whether its conditions pick hosts, and whether it may fail in a dry run
-    unrefreshed = set()  # hosts whose package lists a real run would have refreshed
-    stopped = set()  # the services that a real run would have stopped by now, with their machines
+    plays: Tuple[Play, ...] = ()
+    started: Tuple[str, ...] = ()
+    early = False
+    turns: Dict[Tuple[str, str], List[Tuple[Task, Values]]] = {}
+    steps: Dict[str, Tuple[int, bool, bool]] = {}  # by task: its number, whether its conditions pick hosts, and whether it may fail in a dry run
+    unrefreshed: Set[str] = set()  # hosts whose package lists a real run would have refreshed
+    stopped: Set[Tuple[str, str]] = set()  # the services that a real run would have stopped by now, with their machines
 
-    def starts_again(self, machine, task, args):
+    def starts_again(self, machine: str, task: Task, args: Values) -> bool:
         """Reports whether a task would start a service that still runs only because this is a dry run."""
         if not task.check_mode or module_of(task) not in SERVICES or not args.get("state"):
             return False
@@ -179,7 +192,7 @@ class CallbackModule(CallbackBase):
         self.stopped.discard(service)
         return was_stopped
 
-    def note_install(self, machine, task, args, path):
+    def note_install(self, machine: str, task: Task, args: Values, path: str) -> None:
         if args.get("state") in ("absent", "removed"):
             return
         if packages_of(task, args):
@@ -187,7 +200,7 @@ class CallbackModule(CallbackBase):
         elif path.endswith((".service", ".socket", ".timer")) or "/init.d/" in path:
             open(installed(machine, path), "w").close()
 
-    def is_blind(self, host, task, args, r, passed_over):
+    def is_blind(self, host: str, task: Task, args: Values, r: Values, passed_over: bool) -> bool:
         """Reports whether a real run may change something where the dry run saw nothing."""
         if not task.check_mode:
             return False
@@ -203,14 +216,14 @@ class CallbackModule(CallbackBase):
         return module_of(task) in COMMANDS and "would have run" in str(r.get("msg"))
 
     @needed
-    def turn(self, result):
+    def turn(self, result: Result) -> None:
         host, task, values = parts_of(result)
         self.turns.setdefault((host, task._uuid), []).append((task, dict(values)))
 
     v2_runner_item_on_ok = v2_runner_item_on_failed = v2_runner_item_on_skipped = turn
 
     @needed
-    def result(self, result, failed=False, skipped=False, ignored=False):
+    def result(self, result: Result, failed: bool = False, skipped: bool = False, ignored: bool = False) -> None:
         host, whole, values = parts_of(result)
         items = values.get("results")
         loops = whole.loop or whole.loop_with
@@ -271,51 +284,51 @@ class CallbackModule(CallbackBase):
                 diff=self._get_diff(r["diff"]) if r.get("changed") and r.get("diff") else "",
             )
 
-    def v2_runner_on_ok(self, result):
+    def v2_runner_on_ok(self, result: Result) -> None:
         self.result(result)
 
-    def v2_runner_on_skipped(self, result):
+    def v2_runner_on_skipped(self, result: Result) -> None:
         # Ansible removes "skipped" from a task's result, though not from the items of a loop.
         self.result(result, skipped=True)
 
-    def v2_runner_on_failed(self, result, ignore_errors=False):
+    def v2_runner_on_failed(self, result: Result, ignore_errors: bool = False) -> None:
         self.result(result, not ignore_errors, ignored=ignore_errors)
 
-    def v2_runner_on_unreachable(self, result):
+    def v2_runner_on_unreachable(self, result: Result) -> None:
         host, task, values = parts_of(result)
         write(host=host, task=task.get_name(), unreachable=True, message=complaint_in(values))
 
-    def v2_playbook_on_start(self, playbook):
+    def v2_playbook_on_start(self, playbook: Any) -> None:
         self.plays += tuple(playbook.get_plays())
         for play in self.plays if OURS else ():
             check_strategy(play)
 
     @needed
-    def v2_playbook_on_task_start(self, task, is_conditional=False):
+    def v2_playbook_on_task_start(self, task: Task, is_conditional: bool = False) -> None:
         self.steps.setdefault(task._uuid, (len(self.steps) + 1, pace.picks_hosts(task), "ansible_check_mode" in str(task.ignore_errors)))
         if pace.executor:
             pace.note_task(task)
             if pace.admitted is None:
                 pace.note_branches(task)
 
-    def v2_playbook_on_handler_task_start(self, task):
+    def v2_playbook_on_handler_task_start(self, task: Task) -> None:
         self.v2_playbook_on_task_start(task)
 
     @needed
-    def v2_playbook_on_play_start(self, play):
+    def v2_playbook_on_play_start(self, play: Play) -> None:
         if play._uuid not in self.started:
             self.started += (play._uuid,)
         if OURS and not RULES.get("on_host") and pace.play != len(self.started):
             stop(unfit("its batches cannot be paused"))
         pace.begin_batch()
 
-    def v2_playbook_on_no_hosts_remaining(self):
+    def v2_playbook_on_no_hosts_remaining(self) -> None:
         self.early = True
 
-    def v2_playbook_on_vars_prompt(self, varname, *args, **more):
+    def v2_playbook_on_vars_prompt(self, varname: str, *args: Any, **more: Any) -> None:
         write(refused="the playbook asks for %s, and nobody can answer; set it with -e in args" % varname)
 
-    def v2_playbook_on_stats(self, stats):
+    def v2_playbook_on_stats(self, stats: Stats) -> None:
         bad = failed_hosts(stats)
         early = bool(bad and (self.early or pace.was_cut_short(bad) or len(self.started) < len(self.plays)))
         pace.describe_rest(self.plays)

@@ -19,19 +19,19 @@ with open(os.path.join(OUT, "rules")) as f:
 WHOLE = set(RULES.get("whole", ()))
 
 
-def refuse(host, why):
+def refuse(host: Optional[str], why: str) -> NoReturn:
     write(host=host, refused=why)
     raise AnsibleConnectionFailure("Ringside: " + why)  # a rescue section cannot catch this
 
 
-def admit_on_host(task, host):
+def admit_on_host(task: Task, host: str) -> None:
     if task.delegate_to and task.delegate_to != host:
         refuse(host, 'task "%s" has delegate_to, which needs playbook: in place of ansible:' % task.get_name())
     if task.run_once and RULES.get("several"):
         refuse(host, 'task "%s" has run_once, which needs playbook: in place of ansible:' % task.get_name())
 
 
-def admit_task(task, host):
+def admit_task(task: Task, host: str) -> None:
     target = task.delegate_to or host
     if RULES.get("on_host"):
         admit_on_host(task, host)
@@ -52,7 +52,7 @@ def admit_task(task, host):
         refuse(host, "%s is on hold on %s, and a task would start it" % (name, target))
 
 
-def admit_machine(action, variables):
+def admit_machine(action: ActionBase, variables: Values) -> bool:
     """Reads the marker through the task's own connection, once for each machine."""
     host, connection = variables.get("inventory_hostname"), action._connection
     target = action._task.delegate_to or host
@@ -88,7 +88,7 @@ def admit_machine(action, variables):
     return True
 
 
-def note_rights(action, variables):
+def note_rights(action: ActionBase, variables: Values) -> None:
     """Tells when a backup needs root. Variables can ask for that too, unseen in the task."""
     if action._connection.become:
         host = variables.get("inventory_hostname")
@@ -100,7 +100,7 @@ def note_rights(action, variables):
             open(noted, "w").close()
 
 
-def guarded_run(self, tmp=None, task_vars=None):
+def guarded_run(self: ActionBase, tmp: object = None, task_vars: Optional[Values] = None) -> object:
     self._ringside_vars = task_vars or {}
     admit_task(self._task, self._ringside_vars.get("inventory_hostname"))
     if self._task.no_log:
@@ -111,7 +111,7 @@ def guarded_run(self, tmp=None, task_vars=None):
     return run(self, tmp, task_vars)
 
 
-def guarded_execute(self, cmd, *args, **more):
+def guarded_execute(self: ActionBase, cmd: str, *args: Any, **more: Any) -> object:
     variables = getattr(self, "_ringside_vars", None) or current
     if admit_machine(self, variables):
         note_rights(self, variables)
@@ -119,7 +119,7 @@ def guarded_execute(self, cmd, *args, **more):
     return execute(self, cmd, *args, **more)
 
 
-def foresee_new_service(self, *args, **more):
+def foresee_new_service(self: ActionBase, *args: Any, **more: Any) -> Values:
     """Lets a dry run go on past a service that is missing only because the dry run did not install it."""
     result, task = execute_module(self, *args, **more), self._task
     is_missing = task.check_mode and module_of(task) in SERVICES and "Could not find the requested service" in str(result.get("msg"))
@@ -132,14 +132,14 @@ def foresee_new_service(self, *args, **more):
     return result
 
 
-def note_worker(self, *args, **more):
+def note_worker(self: Any, *args: Any, **more: Any) -> object:
     """Keeps the task and the variables of the worker that is about to be forked."""
     global upcoming
     upcoming = inspect.signature(new_worker).bind(self, *args, **more).arguments
     return new_worker(self, *args, **more)
 
 
-def remember(self, *args, **more):
+def remember(self: Any, *args: Any, **more: Any) -> object:
     # Each task runs in a process of its own. Some plugins run commands without calling
     # ActionBase.run first.
     global current
@@ -157,7 +157,7 @@ def remember(self, *args, **more):
             os.unlink(mark.name)
 
 
-def own_batches(self, play):
+def own_batches(self: Executor, play: Play) -> Batches:
     """Leaves this machine out of a play that is for other hosts too, unless the play names it."""
     global local_play
     listed = self._inventory.get_hosts(play.hosts, ignore_limits=True, ignore_restrictions=True)
@@ -168,10 +168,10 @@ def own_batches(self, play):
     return [batch for batch in kept if batch]
 
 
-def whole_play(self, *args, **more):
+def whole_play(self: Any, *args: Any, **more: Any) -> Values:
     """Lets a play list all hosts of the change, as it would without --limit and smaller batches."""
     variables = magic(self, *args, **more)
-    play = more.get("play") or args and args[0]
+    play: Play = more.get("play") or args and args[0]
     if "ansible_play_hosts_all" not in variables or "{{" in str(play.hosts):
         return variables
     names = WHOLE.union(variables["ansible_play_hosts_all"])

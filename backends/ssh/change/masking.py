@@ -9,10 +9,10 @@ SECRET_NAME = re.compile(r"(?i)(pass(word|wd|phrase)|secret|token|credentials?|a
 URL_PASSWORD = re.compile(r"://[^/\s:@]*:([^/\s]+)@")
 SHORTEST_SECRET = 6  # a shorter one would mask parts of plain words
 OF_ANSIBLE = ("hostvars", "vars", "groups", "ansible_facts")
-known_secrets = set()
+known_secrets: Set[str] = set()
 
 
-def learn_secrets(name, value, depth=4):
+def learn_secrets(name: str, value: object, depth: int = 4) -> None:
     if isinstance(value, (Mapping, list)):
         children = value.items() if isinstance(value, Mapping) else ((name, item) for item in value[:100])
         for key, child in children if depth else ():
@@ -33,19 +33,19 @@ def learn_secrets(name, value, depth=4):
             known_secrets.update((secret, json.dumps(secret)[1:-1], json.dumps(secret, ensure_ascii=False)[1:-1]))
 
 
-def mask(text):
+def mask(text: str) -> str:
     for secret in sorted(known_secrets, key=len, reverse=True):  # one may begin with another
         text = text.replace(secret, "********")
     return text
 
 
-def learning_variables(self, *args, **more):
+def learning_variables(self: Any, *args: Any, **more: Any) -> Values:
     variables = plain_variables(self, *args, **more)
     learn_secrets("", variables)
     return variables
 
 
-def learning_callback(self, *args, **more):
+def learning_callback(self: Any, *args: Any, **more: Any) -> object:
     """A result has its task with the templates filled in. It passes here before any plugin prints it."""
     for result in args:
         task = getattr(result, "task", None) or getattr(result, "_task", None)
@@ -53,5 +53,5 @@ def learning_callback(self, *args, **more):
     return plain_callback(self, *args, **more)
 
 
-def masking_display(self, msg, *args, **more):
+def masking_display(self: Any, msg: object, *args: Any, **more: Any) -> object:
     return plain_display(self, mask(msg) if isinstance(msg, str) else msg, *args, **more)
