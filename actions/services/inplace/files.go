@@ -234,8 +234,7 @@ const shipScript = `while IFS= read -r line; do
 	=) [ -e "$to" ] || [ -h "$to" ] || { mkdir -p "${to%/*}"; cp -a "$from" "$to"; }; continue ;;
 	+) ;;
 	*)
-[ ! -d "$to" ]
-if then mkdir -p "$to"; chmod "${sign#?}" "$to"
+		if [ ! -d "$to" ]; then mkdir -p "$to"; chmod "${sign#?}" "$to"
 		elif [ "${sign%%[0-7]*}$(stat -c %u:%a "$to")" = ^0:755 ]; then chmod "${sign#?}" "$to"; fi
 		continue ;;
 	esac
