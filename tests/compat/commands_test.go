@@ -44,7 +44,7 @@ func parseHelp(text string) help {
 		for line := range strings.Lines(body) {
 			line = strings.TrimSuffix(line, "\n")
 			switch title {
-			case "Usage:", "Examples:", "Additional help topics:":
+			case "Usage:", "Examples:", "See also:", "Additional help topics:":
 			case "Aliases:":
 				h.aliases = strings.Split(strings.TrimSpace(line), ", ")[1:]
 			case "Flags:", "Global Flags:":
@@ -77,7 +77,12 @@ func (p program) help(t *testing.T, home string, path []string, flags ...string)
 // recordCommands adds the command at path, and all that the help lists below it.
 func recordCommands(t *testing.T, p program, path []string, s *surface) {
 	home, subject := t.TempDir(), strings.Join(append([]string{command}, path...), " ")
-	h := parseHelp(p.help(t, home, path).out)
+	page := p.help(t, home, path).out
+	if !strings.Contains(page, "Usage:\n  "+subject) {
+		t.Fatalf("%q is no command; parseHelp has misread its parent's help", subject)
+	}
+
+	h := parseHelp(page)
 	s.add(subject, "exists")
 	for _, alias := range h.aliases {
 		s.add(subject, "alias %s", alias)
@@ -101,8 +106,14 @@ func recordCommands(t *testing.T, p program, path []string, s *surface) {
 		}
 	}
 	describe(subject, h.flags)
-	if subject == command+" status" {
-		describe(global, h.inherited)
+	if subject == command { // the help of a command lists only the global flags that it uses
+		maps.DeleteFunc(h.flags, func(name string, f flagHelp) bool {
+			if f.takesValue {
+				name += "=" + samples["duration"] // which is also a string
+			}
+			return p.help(t, home, []string{"status"}, name).code != 0
+		})
+		describe(global, h.flags)
 	}
 	for _, name := range h.commands {
 		t.Run(name, func(t *testing.T) {

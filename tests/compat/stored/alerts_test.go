@@ -88,6 +88,12 @@ func (in *inbox) read() posts {
 
 // serveUntilAlerts runs "ringside serve" until it has posted an alert about each subject.
 func (w *world) serveUntilAlerts(binary string, subjects ...string) posts {
+	return w.serveUntil(binary, "alerts about "+strings.Join(subjects, ", "), func(p posts) bool {
+		return !slices.ContainsFunc(subjects, func(subject string) bool { return len(p.findAlerts(subject)) == 0 })
+	})
+}
+
+func (w *world) serveUntil(binary, wanted string, hasWanted func(posts) bool) posts {
 	var in inbox
 	alertmanager := httptest.NewServer(&in)
 	defer alertmanager.Close()
@@ -100,13 +106,11 @@ func (w *world) serveUntilAlerts(binary string, subjects ...string) posts {
 	defer serve.Process.Kill()
 
 	deadline := time.Now().Add(3 * time.Minute)
-	for _, subject := range subjects {
-		for len(in.read().findAlerts(subject)) == 0 {
-			if time.Now().After(deadline) {
-				w.t.Fatalf("got %+v, want an alert about %s", in.read(), subject)
-			}
-			time.Sleep(100 * time.Millisecond)
+	for !hasWanted(in.read()) {
+		if time.Now().After(deadline) {
+			w.t.Fatalf("got %+v, want %s", in.read(), wanted)
 		}
+		time.Sleep(100 * time.Millisecond)
 	}
 	return in.read()
 }
@@ -156,25 +160,34 @@ func raiseIncidents(w *world) {
 		}
 	}
 
-	text, err := json.Marshal(w.serveUntilAlerts(*binary, slices.Collect(maps.Keys(isAcknowledged))...).Alerts)
+	w.saveAlerts(slices.Collect(maps.Keys(isAcknowledged))...)
+}
+
+// saveAlerts adds the release's alerts about the subjects to the state directory.
+func (w *world) saveAlerts(subjects ...string) {
+	text, err := json.Marshal(w.serveUntilAlerts(*binary, subjects...).Alerts)
 	w.must(err)
 	w.write(postsFile, string(text))
 }
 
-// keepsIncidents checks that an upgrade pages nobody: each alert goes on with its labels, which
-// identify it to Alertmanager, and is silenced only if it was acknowledged.
+// keepsIncidents checks that an upgrade pages nobody.
 func keepsIncidents(w *world) {
+	// By the time that a new problem fires, the old ones have been read again.
+	upgrade := time.Now()
+	w.addDeadContainer("g", "mail")
+	after := w.serveUntilAlerts("", append(slices.Collect(maps.Keys(isAcknowledged)), "g/mail")...)
+	w.checkStillFiring(after, upgrade, isAcknowledged)
+}
+
+// checkStillFiring checks that each saved alert goes on with its labels, which identify it to
+// Alertmanager, and is silenced only if it was before.
+func (w *world) checkStillFiring(after posts, upgrade time.Time, isSilenced map[string]bool) {
 	var before posts
 	text, err := os.ReadFile(w.path(postsFile))
 	w.must(err)
 	w.must(json.Unmarshal(text, &before.Alerts))
 
-	// By the time that a new problem fires, the old ones have been read again.
-	upgrade := time.Now()
-	w.addDeadContainer("g", "mail")
-	after := w.serveUntilAlerts("", append(slices.Collect(maps.Keys(isAcknowledged)), "g/mail")...)
-
-	for subject, acknowledged := range isAcknowledged {
+	for subject, silenced := range isSilenced {
 		released := before.findAlerts(subject)
 		want := released[len(released)-1].Labels
 		alerts := after.findAlerts(subject)
@@ -188,8 +201,41 @@ func keepsIncidents(w *world) {
 		if latest.EndsAt.Before(time.Now()) {
 			w.t.Errorf("got %+v, want it to fire still", latest)
 		}
-		if got := after.isSilenced(latest); got != acknowledged {
-			w.t.Errorf("%s is silenced: %t, want %t", subject, got, acknowledged)
+		if got := after.isSilenced(latest); got != silenced {
+			w.t.Errorf("%s is silenced: %t, want %t", subject, got, silenced)
 		}
 	}
+}
+
+// failingSite has a production site that answers 503, and two dead containers that are unrelated to it.
+func failingSite(w *world) {
+	w.start(lab.Options{Engines: []lab.EngineOptions{{Name: "e", Environment: "production"}, {Name: "f", Environment: "production"}}})
+	w.addDeadContainer("e", "cart")
+	w.addDeadContainer("f", "queue")
+
+	site := httptest.NewServer(http.HandlerFunc(func(out http.ResponseWriter, _ *http.Request) {
+		out.WriteHeader(http.StatusServiceUnavailable)
+	}))
+	w.t.Cleanup(site.Close)
+	w.names["site"] = site.Listener.Addr().String()
+	fleet.Endpoints.Set(w.fleet, fleet.Endpoint{Name: "shop", Environment: "production", URL: site.URL})
+}
+
+func raiseOutage(w *world) {
+	w.succeed(*binary, "ack add f/queue")
+	w.succeed(*binary, "hold add e/cart")
+	w.saveAlerts("shop", "e/cart", "f/queue")
+}
+
+// keepsOutage checks that an alert of the release resolves, while the others go on. Its acknowledgement
+// had no --for, and still outlasts the recovery: the store's listings show that.
+func keepsOutage(w *world) {
+	upgrade := time.Now()
+	w.lab.Engine("f").Remove("queue")
+	w.lab.Engine("f").Add(lab.ContainerSpec{Name: "queue", Image: "team/queue:1", Policy: "always", Age: time.Hour})
+
+	after := w.serveUntil("", "a resolved alert about f/queue", func(p posts) bool {
+		return slices.ContainsFunc(p.findAlerts("f/queue"), func(a alert) bool { return a.EndsAt.Before(time.Now()) })
+	})
+	w.checkStillFiring(after, upgrade, map[string]bool{"shop": false, "e/cart": true})
 }

@@ -44,7 +44,20 @@ func (w *world) callEngine(method, path string, in, out any) {
 	if in != nil {
 		w.must(json.NewEncoder(&body).Encode(in))
 	}
-	request, err := http.NewRequestWithContext(w.t.Context(), method, "http://e"+path, &body)
+
+	response, answer := w.requestEngine(method, path, &body)
+	if response.StatusCode >= http.StatusBadRequest {
+		w.t.Fatalf("%s %s: %s: %s", method, path, response.Status, answer)
+	}
+	if out != nil {
+		w.must(json.Unmarshal(answer, out))
+	}
+}
+
+// requestEngine returns the engine's response and its body, whatever the status.
+func (w *world) requestEngine(method, path string, body io.Reader) (*http.Response, []byte) {
+	w.t.Helper()
+	request, err := http.NewRequestWithContext(w.t.Context(), method, "http://e"+path, body)
 	w.must(err)
 	request.Header.Set("Content-Type", "application/json")
 
@@ -59,12 +72,8 @@ func (w *world) callEngine(method, path string, in, out any) {
 	defer response.Body.Close()
 
 	answer, err := io.ReadAll(response.Body)
-	if err != nil || response.StatusCode >= http.StatusBadRequest {
-		w.t.Fatalf("%s %s: %s, %v: %s", method, path, response.Status, err, answer)
-	}
-	if out != nil {
-		w.must(json.Unmarshal(answer, out))
-	}
+	w.must(err)
+	return response, answer
 }
 
 // inspectWeb returns the containers of the service web.

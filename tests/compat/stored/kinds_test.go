@@ -157,6 +157,7 @@ var kinds = []killed{
 	{kind: "container.restart", variant: "project", since: 3, shape: project("running"), learn: containers, line: "projects restart shop", at: "db", done: container("name=shop-app-1", "state=running"), final: true},
 	{kind: "container.recreate", variant: "project", since: 3, shape: project("running"), learn: containers, line: "projects recreate shop --image team/app:2 --verify 10ms", at: "start", done: container("name=shop-app-1", "tag=2")},
 	{kind: "container.recreate", variant: "halfway", since: 5, shape: updatable, history: withSnapshot, line: updateShop, at: "start", done: shopRuns("2"), undone: shopRuns("1")},
+	{kind: "container.recreate", variant: "files", since: 6, shape: wikiWithFiles, history: withSnapshot, line: updateWiki, at: "stop the old", done: isWikiUpdated, undone: isWikiAsBefore},
 	{kind: "container.rollback", since: 5, shape: updatable, history: runUpdate, line: "projects rollback shop", done: shopRuns("1"), final: true},
 	{kind: "container.start", variant: "paused", since: 3, shape: project("exited"), learn: containers, line: "projects start shop", pausedBy: crashBystander, afterStop: mendBystander, done: container("name=shop-app-1", "state=running")},
 	{kind: "engines.prune-cache", since: 3, shape: engines, line: "engines prune-cache e", final: true,
@@ -187,6 +188,7 @@ var kinds = []killed{
 
 	{kind: "service.deploy", shape: services, learn: containers, line: "deploy web 2", at: "stop", done: lists("services show web", "colour=green", "version=2", "state=running")},
 	{kind: "service.deploy", variant: "swap", shape: services, learn: containers, line: "deploy web 2 --swap", at: "keep", done: green("web")},
+	unwatchedDeploy,
 	{kind: "service.swap", shape: services, learn: containers, line: "swap web", at: "watch", done: green("web")},
 	{kind: "service.swap", variant: "canary", since: 2, shape: visited, learn: containers, line: "swap web --canary 25,50,100", at: "compare", left: startCanary, done: usersOnGreen},
 	{kind: "service.abort", since: 2, shape: abandonedCanary, line: "services abort web", left: startCanary, done: not(usersOnGreen), final: true},
@@ -217,6 +219,7 @@ var kinds = []killed{
 	{kind: "changes.apply", variant: "playbook", since: 2, shape: playbook, setup: []string{"apply c --dry-run"}, line: "apply c h1",
 		killWhen: attemptHas("pid"), afterStop: saveHost, left: loadHost, done: file("h1", "etc/d.conf", "8")},
 	{kind: "hosts.maintain", since: 2, shape: rebooting, line: "hosts maintain sw[001-002]", at: "reboot", done: maintained, final: true},
+	{kind: "hosts.maintain", variant: "depooled", since: 6, shape: rebooting, line: maintainInPool, at: "reboot", left: depoolFirstHost, done: isMaintainedInPool, undone: isPoolWhole, final: true},
 	{kind: "hosts.reboot", since: 3, shape: rebooting, line: "hosts reboot sw001", left: rebootFirstHost, done: rebooted("sw001"), final: true},
 	{kind: "hosts.reboot", variant: "paused", since: 3, shape: rebooting, line: "hosts reboot sw[001-002] --wave 1", pausedBy: holdSecondHost, left: rebootFirstHost, meanwhile: releaseSecondHost, done: maintained, final: true},
 	{kind: "hosts.recover", since: 3, shape: bmcs, line: "hosts recover sw001 --wait 0", done: rebooted("sw001"), final: true},
@@ -227,6 +230,8 @@ var kinds = []killed{
 	{kind: "units.stop", since: 1, shape: shells, line: "units stop h1/d", done: file("h1", "d.log", "stop"), final: true},
 
 	{kind: "install.run", since: 1, shape: installs, line: "install run storage sw121", killWhen: installed, done: lists("install show sw121", "state=tested"), final: true},
+	{kind: "install.run", variant: "reinstall", since: 6, shape: twoInstalls, setup: []string{installBoth}, line: reinstallBoth,
+		pausedBy: holdSecondInstall, meanwhile: releaseSecondInstall, done: hasReinstalledOnlySecond, undone: isSecondUntouched, final: true},
 	{kind: "install.retry", since: 1, shape: failingTests, setup: stuck, line: "install retry sw121", meanwhile: passingTests, done: lists("install show sw121", "state=tested"), final: true},
 	{kind: "install.skip", since: 1, shape: failingTests, setup: stuck, line: "install skip sw121", final: true},
 	{kind: "install.aside", since: 1, shape: failingTests, setup: stuck, line: "install aside sw121", done: lists("install show sw121", "state=set aside")},

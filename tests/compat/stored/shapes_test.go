@@ -202,6 +202,11 @@ func rebooting(w *world) {
 	systems := map[string]*sshd.Host{}
 	for _, h := range hosts {
 		systems[h.Name] = &sshd.Host{Name: h.Name, Kernel: "6.1.0-38-amd64", Installed: "6.1.0-42-amd64", Now: time.Now, Files: map[string]string{}, Machine: w.lab.BMC(h.Name)}
+		systems[h.Name].Asked = func(script string, args []string) {
+			if script == "command" {
+				w.followPool(h.Name, args[0])
+			}
+		}
 	}
 
 	server, err := sshd.Start(w.dir, func(host string) bool { return w.lab.BMC(host).Running() },
@@ -329,8 +334,10 @@ func silentEngine(w *world) {
 }
 
 // installs has the new server sw121.
-func installs(w *world) {
-	hosts := slices.DeleteFunc(lab.DemoHosts(), func(h bmc.Spec) bool { return h.Name != "sw121" })
+func installs(w *world) { w.startNewServers("sw121") }
+
+func (w *world) startNewServers(names ...string) {
+	hosts := slices.DeleteFunc(lab.DemoHosts(), func(h bmc.Spec) bool { return !slices.Contains(names, h.Name) })
 	w.start(lab.Options{Speed: 100, Hosts: hosts, Swift: &swift.Options{Disks: 1, PartPower: 6, Calm: true, Nodes: []string{"n1", "n2", "n3", "n4", "n5", "n6"}}})
 	w.fleet = &fleet.Fleet{Environment: "verification", Sites: w.fleet.Sites, Hosts: w.fleet.Hosts, Credentials: w.fleet.Credentials}
 	w.must(w.lab.AddInstalls(w.fleet))

@@ -30,6 +30,8 @@ var siteStores = []store{
 	{name: "backups", since: 4, shape: withMariaDB, file: "backups/first/wiki.wiki.sql", leaves: deployShopWithWiki, opens: restoresBackup},
 	{name: "backups-embedded", since: 5, shape: withEmbeddedData, file: "backups/first/backup.json", leaves: backUpEmbedded, opens: restoresEmbedded},
 	{name: "in-place", since: 5, shape: composeServer, file: "server/ringside/.ringside-releases/shop/*/compose.json", leaves: deployTwiceInPlace, opens: rollsBackInPlace},
+	{name: "routes", since: 6, shape: composeServer, file: "routes/shop.further.yaml", leaves: deployAndEditRoutes, opens: keepsRoutes},
+	{name: "retention", since: 6, shape: withNightlyBackups, file: "nightly/shop-*/VERIFIED", leaves: backUpThreeNights, opens: continuesRetention},
 }
 
 func TestRealSite(t *testing.T) {
@@ -123,7 +125,7 @@ func bareServer(w *world) {
 	w.engineSocket = "/proc/" + strings.TrimSpace(string(pid)) + "/root/run/docker.sock"
 	w.names["engine"] = w.onServer("docker info -f '{{.ID}}'")
 
-	w.onServer("tar -c -T /dev/null | docker import - ringside-lock:1")
+	w.onServer("tar -c -T /dev/null | docker import - " + lockImage)
 	for _, image := range []string{"busybox", "traefik:v3.7"} {
 		w.names[image] = w.onServer("docker inspect -f '{{.Id}}' " + image)
 	}
@@ -215,8 +217,11 @@ func fillShop(row, upload string) func(*world) {
 }
 
 // fetch returns a page as a user gets it.
-func (w *world) fetch(path string) string {
-	return w.rig("server", "desk", "curl", "-kfs", "--retry", "60", "--retry-delay", "1", "--retry-all-errors", "https://shop.example"+path)
+func (w *world) fetch(path string) string { return w.curl("https://shop.example" + path) }
+
+// curl waits for a good answer.
+func (w *world) curl(args ...string) string {
+	return w.rig("server", "desk", append([]string{"curl", "-kfs", "--retry", "60", "--retry-delay", "1", "--retry-all-errors"}, args...)...)
 }
 
 func shopHas(text string) func(*world) bool {

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// snapshotFile has all of an engine's containers, volumes and networks, but none of their files.
+// snapshotFile has all of an engine's containers, volumes and networks, but of their files only the tracked ones.
 const snapshotFile = "snapshot.json"
 
 type snapshot struct {
@@ -28,6 +28,7 @@ type savedContainer struct {
 	engineObject
 	ID              string
 	Created         time.Time
+	Files           map[string]time.Time `json:",omitempty"`
 	NetworkSettings struct {
 		Networks map[string]struct{ Aliases []string }
 	}
@@ -54,14 +55,20 @@ func (w *world) readEngine() (s snapshot) {
 func (w *world) saveSnapshot() {
 	s := w.readEngine()
 	for i, v := range s.Volumes {
-		if strings.HasPrefix(v.Name, "ringside-claim-") { // plain JSON, and as silent as its run
+		if strings.HasPrefix(v.Name, claimPrefix) { // plain JSON, and as silent as its run
 			v.Labels[recordLabel] = moveText(string(w.hideMachine([]byte(v.Labels[recordLabel]))), nil, -silentFor)
 		} else {
 			w.unpackRecord(&s.Volumes[i])
 		}
 	}
-	for _, c := range s.Containers {
+	for i, c := range s.Containers {
 		w.names["container "+c.Name] = c.ID
+		s.Containers[i].Files = w.statFiles(c.ID)
+		if c.Name == webLock { // those of real servers are from the desk
+			labels := c.Config["Labels"].(map[string]any)
+			labels["ringside.lock.host"] = "bastion"
+			labels["ringside.lock.machine"] = "another"
+		}
 	}
 
 	text, err := json.Marshal(s)
@@ -119,6 +126,7 @@ func (w *world) loadContainer(c savedContainer) {
 	var created struct{ ID string }
 	w.callEngine("POST", "/containers/create?name="+c.Name, c.Config, &created)
 	w.names["container "+c.Name] = created.ID
+	w.putFiles(created.ID, c.Files)
 	if stem, hasOwnID := strings.CutSuffix(c.Name, "-old-"+c.ID[:6]); hasOwnID {
 		w.callEngine("POST", "/containers/"+created.ID+"/rename?name="+stem+"-old-"+created.ID[:6], nil, nil)
 	}

@@ -67,6 +67,11 @@ var stores = []store{
 	{name: "logins", since: 5, shape: recordedBMCs, file: "bmc-logins/sw001-*", leaves: seeRefusal, opens: remembersRefusal},
 	{name: "incidents", since: 5, shape: troubledFleet, file: "alerts-lab.json", leaves: raiseIncidents, opens: keepsIncidents, reads: []string{"ack list"}},
 	{name: "cloud-sandbox", since: 5, shape: cloudSandboxes, file: "machine.json", writes: []string{upInCloud}, leaves: saveMachine, opens: managesCloudSandbox},
+	{name: "claims", since: 6, shape: lockableServices, file: snapshotFile, leaves: leaveClaim, opens: obeysClaim},
+	{name: "holds", since: 6, shape: services, file: "ledger.db", opens: obeysHolds,
+		writes: []string{"hold add web --reason repairing-web", "hold add e --for 2d --reason repairing-e"}},
+	{name: "carried-files", since: 6, shape: wikiWithFiles, file: snapshotFile, writes: []string{updateWiki}, leaves: (*world).saveSnapshot, opens: keepsOnlyCopy},
+	{name: "outage", since: 6, shape: failingSite, file: "alerts-lab.json", leaves: raiseOutage, opens: keepsOutage, reads: []string{"ack list", "hold list"}},
 }
 
 // knowsMachine checks that this version finds and reads a host's identity: it would otherwise store it anew.

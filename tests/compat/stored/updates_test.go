@@ -42,15 +42,18 @@ func rollsUpdateBack(w *world) {
 // expiresKept checks that the old containers stay for the two days that the release gave them.
 func expiresKept(w *world) {
 	for _, want := range []int{2, 0} {
-		db := w.openLedger()
-		w.exec(db, "UPDATE runs SET created = created - ?1, ended = ended - ?1", 25*time.Hour)
-		w.must(db.Close())
-
+		w.ageRuns(25 * time.Hour)
 		r := w.succeed("", "projects recreate shop --verify 10ms")
 		if got := countKept(w); got != want {
 			w.t.Fatalf("%d old containers are left, want %d: %+v", got, want, r)
 		}
 	}
+}
+
+func (w *world) ageRuns(by time.Duration) {
+	db := w.openLedger()
+	w.exec(db, "UPDATE runs SET created = created - ?1, ended = ended - ?1", by)
+	w.must(db.Close())
 }
 
 func runUpdate(w *world) {

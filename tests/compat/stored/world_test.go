@@ -35,7 +35,8 @@ type world struct {
 	more  string // added to the configuration
 	env   []string
 
-	onSession func() // is called before each SSH session of rebooting; may be nil
+	onSession    func()   // is called before each SSH session of rebooting; may be nil
+	trackedFiles []string // the files in containers that a snapshot has
 
 	// These are for real systems.
 	wrapper                     []string // the command that runs ringside
