@@ -31,7 +31,7 @@ var (
 	engineSymptoms      = []Symptom{EngineSilent, EngineStale}
 	containerSymptoms   = []Symptom{ContainerDead, CrashLoop, ContainerUnhealthy, ContainerOOM, ContainerRestarting, ContainerRestarted, ContainerExited}
 	serviceSymptoms     = []Symptom{ServiceDown, ServiceUnserved, ServiceWithoutPower}
-	siteSymptoms        = listProbeSymptoms("down", "broken", "status", "unexpected", "turned-away", "no-address", "slow", "unread")
+	siteSymptoms        = listProbeSymptoms("intermittent", "down", "broken", "status", "unexpected", "turned-away", "no-address", "slow", "unread")
 	partialSiteSymptoms = listProbeSymptoms("dead-address", "no-ipv6", "h1-fails", "h2-fails", "other-answer", "expired", "wrong-name", "untrusted")
 )
 

@@ -54,13 +54,16 @@ const (
 
 // Symptoms of hosts that are read over SSH.
 const (
-	HostSilent  Symptom = "ssh/ssh"
-	HostUnit    Symptom = "ssh/unit"
-	HostDisk    Symptom = "ssh/disk"
-	HostMarker  Symptom = "ssh/marker"
-	RebootDue   Symptom = "ssh/kernel"
-	JumpFails   Symptom = "ssh/jump"
-	FleetUnseen Symptom = "ssh/unseen"
+	HostSilent    Symptom = "ssh/ssh"
+	HostUnit      Symptom = "ssh/unit"
+	HostDisk      Symptom = "ssh/disk"
+	HostMarker    Symptom = "ssh/marker"
+	HostMemory    Symptom = "ssh/memory"
+	ServerDropped Symptom = "ssh/dropped"
+	OwnClock      Symptom = "ssh/own-clock"
+	RebootDue     Symptom = "ssh/kernel"
+	JumpFails     Symptom = "ssh/jump"
+	FleetUnseen   Symptom = "ssh/unseen"
 )
 
 // Symptoms of services and sites.
@@ -70,6 +73,7 @@ const (
 	ServiceWithoutPower Symptom = "service/dark"
 	PartDown            Symptom = "service/part-down"
 	ProxySilent         Symptom = "service/proxy"
+	SiteSlow            Symptom = "endpoint/sluggish"
 	SiteUnprobed        Symptom = "endpoint/unread"
 )
 

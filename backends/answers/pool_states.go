@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"ringside/backends/fleet"
+	"ringside/backends/ssh/survey"
 )
 
 // MemberState is what a proxy thinks of a server.
@@ -51,7 +52,7 @@ var printPoolStates string
 
 // ReadPoolStates asks the HAProxy on a host through one of its sockets, or else reads its journal.
 func ReadPoolStates(ctx context.Context, h Shell, sockets []string) (PoolStates, error) {
-	out, err := runScript(ctx, h, "web-pools", printPoolStates, sockets...)
+	out, err := runScript(ctx, h, "web-pools", survey.HAProxyClient+printPoolStates, sockets...)
 	if err != nil {
 		return PoolStates{}, err
 	}

@@ -29,7 +29,7 @@ func (p *prober) compareAddresses(ctx context.Context, r *Report) {
 		return
 	}
 
-	ctx, cancel := withinRepeatLimit(ctx)
+	ctx, cancel := withinLimit(ctx, repeatLimit)
 	defer cancel()
 
 	usual := p.chooseUsual(serving)

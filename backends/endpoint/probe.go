@@ -42,7 +42,7 @@ func Probe(ctx context.Context, t Target) (*Report, error) {
 
 	r.Record, r.Took = record(), since(r.At)
 	p.lookUpHints(ctx, r)
-	busy := lost() > p.Limit/3
+	r.wasBusy = lost() > p.Limit/3
 	if ctx.Err() != nil { // results from interrupted legs are meaningless
 		err = ctx.Err()
 	}
@@ -52,7 +52,7 @@ func Probe(ctx context.Context, t Target) (*Report, error) {
 	if err != nil {
 		return fail(err)
 	}
-	if busy {
+	if r.wasBusy {
 		r.excuse()
 	}
 	r.gate = t.gate

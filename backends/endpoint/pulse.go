@@ -11,9 +11,10 @@ import (
 
 // pulse is one request that worked in the last probe. Repeating it shows cheaply that a site still lives.
 type pulse struct {
-	at       netip.AddrPort
-	protocol Protocol
-	status   int
+	at        netip.AddrPort
+	protocol  Protocol
+	status    int
+	firstByte Millis
 }
 
 // listPulses returns a pulse for each address that works, or none if the target gets only full probes.
@@ -21,23 +22,32 @@ func (t Target) listPulses(r *Report) (pulses []pulse) {
 	if r == nil || t.Every != 0 || !fleet.IsProduction(t.Environment) {
 		return nil
 	}
-	for _, l := range r.Legs() {
-		if l.Status == http.StatusUnauthorized || l.Status == http.StatusForbidden { // servers ban clients that keep trying
-			return nil
-		}
+	if r.refusesLogin() {
+		return nil
 	}
 
 	for _, a := range r.Addresses {
 		if i := slices.IndexFunc(a.Legs[:h3], func(l Leg) bool { return l.State == Works }); i >= 0 {
-			pulses = append(pulses, pulse{a.At, a.Legs[i].Protocol, a.Legs[i].Status})
+			pulses = append(pulses, pulse{a.At, a.Legs[i].Protocol, a.Legs[i].Status, a.Legs[i].FirstByte})
 		}
 	}
 	return pulses
 }
 
-// answersAsBefore reports whether the name still resolves, and the request gets the same status.
-func (t Target) answersAsBefore(ctx context.Context, before pulse) bool {
-	p, err := newProber(t)
+// refusesLogin reports whether the site answers 401 or 403. Servers ban clients that keep trying then.
+func (r *Report) refusesLogin() bool {
+	for _, l := range r.Legs() {
+		if l.Status == http.StatusUnauthorized || l.Status == http.StatusForbidden {
+			return true
+		}
+	}
+	return false
+}
+
+// answersAsBefore reports whether the name still resolves, and the request gets the same status about
+// as quickly. A failed request counts against its address, even if the next probe works.
+func (m *monitor) answersAsBefore(ctx context.Context, before pulse) bool {
+	p, err := newProber(m.target)
 	if err != nil {
 		return false
 	}
@@ -57,5 +67,9 @@ func (t Target) answersAsBefore(ctx context.Context, before pulse) bool {
 	l := Leg{Protocol: before.protocol}
 	conf, _ := p.config(l.Protocol)
 	_, err = p.askTCP(ctx, now.Addresses[i].At, conf, &l)
-	return err == nil && l.Status == before.status && l.fault == ""
+	if err != nil || l.failsVisitor() {
+		m.suspect(now.Addresses[i].At)
+		return false
+	}
+	return l.Status == before.status && m.isSlow(l.FirstByte) == m.isSlow(before.firstByte)
 }

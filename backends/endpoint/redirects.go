@@ -15,7 +15,7 @@ import (
 
 // followRedirects follows a leg's redirects at the same address, to find a loop or a failing page.
 func (p *prober) followRedirects(ctx context.Context, at netip.AddrPort, l *Leg) {
-	ctx, cancel := withinRepeatLimit(ctx)
+	ctx, cancel := withinLimit(ctx, repeatLimit)
 	defer cancel()
 
 	trail, last := redirects.From(p.url), *l
@@ -37,6 +37,7 @@ func (p *prober) followRedirects(ctx context.Context, at netip.AddrPort, l *Leg)
 		if _, err := next.askTCP(ctx, to, conf, &last); err != nil {
 			break
 		}
+		l.redirectWait += last.FirstByte
 	}
 
 	switch {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"net/http"
 	"time"
 
 	"ringside/backends/base/bound"
@@ -19,9 +20,8 @@ const (
 // repeatLimit bounds each round of repeated legs.
 const repeatLimit = 8 * time.Second
 
-// withinRepeatLimit returns a context that ends in time for the caller to get its report.
-func withinRepeatLimit(ctx context.Context) (context.Context, context.CancelFunc) {
-	limit := repeatLimit
+// withinLimit returns a context that ends in time for the caller to get its report.
+func withinLimit(ctx context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
 	if end, ok := bound.Deadline(ctx); ok {
 		limit = min(limit, time.Until(end)-time.Second)
 	}
@@ -31,7 +31,7 @@ func withinRepeatLimit(ctx context.Context) (context.Context, context.CancelFunc
 // repeatFailures measures failed legs again, one at a time. The legs of a probe arrive together,
 // which a limit on requests or connections may refuse.
 func (p *prober) repeatFailures(ctx context.Context, r *Report) {
-	ctx, cancel := withinRepeatLimit(ctx)
+	ctx, cancel := withinLimit(ctx, repeatLimit)
 	defer cancel()
 
 	// Such a limit lets the first request through.
@@ -40,6 +40,7 @@ func (p *prober) repeatFailures(ctx context.Context, r *Report) {
 		anyWorks = anyWorks || l.answersWell()
 	}
 
+	wasCrowded := anyWorks
 	for a, l := range r.Legs() {
 		if !mayBeCrowdedOut(a, l) {
 			continue
@@ -51,7 +52,8 @@ func (p *prober) repeatFailures(ctx context.Context, r *Report) {
 		}
 
 		if again.answersWell() {
-			again.first = cmp.Or(l.Why, fmt.Sprint("status ", l.Status))
+			again.first = l.describeFailure()
+			again.stumbled = l.failsVisitor() && !(wasCrowded && l.mayBeLimited())
 			*l = again
 			anyWorks = true
 		} else if !anyWorks {
@@ -69,6 +71,16 @@ func mayBeCrowdedOut(a *Address, l *Leg) bool {
 		return l.Protocol != HTTP3 && a.serves()
 	}
 	return l.Answered() && !l.answersWell()
+}
+
+// mayBeLimited reports whether a leg has failed as a limit on requests or connections makes it fail.
+func (l *Leg) mayBeLimited() bool { return l.isThrottled() || l.Failure == Refused }
+
+// failsVisitor reports whether a request has failed, other than by being one too many.
+func (l *Leg) failsVisitor() bool { return !l.answersWell() && l.Status != http.StatusTooManyRequests }
+
+func (l *Leg) describeFailure() string {
+	return cmp.Or(l.Why, l.fault, fmt.Sprint("status ", l.Status))
 }
 
 // measureAfter measures a leg again. It returns the zero Leg if time runs out first.

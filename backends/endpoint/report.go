@@ -88,6 +88,9 @@ type Millis float64
 
 func since(t time.Time) Millis { return Millis(time.Since(t).Microseconds()) / 1000 }
 
+// Duration converts m.
+func (m Millis) Duration() time.Duration { return time.Duration(m * Millis(time.Millisecond)) }
+
 func (m Millis) String() string {
 	if m < 1 {
 		return "<1 ms"
@@ -110,6 +113,7 @@ type Report struct {
 
 	gate      *fleet.Gate  // see Target
 	wasServed bool         // see Target.hasServed
+	wasBusy   bool         // this machine was, so times may be too long
 	plain     bool         // the URL has no TLS
 	pinned    bool         // the addresses are not from DNS
 	proxied   bool         // this machine is set up to reach it through a proxy
@@ -163,6 +167,9 @@ type Leg struct {
 	expected   bool        // the configuration asks for its status
 	first      string      // how it failed beside the other legs, if it works alone
 	ready      bool        // the connection was ready for the request
+
+	stumbled     bool   // one of its requests failed in a way that no rate limit explains
+	redirectWait Millis // the first bytes of the pages that it was redirected to
 
 	page   page
 	steady bool // a second request returned the same page

@@ -38,15 +38,27 @@ func Sources(targets []Target) (out []*Source) {
 // Name implements watch.Source, as do Read and Watch.
 func (s *Source) Name() string { return s.target.Source() }
 
-func (s *Source) Read(ctx context.Context, report func(fleet.Reading)) { report(s.read(ctx)) }
+func (s *Source) Read(ctx context.Context, report func(fleet.Reading)) {
+	report(s.read(ctx, newMonitor(s.target)))
+}
 
-func (s *Source) read(ctx context.Context) fleet.Reading {
+// read takes any sample outside the source's turn, since that mostly waits.
+func (s *Source) read(ctx context.Context, m *monitor) fleet.Reading {
+	reading := s.probe(ctx)
+	if r, isProbed := reading.Facts.(*Report); isProbed {
+		m.complete(ctx, r)
+		reading.Took = time.Since(reading.At)
+	}
+	return reading
+}
+
+func (s *Source) probe(ctx context.Context) fleet.Reading {
 	select {
 	case s.turns <- struct{}{}:
 		defer func() { <-s.turns }()
 	case <-ctx.Done(): // Probe reports the cancellation
 	}
-	ctx, cancel := bound.Within(ctx, readLimit+4*cmp.Or(s.target.Limit, s.target.Timeout))
+	ctx, cancel := bound.Within(ctx, readLimit+4*cmp.Or(s.target.Limit, s.target.Timeout, 2*s.target.SlowAfter))
 	defer cancel()
 	out := fleet.Reading{Source: s.Name(), At: time.Now()}
 	r, err := Probe(ctx, s.target)
@@ -60,9 +72,12 @@ func (s *Source) Watch(ctx context.Context, report func(fleet.Reading)) {
 	// Handshakes are expensive, so let the console draw its first frame before probing.
 	retry.Rest(ctx, head, s.again)
 
+	m := newMonitor(s.target)
+	m.pause = min(m.pause, s.soon)
+
 	var second poll.SecondReading
 	for hasWorked := false; ctx.Err() == nil; {
-		reading := s.read(ctx)
+		reading := s.read(ctx, m)
 		if ctx.Err() != nil {
 			return
 		}
@@ -79,7 +94,7 @@ func (s *Source) Watch(ctx context.Context, report func(fleet.Reading)) {
 		hasWorked = hasWorked || r != nil && Tally{}.Add(r)[Works] > 0
 
 		now := time.Now()
-		s.awaitProbe(ctx, second.Schedule(listFaults(r), now, now.Add(wait)), s.target.listPulses(r))
+		s.awaitProbe(ctx, m, second.Schedule(listFaults(r), now, now.Add(wait)), s.target.listPulses(r))
 	}
 }
 
@@ -98,7 +113,7 @@ func listFaults(r *Report) (kinds []string) {
 
 // awaitProbe returns when the next full probe is due, is requested, or has to explain a failed pulse.
 // The pulses take turns. A good one is not reported, so it wakes no screen.
-func (s *Source) awaitProbe(ctx context.Context, due time.Time, pulses []pulse) {
+func (s *Source) awaitProbe(ctx context.Context, m *monitor, due time.Time, pulses []pulse) {
 	for turn := 0; len(pulses) > 0 && time.Until(due) > s.soon; turn++ {
 		select {
 		case <-ctx.Done():
@@ -107,7 +122,7 @@ func (s *Source) awaitProbe(ctx context.Context, due time.Time, pulses []pulse) 
 			return
 		case <-time.After(s.soon - rand.N(s.soon/10)):
 		}
-		if !s.target.answersAsBefore(ctx, pulses[turn%len(pulses)]) {
+		if !m.answersAsBefore(ctx, pulses[turn%len(pulses)]) {
 			return
 		}
 	}

@@ -199,7 +199,7 @@ func (p *prober) isPlain() bool { return p.url.Scheme == "http" }
 // newProber is no method, so that the packages that use a Target do not compile quic-go's generic types again.
 func newProber(t Target) (p *prober, err error) {
 	p = &prober{Target: t}
-	p.Limit, p.patience = cmp.Or(t.Limit, t.Timeout, usualLimit), cmp.Or(t.Limit, t.Timeout, usualPatience)
+	p.Limit, p.patience = cmp.Or(t.Limit, t.Timeout, usualLimit), cmp.Or(t.Limit, t.Timeout, max(usualPatience, 2*t.SlowAfter))
 	if p.url, p.port, err = fleet.ParseEndpointURL(t.URL); err != nil {
 		return nil, err
 	}

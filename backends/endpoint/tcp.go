@@ -40,23 +40,33 @@ func (p *prober) config(protocol Protocol) (conf *tls.Config, asked *atomic.Bool
 
 // overTCP measures a leg with two connections. The second shows whether sessions resume.
 func (p *prober) overTCP(ctx context.Context, at netip.AddrPort, l *Leg) {
-	conf, asked := p.config(l.Protocol)
-	if _, err := p.askTCP(ctx, at, conf, l); err != nil {
-		l.asked = asked.Load()
-		l.fail(err)
-		return
-	}
-	if l.Protocol == HTTP1 && l.header != nil && l.fault == "" {
-		p.followRedirects(ctx, at, l)
-	}
-	if p.isPlain() {
+	conf := p.requestPage(ctx, at, l)
+	if conf == nil || p.isPlain() {
 		return
 	}
 
 	again := Leg{Protocol: l.Protocol}
 	if resumed, err := p.askTCP(ctx, at, conf, &again); err == nil {
-		l.Resumes, l.steady = answer(resumed), again.page.same(l.page)
+		l.Resumes = answer(resumed)
+		l.steady = again.page.same(l.page)
+		l.stumbled = again.isServerError() && !again.isThrottled()
 	}
+}
+
+// requestPage does what one visitor does. It returns the settings that can resume the session, or nil
+// if there was no answer.
+func (p *prober) requestPage(ctx context.Context, at netip.AddrPort, l *Leg) *tls.Config {
+	conf, asked := p.config(l.Protocol)
+	if _, err := p.askTCP(ctx, at, conf, l); err != nil {
+		l.asked = asked.Load()
+		l.fail(err)
+		return nil
+	}
+
+	if l.Protocol == HTTP1 && l.header != nil && l.fault == "" {
+		p.followRedirects(ctx, at, l)
+	}
+	return conf
 }
 
 // deadlines returns the contexts for one request and for opening its connection. A slow

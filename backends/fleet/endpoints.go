@@ -21,7 +21,8 @@ type Endpoint struct {
 	Nameserver   string        `key:"nameserver" doc:"IP address of the DNS server to query, with an optional port. Default: the system's."`
 	CA           string        `key:"ca" doc:"CA file. Default: the system's CAs."`
 	Every        time.Duration `key:"every" doc:"How often it is probed. Default: 5m."`
-	Timeout      time.Duration `key:"timeout" doc:"Time limit for each request. Default: 3s to connect, and 10s for the response."`
+	Timeout      time.Duration `key:"timeout" doc:"Time limit for each request. Default: 3s to connect, and for the response 10s or twice slow_after."`
+	SlowAfter    time.Duration `key:"slow_after" doc:"A slower answer is a warning. Default: 5s in production, and no limit elsewhere."`
 	ExpectStatus int           `key:"expect_status" doc:"The status that every answer must have. Default: any below 500."`
 	ExpectText   string        `key:"expect_text" doc:"Text that every answer must contain, within its first MiB."`
 	Service      string        `key:"service" doc:"Service behind it. Each swap of that service compares every address and protocol."`

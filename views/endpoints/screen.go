@@ -152,7 +152,7 @@ func (s *Screen) probe(slot *atomic.Pointer[Endpoint]) tea.Cmd {
 		ctx, cancel := context.WithTimeout(s.ctx, time.Minute)
 		defer cancel()
 		e := Endpoint{Target: slot.Load().Target}
-		e.Report, e.Err = endpoint.Probe(ctx, e.Target)
+		e.Report, e.Err = endpoint.Examine(ctx, e.Target)
 		slot.Store(&e)
 		return probed{}
 	}

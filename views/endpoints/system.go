@@ -46,7 +46,7 @@ func System(targets []endpoint.Target) screen.System {
 	}
 	for _, t := range targets {
 		y.Checks = append(y.Checks, screen.Check{Kind: fleet.KindEndpoint, Name: t.Name, Do: func(ctx context.Context) (string, error) {
-			r, err := endpoint.Probe(ctx, t)
+			r, err := endpoint.Examine(ctx, t)
 			if err != nil {
 				return "", err
 			}

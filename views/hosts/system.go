@@ -4,6 +4,7 @@ package hosts
 
 import (
 	"fmt"
+	"slices"
 
 	"ringside/actions/monitoring/alerts"
 	"ringside/actions/monitoring/rules/hostrules"
@@ -26,11 +27,16 @@ func System(source *survey.Source, readOnly bool) screen.System {
 		Joins:  "power",
 		Extend: func(page screen.Screen, touch func()) screen.Screen { return New(page, source.Hosts, readOnly, touch) },
 		Problems: func(s *screen.Snapshot) []problem.Problem {
-			return hostrules.Problems(reportsOf(watched, s), s.Quiet)
+			reports := reportsOf(watched, s)
+			return slices.Concat(
+				hostrules.Problems(reports, s.Quiet),
+				hostrules.DroppedServers(s.Picture(), reports, s.Quiet),
+				hostrules.OwnClockProblems(s.Fleet, s.State),
+			)
 		},
 		Read: func(s *screen.Snapshot, scope func(string)) {
 			for _, h := range watched {
-				if e, _ := s.State.Entry(h.Source); e.Facts != nil {
+				if facts, _ := survey.Latest(s.State, h.Spec().Name); facts != nil {
 					scope(h.Source)
 				}
 			}

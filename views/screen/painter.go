@@ -102,7 +102,7 @@ func (p *Painter) Paint(state *watch.State, l Ledger, now time.Time) Snapshot {
 	services.Mark(s.Services, l.Missed, l.Runs)
 	services.Linger(s.Services, l.Holds, l.Runs, now)
 	deployed.ExcuseStoppedParts(p.fleet, state, s.Services, l.Holds, l.Runs, now)
-	world := deployed.Picture{Fleet: p.fleet, State: state, Services: s.Services, Clusters: s.Clusters}
+	world := s.Picture()
 	s.Stops = notices.FindStops(&p.engines, world, now)
 
 	read := map[string]bool{}
@@ -126,6 +126,11 @@ func (p *Painter) Paint(state *watch.State, l Ledger, now time.Time) Snapshot {
 	causes.NameSuspects(world, s.Problems, slices.Concat(s.Stops, causes.AsStops(world, hidden)), now)
 	l.Memory.SetBefore(s.Moment())
 	return s
+}
+
+// Picture returns the snapshot's readings.
+func (s *Snapshot) Picture() deployed.Picture {
+	return deployed.Picture{Fleet: s.Fleet, State: s.State, Services: s.Services, Clusters: s.Clusters}
 }
 
 // Moment returns what alerts and the timeline need of the snapshot.

@@ -29,6 +29,11 @@ type Carried struct {
 	Memory          int64     `json:"memory_bytes"`
 	MemoryAvailable int64     `json:"memory_available_bytes"`
 	Busiest         []Process `json:"busiest,omitempty"` // only with Detail.Processes
+
+	Headroom Headroom     `json:"-"`
+	Kills    Kills        `json:"-"`
+	Clock    Clock        `json:"-"`
+	Pools    []PoolServer `json:"-"` // of the host's HAProxy; nil if that cannot be asked
 }
 
 // HasUnreadUnits reports whether the host has systemd, and that did not answer.
@@ -130,6 +135,13 @@ func parseCarried(out string, host values) (c Carried) {
 	memory := fields(strings.Join(host["proc/meminfo"], "\n"))
 	c.Memory = int64(decimal(memory.one("MemTotal"))) << 10
 	c.MemoryAvailable = int64(decimal(memory.one("MemAvailable"))) << 10
+	if memory["MemAvailable"] != nil && c.Memory > 0 {
+		c.Headroom = Headroom{Known: true, Bytes: min(c.Memory, c.MemoryAvailable+parseZFSCache(host))}
+	}
+
+	c.Kills = parseKills(s.text["kills"], seconds(host.one("proc/uptime")))
+	c.Clock = parseClock(s.text["clock"])
+	c.Pools = parsePools(s.text["haproxy"])
 	return c
 }
 

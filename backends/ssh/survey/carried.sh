@@ -1,6 +1,6 @@
 # Prints what a host carries, in sections that each begin with "carries:NAME". It only reads. A
 # section is missing if the host lacks its program, and ends with "carries:unread" if that fails.
-# It continues facts.sh and readiness.sh.
+# It continues facts.sh, readiness.sh and strain.sh.
 # $containers and $processes ask for the two sections that take longest.
 PATH=$PATH:/usr/sbin:/sbin
 
@@ -63,6 +63,10 @@ if [ -z "${RINGSIDE_ROOT-}" ]; then
 	shown=
 	[ ! -d run/systemd/system ] || services
 	! has ss || ports
+	oom_kills
+	[ ! -d etc/haproxy ] || haproxy_servers
+	echo carries:clock
+	date +%s
 	! has ip || { echo carries:addresses; ip -o address; }
 	if [ -S run/docker.sock ] && [ -e run/docker.pid ]; then # without the daemon, a request would start it
 		echo carries:engine

@@ -37,6 +37,9 @@ const (
 	KindBond     = "bond"
 	KindDisk     = "disk"
 	KindKernel   = "kernel"
+	KindMemory   = "memory"
+	KindClock    = "clock"
+	KindDropped  = "dropped"
 )
 
 // Finding is one problem on a host. Hosts with the same problem have the same Text;
@@ -71,6 +74,7 @@ func (u Unit) Target(h fleet.Host) fleet.Target {
 const (
 	NearlyFull  = 90 // disk usage, in percent
 	full        = 98
+	diskMargin  = 5                       // by which usage must fall for a finding to clear
 	slowStart   = 1900 * time.Millisecond // a command that takes this long to start is slow
 	recentCrash = 10 * time.Minute
 )
@@ -110,6 +114,9 @@ func judge(h fleet.Host, f *Facts, delay time.Duration) (out []Finding) {
 	}
 	if f.disksUnread {
 		out = append(out, Finding{Kind: KindDisk, Key: "unread", Level: Warning, Text: "its disks are unknown: df does not answer", Do: "look for a hung disk with dmesg"})
+	}
+	if f.Headroom.IsLow {
+		out = append(out, f.describeLowMemory())
 	}
 	if f.OldKernel() {
 		out = append(out, Finding{Kind: KindKernel, Key: f.Kernel + "/" + f.Installed, Level: Warning, Text: "reboot due: runs " + f.Kernel + ", has " + f.Installed})
@@ -235,13 +242,32 @@ func (b Bond) findings() []Finding {
 }
 
 func (d Disk) findings() []Finding {
-	f := Finding{Kind: KindDisk, Key: "nearly-full" + d.Mount, Level: Warning, Text: "disk " + d.Mount + " is nearly full", Detail: fmt.Sprintf("%d %% of space and %d %% of inodes used", d.Used, d.Inodes)}
+	limit := func(percent int, level Level) int {
+		if d.was >= level {
+			return percent - diskMargin
+		}
+		return percent
+	}
+
+	f := Finding{
+		Kind:   KindDisk,
+		Level:  Critical,
+		Detail: fmt.Sprintf("%d %% of space and %d %% of inodes used", d.Used, d.Inodes),
+		Do:     "delete or move files; du -x shows what fills it",
+	}
 	switch {
-	case d.Used >= full:
-		f.Key, f.Level, f.Text = "full"+d.Mount, Critical, "disk "+d.Mount+" is full"
-	case d.Inodes >= full:
-		f.Key, f.Level, f.Text = "inodes"+d.Mount, Critical, "disk "+d.Mount+" is out of inodes"
-	case d.Full() < NearlyFull:
+	case d.Used >= limit(full, Critical):
+		f.Key = "full" + d.Mount
+		f.Text = "disk " + d.Mount + " is full"
+	case d.Inodes >= limit(full, Critical):
+		f.Key = "inodes" + d.Mount
+		f.Text = "disk " + d.Mount + " is out of inodes"
+		f.Do = "delete files; du -x --inodes shows where they are"
+	case d.Full() >= limit(NearlyFull, Warning):
+		f.Key = "nearly-full" + d.Mount
+		f.Level = Warning
+		f.Text = "disk " + d.Mount + " is nearly full"
+	default:
 		return nil
 	}
 	return []Finding{f}

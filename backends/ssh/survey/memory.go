@@ -26,6 +26,7 @@ type sighting struct {
 	Addresses    []string `json:"addresses,omitempty"`
 	ServicesSeen bool     `json:"services_seen,omitempty"`
 	FailedBefore []string `json:"failed_before,omitempty"`
+	Crossed      crossed  `json:"crossed,omitzero"`
 }
 
 // memoryKey tells apart the hosts of fleets that use the same names.
@@ -78,8 +79,14 @@ func (m *memory) learn(h fleet.Host, resolved string, c *Carried) {
 		}
 	}
 
-	if !reflect.DeepEqual(was, now) {
-		m.hosts[memoryKey(h)], m.unsaved[memoryKey(h)] = now, now
+	m.keep(h, now)
+}
+
+// keep must be called with mu held.
+func (m *memory) keep(h fleet.Host, now sighting) {
+	if key := memoryKey(h); !reflect.DeepEqual(m.hosts[key], now) {
+		m.hosts[key] = now
+		m.unsaved[key] = now
 	}
 }
 

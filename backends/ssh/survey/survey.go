@@ -136,6 +136,8 @@ type Disk struct {
 	Size   int64  `json:"size_bytes"`
 	Used   int    `json:"used_percent"`
 	Inodes int    `json:"inodes_percent"`
+
+	was Level // of its finding in the last reading
 }
 
 // Full returns the disk's usage in percent: space or inodes, whichever is higher.
@@ -150,7 +152,17 @@ var carriedSource string
 //go:embed mounts.sh
 var mountsSource string
 
-var script = sync.OnceValue(func() string { return compact(source + readinessSource + mountsSource + carriedSource) })
+//go:embed strain.sh
+var strainSource string
+
+// HAProxyClient defines the shell function ask_haproxy.
+//
+//go:embed haproxy_client.sh
+var HAProxyClient string
+
+var script = sync.OnceValue(func() string {
+	return compact(source + readinessSource + mountsSource + HAProxyClient + strainSource + carriedSource)
+})
 
 var commentOrIndentation = lazyregexp.New(`(?m)^\t*(#.*\n)?`)
 
@@ -186,6 +198,8 @@ func (h *Host) read(ctx context.Context, d Detail) (*Facts, error) {
 		}
 		s.Args = append(s.Args, u.Name, u.PIDFile, u.Systemd, workers, strings.Join(withDirectories(u.Files), "\n"))
 	}
+
+	asked := time.Now()
 	r, err := h.Run(ctx, s)
 	if err == nil {
 		err = h.Check(s, r)
@@ -200,6 +214,8 @@ func (h *Host) read(ctx context.Context, d Detail) (*Facts, error) {
 	}
 
 	h.of.memory.learn(h.Spec(), h.Resolved(ctx), &f.Carried)
+	f.Clock.compare(asked, time.Now())
+	h.of.memory.applyThresholds(h.Spec(), f, time.Now())
 	f.Way = h.Way()
 	f.Via, f.Findings = h.Via(), judge(h.Spec(), f, r.Delay)
 	return f, nil

@@ -28,10 +28,11 @@ var Meters = []struct {
 		return int(100 * f.Load[0] / float64(f.CPUs))
 	}},
 	{"", "MEMORY", func(f *survey.Facts) int {
-		if f.Memory == 0 || f.MemoryAvailable == 0 {
+		available := max(f.Headroom.Bytes, f.MemoryAvailable)
+		if f.Memory == 0 || (available == 0 && !f.Headroom.Known) {
 			return -1
 		}
-		return int(100 - 100*f.MemoryAvailable/f.Memory)
+		return int(100 - 100*available/f.Memory)
 	}},
 	{"disk", "DISK", func(f *survey.Facts) int {
 		if len(f.Disks) == 0 {

@@ -98,6 +98,9 @@ func (m *metrics) Collect(out chan<- prometheus.Metric) {
 		}
 	}
 
+	collectHosts(s, put)
+	collectEndpoints(s, put)
+
 	containers := desc("containers", "The engine's containers, by state.", "engine", "state", "source")
 	for e, f := range watch.Latest[*docker.Facts](s.State) {
 		states := map[string]float64{string(docker.Running): 0}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"ringside/actions/problem"
@@ -35,10 +36,19 @@ func (r *Report) Level() survey.Level {
 	return r.Findings[0].Level
 }
 
+// add inserts findings by their level. It copies the list, which may be that of the facts.
+func (r *Report) add(findings ...survey.Finding) {
+	if len(findings) > 0 {
+		r.Findings = slices.Concat(r.Findings, findings)
+		slices.SortStableFunc(r.Findings, func(a, b survey.Finding) int { return cmp.Compare(b.Level, a.Level) })
+	}
+}
+
 // Reports combines each host's own report with the report from its BMC. quiet has the
 // reasons for the holds on hosts and units.
 func Reports(hosts []*survey.Host, state *watch.State, quiet map[string]string, now time.Time) []*Report {
 	reports := make([]*Report, len(hosts))
+	isOwnClock := sync.OnceValue(func() bool { return findOwnClockError(state) != 0 })
 	for i, h := range hosts {
 		r := &Report{Host: h.Spec()}
 		if why := quiet[r.Name]; why != "" {
@@ -51,6 +61,10 @@ func Reports(hosts []*survey.Host, state *watch.State, quiet map[string]string, 
 			r.Findings = []survey.Finding{describeSilence(r, state, now)}
 		case r.Facts != nil:
 			r.Findings = excuseHeldUnits(r.Name, r.Facts.Findings, quiet)
+			r.add(describeKills(r, state, now)...)
+			if r.Facts.Clock.IsOff && !isOwnClock() {
+				r.add(describeClock(r.Facts.Clock))
+			}
 		}
 		reports[i] = r
 	}
@@ -134,7 +148,7 @@ func StartedOnHold(reports []*Report, heldSince map[string]time.Time) []*Report 
 			started := r.Entry.At.Add(-u.Age)
 			runsSinceKnownTime := u.Life() != 0 && (!u.Started.IsZero() || u.Age > 0)
 			if held && runsSinceKnownTime && started.After(since) {
-				r.Findings = append(slices.Clone(r.Findings), survey.Finding{
+				r.add(survey.Finding{
 					Kind:   survey.KindUnit,
 					Key:    u.Name + "/started-on-hold",
 					Level:  survey.Warning,
@@ -143,7 +157,6 @@ func StartedOnHold(reports []*Report, heldSince map[string]time.Time) []*Report 
 					Advice: advice.Action("units.stop", u.Target(r.Host)),
 					Since:  started,
 				})
-				slices.SortStableFunc(r.Findings, func(a, b survey.Finding) int { return cmp.Compare(b.Level, a.Level) })
 			}
 		}
 	}
