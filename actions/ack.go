@@ -1,10 +1,12 @@
 package actions
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
 
+	"ringside/backends/base/human"
 	"ringside/backends/fleet"
 )
 
@@ -14,7 +16,7 @@ import (
 // An Ack always expires, so a forgotten one cannot hide an outage for long. Unlike a
 // Hold, it blocks no plans.
 type Ack struct {
-	Problem  string       `json:"problem"` // impact.Problem.ID
+	Problem  string       `json:"problem"` // a problem.ID
 	Subject  fleet.Target `json:"subject"`
 	Text     string       `json:"text" redact:"text"` // the problem's text when acknowledged
 	Critical bool         `json:"critical"`           // its severity when acknowledged
@@ -26,6 +28,28 @@ type Ack struct {
 	// Members has the ID of each problem that the person saw, with whether it was critical. Earlier
 	// releases stored none.
 	Members map[string]bool `json:"members,omitempty"`
+	// UntilRecovery makes it end with its problems, if that is before Until.
+	UntilRecovery bool `json:"until_recovery,omitempty"`
+}
+
+// LongestAck is how long an acknowledgement lasts at most, unless its author gives a length.
+const LongestAck = 8 * time.Hour
+
+// Lasting returns the acknowledgement with its times. Without a length, it ends when its problems do.
+func (a Ack) Lasting(length time.Duration, now time.Time) Ack {
+	a.Since = now
+	a.Until = now.Add(cmp.Or(length, LongestAck))
+	a.UntilRecovery = length == 0
+	return a
+}
+
+// DescribeEnd returns words such as "for 2 h".
+func (a Ack) DescribeEnd() string {
+	length := human.Span(a.Until.Sub(a.Since).Round(time.Second))
+	if a.UntilRecovery {
+		return "until recovery, " + length + " at most"
+	}
+	return "for " + length
 }
 
 // Key returns what the ledgers store the acknowledgement under. A group keeps its ID while its

@@ -52,17 +52,21 @@ type Problem struct {
 	LacksMemory bool
 	// MayBeJob is set if starting its container may repeat a job.
 	MayBeJob bool
+	// IsFalseStart is set if a container that nothing restarts died at once, as after a mistyped "docker run".
+	// It raises no alert.
+	IsFalseStart bool
 	// OnlyIfLeft marks the problem of a run that ends once nothing that it has left stands; see leftovers.Rate.
 	OnlyIfLeft bool
 
 	Before   string // what changed just before it: "4 min earlier: deploy web 1.9.6"
 	Recalled bool   // it comes from the timeline, since this process cannot see it
 
-	// Suspect is the stop or failure that may explain a failing site. Before names it.
+	// Suspect is the stop or failure that may explain a failing site or container. Before names it.
 	Suspect *Problem
 	// SharesAlert has the IDs of the problems that are probably the same outage.
 	SharesAlert []ID
 
+	Service   string         // the one behind an endpoint, or ""
 	Probe     *Probe         // set if requests to an endpoint fail, or cannot be sent
 	DarkHosts []string       // hosts that this problem leaves without power
 	Left      []actions.Left // by the run that is its subject
@@ -121,7 +125,6 @@ const KindHosts = "hosts"
 
 // Probe is what a probe says about where a site's fault may be.
 type Probe struct {
-	Service          string   // the one behind it, or ""
 	Hosts            []string // at its addresses, with "" for one that is unknown
 	NeedsProxy       bool     // this machine reaches it only through an HTTP proxy
 	Connects         bool     // something accepts its connections

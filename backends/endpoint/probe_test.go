@@ -280,7 +280,7 @@ func TestTheWaitForATurnIsNotATimeOut(t *testing.T) {
 		var unread atomic.Int64
 		for _, s := range Sources(targets) {
 			g.Go("probe an endpoint", func() {
-				if s.read(t.Context()).Err != nil {
+				if s.read(t.Context(), newMonitor(s.target)).Err != nil {
 					unread.Add(1)
 				}
 			})

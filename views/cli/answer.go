@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"ringside/actions/monitoring/causes"
 	"ringside/actions/problem"
 	"ringside/backends/watch"
 	"ringside/views/screen"
@@ -16,7 +17,7 @@ func (w *Output) ShowsAnswers() bool { return w.flags.Output == "table" && w.IsT
 
 // SnapshotOf joins what a command has read with the runs and holds, for an answer.
 func (a *App) SnapshotOf(ctx context.Context, state *watch.State, problems []problem.Problem) *screen.Snapshot {
-	return &screen.Snapshot{
+	snap := &screen.Snapshot{
 		Fleet:    a.Fleet,
 		State:    state,
 		Problems: problems,
@@ -24,6 +25,8 @@ func (a *App) SnapshotOf(ctx context.Context, state *watch.State, problems []pro
 		Holds:    a.Stores.Holds(ctx),
 		Now:      time.Now(),
 	}
+	causes.NameSuspects(snap.Picture(), problems, nil, snap.Now)
+	return snap
 }
 
 // FormatAnswer returns an answer as a paragraph.

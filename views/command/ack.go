@@ -28,19 +28,26 @@ type ackRow struct {
 	Note    string    `json:"note"`
 	Since   time.Time `json:"since"`
 	Until   time.Time `json:"until"`
+
+	UntilRecovery bool `json:"until_recovery"` // it ends sooner if its problem does
 }
 
 func printAcks(a *cli.App, list []actions.Ack) error {
 	var rows []ackRow
 	for _, k := range list {
-		rows = append(rows, ackRow{k.Problem, k.Subject.String(), k.Text, k.By, k.Note, k.Since, k.Until})
+		rows = append(rows, ackRow{k.Problem, k.Subject.String(), k.Text, k.By, k.Note, k.Since, k.Until, k.UntilRecovery})
 	}
 	return cli.Emit(a.Output, rows, []cli.Column[ackRow]{
 		{Title: "SUBJECT", Cell: cli.TextCell(func(r ackRow) string { return r.Subject })},
 		{Title: "PROBLEM", Flex: true, Wrap: true, Cell: cli.TextCell(func(r ackRow) string { return r.Text })},
 		{Title: "BY", Drop: 1, Cell: cli.TextCell(func(r ackRow) string { return r.By })},
 		{Title: "NOTE", Flex: true, Drop: 2, Cell: cli.TextCell(func(r ackRow) string { return r.Note })},
-		{Title: "UNTIL", Cell: cli.TextCell(func(r ackRow) string { return cli.Stamp(&r.Until) })},
+		{Title: "UNTIL", Cell: cli.TextCell(func(r ackRow) string {
+			if r.UntilRecovery {
+				return "recovery or " + cli.Stamp(&r.Until)
+			}
+			return cli.Stamp(&r.Until)
+		})},
 	})
 }
 
@@ -78,10 +85,13 @@ func ackAdd(a *cli.App) *cobra.Command {
 	c := &cobra.Command{Use: "add SUBJECT...", Annotations: cli.Uses("dry-run", "reason", "as"), Short: "Acknowledge the current problems of a host, container or other subject", Args: cobra.MinimumNArgs(1),
 		Long: `Acknowledge the current problems of each SUBJECT, as ringside status shows it. To pick
 one of several problems, give its id from ringside status --output json. --reason is kept
-as a note. SUBJECT may be some hosts of a group: sw003, sw[001-002]. A problem is reported
-again after --for, if it spreads, or if a warning turns critical.`,
+as a note. SUBJECT may be some hosts of a group: sw003, sw[001-002].
+
+An acknowledgement ends when its problem does, or after 8 hours. With --for it lasts that
+long, even if the problem ends and returns. Either way, a problem is reported again if it
+spreads, or if a warning turns critical.`,
 		ValidArgsFunction: a.Complete.Holdable}
-	length := c.Flags().Duration("for", 8*time.Hour, "how long the acknowledgement lasts")
+	length := c.Flags().Duration("for", actions.LongestAck, "how long it lasts; if given, it also outlasts a recovery")
 	c.RunE = a.Handle(func(ctx context.Context, args []string) error {
 		switch {
 		case len(args) == 0:
@@ -104,10 +114,13 @@ again after --for, if it spreads, or if a warning turns critical.`,
 			return cli.Usagef("nothing was acknowledged: %q has no problem now, or matches several targets; %s lists the targets that have problems", unknown[0], advice.Command("status"))
 		}
 
-		now := env.Now()
+		var asked time.Duration
+		if c.Flags().Changed("for") {
+			asked = *length
+		}
 		for i := range list {
 			list[i].By, list[i].Note = env.Actor.User, sanitize.Line(a.Flags.Reason)
-			list[i].Since, list[i].Until = now, now.Add(*length)
+			list[i] = list[i].Lasting(asked, env.Now())
 		}
 		return changeAcks(ctx, a, list, "acknowledged", a.Stores.Ledger().Acknowledge)
 	})

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -15,12 +13,7 @@ import (
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
-	changescli "ringside/views/changes/cli"
 	"ringside/views/cli"
-	containerscli "ringside/views/containers/cli"
-	imagescli "ringside/views/images/cli"
-	instancescli "ringside/views/instances/cli"
-	sandboxescli "ringside/views/sandboxes/cli"
 	"ringside/views/screen"
 )
 
@@ -115,13 +108,14 @@ is removed or expires. A hold on an engine, host, rack or site covers everything
 on it. Name hosts as you would for ringside power: sw001, sw[001-040], tag:swift.
 A name shared by a host and its engine means the host. For the engine, use engine:NAME.
 Name a daemon from "units:" as HOST/UNIT, such as sw001/swiftd.
-Prefix any other target with its kind, as in plugin:backup or image:tokyo-1/node:22.
+Prefix any other target with its kind, as in endpoint:www, cluster:objects,
+plugin:backup or image:tokyo-1/node:22.
 
 --reason is required. A target can have several holds, and each ends separately. To
 renew your hold, add it again with the same reason.
 
 A hold also silences the target's alerts. To keep the alerts, for example during a
-change freeze, add --loud.`,
+change freeze, add --loud. A web site pages unless its own endpoint is on hold.`,
 		ValidArgsFunction: a.Complete.Holdable}
 	for_ := c.Flags().Duration("for", 0, "how long to hold, such as 2h (default: until removed)")
 	loud := c.Flags().Bool("loud", false, "only block plans: silence no alerts, and hide no problems")
@@ -177,162 +171,6 @@ change freeze, add --loud.`,
 		return err
 	})
 	return c
-}
-
-// holdTargets resolves racks, sites, engines and hosts from the configuration, and
-// containers by querying the engines.
-func holdTargets(ctx context.Context, a *cli.App, args []string) ([]fleet.Target, error) {
-	f, err := a.Load()
-	if err != nil {
-		return nil, err
-	}
-	var out []fleet.Target
-	var rest []string
-	systems := a.Systems()
-	for _, arg := range args {
-		found, err := changescli.FindUnits(ctx, a, arg)
-		if found == nil && err == nil {
-			found, err = inFleet(f, arg)
-		}
-		if found == nil && err == nil {
-			found = findServiceToHold(ctx, a, arg)
-		}
-		if kind, name, _ := strings.Cut(arg, ":"); kind == fleet.KindSandbox && name != "" {
-			found, _, err = new(sandboxescli.SandboxChoice).Targets(ctx, a, []string{name})
-		} else if name != "" && len(found) == 0 && err == nil {
-			if y := a.PlainSystem(systems.Locate(fleet.Target{Kind: kind}).Screen); y.Items != nil {
-				found, _, err = cli.ItemChoice{System: y.Name, Kind: kind}.Targets(ctx, a, []string{name})
-			} else if kind == fleet.KindImage || kind == fleet.KindVolume {
-				found, _, err = (&imagescli.StockChoice{Kind: kind}).Targets(ctx, a, []string{name})
-			}
-		}
-		if name, ok := strings.CutPrefix(arg, fleet.KindInstance+":"); ok {
-			found, _, err = instancescli.InstanceChoice{}.Targets(ctx, a, []string{name})
-		}
-		if err != nil {
-			return nil, err
-		}
-		if len(found) > 0 && !systems.CanHold(found[0].Kind) {
-			return nil, cli.Usagef("%s: a %s cannot be put on hold", arg, found[0].Kind)
-		}
-		if len(found) == 0 {
-			rest = append(rest, strings.TrimPrefix(arg, fleet.KindContainer+":"))
-		}
-		out = append(out, found...)
-	}
-	if len(rest) == 0 {
-		return out, nil
-	}
-	p := &containerscli.Picking{}
-	w, err := containerscli.LookForAct(ctx, a, p.Reach(rest))
-	if len(f.Engines) == 0 && len(f.Hosts) > 0 {
-		_, _, noHost := cli.FindHosts(f, rest)
-		err = cmp.Or(noHost, err)
-	}
-	if err != nil {
-		return nil, err
-	}
-	picked, err := p.Pick(w, rest)
-	if err != nil && len(rest) == 1 { // a host may have the name of its engine
-		if units, _ := changescli.FindUnits(ctx, a, rest[0]+".service"); units != nil {
-			return append(out, units...), nil
-		}
-	}
-	if _, _, noHost := cli.FindHosts(f, rest); cli.CodeOf(err) == cli.ExitUsage && noHost != nil && len(f.Hosts) > 0 && !strings.Contains(rest[0], "/") {
-		return nil, cli.Usagef("%w\n%w", noHost, err)
-	}
-	return append(out, containerscli.ContainerTargets(picked)...), err
-}
-
-// findServiceToHold resolves service:NAME, or a service's name unless a container has it too.
-func findServiceToHold(ctx context.Context, a *cli.App, arg string) []fleet.Target {
-	name, isExplicit := strings.CutPrefix(arg, fleet.KindService+":")
-	s, ok := a.Fleet.Service(name)
-	if !ok {
-		return nil
-	}
-	if isExplicit {
-		return []fleet.Target{s.Target()}
-	}
-
-	p, names := &containerscli.Picking{}, []string{name}
-	if w, err := containerscli.LookForAct(ctx, a, p.Reach(names)); err == nil {
-		if picked, _ := p.Pick(w, names); len(picked) > 0 {
-			return nil
-		}
-	}
-	return []fleet.Target{s.Target()}
-}
-
-// inFleet resolves an argument without querying an engine. It returns nothing if the
-// argument can only be a container.
-func inFleet(f *fleet.Fleet, arg string) ([]fleet.Target, error) {
-	what, name, _ := strings.Cut(arg, ":")
-	switch what {
-	case "site", "rack":
-		return places(f, what, name)
-	case "engine":
-		e, ok := f.Engine(name)
-		if !ok {
-			return nil, cli.Usagef("unknown engine %q; the fleet has %s", name, cli.EngineNames(f))
-		}
-		return []fleet.Target{e.Target()}, nil
-	}
-	e, isEngine := f.Engine(arg)
-	known := make(map[string]fleet.Host, len(f.Hosts))
-	for _, h := range f.Hosts {
-		known[h.Name] = h
-	}
-	_, isHost := known[arg]
-	switch {
-	case isHost && e.Host == arg: // a hold on the host covers its engine
-	case isEngine && isHost:
-		return nil, cli.Usagef("%q is both an engine and a host; use engine:%[1]s or host:%[1]s", arg)
-	case isEngine:
-		return []fleet.Target{e.Target()}, nil
-	case isHost, what == "host", what == "tag", strings.Contains(arg, "["):
-	default:
-		return nil, nil
-	}
-	found, _, err := cli.FindHosts(f, []string{strings.TrimPrefix(arg, "host:")})
-	var out []fleet.Target
-	for _, h := range f.Hosts {
-		if found[h.Name] {
-			out = append(out, h.Target())
-		}
-	}
-	return out, err
-}
-
-// places resolves a site, or a rack given as RACK or SITE/RACK.
-func places(f *fleet.Fleet, what, name string) ([]fleet.Target, error) {
-	var out []fleet.Target
-	for _, h := range f.Hosts {
-		t := fleet.Target{Kind: fleet.KindRack, Scope: h.Site, Name: h.Rack, Site: h.Site}
-		if what == "site" {
-			t = fleet.Target{Kind: fleet.KindSite, Name: h.Site, Site: h.Site}
-		}
-		if slices.Contains(cli.HostSelectors[what](h), name) && !slices.Contains(out, t) {
-			out = append(out, t)
-		}
-	}
-	for _, s := range f.Sites { // a site may have no hosts
-		t := fleet.Target{Kind: fleet.KindSite, Name: s.Name, Site: s.Name}
-		if what == "site" && s.Name == name && !slices.Contains(out, t) {
-			out = append(out, t)
-		}
-	}
-	switch len(out) {
-	case 0:
-		return nil, cli.Usagef("the fleet has no %s %q", what, name)
-	case 1:
-		return out, nil
-	}
-	var names []string
-	for _, t := range out {
-		names = append(names, "rack:"+t.String())
-	}
-	return nil, cli.Usagef("several sites have a rack %q; use %s", name, strings.Join(names, " or "))
 }
 
 // changeHolds writes or releases holds and prints them.

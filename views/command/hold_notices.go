@@ -8,10 +8,12 @@ import (
 	"slices"
 
 	"ringside/actions"
+	"ringside/actions/monitoring/alerts"
 	"ringside/actions/planning/identity"
 	"ringside/actions/reading/present"
 	"ringside/actions/store/team/database"
 	"ringside/actions/store/timeline"
+	"ringside/backends/base/human"
 	"ringside/backends/fleet"
 	"ringside/views/cli"
 )
@@ -82,6 +84,19 @@ func describeNewHolds(a *cli.App, env *actions.Env, added, standing []actions.Ho
 		a.Complain("this hold silences no alerts")
 	} else {
 		a.Complain("this hold also silences its target's alerts; to keep them, add --loud")
+		warnOfSitesLeftPaging(a, env, added, standing)
+	}
+}
+
+func warnOfSitesLeftPaging(a *cli.App, env *actions.Env, added, standing []actions.Hold) {
+	var held []fleet.Target
+	for _, h := range added {
+		held = append(held, h.Target)
+	}
+
+	sites := alerts.ListSitesLeftPaging(alerts.Moment{Fleet: env.Fleet, Holds: standing, Now: env.Now()}, held)
+	if sites != nil {
+		a.Complain("these sites still page if they fail: %s; to silence one, put it on hold too, as endpoint:%s", human.Few(sites, 10), sites[0])
 	}
 }
 

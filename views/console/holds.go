@@ -9,6 +9,7 @@ import (
 	tea "charm.land/bubbletea/v2"
 
 	"ringside/actions"
+	"ringside/actions/monitoring/alerts"
 	"ringside/actions/problem"
 	"ringside/backends/base/human"
 	"ringside/backends/base/sanitize"
@@ -119,6 +120,9 @@ func (f *noteForms) askHold(selected []fleet.Target) tea.Cmd {
 	}
 	if !loud {
 		about += " It silences alerts."
+		if sites := alerts.ListSitesLeftPaging(f.overview.snap.Moment(), targets); sites != nil {
+			about += " These sites still page: " + human.Few(sites, 4) + "."
+		}
 	}
 	if targets[0].Kind == fleet.KindService {
 		about += " A rollback then needs an override too."
@@ -130,12 +134,7 @@ func (f *noteForms) askHold(selected []fleet.Target) tea.Cmd {
 		about += "\nThe hold by " + human.Few(others, 3) + " stays."
 	}
 
-	span := kit.Field{Name: "for", Title: "for", Value: "2h", Help: "such as 30m or 48h; empty: until removed", Check: func(text string) error {
-		if text == "" {
-			return nil
-		}
-		return checkSpan(text)
-	}}
+	span := kit.Field{Name: "for", Title: "for", Value: "2h", Help: "such as 30m or 48h; empty: until removed", Check: checkSpan}
 	what := named(targets)
 	return f.dialogs.open(kit.NewForm("Hold "+what, about, []kit.Field{reason, span}), func(result any) tea.Cmd {
 		values, _ := result.(map[string]string)
@@ -186,22 +185,24 @@ func (f *noteForms) acknowledge(problems []problem.Problem) tea.Cmd {
 	what, shown := human.Count(len(problems), "problem"), f.overview.snap.Problems
 	form := kit.NewForm("Acknowledge "+what, strings.Join(lines, "\n"), []kit.Field{
 		{Name: "note", Title: "note", Help: "optional: a ticket, or what you are doing about it"},
-		{Name: "for", Title: "for", Value: "8h", Help: "reported again after this time, or if it spreads or gets worse", Check: checkSpan},
+		{Name: "for", Title: "for", Help: "empty: until it recovers, 8h at most; 2h: even if it returns", Check: checkSpan},
 	})
 	return f.dialogs.open(form, func(result any) tea.Cmd {
 		values, _ := result.(map[string]string)
 		d, _ := human.ParseSpan(values["for"])
 		by, now := f.o.Env.Actor.User, f.o.Env.Now()
-		return record(f, "acknowledged "+what+" for "+human.Span(d), problems, func(ctx context.Context, l actions.Ledger, p problem.Problem) error {
+		return record(f, "acknowledged "+what+" "+actions.Ack{}.Lasting(d, now).DescribeEnd(), problems, func(ctx context.Context, l actions.Ledger, p problem.Problem) error {
 			a := problem.AckOf(p, shown)
 			a.By, a.Note = by, sanitize.Line(values["note"])
-			a.Since, a.Until = now, now.Add(d)
-			return l.Acknowledge(ctx, a)
+			return l.Acknowledge(ctx, a.Lasting(d, now))
 		})
 	})
 }
 
 func checkSpan(text string) error {
+	if text == "" {
+		return nil
+	}
 	if d, err := human.ParseSpan(text); err != nil || d <= 0 {
 		return errors.New("enter a duration such as 30m or 8h")
 	}

@@ -139,17 +139,28 @@ func effects(cause problem.Problem, follow []problem.Problem) (out []string) {
 	return out
 }
 
-// agree gives each row that reports trouble with a target the sign that Attention shows for it.
-// Rows that share a target, such as those of a cluster, are about its parts and keep theirs.
-func agree(rows []summary.Row, signs map[string]summary.Sign) {
+// agree gives a row the sign of its target's worst problem, unless it shows work in progress or a missing
+// answer. Rows that share a target, such as those of a cluster, are about its parts.
+func agree(rows []summary.Row, states screen.States) {
 	count := map[string]int{}
 	for _, r := range rows {
 		count[r.Target.Key()]++
 	}
+
 	for i, r := range rows {
-		key := r.Target.Key()
-		if sign, ok := signs[key]; ok && count[key] == 1 && r.Problem == "" && r.Target.Kind != fleet.KindEngine && (r.Sign == summary.Warn || r.Sign == summary.Bad) {
+		sign := states.SignOf(r.Target)
+		isAboutTarget := count[r.Target.Key()] == 1 && r.Problem == "" && r.Run == ""
+		if sign == summary.Good || !isAboutTarget {
+			continue
+		}
+
+		switch r.Sign {
+		case summary.Good:
 			rows[i].Sign = sign
+		case summary.Warn, summary.Bad:
+			if r.Target.Kind != fleet.KindEngine { // an engine's row also stands for its containers
+				rows[i].Sign = sign
+			}
 		}
 	}
 }

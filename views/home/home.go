@@ -157,12 +157,12 @@ func (s *Screen) Refresh(snap screen.Snapshot) tea.Cmd {
 	}
 	s.snap = snap
 	var all []summary.Census
-	signs := snap.Signs()
+	states := snap.States()
 	for i, p := range s.all {
 		s.contents[i] = p.Read(snap)
 		markHolds(s.contents[i].Rows, &snap)
-		agree(s.contents[i].Rows, signs)
-		agree(s.contents[i].More, signs)
+		agree(s.contents[i].Rows, states)
+		agree(s.contents[i].More, states)
 		all = append(all, s.contents[i].Census)
 	}
 	for _, y := range s.plain {

@@ -119,7 +119,7 @@ func (s *Screen) kind() *lists.Kind[*Screen, *Machine] {
 		Empty: "No instances.", Hint: "owner:none", PlainText: true,
 		Columns: []column{
 			{Column: kit.Column{Key: "attention", Min: 1, Want: 1}, Cell: func(_ *Screen, m *Machine) kit.Cell {
-				glyph, style := m.Sign(s.snap.Now).Look(s.theme)
+				glyph, style := cmp.Or(s.states.SignOf(m.Target), m.Sign(s.snap.Now)).Look(s.theme)
 				return kit.Cell{Text: glyph, Style: style}
 			}},
 			plain(kit.Column{Key: "name", Title: "NAME", Min: 12, Want: 16, Flex: true, Middle: true}, func(m *Machine) string { return m.Name }),

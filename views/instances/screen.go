@@ -22,6 +22,7 @@ import (
 // Screen is the Instances page. It shows the list, or the details or console log of one
 // instance.
 type Screen struct {
+	states  screen.States
 	clouds  *cloud.Set
 	theme   *kit.Theme
 	snap    screen.Snapshot
@@ -160,6 +161,7 @@ func (s *Screen) Show(subject string) tea.Cmd {
 }
 
 func (s *Screen) Refresh(snap screen.Snapshot) tea.Cmd {
+	s.states = snap.States()
 	changed := snap.State != s.snap.State
 	if s.snap = snap; changed {
 		all := Machines(s.clouds, &s.snap, true)

@@ -27,7 +27,7 @@ var atHome = screen.HomePane{
 		}
 		tally := hosts.CountAll(list)
 		asked := askedNow(s.Asked)
-		c := summary.Content{More: notable(list, asked, s.Now), Notes: tally.Notes, Chart: newHostMap(list, asked)}
+		c := summary.Content{More: notable(list, asked, s.Now), Notes: tally.Notes, Chart: newHostMap(list, asked, s.States())}
 		c.Census = summary.Census{Source: "BMC", All: len(list), Counted: human.Count(len(list), "host")}
 		for _, h := range list {
 			c.Census.Add(h.Entry, s.Now)
@@ -41,13 +41,13 @@ type hostMap struct {
 	heat *kit.HeatMap
 }
 
-func newHostMap(list []hosts.Host, asked map[string]powerlog.Request) hostMap {
+func newHostMap(list []hosts.Host, asked map[string]powerlog.Request, states screen.States) hostMap {
 	m := &kit.HeatMap{Cursor: -1}
 	m.Sign = func(i int) kit.HeatSign {
 		if _, changing := asked[list[i].Spec.Name]; changing {
 			return hosts.Turning.Look(m.Theme)
 		}
-		return list[i].Status.Look(m.Theme)
+		return list[i].Status.LookWith(m.Theme, states.SignOf(list[i].Spec.Target()))
 	}
 	m.Count = func(g int) string { return hosts.Count(list, m.Items(g)).Text(m.Theme) }
 	m.SetGroups(hosts.Groups(list))

@@ -159,9 +159,11 @@ func (l *list) refresh() {
 		l.heat.SetGroups(hosts.Groups(list))
 	}
 	by, worst := byHost(snap.Asked), worstFindings(snap.Reports)
+	states := snap.States()
 	for i := range list {
 		name := list[i].Spec.Name
 		l.items[i].load(&list[i], by[name], reports[name], worst[name])
+		l.items[i].worst = states[list[i].Spec.Target().Key()]
 	}
 	l.fitPowerColumn()
 	l.waves.FollowOpen(&snap)
@@ -178,7 +180,7 @@ func (l *list) paint() {
 	}
 	l.signs = l.signs[:0]
 	for _, it := range l.items {
-		sign := it.Status.Look(t)
+		sign := it.Status.LookWith(t, it.state())
 		if it.asking {
 			sign = hosts.Turning.Look(t)
 		}

@@ -5,11 +5,14 @@ import (
 	"time"
 
 	"ringside/actions/monitoring/rules/hostrules"
+	"ringside/actions/problem"
 	"ringside/actions/reading/powerlog"
 	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
 	"ringside/views/kit"
+	"ringside/views/screen"
 	"ringside/views/screen/hosts"
+	"ringside/views/screen/summary"
 )
 
 // item is one host in the list.
@@ -28,6 +31,8 @@ type item struct {
 	report  *hostrules.Report // nil without an SSH address
 	finding *hostrules.Group  // the worst in report, or nil
 
+	worst *problem.Problem // of any system, or nil
+
 	shown bool // matches the filter; used by list.paint
 }
 
@@ -36,6 +41,14 @@ func (it *item) Key() string { return it.Spec.Name }
 
 // target returns the host as an action target.
 func (it *item) target() fleet.Target { return it.Spec.Target() }
+
+// state returns the sign of the host's worst problem.
+func (it *item) state() summary.Sign {
+	if it.worst == nil {
+		return summary.Good
+	}
+	return screen.SignOf(*it.worst)
+}
 
 // bmcAddress returns "" for a host without a BMC.
 func (it *item) bmcAddress() string {

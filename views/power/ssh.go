@@ -15,6 +15,7 @@ import (
 	"ringside/views/kit"
 	"ringside/views/screen/hosts"
 	"ringside/views/screen/lists"
+	"ringside/views/screen/summary"
 )
 
 // byFinding is the grouping that puts hosts with the same worst finding together.
@@ -129,12 +130,30 @@ func (it *item) advice(w int) string {
 
 const footLines = 2
 
-// findingCell shows the worst of what the BMC and the host report. It replaces the HEALTH column.
+// hasWorseProblem reports whether a running host has a problem that is worse than what it and its BMC report.
+func (it *item) hasWorseProblem() bool {
+	if it.Status.Kind != hosts.On && it.Status.Kind != hosts.NoBMC {
+		return false
+	}
+
+	switch it.state() {
+	case summary.Bad:
+		return it.level() < survey.Critical && it.Status.Health != bmcstate.Critical
+	case summary.Warn:
+		return it.level() < survey.Warning && it.Status.Health == ""
+	}
+	return false
+}
+
+// findingCell shows the worst that is known of a host. It replaces the HEALTH column.
 func findingCell(s *Screen, it *item) kit.Cell {
 	t, health := s.look.Theme, it.Status.Health
 	switch hold := s.snap.HoldOn(it.target()); {
 	case hold != "" && health == "" && it.level() < survey.Warning:
 		return kit.Cell{Text: hold}
+	case it.hasWorseProblem():
+		glyph, style := it.state().Look(t)
+		return kit.Cell{Text: glyph + " " + it.worst.Text, Style: style}
 	case health == bmcstate.Critical, health != "" && it.level() < survey.Critical:
 		sign, text := it.Status.Look(t), "health "+string(health)
 		if len(it.Facts.Faults) > 0 {

@@ -46,7 +46,11 @@ func (s *Snapshot) AnswerFor(t fleet.Target) Answer {
 	a := Answer{Lately: s.listChanges(t)}
 	for _, group := range s.Problems {
 		for _, p := range group.Singles() {
-			if isAbout(p.Subject, t) {
+			isOfItsSite := p.Service != "" && isAbout(wholeOf(p), t)
+			if isOfItsSite {
+				p.Text = "site " + p.Subject.Name + ": " + p.Text
+			}
+			if isOfItsSite || isAbout(p.Subject, t) {
 				p.Before = cmp.Or(p.Before, group.Before)
 				p.Cause = cmp.Or(p.Cause, group.Cause)
 				a.Points = append(a.Points, s.PointOf(p))
@@ -74,15 +78,10 @@ func (s *Snapshot) AnswerFor(t fleet.Target) Answer {
 
 // isAbout reports whether subject is the target, or a part of it.
 func isAbout(subject, t fleet.Target) bool {
-	switch {
-	case subject.Kind == t.Kind:
-		return subject.Name == t.Name && subject.Scope == t.Scope
-	case subject.Kind == problem.KindHosts, subject.Kind == fleet.KindNode:
-		return t.Kind == fleet.KindHost && subject.Name == t.Name
-	case subject.Kind == fleet.KindUnit:
-		return t.Kind == fleet.KindHost && subject.Scope == t.Name
+	if subject.Kind != t.Kind {
+		subject = wholeOf(problem.Problem{Subject: subject})
 	}
-	return subject.Kind == fleet.KindProxy && t.Kind == fleet.KindService && subject.Scope == t.Name
+	return subject.Kind == t.Kind && subject.Name == t.Name && subject.Scope == t.Scope
 }
 
 // PointOf words a problem. If another problem has caused it, the next step is that one's.

@@ -3,9 +3,11 @@ package screen
 import (
 	"slices"
 
+	"ringside/actions"
 	"ringside/actions/monitoring/notices"
 	"ringside/actions/problem"
 	"ringside/actions/reading/deployed"
+	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
 )
 
@@ -24,14 +26,44 @@ func (p *Painter) findHidden(s Snapshot, world deployed.Picture) []notices.Hidde
 }
 
 func (s *Snapshot) listNotices(world deployed.Picture, hidden []notices.HiddenProblem) []notices.Notice {
-	stops := slices.Clone(s.Stops)
-	for i, stop := range stops {
-		if hold := s.HoldOn(stop.Target); hold != "" {
-			stops[i].State, stops[i].Advice = stop.State+", and "+hold, nil
-		}
+	return slices.Concat(
+		notices.DescribeHidden(s.Fleet, s.Holds, hidden, s.Now),
+		notices.DescribeUnread(world),
+		notices.DescribeStops(s.listStopsWithHolds(), s.Services),
+	)
+}
+
+// listStopsWithHolds names the hold on what is stopped, or on its host, in place of the advice to start it.
+func (s *Snapshot) listStopsWithHolds() []notices.Stop {
+	if len(s.Holds) == 0 {
+		return s.Stops
 	}
 
-	return slices.Concat(notices.DescribeHidden(s.Fleet, s.Holds, hidden, s.Now), notices.DescribeUnread(world), notices.DescribeStops(stops, s.Services))
+	stops := slices.Clone(s.Stops)
+	for i, stop := range stops {
+		hold := s.HoldOn(stop.Target)
+		if hold == "" && s.Quiet[stop.Host] != "" {
+			hold = s.HoldOn(notices.ParseQuietName(s.Fleet, stop.Host))
+		}
+		if hold != "" {
+			stops[i].State = stop.State + ", and " + hold
+			stops[i].Advice = nil
+		}
+	}
+	return stops
+}
+
+// mentionHolds marks the problems that a hold silences, but does not hide.
+func (s *Snapshot) mentionHolds() {
+	for i, p := range s.Problems {
+		silencesIt := func(h actions.Hold) bool { return h.Silences(s.Now) && h.Target.Key() == p.Subject.Key() }
+		if !slices.Contains(MonitoredKinds, p.Subject.Kind) {
+			continue
+		}
+		if k := slices.IndexFunc(s.Holds, silencesIt); k >= 0 {
+			s.Problems[i].Text += problem.HoldSuffix(sanitize.Line(s.Holds[k].Why))
+		}
+	}
 }
 
 // HoldOn describes a target's hold, or returns "".

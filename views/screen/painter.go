@@ -112,6 +112,9 @@ func (p *Painter) Paint(state *watch.State, l Ledger, now time.Time) Snapshot {
 	}
 	hidden := p.findHidden(s, world)
 	s.Notices = s.listNotices(world, hidden)
+	for _, h := range hidden {
+		s.Hidden = append(s.Hidden, h.Problem)
+	}
 
 	s.Problems = slices.Concat(s.Problems, teamrules.Problems(l.Team, now), ofRuns, leftovers.OverdueMaintenance(l.Runs, now), l.Own)
 	s.Problems = servicerules.AddRestores(s.Problems, s.Services, state, l.Runs, now)
@@ -122,8 +125,9 @@ func (p *Painter) Paint(state *watch.State, l Ledger, now time.Time) Snapshot {
 	s.Problems = causes.Join(world, s.Problems, s.Asked, s.Quiet, now)
 	s.Problems = leftovers.Rate(world, s.Problems, s.Quiet)
 	s.acknowledge()
+	s.mentionHolds()
 	alerts.MarkPlanned(s.Moment())
-	causes.NameSuspects(world, s.Problems, slices.Concat(s.Stops, causes.AsStops(world, hidden)), now)
+	causes.NameSuspects(world, s.Problems, slices.Concat(s.listStopsWithHolds(), causes.AsStops(world, hidden)), now)
 	l.Memory.SetBefore(s.Moment())
 	return s
 }
@@ -135,6 +139,6 @@ func (s *Snapshot) Picture() deployed.Picture {
 
 // Moment returns what alerts and the timeline need of the snapshot.
 func (s *Snapshot) Moment() alerts.Moment {
-	return alerts.Moment{Fleet: s.Fleet, State: s.State, Problems: s.Problems, Clusters: s.Clusters, Services: s.Services,
+	return alerts.Moment{Fleet: s.Fleet, State: s.State, Problems: s.Problems, Hidden: s.Hidden, Clusters: s.Clusters, Services: s.Services,
 		Runs: s.Runs, Asked: s.Asked, Holds: s.Holds, Acks: s.Acks, Unread: s.Team.Err != nil, Now: s.Now}
 }

@@ -37,6 +37,7 @@ type Snapshot struct {
 	Acks     []actions.Ack       // from the ledger
 	Quiet    map[string]string   // hosts on hold, with the reason
 	Problems []problem.Problem   // worst first
+	Hidden   []problem.Problem   // by holds
 	Notices  []notices.Notice    // the quiet lines below them
 	Stops    []notices.Stop      // what somebody has stopped, newest first
 	Runs     []actions.RunRecord // newest first: this process's runs, then the ledger's

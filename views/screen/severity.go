@@ -3,6 +3,7 @@ package screen
 import (
 	"ringside/actions/monitoring/notices"
 	"ringside/actions/problem"
+	"ringside/backends/fleet"
 	"ringside/views/screen/summary"
 )
 
@@ -17,15 +18,57 @@ func SignOf(p problem.Problem) summary.Sign {
 	return summary.Warn
 }
 
-// Signs returns the sign of each subject's worst problem, by the subject's key.
-func (s *Snapshot) Signs() map[string]summary.Sign {
-	out := map[string]summary.Sign{}
-	for _, p := range s.Problems {
-		if key := p.Subject.Key(); out[key] != summary.Bad {
-			out[key] = SignOf(p)
+// States has the worst problem of each subject, by the subject's key. Screens draw a subject's state from it.
+type States map[string]*problem.Problem
+
+// States returns the states of the subjects that have a problem, or whose part or site has one.
+func (s *Snapshot) States() States {
+	states := States{}
+	add := func(t fleet.Target, p *problem.Problem) {
+		if worst := states[t.Key()]; worst == nil || rank(*p) > rank(*worst) {
+			states[t.Key()] = p
 		}
 	}
-	return out
+
+	for i, group := range s.Problems {
+		add(group.Subject, &s.Problems[i])
+		for _, p := range group.Singles() {
+			p.Planned = group.Planned
+			add(p.Subject, &p)
+			add(wholeOf(p), &p)
+		}
+	}
+	return states
+}
+
+func rank(p problem.Problem) int {
+	if p.Planned != "" {
+		return 0
+	}
+	return p.Urgency()
+}
+
+// wholeOf returns the host or the service that a problem's subject belongs to, or else that subject.
+func wholeOf(p problem.Problem) fleet.Target {
+	switch t := p.Subject; {
+	case p.Service != "":
+		return fleet.Target{Kind: fleet.KindService, Name: p.Service}
+	case t.Kind == fleet.KindProxy:
+		return fleet.Target{Kind: fleet.KindService, Name: t.Scope}
+	case t.Kind == problem.KindHosts, t.Kind == fleet.KindNode:
+		return fleet.Target{Kind: fleet.KindHost, Name: t.Name}
+	case t.Kind == fleet.KindUnit:
+		return fleet.Target{Kind: fleet.KindHost, Name: t.Scope}
+	}
+	return p.Subject
+}
+
+// SignOf returns the sign of a subject's worst problem, or Good if it has none.
+func (states States) SignOf(t fleet.Target) summary.Sign {
+	if worst := states[t.Key()]; worst != nil {
+		return SignOf(*worst)
+	}
+	return summary.Good
 }
 
 // SignOfNotice returns the sign of a quiet line.

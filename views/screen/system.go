@@ -209,9 +209,15 @@ func (all Systems) Insecure(snap *Snapshot) bool {
 }
 
 // HoldableKinds are the kinds of targets that take a hold, besides those of plain systems.
-var HoldableKinds = []string{
+var HoldableKinds = append([]string{
 	fleet.KindContainer, fleet.KindEngine, fleet.KindHost, fleet.KindImage, fleet.KindInstance, fleet.KindRack,
 	fleet.KindSandbox, fleet.KindService, fleet.KindSite, fleet.KindUnit, fleet.KindVolume,
+}, MonitoredKinds...)
+
+// MonitoredKinds are the kinds of targets that can alert, but are on no host whose hold would cover them.
+var MonitoredKinds = []string{
+	fleet.KindEndpoint, fleet.KindCluster, fleet.KindRegistry, fleet.KindSync, fleet.KindTag, fleet.KindCloud, fleet.KindChange,
+	fleet.KindBuild, fleet.KindInstall, fleet.KindBase, fleet.KindProxy, string(problem.Team), problem.ServeSystem,
 }
 
 // CanHold reports whether a kind of target takes a hold: by its key, in a menu or by a command.

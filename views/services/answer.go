@@ -8,7 +8,6 @@ import (
 	"ringside/actions/monitoring/rules/endpointrules"
 	"ringside/actions/reading/deployed"
 	"ringside/backends/base/human"
-	"ringside/backends/endpoint"
 	"ringside/views/kit"
 	"ringside/views/screen"
 	"ringside/views/screen/lists"
@@ -50,10 +49,8 @@ func (it *item) answer(t *kit.Theme, snap *screen.Snapshot) screen.Answer {
 	a.AddVitals(t, vitals...)
 
 	var sites []string
-	for _, site := range endpoint.Of(snap.Fleet) {
-		if behind, ok := endpointrules.ServiceBehind(snap.Fleet, site); ok && behind.Name == it.Service {
-			sites = append(sites, site.Name)
-		}
+	for _, site := range endpointrules.SitesOf(snap.Fleet, it.Service) {
+		sites = append(sites, site.Name)
 	}
 	a.AddFact("Serves", human.Few(sites, 4))
 	return a

@@ -12,6 +12,7 @@ import (
 	"ringside/views/screen"
 	"ringside/views/screen/lists"
 	"ringside/views/screen/releases"
+	"ringside/views/screen/summary"
 )
 
 // columns lists all columns in order. The width determines which are shown.
@@ -96,11 +97,13 @@ func liveCell(s *Screen, it *item) kit.Cell {
 	switch {
 	case it.Live == "" && it.unread():
 		return kit.Cell{Text: t.Glyph.Unknown + " not read yet", Style: t.Unknown}
+	case it.Seen != "" && it.state == summary.Bad:
+		return kit.Cell{Text: t.Glyph.Bad + " " + it.Seen + " " + version(it.Version, it.Digest), Style: t.Bad}
 	case it.Live == "" && it.Seen != "": // a proxy is silent
 		return kit.Cell{Text: t.Glyph.Unknown + " " + it.Seen + " " + version(it.Version, it.Digest), Style: t.Unknown}
 	case it.Live == "":
 		return kit.Cell{Text: t.Glyph.Bad + " unclear", Style: t.Bad}
-	case !it.Settled:
+	case !it.Settled, it.state == summary.Warn:
 		return kit.Cell{Text: t.Glyph.Warn + " " + it.Live + " " + version(it.Version, it.Digest), Style: t.Warn}
 	}
 	return kit.Cell{Text: t.Glyph.Good + " " + it.Live + " " + version(it.Version, it.Digest), Style: ink(t, fleet.Colour(it.Live))}
@@ -129,13 +132,16 @@ func healthCell(s *Screen, it *item) kit.Cell {
 	if it.Health == "" || it.Health == "unknown" {
 		return s.unknown()
 	}
-	return kit.Cell{Text: it.Health, Style: healthStyle(s.look.Theme, it.Health)}
+	health := DescribeHealth(it.Health, it.state)
+	return kit.Cell{Text: health, Style: healthStyle(s.look.Theme, health)}
 }
 
 func healthStyle(t *kit.Theme, health string) kit.Style {
 	switch health {
-	case "unhealthy", "stopped", "missing":
+	case "unhealthy", "stopped", "missing", summary.Bad.String():
 		return t.Bad
+	case summary.Warn.String():
+		return t.Warn
 	case "starting":
 		return t.Busy
 	case "unknown":

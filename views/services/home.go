@@ -27,7 +27,7 @@ var atHome = screen.HomePane{
 			return summary.Content{None: true}
 		}
 		c := summary.Content{Census: summary.Census{Source: "service", All: len(s.Services), Counted: human.Count(len(s.Services), "service")}}
-		of := &glimpse{s, releases.Going(s.Runs), releases.Gates(s.Runs)}
+		of := &glimpse{s, releases.Going(s.Runs), releases.Gates(s.Runs), s.States()}
 		for i := range s.Services {
 			svc := &s.Services[i]
 			c.Rows = append(c.Rows, of.row(svc))
@@ -55,8 +55,9 @@ var atHome = screen.HomePane{
 // glimpse is a snapshot plus per-service information from its runs.
 type glimpse struct {
 	screen.Snapshot
-	going map[string]*actions.RunRecord // by service key
-	gates releases.Results
+	going  map[string]*actions.RunRecord // by service key
+	gates  releases.Results
+	states screen.States
 }
 
 // row summarises a service in one line.
@@ -90,7 +91,9 @@ func (s *glimpse) row(svc *deployed.Service) summary.Row {
 	r.Drawn = summary.Drawn{At: 1, Text: func(t *kit.Theme, _ int) string {
 		return ink(t, seen).Paint(string(seen)) + strings.TrimPrefix(r.Cells[1], string(seen))
 	}}
-	switch {
+	switch worst := s.states[t.Key()]; {
+	case worst != nil && worst.IsFailingSite():
+		r.Sign, r.Cells[2] = summary.Bad, worst.Text
 	case svc.Live == "": // a proxy is silent
 		r.Sign, r.Cells[2] = summary.Unknown, svc.Why
 	case !known:
@@ -176,7 +179,7 @@ func withGraphs(g screen.HomePane) screen.HomePane {
 			}
 			p := papers[svc.Name]
 			p.take(svc.Proxies)
-			if requests, _ := p.since(time.Time{}); requests > 0 { // an idle service causes no redraws
+			if requests, _ := p.since(time.Time{}); requests > 0 && !hasSilentProxy(&svc) { // an idle service causes no redraws
 				c.Graphs = append(c.Graphs, summary.Graph{Title: svc.Name, Note: "requests per second", Draw: func(t *kit.Theme, w, h int) []string {
 					return p.draw(t, time.Time{}, w, h-2, 2)
 				}})

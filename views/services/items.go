@@ -6,16 +6,20 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/problem"
 	"ringside/actions/reading/deployed"
 	"ringside/backends/fleet"
 	"ringside/views/screen"
 	"ringside/views/screen/releases"
+	"ringside/views/screen/summary"
 )
 
 // item is one service in the list.
 type item struct {
 	Row
 	svc   *deployed.Service
+	state summary.Sign       // of its worst problem
+	worst *problem.Problem   // nil if it has none
 	place int                // index in the fleet
 	text  string             // lower-case text searched by the filter
 	going *actions.RunRecord // its active or unfinished run, or nil
@@ -53,11 +57,14 @@ func itemsOf(s screen.Snapshot) []*item {
 	rows := Rows(s.Services, s.Holds, s.Now)
 	runs := releases.Going(s.Runs)
 	gates := releases.Gates(s.Runs)
+	states := s.States()
 	items := make([]*item, len(rows))
 	for i := range rows {
 		svc := &s.Services[i]
 		it := &item{svc: svc, Row: rows[i], place: i}
 		it.going = runs[it.Key()]
+		it.state = states.SignOf(it.target())
+		it.worst = states[it.Key()]
 		if seen := svc.LiveWhereRead(); seen != "" {
 			r, _ := svc.Colour(seen.Other()).Release()
 			it.gate = gates.Of(svc.Name, r)
@@ -69,6 +76,21 @@ func itemsOf(s screen.Snapshot) []*item {
 	return items
 }
 
+// isIll reports whether the service has a critical problem, or live containers that do not work.
+func (it *item) isIll() bool {
+	return it.state == summary.Bad || slices.Contains([]string{"unhealthy", "stopped", "missing"}, it.Health)
+}
+
+func soundsWell(health string) bool { return health == "healthy" || health == "running" }
+
+// DescribeHealth returns the health of a service's containers, unless a problem says more about the service.
+func DescribeHealth(health string, state summary.Sign) string {
+	if soundsWell(health) && state != summary.Good {
+		return state.String()
+	}
+	return health
+}
+
 // attention ranks services, worst first.
 func attention(it *item) int {
 	switch {
@@ -76,13 +98,13 @@ func attention(it *item) int {
 		return 6
 	case it.Live == "":
 		return 0
-	case it.Health == "unhealthy" || it.Health == "stopped" || it.Health == "missing":
+	case it.isIll():
 		return 1
 	case !it.Settled:
 		return 2
 	case it.going != nil && !it.underWay():
 		return 3
-	case it.Error != "":
+	case it.Error != "", it.state == summary.Warn:
 		return 4
 	case it.Errors != nil && *it.Errors > 0:
 		return 5

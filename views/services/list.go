@@ -11,6 +11,7 @@ import (
 	"ringside/views/kit"
 	"ringside/views/screen/lists"
 	"ringside/views/screen/releases"
+	"ringside/views/screen/summary"
 )
 
 // kind describes the list of services.
@@ -72,17 +73,19 @@ var language = selector.Language[*item]{
 // counts summarises the services by state.
 func counts(s *Screen, all []*item) string {
 	t := s.look.Theme
-	silent, well, undecided, unread, ill, kept, busy, left, half := 0, 0, 0, 0, 0, 0, 0, 0, 0
+	var silent, well, warned, undecided, unread, ill, kept, busy, left, half int
 	for _, it := range all {
 		switch {
 		case it.unread():
 			unread++
-		case it.Live == "" && it.Seen != "":
+		case it.Live == "" && it.Seen != "" && it.state != summary.Bad:
 			silent++
-		case it.Live == "":
+		case it.Seen == "":
 			undecided++
-		case it.Health == "unhealthy" || it.Health == "stopped" || it.Health == "missing":
+		case it.isIll():
 			ill++
+		case it.state == summary.Warn:
+			warned++
 		case it.Health != "unknown":
 			well++
 		}
@@ -107,6 +110,7 @@ func counts(s *Screen, all []*item) string {
 	add(undecided, t.Glyph.Bad, t.Bad, "unclear")
 	add(silent, t.Glyph.Unknown, t.Unknown, "with a silent proxy")
 	add(ill, t.Glyph.Bad, t.Bad, "unhealthy")
+	add(warned, t.Glyph.Warn, t.Warn, "with a warning")
 	add(half, t.Glyph.Warn, t.Warn, "with unsaved config")
 	add(left, t.Glyph.Warn, t.Warn, "unfinished")
 	add(busy, t.Glyph.Busy, t.Busy, "changing")
@@ -121,6 +125,8 @@ func counts(s *Screen, all []*item) string {
 func foot(s *Screen, it *item) (text string, style kit.Style) {
 	t := s.look.Theme
 	switch {
+	case it.state == summary.Bad && it.going == nil:
+		text, style = it.worst.Text, t.Bad
 	case it.Error != "":
 		text, style = it.Error, t.Warn
 	case it.going != nil:

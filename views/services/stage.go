@@ -15,6 +15,7 @@ import (
 	"ringside/backends/fleet"
 	"ringside/views/kit"
 	"ringside/views/screen"
+	"ringside/views/screen/summary"
 )
 
 // The stage is the live view of a service: both colours, which one users are on, a graph of
@@ -61,8 +62,18 @@ func (d *detail) boxes(w int) (lines []string) {
 	return lines
 }
 
+// drawGraph leaves out a graph that has stopped, since its end would pass for the present.
 func (d *detail) drawGraph(w, rows int) []string {
-	return d.paper.draw(d.s.look.Theme, d.countedFrom(), w, rows, paperWide(w))
+	t := d.s.look.Theme
+	lines := d.paper.draw(t, d.countedFrom(), w, rows, paperWide(w))
+	if hasSilentProxy(d.it.svc) {
+		return kit.Lines(" "+t.Unknown.Paint(t.Glyph.Unknown+" unknown while a proxy does not answer"), w, len(lines))
+	}
+	return lines
+}
+
+func hasSilentProxy(s *deployed.Service) bool {
+	return slices.ContainsFunc(s.Proxies, func(p deployed.ProxyState) bool { return p.Err != nil })
 }
 
 // paperWide returns the number of columns per second to use until the graph is full. The
@@ -152,7 +163,11 @@ func (d *detail) box(c fleet.Colour, w int) []string {
 	case state.Rate.Known:
 		errors = plain.Dim.Paint("0 err/s")
 	}
-	body := kit.Join(" "+healthText(plain, Health(state)), requests+" req/s  "+errors+" ", w-2, plain.Glyph.Ellipsis) + "\n" +
+	health := healthText(plain, Health(state))
+	if d.it.Seen == string(c) && d.it.state == summary.Bad && soundsWell(Health(state)) {
+		health = plain.Dim.Paint("containers up")
+	}
+	body := kit.Join(" "+health, requests+" req/s  "+errors+" ", w-2, plain.Glyph.Ellipsis) + "\n" +
 		kit.Join(" "+open+" open", plain.Dim.Paint(deployed), w-2, plain.Glyph.Ellipsis)
 	return strings.Split(t.Box(title, note, body, w, 4, false), "\n")
 }
@@ -221,6 +236,8 @@ func (d *detail) sentence() string {
 	isDown := servesNobody(it.svc.Colour(live))
 	if isDown {
 		on = t.Bad.Paint("Users get no answer:") + " " + d.release(live) + " is not running."
+	} else if it.worst != nil && it.worst.IsFailingSite() {
+		on = t.Bad.Paint("The site fails.") + " " + d.release(live) + " is live."
 	}
 
 	r, e := d.run()

@@ -18,12 +18,12 @@ import (
 type zoneMap struct {
 	zones    [][]*node
 	isMarked func(*node) bool
-	problems map[string]sign // by the key of a node's target
+	problems screen.States // by the key of a node's target
 	o        *swift.Overview
 }
 
 func newZoneMap(snap *screen.Snapshot, o *swift.Overview, nodes []*node, isMarked func(*node) bool) zoneMap {
-	m := zoneMap{isMarked: isMarked, problems: snap.Signs(), o: o}
+	m := zoneMap{isMarked: isMarked, problems: snap.States(), o: o}
 	nodes = slices.SortedFunc(slices.Values(nodes), func(a, b *node) int {
 		return cmp.Or(cmp.Compare(a.Region, b.Region), cmp.Compare(a.Zone, b.Zone), cmp.Compare(a.place, b.place))
 	})
@@ -39,7 +39,7 @@ func newZoneMap(snap *screen.Snapshot, o *swift.Overview, nodes []*node, isMarke
 
 func (m zoneMap) lookOf(t *kit.Theme, n *node) (string, kit.Style) {
 	look := nodeSign(n)
-	if m.problems[m.o.Target(n.NodeView).Key()] == bad {
+	if m.problems.SignOf(m.o.Target(n.NodeView)) == bad {
 		look = bad
 	}
 

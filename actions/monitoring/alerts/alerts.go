@@ -31,6 +31,7 @@ type Moment struct {
 	Fleet    *fleet.Fleet
 	State    *watch.State
 	Problems []problem.Problem
+	Hidden   []problem.Problem // by holds
 	Clusters []*swift.Overview
 	Services []deployed.Service
 	Runs     []actions.RunRecord
@@ -152,7 +153,7 @@ func labels(f *fleet.Fleet, p problem.Problem) map[string]string {
 }
 
 func notes(p problem.Problem) map[string]string {
-	return clean(map[string]string{"summary": p.Subject.String() + ": " + redact.Free(p.Text), "description": redact.Free(p.Why), "action": redact.Free(p.Do), "before": redact.Free(p.Before)})
+	return clean(map[string]string{"summary": topicOf(p).String(), "description": redact.Free(p.Why), "action": redact.Free(p.Do), "before": redact.Free(p.Before)})
 }
 
 // clean drops empty values, and makes the others fit to leave the process.

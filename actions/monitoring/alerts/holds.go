@@ -1,10 +1,14 @@
 package alerts
 
 import (
+	"cmp"
+	"slices"
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/monitoring/rules/endpointrules"
 	"ringside/actions/planning/identity"
+	"ringside/backends/endpoint"
 	"ringside/backends/fleet"
 )
 
@@ -42,4 +46,38 @@ func UnitsHeldSince(holds []actions.Hold, now time.Time) map[string]time.Time {
 		}
 	}
 	return out
+}
+
+// ListSitesLeftPaging names the sites that may depend on some held targets, and have no hold of their own.
+// Without a service, nothing says what is behind a site, so all of the same environment count.
+func ListSitesLeftPaging(m Moment, held []fleet.Target) (names []string) {
+	for _, site := range endpoint.Of(m.Fleet) {
+		isSite := func(t fleet.Target) bool { return t.Key() == site.Subject().Key() }
+		silencesIt := func(h actions.Hold) bool { return isSite(h.Target) && h.Silences(m.Now) }
+		hasHold := slices.ContainsFunc(held, isSite) || slices.ContainsFunc(m.Holds, silencesIt)
+
+		if !hasHold && slices.ContainsFunc(held, func(t fleet.Target) bool { return mayCarry(m.Fleet, t, site) }) {
+			names = append(names, site.Name)
+		}
+	}
+	return names
+}
+
+func mayCarry(f *fleet.Fleet, t fleet.Target, site endpoint.Target) bool {
+	service, hasService := endpointrules.ServiceBehind(f, site)
+	switch t.Kind {
+	case fleet.KindService:
+		return t.Name == service.Name
+	case fleet.KindEngine, fleet.KindHost, fleet.KindRack, fleet.KindSite, fleet.KindUnit:
+	default:
+		return false
+	}
+	if !hasService {
+		return cmp.Or(t.Environment, site.Environment) == site.Environment
+	}
+
+	carriers := endpointrules.HostsOf(f, service)
+	isCarrier := func(host string) bool { return slices.Contains(carriers, host) }
+	isItsEngine := t.Kind == fleet.KindEngine && slices.Contains(service.Engines, t.Name)
+	return isItsEngine || slices.ContainsFunc(hostsOf(f, t), isCarrier)
 }

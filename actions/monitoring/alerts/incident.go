@@ -20,6 +20,7 @@ type Incident struct {
 	Effects []string          `json:"effects,omitempty"` // the IDs of the problems that it has caused
 
 	Members map[string]Member `json:"members,omitempty"` // by the IDs of its problems' Extents
+	Topics  []Topic           `json:"topics,omitempty"`  // all that it has covered; the first is that of its labels
 
 	described time.Time    // the last round that gave it Notes
 	caused    time.Time    // the last round in which its problems had effects
@@ -49,13 +50,16 @@ func (in *Incident) reaches(r *round, s symptom) bool {
 	return isRouted && asAudible
 }
 
-// describe gives the incident the words of the most urgent of its problems, and the sources of them all.
+// describe gives the incident the advice of the most urgent of its problems, and the names and sources of them all.
 func (in *Incident) describe(r *round, p problem.Problem) {
 	if !in.described.Equal(r.Now) {
 		in.described = r.Now
 		in.Notes = notes(p)
 		in.Sources, in.Dark = nil, nil
 	}
+
+	in.addTopic(p)
+	in.summarise(r)
 
 	in.Sources = union(in.Sources, SourcesOf(r.Moment, p))
 	in.Dark = union(in.Dark, p.DarkHosts)

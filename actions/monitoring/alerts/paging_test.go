@@ -136,6 +136,15 @@ func TestWhatPagesNobody(t *testing.T) {
 			s.known.Acks = []actions.Ack{{Problem: www + "/status", Critical: true, Members: map[string]bool{www + "/status": true}, Until: s.now.Add(time.Hour)}}
 			s.set("status", 2*minute, www)
 			s.set("down", 3*minute, www)
+			s.mend()
+			s.set("down", 3*minute, www)
+		},
+		"a site on hold": func(s *shop) {
+			s.known.Holds = []actions.Hold{{Target: fleet.Target{Kind: fleet.KindEndpoint, Name: "www"}, Why: "upgrade"}}
+			s.set("status", 3*minute, www)
+			if got, want := s.snap.Problems[0].Text, "status (on hold: upgrade)"; got != want {
+				s.t.Errorf("got %q, want %q", got, want)
+			}
 		},
 	} {
 		inEveryOrder(t, name, func(s *shop) {
@@ -177,6 +186,28 @@ func TestWhatIsNews(t *testing.T) {
 			s.acknowledge(s.snap.Problems[0])
 			s.set("down", 2*minute, www)
 			s.expect("critical", "resolved", "critical endpoint/www/down")
+		},
+		"an outage after an acknowledged one has resolved, but not after one good reading": func(s *shop) {
+			s.set("status", 2*minute, www)
+			s.acknowledge(s.snap.Problems[0])
+			s.set("", 30*time.Second, www)
+			s.set("status", 2*minute, www)
+			if s.snap.Problems[0].Acked == "" {
+				s.t.Error("one good reading has ended the acknowledgement")
+			}
+
+			for len(s.tracker.Firing) > 0 {
+				s.set("", 5*time.Second, www)
+			}
+			s.set("down", 2*minute, www)
+			s.expect("critical", "resolved", "critical endpoint/www/down")
+		},
+		"a site and a failure that have only their time in common": func(s *shop) {
+			s.hidesPool = true
+			s.wait(2 * minute)
+			s.set("app/failed", 0, "ssh/web1")
+			s.set("status", 2*minute, www)
+			s.expect("critical", "critical")
 		},
 		"a site whose suspect is acknowledged": func(s *shop) {
 			s.set("app/failed", 2*minute, "ssh/lb1")
@@ -242,6 +273,40 @@ func TestWhatIsNews(t *testing.T) {
 		},
 	} {
 		inEveryOrder(t, name, play)
+	}
+}
+
+func TestAnAlertNamesAllThatItCovers(t *testing.T) {
+	t.Parallel()
+	inEveryOrder(t, "a proxy with two sites", func(s *shop) {
+		s.set("haproxy/failed", 0, "ssh/lb1")
+		s.set("down", 2*minute, www, api)
+		s.expect("critical")
+
+		for _, recovered := range []string{"ssh/lb1", api} {
+			s.set("", 2*minute, recovered)
+			for _, in := range s.tracker.Firing {
+				isOnItsSubject := strings.HasPrefix(in.Notes["summary"], in.Labels["subject"]+": ")
+				if !isOnItsSubject || in.Notes["covers"] != "api, lb1, www" {
+					s.t.Errorf("the alert of %s has %q", in.Labels["subject"], in.Notes)
+				}
+			}
+		}
+	})
+}
+
+func TestAHoldListsTheSitesThatStillPage(t *testing.T) {
+	s := newShop(t, 0)
+	site := fleet.Target{Kind: fleet.KindEndpoint, Name: "www"}
+	for want, held := range map[string][]fleet.Target{
+		"www":     {s.fleet.Hosts[1].Target()},
+		"www api": {s.fleet.Hosts[2].Target()},
+		"api":     {s.fleet.Hosts[2].Target(), site},
+		"":        {{Kind: fleet.KindHost, Name: "test1", Environment: "test"}},
+	} {
+		if got := strings.Join(alerts.ListSitesLeftPaging(s.snap.Moment(), held), " "); got != want {
+			t.Errorf("a hold on %v leaves %q, want %q", held, got, want)
+		}
 	}
 }
 

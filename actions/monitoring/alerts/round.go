@@ -99,7 +99,8 @@ func (r *round) chooseAlerts() {
 	}
 
 	for _, p := range causes.ListRoots(r.Problems) {
-		if !p.ID.Has(problem.UnexpectedlyOn) { // usually the end of an outage
+		endsOutage := p.ID.Has(problem.UnexpectedlyOn) // usually
+		if !endsOutage && !p.IsFalseStart {
 			choose(p)
 		}
 	}

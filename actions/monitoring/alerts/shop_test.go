@@ -33,19 +33,21 @@ import (
 // shop has two sites on lb1, and two Docker hosts behind it. Each source is read on its own schedule,
 // from a seeded start, and the painter and the alerts are those of "ringside serve".
 type shop struct {
-	t       *testing.T
-	fleet   *fleet.Fleet
-	now     time.Time
-	store   *watch.Store
-	polls   []*schedule
-	watcher *watcher.Watcher
-	painter *screen.Painter
-	known   screen.Ledger
-	snap    screen.Snapshot
-	tracker alerts.Tracker
-	planner alerts.Planner
+	t          *testing.T
+	fleet      *fleet.Fleet
+	now        time.Time
+	store      *watch.Store
+	polls      []*schedule
+	watcher    *watcher.Watcher
+	recoveries alerts.Recoveries
+	painter    *screen.Painter
+	known      screen.Ledger
+	snap       screen.Snapshot
+	tracker    alerts.Tracker
+	planner    alerts.Planner
 
-	faults map[string]string // by source: silent, the key of a unit's finding, or the kind of a site's
+	hidesPool bool              // nothing shows which hosts are behind lb1
+	faults    map[string]string // by source: silent, the key of a unit's finding, or the kind of a site's
 
 	notified map[string]bool // the labels of the alerts that people have open
 	pager    []string        // "critical ID", "resolved"
@@ -110,6 +112,9 @@ func (s *shop) read(source string) fleet.Reading {
 		r.Facts = &docker.Facts{Engine: name}
 	case system == "ssh":
 		facts := &survey.Facts{}
+		if name == "lb1" && !s.hidesPool {
+			facts.Pools = []survey.PoolServer{{Address: "192.0.2.2"}, {Address: "192.0.2.3"}}
+		}
 		if fault != "" {
 			facts.Findings = []survey.Finding{{Kind: survey.KindUnit, Key: fault, Level: survey.Critical, Text: fault}}
 		}
@@ -153,6 +158,10 @@ func (s *shop) wait(d time.Duration) {
 		quiet := s.planner.Silences(s.snap.Moment())
 		ended, _ := s.tracker.Update(s.snap.Moment(), quiet)
 		s.notify(ended, s.tracker.Silences(quiet))
+
+		for _, over := range s.recoveries.Update(s.snap.Moment(), nil) {
+			s.known.Acks = slices.DeleteFunc(s.known.Acks, func(a actions.Ack) bool { return a.Key() == over.Key() })
+		}
 	}
 }
 
@@ -218,9 +227,7 @@ func (s *shop) mend() {
 }
 
 func (s *shop) acknowledge(p problem.Problem) {
-	a := problem.AckOf(p, s.snap.Problems)
-	a.Until = s.now.Add(8 * time.Hour)
-	s.known.Acks = append(s.known.Acks, a)
+	s.known.Acks = append(s.known.Acks, problem.AckOf(p, s.snap.Problems).Lasting(0, s.now))
 }
 
 func (s *shop) restartWith(saved []byte) {

@@ -228,7 +228,7 @@ func (t *Tracker) isNews(r *round, p problem.Problem) bool {
 
 // fire starts an incident for a problem, in place of those that have reported less of it.
 func (t *Tracker) fire(r *round, p problem.Problem) {
-	in := &Incident{Labels: labels(r.Fleet, p), Since: r.Now, Members: map[string]Member{}}
+	in := &Incident{Labels: labels(r.Fleet, p), Since: r.Now, Members: map[string]Member{}, Topics: []Topic{topicOf(p)}}
 	symptoms := slices.DeleteFunc(r.symptomsOf(p), func(s symptom) bool { return !in.reaches(r, s) })
 
 	var earlier []*Incident

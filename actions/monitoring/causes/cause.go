@@ -30,6 +30,7 @@ func Join(w deployed.Picture, problems []problem.Problem, asked []powerlog.Reque
 	problems = GroupUnderJumpHosts(w.Fleet, w.State, problems)
 	problems = GroupIfFleetIsUnseen(w.Fleet, w.State, problems, quiet, now)
 	JoinSilences(w.Fleet, w.State, problems)
+	joinDroppedServers(w, problems)
 	return problems
 }
 

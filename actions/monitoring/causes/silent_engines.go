@@ -70,11 +70,18 @@ func blameDocker(engine *problem.Problem, host string, problems []problem.Proble
 	}
 	engine.Text = strings.Replace(engine.Text, "no answer", "Docker does not answer", 1)
 
-	for _, p := range problems {
-		for _, single := range p.Singles() {
-			if c := single.Component(); c.Kind == fleet.KindUnit && c.Host == host && survey.IsEngineUnit(c.Name) {
-				engine.SharesAlert = append(engine.SharesAlert, p.ID)
-			}
+	isItsDaemon := func(single problem.Problem) bool {
+		c := single.Component()
+		return c.Kind == fleet.KindUnit && c.Host == host && survey.IsEngineUnit(c.Name)
+	}
+	for i, p := range problems {
+		switch {
+		case !slices.ContainsFunc(p.Singles(), isItsDaemon):
+		case p.Severity == problem.Warning && len(p.Singles()) == 1: // only critical problems can share an alert
+			blame(engine, suspect{Problem: p.Singles()[0]}, true)
+			problems[i].Cause = engine.ID
+		default:
+			engine.SharesAlert = append(engine.SharesAlert, p.ID)
 		}
 	}
 }

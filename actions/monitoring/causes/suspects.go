@@ -35,14 +35,30 @@ type suspect struct {
 	problem.Problem
 	host  string
 	root  problem.ID // the ID of the problem under which it is listed; "" for a stop
-	says  string
 	isFar bool
 }
 
-// NameSuspects gives each failing site the newest stop or failure on its hosts, and notes which problems
-// are one outage. A suspect is a guess, so it becomes neither critical nor the site's Cause.
+// describe returns the words that follow "likely cause".
+func (s suspect) describe() string {
+	what, _, _ := strings.Cut(s.Text, "; ")
+	switch isStop := s.ID == ""; {
+	case s.Planned != "":
+		return s.Planned
+	case !isStop:
+		return s.Subject.String() + ": " + what
+	case s.Subject.Scope != "":
+		return s.Subject.Name + " on " + s.Subject.Scope + " " + s.Text
+	}
+	return s.Subject.Name + ": " + s.Text
+}
+
+// NameSuspects gives each failing container its troubled dependency, and each failing site the newest stop
+// or failure on its hosts. It also notes which problems are one outage. A suspect is not proven, so it
+// becomes neither critical nor a Cause.
 func NameSuspects(w deployed.Picture, problems []problem.Problem, stops []notices.Stop, now time.Time) {
+	blameDependencies(w, problems, stops, now)
 	joinServiceFailures(w.Services, problems)
+	blameStopsForDrops(problems, stops)
 	if !slices.ContainsFunc(problems, problem.Problem.IsFailingSite) {
 		return
 	}
@@ -55,10 +71,10 @@ func NameSuspects(w deployed.Picture, problems []problem.Problem, stops []notice
 		}
 
 		if candidates := listCandidates(w, *site, all, now); candidates != nil {
-			blame(site, chooseSuspect(preferOwnHosts(candidates, *site, now)), now)
+			blameForSite(w, site, chooseSuspect(preferOwnHosts(candidates, *site, now)), now)
 		}
 
-		service, hasService := w.Fleet.Service(site.Probe.Service)
+		service, hasService := w.Fleet.Service(site.Service)
 		for _, p := range problems {
 			isOwnFailure := hasService && p.IsServiceFailure() && p.Subject.Name == service.Name
 			if isOwnFailure && BeganTogether(*site, p) {
@@ -66,11 +82,11 @@ func NameSuspects(w deployed.Picture, problems []problem.Problem, stops []notice
 			}
 		}
 	}
-	joinSitesOfSilentHosts(problems)
+	joinSitesOfSilentHosts(w, problems)
 }
 
 // joinSitesOfSilentHosts does not wait for a host's silence to turn critical, which needs a witness.
-func joinSitesOfSilentHosts(problems []problem.Problem) {
+func joinSitesOfSilentHosts(w deployed.Picture, problems []problem.Problem) {
 	first := map[problem.Component]problem.Problem{}
 	for i, site := range problems {
 		if site.Suspect == nil || site.Suspect.Component().Kind != fleet.KindHost {
@@ -78,6 +94,9 @@ func joinSitesOfSilentHosts(problems []problem.Problem) {
 		}
 
 		host := site.Suspect.Component()
+		if !slices.Contains(listHostsBehind(w, site), host.Host) {
+			continue
+		}
 		if other, has := first[host]; !has {
 			first[host] = site
 		} else if BeganTogether(site, other) {
@@ -136,10 +155,8 @@ func listFailures(w deployed.Picture, problems []problem.Problem) (out []suspect
 
 			s := suspect{Problem: single, host: cmp.Or(single.Component().Host, w.Fleet.HostOf(single.Subject)), root: p.ID}
 			s.Since = watch.Earlier(cmp.Or(single.Since, p.Since), findUnitChange(w, single.Component()))
-			what, _, _ := strings.Cut(single.Text, "; ")
-			s.says = single.Subject.String() + ": " + what
 			if p.Planned != "" {
-				s.says = p.Planned
+				s.Planned = p.Planned
 				s.Do = "wait for that run, or ask whoever started it"
 				s.Advice = nil
 			}
@@ -183,21 +200,19 @@ func findUnitChange(w deployed.Picture, c problem.Component) time.Time {
 // listStopped returns the stops that can take a site down.
 func listStopped(stops []notices.Stop) (out []suspect) {
 	for _, stop := range stops {
-		if stop.Target.Kind == fleet.KindUnit && strings.HasSuffix(stop.Target.Name, ".timer") {
-			continue
+		if isTimer := stop.Target.Kind == fleet.KindUnit && strings.HasSuffix(stop.Target.Name, ".timer"); !isTimer {
+			out = append(out, suspectStop(stop))
 		}
-
-		s := suspect{Problem: problem.Problem{Subject: stop.Target, Text: stop.State, Since: stop.Since}, host: stop.Host}
-		s.says = stop.Target.Name + ": " + stop.State
-		if stop.Target.Scope != "" {
-			s.says = stop.Target.Name + " on " + stop.Target.Scope + " " + stop.State
-		}
-		if stop.Advice != nil {
-			s.Advise("unless that is intended, run %s", stop.Advice)
-		}
-		out = append(out, s)
 	}
 	return out
+}
+
+func suspectStop(stop notices.Stop) suspect {
+	s := suspect{Problem: problem.Problem{Subject: stop.Target, Text: stop.State, Since: stop.Since}, host: stop.Host}
+	if stop.Advice != nil {
+		s.Advise("unless that is intended, run %s", stop.Advice)
+	}
+	return s
 }
 
 func canBreakSites(p problem.Problem) bool {
@@ -217,18 +232,8 @@ func canBreakSites(p problem.Problem) bool {
 // listCandidates returns the suspects that fit a site's place and time. Without a service, nothing says
 // which hosts are behind a proxy that still accepts connections, so all of its environment count.
 func listCandidates(w deployed.Picture, site problem.Problem, all []suspect, now time.Time) (out []suspect) {
-	hosts := slices.Clone(site.Probe.Hosts)
-	service, hasService := w.Fleet.Service(site.Probe.Service)
-	for _, name := range service.Engines {
-		engine, _ := w.Fleet.Engine(name)
-		hosts = append(hosts, engine.Host)
-	}
-
-	for _, proxy := range service.Traffic {
-		hosts = append(hosts, proxy.SSH)
-	}
-
-	hosts = slices.DeleteFunc(hosts, func(name string) bool { return name == "" })
+	hosts := listOwnHosts(w.Fleet, site)
+	service, hasService := w.Fleet.Service(site.Service)
 	looksFar := !hasService && (site.Probe.Connects || len(hosts) == 0)
 
 	for _, s := range all {
@@ -293,12 +298,26 @@ func chooseSuspect(candidates []suspect) suspect {
 	return slices.MaxFunc(deeper, compare)
 }
 
-// blame names a site's suspect, and takes over its cure.
-func blame(p *problem.Problem, s suspect, now time.Time) {
+// blameForSite names a site's suspect or, if that has a suspect itself, the deeper one.
+func blameForSite(w deployed.Picture, site *problem.Problem, s suspect, now time.Time) {
+	isSameOutage := isBehind(w, *site, s) && s.beganWithin(*site, now, sharesWithin, farSharesWithin)
+	if s.Severity == problem.Critical && isSameOutage {
+		site.SharesAlert = append(site.SharesAlert, s.root)
+	}
+
+	if s.Suspect != nil {
+		s.Problem = *s.Suspect
+	}
+	isLikely := !s.isFar && !s.Since.IsZero() && s.beganWithin(*site, now, likelyWithin, 0)
+	blame(site, s, isLikely)
+}
+
+// blame names a problem's suspect, and takes over its cure.
+func blame(p *problem.Problem, s suspect, isLikely bool) {
 	p.Suspect = &s.Problem
-	p.Before = "likely cause: " + s.says
-	if s.isFar || s.Since.IsZero() || !s.beganWithin(*p, now, likelyWithin, 0) {
-		p.Before = "possible cause: " + s.says
+	p.Before = "possible cause: " + s.describe()
+	if isLikely {
+		p.Before = "likely cause: " + s.describe()
 	}
 	if lead := p.Since.Sub(s.Since); !s.Since.IsZero() && lead >= time.Second {
 		p.Before += ", " + human.Span(lead.Truncate(time.Second)) + " earlier"
@@ -307,10 +326,5 @@ func blame(p *problem.Problem, s suspect, now time.Time) {
 	if s.Do != "" {
 		p.Do = s.Do
 		p.Advice = s.Advice
-	}
-
-	mayBeBehind := !s.isFar || p.Probe.Connects
-	if s.Severity == problem.Critical && mayBeBehind && s.beganWithin(*p, now, sharesWithin, farSharesWithin) {
-		p.SharesAlert = append(p.SharesAlert, s.root)
 	}
 }

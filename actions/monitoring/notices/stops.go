@@ -45,7 +45,7 @@ func FindStops(m *containerrules.Memo, w deployed.Picture, now time.Time) (stops
 		host := sync.OnceValue(func() string { return w.Fleet.HostOf(e.Target()) })
 		for _, c := range m.FindUnsteady(facts) {
 			if isStoppedByHand(c, now) {
-				stops = append(stops, describeStoppedContainer(c, host()))
+				stops = append(stops, DescribeStoppedContainer(c, host()))
 			}
 		}
 	}
@@ -104,7 +104,8 @@ func isStoppedByHand(c *docker.Container, now time.Time) bool {
 	return !isProblem
 }
 
-func describeStoppedContainer(c *docker.Container, host string) Stop {
+// DescribeStoppedContainer returns the stop of a container that has exited or is paused.
+func DescribeStoppedContainer(c *docker.Container, host string) Stop {
 	stop := Stop{
 		Target:  c.Target(),
 		Host:    host,

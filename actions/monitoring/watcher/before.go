@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	"ringside/actions"
@@ -15,8 +16,10 @@ import (
 	"ringside/actions/store/timeline"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/docker"
+	"ringside/backends/docker/sharing"
 	"ringside/backends/endpoint"
 	"ringside/backends/fleet"
+	"ringside/backends/ssh/survey"
 )
 
 const (
@@ -55,10 +58,7 @@ func indexChanges(events []timeline.Event) map[string][]*timeline.Event {
 			continue
 		}
 		for _, t := range e.Targets {
-			if t.Kind == fleet.KindUnit {
-				t = fleet.Target{Kind: fleet.KindHost, Name: t.Scope}
-			}
-			subject := timeline.Subject(t)
+			subject := subjectOf(t)
 			index[subject] = append(index[subject], &events[i])
 		}
 	}
@@ -101,8 +101,7 @@ func (m *Memory) describeBefore(now alerts.Moment, p problem.Problem, began time
 	for _, subject := range listDependencies(now, p) {
 		for _, index := range indexes {
 			for _, e := range index[subject] {
-				isTheProblem := e.Verb == powerVerb && p.System == "bmc"
-				if !isTheProblem && e.At.After(last.At) && !e.At.After(began) {
+				if e.At.After(last.At) && !e.At.After(began) && mayHaveCaused(now, *e, subject, p) {
 					last = e
 				}
 			}
@@ -117,6 +116,59 @@ func (m *Memory) describeBefore(now alerts.Moment, p problem.Problem, began time
 		what += " on " + names
 	}
 	return sanitize.Line(timeline.Length(began.Sub(last.At)) + relation + what)
+}
+
+// leavesWorkAlone lists the actions that write something, but change nothing that runs.
+var leavesWorkAlone = []string{"hosts.stamp", "service.backup"}
+
+// mayHaveCaused reports whether an event has changed a subject in a way that can bear on a problem.
+func mayHaveCaused(m alerts.Moment, e timeline.Event, subject string, p problem.Problem) bool {
+	if e.Kind != timeline.Run {
+		isTheProblem := e.Verb == powerVerb && p.System == "bmc"
+		return !isTheProblem
+	}
+	if e.Verb == timeline.Dismissed || slices.Contains(leavesWorkAlone, e.Detail) {
+		return false
+	}
+
+	// For what runs in containers, a run on their host counts only if it has interrupted them.
+	isInContainers := p.Service != "" || p.Subject.Kind == fleet.KindContainer || p.Subject.Kind == fleet.KindService
+	isOnlyTheirHost := isInContainers && strings.HasPrefix(subject, fleet.KindHost+":")
+
+	i := slices.IndexFunc(m.Runs, func(r actions.RunRecord) bool { return r.ID == e.Run })
+	if i < 0 || m.Runs[i].Steps == nil { // those of other accounts are private
+		return !isOnlyTheirHost
+	}
+
+	return slices.ContainsFunc(m.Runs[i].Steps, func(step actions.StepRecord) bool {
+		hasActed := step.Acted || step.Status == actions.Succeeded
+		if isOnlyTheirHost && !slices.ContainsFunc(step.Effects, interruptsContainers) {
+			return false
+		}
+		return hasActed && !isForAnother(step, subject)
+	})
+}
+
+func interruptsContainers(e actions.Effect) bool {
+	isDocker := e.Target.Kind == fleet.KindUnit && survey.IsEngineUnit(e.Target.Name)
+	carriesThem := isDocker || e.Target.Kind == fleet.KindHost
+	return carriesThem && (e.Verb == actions.TakesDown || e.Verb == actions.Starts)
+}
+
+// isForAnother reports whether a step is about a peer of the subject, as in a wave that never reached it.
+func isForAnother(step actions.StepRecord, subject string) bool {
+	changesIt := func(e actions.Effect) bool { return e.Verb != actions.Uses && subjectOf(e.Target) == subject }
+	own := subjectOf(step.Target)
+	kind, _, _ := strings.Cut(own, ":")
+	return own != subject && strings.HasPrefix(subject, kind+":") && !slices.ContainsFunc(step.Effects, changesIt)
+}
+
+// subjectOf takes a change of a daemon for one of its host.
+func subjectOf(t fleet.Target) string {
+	if t.Kind == fleet.KindUnit {
+		t = fleet.Target{Kind: fleet.KindHost, Name: t.Scope}
+	}
+	return timeline.Subject(t)
 }
 
 // listDependencies returns the subjects of a problem's targets, and of what they run on or consist of.
@@ -135,12 +187,16 @@ func listDependencies(m alerts.Moment, p problem.Problem) (subjects []string) {
 			add(fleet.KindService, service.Name)
 		}
 
+		if single.ID.Has(problem.ContainerRestarted) { // it dates from the end of a crash loop, and so from its cure
+			continue
+		}
+
 		switch t.Kind {
 		case problem.KindHosts:
 			add(fleet.KindHost, t.Name)
 		case fleet.KindEngine, fleet.KindContainer:
 			addEngine(cmp.Or(t.Scope, t.Name))
-			subjects = append(subjects, listProject(m, t)...)
+			subjects = append(subjects, listNeeded(m, t)...)
 		case fleet.KindEndpoint:
 			if single.IsFailingSite() {
 				subjects = append(subjects, listBehindSite(m, t.Name)...)
@@ -188,16 +244,23 @@ func listNodes(m alerts.Moment, cluster string) (subjects []string) {
 	return subjects
 }
 
-// listProject returns the subjects of the containers in a container's Compose project.
-func listProject(m alerts.Moment, t fleet.Target) (subjects []string) {
+// listNeeded returns the subjects of the containers that a container depends on, and of its project's servers.
+func listNeeded(m alerts.Moment, t fleet.Target) (subjects []string) {
 	facts, _ := docker.Latest(m.State, t.Engine())
 	if facts == nil {
 		return nil
 	}
+	i := slices.IndexFunc(facts.Containers, func(c *docker.Container) bool { return c.ID == t.ID && c.Project != "" })
+	if i < 0 {
+		return nil
+	}
 
-	own := slices.IndexFunc(facts.Containers, func(c *docker.Container) bool { return c.ID == t.ID && c.Project != "" })
+	own := facts.Containers[i]
 	for _, c := range facts.Containers {
-		if own >= 0 && c.Project == facts.Containers[own].Project {
+		if c.Project != own.Project {
+			continue
+		}
+		if _, isDeclared := sharing.Dependency(own, c); isDeclared || sharing.RunsServer(c) {
 			subjects = append(subjects, timeline.Subject(c.Target()))
 		}
 	}

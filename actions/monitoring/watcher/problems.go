@@ -6,7 +6,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"ringside/actions"
@@ -41,10 +40,11 @@ func (w *Watcher) owns(e timeline.Event) bool {
 	return e.Detail == problem.ServeSystem && w.role == Serve && e.Targets[0].Name == w.host
 }
 
-// isHistory reports whether a problem belongs in the timeline. The others have events of their own.
+// isHistory reports whether a problem belongs in the timeline. The others have events of their own,
+// or are only about this machine.
 func isHistory(p problem.Problem) bool {
 	ofTeam := p.System == "team" && !p.ID.Has(problem.TeamUnreachable)
-	return !ofTeam && !p.ID.Has(problem.UnexpectedlyOn)
+	return !ofTeam && !p.ID.Has(problem.UnexpectedlyOn, problem.OwnClock)
 }
 
 // measure returns a problem's value, which sorts by how bad it is. That of no problem is "".
@@ -133,6 +133,10 @@ func (w *Watcher) compareProblems(m alerts.Moment, changes []timeline.Event) (ev
 		}
 	}
 
+	for _, p := range m.Hidden { // they have not ended
+		listed[problemKey(p)] = true
+	}
+
 	events = append(w.closeProblems(m, listed), events...)
 	w.dateAfterClearings(events)
 	for key, s := range w.problems {
@@ -210,7 +214,6 @@ func findRelatives(m alerts.Moment, subject fleet.Target) []fleet.Target {
 }
 
 func (w *Watcher) closeProblems(m alerts.Moment, listed map[string]bool) (events []timeline.Event) {
-	quiet := sync.OnceValue(func() map[string]string { return alerts.QuietHosts(m.Fleet, m.Holds, m.Runs, m.Now) })
 	for key, e := range w.stored {
 		if !isOpenProblem(e) || listed[key] || !w.canTell(m, e) {
 			continue
@@ -223,9 +226,7 @@ func (w *Watcher) closeProblems(m alerts.Moment, listed map[string]bool) (events
 		e.ID, e.Verb, e.At = "", timeline.Closed, timeBetween(s.differs, e.At, m.Now)
 		e.Value, e.Before, e.Sources = "", "", nil
 		e.Reason = ""
-		if _, held := quiet()[e.Targets[0].Name]; held && !recallProblem(e).IsSilence() {
-			e.Reason = "or hidden by the hold on its host"
-		} else if s.skipped > 0 {
+		if s.skipped > 0 {
 			e.Reason = "flapping: it came back " + human.Count(s.skipped, "more time")
 		} else if successor := findSuccessor(m, e); successor != "" {
 			e.Reason = "but now: " + successor

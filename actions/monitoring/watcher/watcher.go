@@ -5,6 +5,7 @@ package watcher
 import (
 	"cmp"
 	"context"
+	"errors"
 	"os"
 	"slices"
 	"strconv"
@@ -49,6 +50,8 @@ type Watcher struct {
 
 	began, beaten time.Time
 	alone         bool // nobody else was watching when it began
+
+	recoveries alerts.Recoveries
 
 	problems map[string]*sighting
 	agreed   map[string]time.Time // by key: the last reading of a proxy that matched the store
@@ -124,6 +127,10 @@ func (w *Watcher) Observe(ctx context.Context, m alerts.Moment) error {
 		return nil
 	}
 
+	return errors.Join(w.recordNews(ctx, m), w.endRecoveredAcks(ctx, m))
+}
+
+func (w *Watcher) recordNews(ctx context.Context, m alerts.Moment) error {
 	changes := w.findChanges(m)
 	events := slices.Concat(w.beat(m.Now), changes, w.compareProblems(m, changes))
 	if len(events) == 0 {

@@ -47,6 +47,8 @@ type world struct {
 	boot   string
 	app    docker.Container
 	units  []survey.Service
+	acks   []actions.Ack
+	runs   []actions.RunRecord
 
 	engine *docker.Facts // as with a real one, the same until something changes
 }
@@ -100,7 +102,7 @@ func (w *world) start(role watcher.Role) func(after time.Duration) []problem.Pro
 		w.now = w.now.Add(after)
 		memory, err := own.Recall(w.t.Context(), w.now)
 		w.must(err)
-		snap := painter.Paint(w.read(), screen.Ledger{Memory: memory}, w.now)
+		snap := painter.Paint(w.read(), screen.Ledger{Memory: memory, Acks: w.acks, Runs: w.runs}, w.now)
 		w.must(own.Observe(w.t.Context(), snap.Moment()))
 		return snap.Problems
 	}
@@ -208,6 +210,65 @@ func TestProblemOfUnknownStartShowsWhatChangedBeforeItWasNoticed(t *testing.T) {
 	for _, w.boot = range []string{"second", "third", "third"} { // a later boot is not before it
 		if got := w.start(watcher.Command)(4 * time.Minute)[0].Before; got != want {
 			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+func TestEarlierNamesOnlyARunThatChangedTheSubject(t *testing.T) {
+	host := fleet.Target{Kind: fleet.KindHost, Name: "h0"}
+	app := fleet.Target{Kind: fleet.KindContainer, Scope: "e", Name: "app", ID: "a1"}
+
+	for title, c := range map[string]struct {
+		step    actions.StepRecord
+		isNamed bool
+	}{
+		"restart it":      {actions.StepRecord{Target: app, Acted: true}, true},
+		"fail before it":  {actions.StepRecord{Target: app}, false},
+		"reboot its host": {actions.StepRecord{Target: host, Acted: true, Effects: actions.TakesDown.On(host)}, true},
+		"write a marker":  {actions.StepRecord{Target: host, Acted: true, Effects: actions.Changes.On(host)}, false},
+	} {
+		w := newWorld(t, 1)
+		serve := w.start(watcher.Serve)
+		serve(0)
+		w.runs = []actions.RunRecord{{ID: "r", Title: title, Status: actions.Succeeded, Steps: []actions.StepRecord{c.step}}}
+		w.must(w.ledger.Record(t.Context(), timeline.RunBegan(w.runs[0], w.now, "", "")))
+
+		w.app.Health = docker.Unhealthy
+		if got := serve(time.Minute)[0].Before; strings.Contains(got, title) != c.isNamed {
+			t.Errorf("%s: got %q", title, got)
+		}
+	}
+}
+
+func TestAnAcknowledgementEndsWithItsProblem(t *testing.T) {
+	for name, c := range map[string]struct {
+		role   watcher.Role
+		length time.Duration
+		silent error
+		left   int
+	}{
+		"under serve":             {role: watcher.Serve},
+		"in a console":            {role: watcher.Console},
+		"at the next status":      {role: watcher.Command},
+		"not one with a length":   {role: watcher.Serve, length: time.Hour, left: 1},
+		"not while it is unknown": {role: watcher.Serve, silent: errors.New("no answer"), left: 1},
+	} {
+		w := newWorld(t, 1)
+		look := w.start(c.role)
+		w.parts = bmcstate.Condition{Health: bmcstate.Warning, Faults: []string{"fan 1: failed"}}
+		w.acks = []actions.Ack{problem.AckOf(look(0)[0], nil).Lasting(c.length, time.Now())}
+		w.must(w.ledger.Acknowledge(t.Context(), w.acks[0]))
+		look(time.Minute)
+
+		w.parts = bmcstate.Condition{Health: bmcstate.OK}
+		w.silent = c.silent
+		look(time.Minute)
+		look(time.Minute)
+
+		left, err := w.ledger.Acks(t.Context())
+		w.must(err)
+		if len(left) != c.left {
+			t.Errorf("%s: %d are left, want %d", name, len(left), c.left)
 		}
 	}
 }

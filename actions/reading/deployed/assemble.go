@@ -106,19 +106,25 @@ func (p *EngineColour) chooseContainers(service string, c fleet.Colour, all []*d
 	p.Roles = slices.DeleteFunc(RolesOf(service, all), func(r Role) bool { return r.Colour() != c })
 }
 
-// sumTraffic sums the proxies' sessions and rates for the colour.
+// sumTraffic sums the proxies' sessions and rates for the colour. While one cannot be read, both are unknown.
 func (c *ColourState) sumTraffic(proxies []ProxyState) {
+	if slices.ContainsFunc(proxies, func(p ProxyState) bool { return p.Err != nil }) {
+		c.Sessions = -1
+		return
+	}
+
 	for _, p := range proxies {
 		if p.View == nil || p.View.Side(c.Colour).Sessions < 0 {
 			c.Sessions = -1
 		} else if c.Sessions >= 0 {
 			c.Sessions += p.View.Side(c.Colour).Sessions
 		}
+
 		if p.Rates != nil && p.Rates.Rate(c.Colour).Known {
 			r := p.Rates.Rate(c.Colour)
 			c.Rate.Known = true
-			c.Rate.Requests = c.Rate.Requests + r.Requests
-			c.Rate.Errors = c.Rate.Errors + r.Errors
+			c.Rate.Requests += r.Requests
+			c.Rate.Errors += r.Errors
 		}
 	}
 }

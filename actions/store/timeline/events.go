@@ -87,7 +87,7 @@ func HoldReleased(h actions.Hold, by string, at time.Time) Event {
 // AckPlaced returns the event for an acknowledgement.
 func AckPlaced(a actions.Ack) Event {
 	return Event{ID: Identify(a.Key(), a.Since.UnixNano()), At: a.Since, Kind: Ack, Verb: "placed", Targets: Unfold(a.Subject), Problem: a.Problem,
-		Text: "acknowledged for " + human.Span(a.Until.Sub(a.Since).Round(time.Second)) + ": " + a.Text, By: a.By, Reason: a.Note}
+		Text: "acknowledged " + a.DescribeEnd() + ": " + a.Text, By: a.By, Reason: a.Note}
 }
 
 // AckReleased returns the event for the early end of an acknowledgement.

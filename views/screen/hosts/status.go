@@ -10,6 +10,7 @@ import (
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
 	"ringside/views/kit"
+	"ringside/views/screen/summary"
 )
 
 // Kind classifies a host's current power state.
@@ -88,6 +89,17 @@ func (s Status) Look(t *kit.Theme) kit.HeatSign {
 		return kit.HeatSign{Glyph: t.Glyph.Warn, Style: t.Warn}
 	}
 	return s.Kind.Look(t)
+}
+
+// LookWith is like Look, but a running host takes the sign of its worst problem.
+func (s Status) LookWith(t *kit.Theme, state summary.Sign) kit.HeatSign {
+	mayRun := s.Kind == On || s.Kind == NoBMC
+	if !mayRun || state == summary.Good || s.Health == bmcstate.Critical {
+		return s.Look(t)
+	}
+
+	glyph, style := state.Look(t)
+	return kit.HeatSign{Glyph: glyph, Style: style}
 }
 
 // Look returns the symbol for the power state alone.

@@ -11,7 +11,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions"
+	"ringside/actions/monitoring/rules/endpointrules"
 	"ringside/actions/monitoring/rules/servicerules"
+	"ringside/actions/problem"
 	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/present"
 	"ringside/actions/reading/record"
@@ -23,12 +25,14 @@ import (
 	"ringside/backends/base/human"
 	"ringside/backends/base/retry"
 	"ringside/backends/base/safe"
+	"ringside/backends/endpoint"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
 	"ringside/backends/watch"
 	"ringside/views/cli"
 	"ringside/views/kit"
 	"ringside/views/screen"
+	"ringside/views/screen/summary"
 	view "ringside/views/services"
 )
 
@@ -242,12 +246,31 @@ func servicesList(a *cli.App) *cobra.Command {
 				return err
 			}
 			rows := view.Rows(list, holds, time.Now())
+			if a.Flags.Output == "table" && a.ShowsAnswers() {
+				states := examineServices(ctx, a, list).States()
+				for i := range rows {
+					rows[i].Health = view.DescribeHealth(rows[i].Health, states.SignOf(list[i].Target()))
+				}
+			}
 			if err := cli.Emit(a.Output, rows, serviceColumns(a)); err != nil {
 				return err
 			}
 			cli.MentionHolds(ctx, a, list, deployed.Service.Target)
 			return incomplete(a, rows)
 		})}
+}
+
+// examineServices returns a snapshot with the problems of some services. It probes their sites.
+func examineServices(ctx context.Context, a *cli.App, list []deployed.Service) *screen.Snapshot {
+	var sites []endpoint.Target
+	for i := range list {
+		sites = append(sites, endpointrules.SitesOf(a.Fleet, list[i].Name)...)
+	}
+
+	state := watch.Once(ctx, watch.Sources(endpoint.Sources(sites))...)
+	problems := append(endpointrules.Problems(a.Fleet, sites, state), servicerules.Problems(list)...)
+	problem.Sort(problems)
+	return a.SnapshotOf(ctx, state, problems)
 }
 
 // incomplete reports the services that could not be read and returns the exit code.
@@ -262,7 +285,8 @@ func incomplete(a *cli.App, rows []view.Row) error {
 	return cli.ExitQuietly(code)
 }
 
-var healthStyles = map[string]kit.Style{"healthy": cli.GoodStyle, "running": cli.GoodStyle, "starting": cli.WarnStyle, "unhealthy": cli.BadStyle, "missing": cli.BadStyle, "stopped": cli.BadStyle, "unknown": cli.DimStyle}
+var healthStyles = map[string]kit.Style{"healthy": cli.GoodStyle, "running": cli.GoodStyle, "starting": cli.WarnStyle, "warning": cli.WarnStyle,
+	"critical": cli.BadStyle, "unhealthy": cli.BadStyle, "missing": cli.BadStyle, "stopped": cli.BadStyle, "unknown": cli.DimStyle}
 
 func serviceColumns(a *cli.App) []cli.Column[view.Row] {
 	g, now := a.Glyphs(), time.Now()
@@ -274,6 +298,8 @@ func serviceColumns(a *cli.App) []cli.Column[view.Row] {
 				return cli.Cell{Text: g.Unknown + " " + r.Seen + ", a proxy is not responding", Style: cli.WarnStyle}
 			case r.Live == "":
 				return cli.Cell{Text: g.Unknown + " unknown", Style: cli.BadStyle}
+			case r.Health == summary.Bad.String():
+				return cli.Cell{Text: g.Bad + " " + r.Live, Style: cli.BadStyle}
 			case r.Unsaved != "":
 				return cli.Cell{Text: g.Warn + " " + r.Live + ", not saved", Style: cli.WarnStyle}
 			case !r.Settled:
@@ -352,7 +378,7 @@ func servicesShow(a *cli.App) *cobra.Command {
 				}
 			} else {
 				if a.ShowsAnswers() {
-					snap := a.SnapshotOf(ctx, nil, servicerules.Problems(list))
+					snap := examineServices(ctx, a, list)
 					a.Printf("%s", a.FormatAnswer(view.AnswerFor(a.Theme(), *snap, list[0])))
 				}
 				printService(a, list[0], holds, now)

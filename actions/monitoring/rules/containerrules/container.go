@@ -134,14 +134,21 @@ func findWarning(c *docker.Container, now time.Time) (p problem.Problem, found b
 		}
 	case hasExitedByItself(c, now):
 		p = problem.Problem{
-			ID:    problem.ContainerExited.Of(c.ID),
-			Text:  "exited with code " + describeExitCode(c),
-			Why:   "it has not been restarted",
-			Do:    "check its log, then start it",
-			Since: c.Finished,
+			ID:           problem.ContainerExited.Of(c.ID),
+			Text:         "exited with code " + describeExitCode(c),
+			Why:          "it has not been restarted",
+			Do:           "check its log, then start it",
+			Since:        c.Finished,
+			IsFalseStart: isFalseStart(c),
 		}
 	}
 	return p, p.ID != ""
+}
+
+func isFalseStart(c *docker.Container) bool {
+	const atOnce = 10 * time.Second
+	isUnsupervised := c.Project == "" && (c.Policy == "no" || c.Policy == "")
+	return isUnsupervised && c.Finished.Sub(c.Created) < atOnce
 }
 
 func cannotStart(c *docker.Container) bool {
@@ -198,7 +205,7 @@ func StillDead(s *watch.State, t fleet.Target) (problem.Problem, bool) {
 	facts, _ := docker.Latest(s, t.Scope)
 	if facts != nil {
 		for _, c := range facts.Containers {
-			if c.ID == t.ID && c.State == docker.Exited {
+			if c.ID == t.ID && c.State == docker.Exited && !isFalseStart(c) {
 				return ProblemOf(c, c.Finished)
 			}
 		}

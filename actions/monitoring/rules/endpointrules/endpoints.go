@@ -23,9 +23,9 @@ func Problems(f *fleet.Fleet, targets []endpoint.Target, state *watch.State) (ou
 	hosts := sync.OnceValue(func() HostsByAddress { return f.Addresses() })
 	for _, t := range targets {
 		for _, p := range listProblemsOf(t, state) {
+			service, _ := ServiceBehind(f, t)
+			p.Service = service.Name
 			if p.Probe != nil {
-				service, _ := ServiceBehind(f, t)
-				p.Probe.Service = service.Name
 				p.Probe.Hosts = hosts().Serving(t, state)
 				p.Probe.NeedsProxy = t.NeedsProxy()
 			}

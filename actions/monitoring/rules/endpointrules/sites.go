@@ -33,6 +33,26 @@ func ServiceBehind(f *fleet.Fleet, t endpoint.Target) (fleet.Service, bool) {
 	return found[0], true
 }
 
+// SitesOf returns the endpoints that a service is behind.
+func SitesOf(f *fleet.Fleet, service string) []endpoint.Target {
+	return slices.DeleteFunc(slices.Clone(endpoint.Of(f)), func(site endpoint.Target) bool {
+		behind, _ := ServiceBehind(f, site)
+		return behind.Name != service
+	})
+}
+
+// HostsOf returns the hosts of a service's engines and proxies, with "" for one that is unknown.
+func HostsOf(f *fleet.Fleet, service fleet.Service) (hosts []string) {
+	for _, name := range service.Engines {
+		engine, _ := f.Engine(name)
+		hosts = append(hosts, engine.Host)
+	}
+	for _, proxy := range service.Traffic {
+		hosts = append(hosts, proxy.SSH)
+	}
+	return hosts
+}
+
 // HostsByAddress is the result of Fleet.Addresses.
 type HostsByAddress map[string]string
 

@@ -1,0 +1,54 @@
+package causes
+
+import (
+	"cmp"
+	"slices"
+	"sync"
+
+	"ringside/actions/monitoring/rules/endpointrules"
+	"ringside/actions/problem"
+	"ringside/actions/reading/deployed"
+	"ringside/backends/fleet"
+	"ringside/backends/ssh/survey"
+)
+
+// listOwnHosts returns the hosts at a failing site's addresses, and those of its service.
+func listOwnHosts(f *fleet.Fleet, site problem.Problem) []string {
+	service, _ := f.Service(site.Service)
+	hosts := slices.Concat(site.Probe.Hosts, endpointrules.HostsOf(f, service))
+	return slices.DeleteFunc(hosts, func(name string) bool { return name == "" })
+}
+
+// listHostsBehind returns a failing site's own hosts and, if it accepts connections, the servers of their HAProxy.
+func listHostsBehind(w deployed.Picture, site problem.Problem) []string {
+	own := listOwnHosts(w.Fleet, site)
+	if !site.Probe.Connects {
+		return own
+	}
+
+	hosts := slices.Clone(own)
+	hostAt := sync.OnceValue(w.Fleet.Addresses)
+	for _, balancer := range own {
+		if facts, _ := survey.Latest(w.State, balancer); facts != nil {
+			for _, server := range facts.Pools {
+				hosts = append(hosts, cmp.Or(hostAt()[server.Address], balancer))
+			}
+		}
+	}
+	return hosts
+}
+
+// isBehind reports whether more than their times relates a suspect to a site.
+func isBehind(w deployed.Picture, site problem.Problem, s suspect) bool {
+	if s.isFar {
+		return slices.Contains(listHostsBehind(w, site), s.host)
+	}
+
+	c := findContainer(w, s.Subject)
+	i := slices.IndexFunc(w.Services, func(service deployed.Service) bool { return service.Name == site.Service })
+	if c == nil || i < 0 {
+		return true
+	}
+	isInProject := c.Project != "" && c.Project == w.Services[i].History.ComposeProject()
+	return isInProject || c.Labels[fleet.LabelService] == site.Service
+}
