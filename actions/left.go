@@ -9,7 +9,7 @@ import (
 )
 
 // Left is what one run has done to a target and has not put right, going by the records alone.
-// impact.StillLeft compares it with the world.
+// leftovers.StillLeft compares it with the world.
 type Left struct {
 	Run    *RunRecord
 	Target fleet.Target

@@ -113,6 +113,10 @@ func routes(db *sql.DB) http.Handler {
 	}
 
 	mux.HandleFunc("/{$}", greet)
+	mux.HandleFunc("GET /report", func(w http.ResponseWriter, r *http.Request) {
+		time.Sleep(7 * time.Second)
+		greet(w, r)
+	})
 	mux.Handle("GET /uploads/", http.FileServer(http.Dir("/")))
 	mux.HandleFunc("PUT /uploads/{name}", storeUpload)
 	if db != nil {

@@ -25,7 +25,7 @@ import (
 // handoverRow is one line of the handover notes.
 type handoverRow struct {
 	Section string     `json:"section"` // see handoverSections
-	Kind    string     `json:"kind"`    // problem, run, hold, old colour, acknowledgement, event, notice, or an impact.NoticeKind
+	Kind    string     `json:"kind"`    // problem, run, hold, old colour, acknowledgement, event, notice, or a notices.Kind
 	Subject string     `json:"subject"` // a target, or the ID of a run
 	Text    string     `json:"text"`
 	Status  string     `json:"status"` // a problem's severity or a run's status

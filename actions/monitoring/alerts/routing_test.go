@@ -85,7 +85,7 @@ func (s *site) paint() {
 	}}
 	s.snap = screen.NewPainter(s.fleet, screen.Systems{system}).Paint(store.State(), s.known, s.now)
 
-	if s.lacksQuorum() { // blamed on a dark host, as impact.Fallout does
+	if s.lacksQuorum() { // blamed on a dark host, as causes.GroupUnderPowerLoss does
 		first := slices.Min(slices.Collect(maps.Keys(s.off)))
 		cause := slices.IndexFunc(s.snap.Problems, func(p problem.Problem) bool { return slices.Contains(p.DarkHosts, first) })
 		s.snap.Problems = append(s.snap.Problems, problem.Problem{ID: quorum, Severity: problem.Critical, Cause: s.snap.Problems[cause].ID,

@@ -26,7 +26,7 @@ type liveSite struct {
 
 	dropped []string            // the disks of an addition that somebody has removed since
 	missed  []string            // the hosts that the last push went without
-	damage  []string            // see impact.DescribeDamage
+	damage  []string            // see ringpush.DescribeDamage
 	older   map[string][]string // by file name: the checksums of the earlier rings that hosts have
 	tried   swift.RingFiles     // see updateCrowded
 	latest  *swift.Overview     // of the last inspection
