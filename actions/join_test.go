@@ -1,8 +1,10 @@
-package actions
+package actions_test
 
 import (
 	"os/exec"
 	"testing"
+
+	"ringside/actions"
 )
 
 func TestJoinedCommandsRunInTurnUntilOneFails(t *testing.T) {
@@ -10,7 +12,7 @@ func TestJoinedCommandsRunInTurnUntilOneFails(t *testing.T) {
 		t.Skip("needs sh")
 	}
 
-	script := JoinCommands([]string{"echo a # first", "(echo b); exit 0;", "cat <<E\nc\nE", "false", "echo d || true"})
+	script := actions.JoinCommands([]string{"echo a # first", "(echo b); exit 0;", "cat <<E\nc\nE", "false", "echo d || true"})
 	if out, err := exec.Command("sh", "-c", script).CombinedOutput(); string(out) != "a\nb\nc\n" || err == nil {
 		t.Errorf("%s printed %q (%v), want a, b, c and a failure", script, out, err)
 	}

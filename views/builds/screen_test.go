@@ -1,4 +1,4 @@
-package builds
+package builds_test
 
 import (
 	"fmt"
@@ -11,6 +11,7 @@ import (
 	"ringside/backends/build"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
+	"ringside/views/builds"
 	"ringside/views/screen"
 	"ringside/views/screen/screentest"
 )
@@ -45,7 +46,7 @@ func TestPage(t *testing.T) {
 	t.Parallel()
 	start := func(t *testing.T, w, h int) *robot {
 		r := &robot{}
-		r.Start(t, r, New(), world, w, h)
+		r.Start(t, r, builds.New(), world, w, h)
 		return r
 	}
 	for _, size := range [][2]int{{80, 20}, {140, 36}} {

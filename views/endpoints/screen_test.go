@@ -1,4 +1,4 @@
-package endpoints
+package endpoints_test
 
 import (
 	"errors"
@@ -12,6 +12,7 @@ import (
 	"ringside/backends/endpoint"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
+	"ringside/views/endpoints"
 	"ringside/views/screen"
 	"ringside/views/screen/screentest"
 )
@@ -60,7 +61,7 @@ func world() ([]endpoint.Target, screen.Snapshot) {
 func start(t *testing.T, w, h int) *robot {
 	targets, snap := world()
 	r := &robot{}
-	r.Start(t, r, New(targets), func() screen.Snapshot { return snap }, w, h)
+	r.Start(t, r, endpoints.New(targets), func() screen.Snapshot { return snap }, w, h)
 	return r
 }
 

@@ -1,4 +1,4 @@
-package holds
+package holds_test
 
 import (
 	"testing"
@@ -7,6 +7,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/problem"
 	"ringside/backends/fleet"
+	"ringside/views/holds"
 	"ringside/views/screen"
 	"ringside/views/screen/screentest"
 )
@@ -25,7 +26,7 @@ func start(t *testing.T, w, h int) *robot {
 		Problems: []problem.Problem{{ID: "silent", Text: "BMC silent", Acked: "acknowledged by mika"}},
 	}
 	r := &robot{}
-	r.Start(t, r, New(screen.Systems{{Name: "power", Kinds: []string{fleet.KindHost}}}), func() screen.Snapshot { return snap }, w, h)
+	r.Start(t, r, holds.New(screen.Systems{{Name: "power", Kinds: []string{fleet.KindHost}}}), func() screen.Snapshot { return snap }, w, h)
 	return r
 }
 

@@ -1,4 +1,4 @@
-package images
+package images_test
 
 import (
 	"errors"
@@ -11,6 +11,7 @@ import (
 	"ringside/backends/lab"
 	"ringside/backends/registry"
 	"ringside/backends/watch"
+	"ringside/views/images"
 	"ringside/views/screen"
 	"ringside/views/screen/screentest"
 )
@@ -44,8 +45,8 @@ func demo(t *testing.T) (*fleet.Fleet, *watch.Store) {
 func TestPages(t *testing.T) {
 	t.Parallel()
 	f, store := demo(t)
-	start := func(t *testing.T, kind string, w, h int) (*robot, *Screen) {
-		r, s := &robot{}, New(kind)
+	start := func(t *testing.T, kind string, w, h int) (*robot, *images.Screen) {
+		r, s := &robot{}, images.New(kind)
 		r.Start(t, r, s, func() screen.Snapshot { return screen.Snapshot{Fleet: f, State: store.State(), Now: now} }, w, h)
 		return r, s
 	}
@@ -83,7 +84,7 @@ func TestPages(t *testing.T) {
 func TestTraceWrapsBetweenWords(t *testing.T) {
 	t.Parallel()
 	f, store := demo(t)
-	r, s := &robot{}, New(fleet.KindImage)
+	r, s := &robot{}, images.New(fleet.KindImage)
 	r.Start(t, r, s, func() screen.Snapshot { return screen.Snapshot{Fleet: f, State: store.State(), Now: now} }, 73, 20)
 	s.Show("base//CVE-2024-6387")
 	r.See("\n production")
@@ -109,7 +110,7 @@ func TestTraceOfABaseInARegistry(t *testing.T) {
 	}
 	app := &docker.Image{ID: "sha256:1", Tags: []string{"app:1"}, Layers: docker.Stack(append(platforms[0], "sha256:2")), Users: []*docker.Container{{Name: "on-top"}}}
 	store.Put(fleet.Reading{Source: "images/e", At: now, Facts: &docker.Images{Engine: f.Engines[0], List: []*docker.Image{app}}})
-	r, s := &robot{}, System(f, docker.NewSet(nil), set.Registries()).Screen(nil)
+	r, s := &robot{}, images.System(f, docker.NewSet(nil), set.Registries()).Screen(nil)
 	r.Start(t, r, s, func() screen.Snapshot { return screen.Snapshot{Fleet: f, State: store.State(), Now: now} }, 80, 20)
 	ask := s.Show(screen.TracePrefix + f.Registries[0].Address + "/team/web@" + digest)
 	r.See("reading its layers")

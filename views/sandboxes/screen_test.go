@@ -1,4 +1,4 @@
-package sandboxes
+package sandboxes_test
 
 import (
 	"errors"
@@ -10,6 +10,7 @@ import (
 	"ringside/backends/fleet"
 	"ringside/backends/sandbox"
 	"ringside/backends/watch"
+	"ringside/views/sandboxes"
 	"ringside/views/screen"
 	"ringside/views/screen/screentest"
 )
@@ -51,7 +52,7 @@ func world(change func(*watch.Store, *sandbox.Facts)) screen.Snapshot {
 
 func start(t *testing.T, snap screen.Snapshot, w, h int) *robot {
 	r := &robot{}
-	r.Start(t, r, New(), func() screen.Snapshot { return snap }, w, h)
+	r.Start(t, r, sandboxes.New(), func() screen.Snapshot { return snap }, w, h)
 	return r
 }
 

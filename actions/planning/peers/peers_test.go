@@ -1,4 +1,4 @@
-package peers
+package peers_test
 
 import (
 	"cmp"
@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/planning/peers"
 	"ringside/backends/answers"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh/survey"
@@ -58,10 +59,10 @@ func (s *site) addFront(states map[string]answers.MemberState) {
 	for host := range states {
 		pool.Members = append(pool.Members, answers.Member{Name: host, Host: host, Port: 80, Interval: time.Second})
 	}
-	s.store.Put(fleet.Reading{Source: FrontSource("lb"), At: time.Now(), Facts: &answers.Front{Pools: []answers.Pool{pool}, States: answers.PoolStates{ByName: states}}})
+	s.store.Put(fleet.Reading{Source: peers.FrontSource("lb"), At: time.Now(), Facts: &answers.Front{Pools: []answers.Pool{pool}, States: answers.PoolStates{ByName: states}}})
 }
 
-func (s *site) groups() Groups { return NewView(&s.Fleet, s.store.State()).Groups() }
+func (s *site) groups() peers.Groups { return peers.NewView(&s.Fleet, s.store.State()).Groups() }
 
 func TestWhoCanStandIn(t *testing.T) {
 	for name, c := range map[string]struct {

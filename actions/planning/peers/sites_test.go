@@ -1,10 +1,11 @@
-package peers
+package peers_test
 
 import (
 	"testing"
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/planning/peers"
 	"ringside/backends/answers"
 	"ringside/backends/fleet"
 )
@@ -14,7 +15,7 @@ func newWebPair(role string, a, b int) *site {
 	s := newSite()
 	for host, status := range map[string]int{"a": a, "b": b} {
 		s.add(fleet.Host{Name: host, Role: role}, "nginx:80 app:local")
-		s.store.Put(fleet.Reading{Source: SitesSource(host), At: time.Now(), Facts: Sites{"http://shop": {Status: status}}})
+		s.store.Put(fleet.Reading{Source: peers.SitesSource(host), At: time.Now(), Facts: peers.Sites{"http://shop": {Status: status}}})
 	}
 	return s
 }
@@ -81,7 +82,7 @@ func TestAPoolsMemberNeedsARealPage(t *testing.T) {
 		s := newSite()
 		for host, said := range map[string]answers.Answer{"a": page(7000, false), "b": answer} {
 			s.add(fleet.Host{Name: host}, "nginx:80")
-			s.store.Put(fleet.Reading{Source: SitesSource(host), At: time.Now(), Facts: Sites{"http://shop": said}})
+			s.store.Put(fleet.Reading{Source: peers.SitesSource(host), At: time.Now(), Facts: peers.Sites{"http://shop": said}})
 		}
 		s.addFront(map[string]answers.MemberState{"a": answers.Up, "b": answers.Up})
 
@@ -96,7 +97,7 @@ func TestAFailingSiteIsNoSpareForABusyHost(t *testing.T) {
 		s := newSite()
 		s.add(fleet.Host{Name: "a"}, "silent")
 		s.add(fleet.Host{Name: "b"}, "nginx:80")
-		s.store.Put(fleet.Reading{Source: SitesSource("b"), At: time.Now(), Facts: Sites{"http://shop": {Status: status}}})
+		s.store.Put(fleet.Reading{Source: peers.SitesSource("b"), At: time.Now(), Facts: peers.Sites{"http://shop": {Status: status}}})
 		s.addFront(map[string]answers.MemberState{"a": answers.Up, "b": answers.Up})
 
 		if got := s.groups().IsOut("b"); got != want {
@@ -107,7 +108,7 @@ func TestAFailingSiteIsNoSpareForABusyHost(t *testing.T) {
 
 func TestAPoolsSiteMayBeKnownOnlyByItsPort(t *testing.T) {
 	s := newWebPair("", 200, 502)
-	s.store.Put(fleet.Reading{Source: SitesSource("a"), At: time.Now(), Facts: Sites{"on port 80": {Status: 200}}})
+	s.store.Put(fleet.Reading{Source: peers.SitesSource("a"), At: time.Now(), Facts: peers.Sites{"on port 80": {Status: 200}}})
 	s.addFront(map[string]answers.MemberState{"a": answers.Up, "b": answers.Up})
 
 	if groups := s.groups(); groups.IsOut("a") || !groups.IsOut("b") {
@@ -119,7 +120,7 @@ func TestAPeerWhoseVisitorsFailIsNoSpare(t *testing.T) {
 	for errors, want := range map[[2]int]bool{{0, 20}: true, {1, 5}: false, {8, 12}: false} {
 		s := newWebPair("web", 200, 200)
 		for i, host := range []string{"a", "b"} {
-			s.store.Put(fleet.Reading{Source: RequestsSource(host), At: time.Now(), Facts: answers.LatestRequests{1: {Total: 30, Failed: errors[i]}}})
+			s.store.Put(fleet.Reading{Source: peers.RequestsSource(host), At: time.Now(), Facts: answers.LatestRequests{1: {Total: 30, Failed: errors[i]}}})
 		}
 		if got := s.groups().IsOut("b"); got != want {
 			t.Errorf("with %v errors of 30: got %t, want %t", errors, got, want)
@@ -130,7 +131,7 @@ func TestAPeerWhoseVisitorsFailIsNoSpare(t *testing.T) {
 func TestErrorsOnTheLastHostMakeNoSpareOfABrokenPeer(t *testing.T) {
 	s := newWebPair("web", 200, 404)
 	for host, errors := range map[string]int{"a": 12, "b": 0} {
-		s.store.Put(fleet.Reading{Source: RequestsSource(host), At: time.Now(), Facts: answers.LatestRequests{1: {Total: 30, Failed: errors}}})
+		s.store.Put(fleet.Reading{Source: peers.RequestsSource(host), At: time.Now(), Facts: answers.LatestRequests{1: {Total: 30, Failed: errors}}})
 	}
 
 	if groups := s.groups(); groups.IsOut("a") || !groups.IsOut("b") {

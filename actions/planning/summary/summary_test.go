@@ -1,4 +1,4 @@
-package summary
+package summary_test
 
 import (
 	"context"
@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"ringside/actions"
+	"ringside/actions/planning/summary"
 	"ringside/backends/fleet"
 )
 
@@ -68,14 +69,14 @@ func TestOf(t *testing.T) {
 		"Users get 2. There is no earlier":       release(actions.Move{}, actions.SendsUsers),
 		"Users return from 2 to 1.":              undone,
 	} {
-		if got := strings.Join(Of(p), " "); !strings.Contains(got, want) {
+		if got := strings.Join(summary.Of(p), " "); !strings.Contains(got, want) {
 			t.Errorf("got %q, want %q in it", got, want)
 		}
 	}
 }
 
 func TestOnlyStandingNotesAreOutOfSight(t *testing.T) {
-	shown, hidden := InSight(&actions.Plan{Findings: []actions.Finding{
+	shown, hidden := summary.InSight(&actions.Plan{Findings: []actions.Finding{
 		actions.NewFinding("identity/unknown", actions.Note, "", "standing"),
 		actions.NewFinding("any/other", actions.Note, "", "news"),
 		actions.NewFinding("identity/unknown", actions.Warn, "", "warning"),
@@ -87,7 +88,7 @@ func TestOnlyStandingNotesAreOutOfSight(t *testing.T) {
 
 func TestOutlineHasALineForEachWave(t *testing.T) {
 	want := []string{"wave 1: web[1-2]", "wave 2: db1"}
-	if got := Outline(reboot(true, "web1 web2", "db1")); !slices.Equal(got, want) {
+	if got := summary.Outline(reboot(true, "web1 web2", "db1")); !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
@@ -98,7 +99,7 @@ func TestARollbackNamesItsRestartsOnce(t *testing.T) {
 		p.Findings = append(p.Findings, actions.NewFinding("restore/reloads", actions.Note, host, "it restarts nginx"))
 	}
 
-	if got, want := Of(p), []string{"Ringside undoes 1 step of the run.", "It restarts nginx."}; !slices.Equal(got, want) {
+	if got, want := summary.Of(p), []string{"Ringside undoes 1 step of the run.", "It restarts nginx."}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -1,8 +1,9 @@
-package deployed
+package deployed_test
 
 import (
 	"testing"
 
+	"ringside/actions/reading/deployed"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 )
@@ -16,7 +17,7 @@ func TestADigestIsNoVersion(t *testing.T) {
 		"registry:5000/web":   "",
 	} {
 		c := &docker.Container{Labels: map[string]string{fleet.LabelImage: image}}
-		if got := ReleaseOf(c).Version; got != want {
+		if got := deployed.ReleaseOf(c).Version; got != want {
 			t.Errorf("%s: got version %q, want %q", image, got, want)
 		}
 	}

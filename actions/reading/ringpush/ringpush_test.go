@@ -1,4 +1,4 @@
-package ringpush
+package ringpush_test
 
 import (
 	"errors"
@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"ringside/actions/reading/readingtest"
+	"ringside/actions/reading/ringpush"
 	"ringside/backends/swift"
 )
 
@@ -108,7 +109,7 @@ func TestPushes(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			o := readingtest.PushedRings(t)
 			c.change(o)
-			list := Pushes(o)
+			list := ringpush.Pushes(o)
 			if got := string(list[0].Safe) + " " + string(list[1].Safe); got != c.safe {
 				t.Errorf("%s, want %s: %q %q", got, c.safe, list[0].Because, list[1].Because)
 			}
@@ -116,7 +117,7 @@ func TestPushes(t *testing.T) {
 				t.Errorf("%q does not say %q", said, c.says)
 			}
 			for _, p := range list {
-				if (p.Safe == Yes) != (len(p.Because) == 0) {
+				if (p.Safe == ringpush.Yes) != (len(p.Because) == 0) {
 					t.Errorf("%s because %q", p.Safe, p.Because)
 				}
 				if (p.Left != "") != (p.Policy.Builder == nil) {
@@ -128,22 +129,22 @@ func TestPushes(t *testing.T) {
 }
 
 func TestSettled(t *testing.T) {
-	for list, want := range map[string]Answer{"": Uncertain, "yes": Yes, "yes yes": Yes, "yes unknown": Uncertain, "unknown no": No, "no unknown": No, "no yes": No} {
-		var pushes []Push
+	for list, want := range map[string]ringpush.Answer{"": ringpush.Uncertain, "yes": ringpush.Yes, "yes yes": ringpush.Yes, "yes unknown": ringpush.Uncertain, "unknown no": ringpush.No, "no unknown": ringpush.No, "no yes": ringpush.No} {
+		var pushes []ringpush.Push
 		for _, a := range strings.Fields(list) {
-			pushes = append(pushes, Push{Safe: Answer(a)})
+			pushes = append(pushes, ringpush.Push{Safe: ringpush.Answer(a)})
 		}
-		if got := Settled(pushes); got != want {
+		if got := ringpush.Settled(pushes); got != want {
 			t.Errorf("%q: %s, want %s", list, got, want)
 		}
 	}
 }
 
 func TestADrainedNodeIsEmptyOnlyIfSeenSo(t *testing.T) {
-	for want, d := range map[Answer]swift.DeviceView{Uncertain: {}, Yes: {RemainsKnown: true}, No: {RemainsKnown: true, Remains: []string{"async_pending"}}} {
+	for want, d := range map[ringpush.Answer]swift.DeviceView{ringpush.Uncertain: {}, ringpush.Yes: {RemainsKnown: true}, ringpush.No: {RemainsKnown: true, Remains: []string{"async_pending"}}} {
 		d.Draining = true
 		o := &swift.Overview{Nodes: []*swift.NodeView{{Devices: []*swift.DeviceView{&d, {Draining: true, RemainsKnown: true}}}}}
-		if got := Drains(o); len(got) != 1 || got[0].Empty != want {
+		if got := ringpush.Drains(o); len(got) != 1 || got[0].Empty != want {
 			t.Errorf("got %v, want %s", got, want)
 		}
 	}

@@ -1,9 +1,10 @@
-package sharing
+package sharing_test
 
 import (
 	"testing"
 
 	"ringside/backends/docker"
+	"ringside/backends/docker/sharing"
 )
 
 func TestOnlyItsProgramMakesAContainerAServer(t *testing.T) {
@@ -16,7 +17,7 @@ func TestOnlyItsProgramMakesAContainerAServer(t *testing.T) {
 		"sh -c 'wait-for postgres && ./seed'":              false,
 		"/seed.sh postgres":                                false,
 	} {
-		if got := RunsServer(&docker.Container{Image: "postgres", Command: command}); got != want {
+		if got := sharing.RunsServer(&docker.Container{Image: "postgres", Command: command}); got != want {
 			t.Errorf("%s: got %v, want %v", command, got, want)
 		}
 	}

@@ -1,4 +1,4 @@
-package plain
+package plain_test
 
 import (
 	"errors"
@@ -11,13 +11,14 @@ import (
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
 	"ringside/views/screen"
+	"ringside/views/screen/plain"
 	"ringside/views/screen/summary"
 )
 
 // A source that yields several things is always visible: it is listed in their place while
 // they are unknown, and its failure counts as one problem.
 func TestASourceOfSeveral(t *testing.T) {
-	y := System(screen.System{Name: "queues", Kinds: []string{"queue"}, Sources: []watch.Source{poll.New("spool/mail", 0, 0, nil)},
+	y := plain.System(screen.System{Name: "queues", Kinds: []string{"queue"}, Sources: []watch.Source{poll.New("spool/mail", 0, 0, nil)},
 		Items: func(s *screen.Snapshot) (out []screen.Item) {
 			e, _ := s.State.Entry("spool/mail")
 			names, _ := e.Facts.([]string)

@@ -1,4 +1,4 @@
-package report
+package report_test
 
 import (
 	"slices"
@@ -8,9 +8,10 @@ import (
 	"ringside/actions"
 	"ringside/actions/running/verdict"
 	"ringside/views/kit"
+	"ringside/views/screen/report"
 )
 
-var page = Page{Theme: &kit.Theme{Glyph: kit.Unicode}, Width: 76}
+var page = report.Page{Theme: &kit.Theme{Glyph: kit.Unicode}, Width: 76}
 
 func TestAFindingOnManyTargetsIsOneLine(t *testing.T) {
 	p := &actions.Plan{}
@@ -33,7 +34,7 @@ func TestAFailureKeepsItsVeryLastLines(t *testing.T) {
 
 func TestAFailureLeavesRoomForItsVerdict(t *testing.T) {
 	cause := verdict.Cause{Why: strings.Repeat("long ", 20), LastLines: append(slices.Repeat([]string{"trace"}, 39), "KeyError")}
-	terminal := Page{Theme: page.Theme, Width: 80, Unbroken: true}
+	terminal := report.Page{Theme: page.Theme, Width: 80, Unbroken: true}
 	got := terminal.FailureWithin(&verdict.Failure{Causes: []verdict.Cause{cause}, Rest: []string{"Not checked."}}, 18)
 	if len(got) != 17 || got[14] != "  KeyError" {
 		t.Errorf("want 17 lines, of which the first takes two rows; got:\n%s", strings.Join(got, "\n"))

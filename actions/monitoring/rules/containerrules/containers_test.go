@@ -1,4 +1,4 @@
-package containerrules
+package containerrules_test
 
 import (
 	"errors"
@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"ringside/actions/monitoring/rules/containerrules"
 	"ringside/actions/problem"
 	"ringside/actions/reading/readingtest"
 	"ringside/backends/docker"
@@ -55,7 +56,7 @@ func TestContainers(t *testing.T) {
 
 // atNoon calls Docker with the time set to noon.
 func atNoon(f *fleet.Fleet, s *watch.State) []problem.Problem {
-	return Problems(f, s, readingtest.Noon)
+	return containerrules.Problems(f, s, readingtest.Noon)
 }
 
 func TestEngines(t *testing.T) {
@@ -76,7 +77,7 @@ func TestEngines(t *testing.T) {
 	} {
 		f, s := readingtest.Engine(c.facts, c.readings...)
 		got := ""
-		for _, p := range Problems(f, s, c.now) {
+		for _, p := range containerrules.Problems(f, s, c.now) {
 			got += fmt.Sprintf("%v %s (%s)", p.Severity, p.Text, p.Why)
 			if !p.Since.Equal(c.since) {
 				t.Errorf("%s: since %v, want %v", name, p.Since, c.since)
@@ -129,7 +130,7 @@ func BenchmarkDocker10000(b *testing.B) {
 	}
 	fl, s := readingtest.Engine(f)
 	for b.Loop() {
-		if n := len(Problems(fl, s, readingtest.Noon)); n != 200 {
+		if n := len(containerrules.Problems(fl, s, readingtest.Noon)); n != 200 {
 			b.Fatal(n)
 		}
 	}

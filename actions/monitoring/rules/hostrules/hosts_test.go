@@ -1,4 +1,4 @@
-package hostrules
+package hostrules_test
 
 import (
 	"fmt"
@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"ringside/actions/monitoring/rules/hostrules"
 	"ringside/actions/problem"
 	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/readingtest"
@@ -28,7 +29,7 @@ func TestFindingsHaveTheSymptomsThatOtherRulesLookFor(t *testing.T) {
 		survey.KindDropped: problem.ServerDropped,
 		survey.KindKernel:  problem.RebootDue,
 	} {
-		if id := ProblemOf(&Report{}, survey.Finding{Kind: kind}).ID; !id.Has(want) {
+		if id := hostrules.ProblemOf(&hostrules.Report{}, survey.Finding{Kind: kind}).ID; !id.Has(want) {
 			t.Errorf("a finding of the kind %s has the ID %s, want the symptom %s", kind, id, want)
 		}
 	}
@@ -47,8 +48,8 @@ func findProblems(engine *docker.Facts, quiet map[string]string, hosts ...survey
 	}
 
 	w := deployed.Picture{Fleet: f, State: store.State()}
-	reports := Reports(survey.NewSource(f, ssh.NewPool(f.Hosts, "")).Hosts, w.State, quiet, readingtest.Noon)
-	return readingtest.Describe(slices.Concat(Problems(reports, quiet), DroppedServers(w, reports, quiet), OwnClockProblems(f, w.State)))
+	reports := hostrules.Reports(survey.NewSource(f, ssh.NewPool(f.Hosts, "")).Hosts, w.State, quiet, readingtest.Noon)
+	return readingtest.Describe(slices.Concat(hostrules.Problems(reports, quiet), hostrules.DroppedServers(w, reports, quiet), hostrules.OwnClockProblems(f, w.State)))
 }
 
 func TestClocksKillsAndDroppedServers(t *testing.T) {

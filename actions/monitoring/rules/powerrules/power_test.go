@@ -1,4 +1,4 @@
-package powerrules
+package powerrules_test
 
 import (
 	"errors"
@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"ringside/actions/monitoring/rules/powerrules"
 	"ringside/actions/reading/powerlog"
 	"ringside/actions/reading/readingtest"
 	"ringside/backends/bmc/bmcstate"
@@ -55,7 +56,7 @@ func TestPower(t *testing.T) {
 		"insecure":                 {&bmcstate.Facts{Power: bmcstate.On, Insecure: "cipher suite 3"}, nil, "warning sw001: BMC connection is not verified"},
 	} {
 		f, s := readingtest.Rack(1, fleet.Reading{At: readingtest.Noon, Facts: tt.facts})
-		list := Problems(f, s, tt.asked, nil, readingtest.Noon)
+		list := powerrules.Problems(f, s, tt.asked, nil, readingtest.Noon)
 		if got := readingtest.Describe(list); got != tt.want {
 			t.Errorf("%s: %q, want %q", name, got, tt.want)
 		}
@@ -69,7 +70,7 @@ func TestPower(t *testing.T) {
 		if rest, ok := strings.CutPrefix(tt.want, "critical"); ok {
 			want = "warning" + rest + " (on hold: aoi: disk swap)"
 		}
-		if got := readingtest.Describe(Problems(f, s, tt.asked, map[string]string{"sw001": "aoi: disk swap"}, readingtest.Noon)); got != want {
+		if got := readingtest.Describe(powerrules.Problems(f, s, tt.asked, map[string]string{"sw001": "aoi: disk swap"}, readingtest.Noon)); got != want {
 			t.Errorf("%s on hold: %q, want %q", name, got, want)
 		}
 	}
@@ -94,12 +95,12 @@ func TestBMCTroubles(t *testing.T) {
 		"nothing heard":         {[]fleet.Reading{{At: readingtest.Ago(5 * time.Minute), Facts: &bmcstate.Facts{Power: bmcstate.On}}}, "warning sw001: no updates from the BMC"},
 	} {
 		f, s := readingtest.Rack(1, tt.readings...)
-		if got := readingtest.Describe(Problems(f, s, nil, nil, readingtest.Noon)); got != tt.want {
+		if got := readingtest.Describe(powerrules.Problems(f, s, nil, nil, readingtest.Noon)); got != tt.want {
 			t.Errorf("%s: %q, want %q", name, got, tt.want)
 		}
 	}
 	f, s := readingtest.Rack(1, known, fleet.Reading{At: readingtest.Ago(time.Minute), Err: fail(bmcstate.Silent)})
-	if p := Problems(f, s, nil, nil, readingtest.Noon)[0]; !strings.Contains(p.Why, "last known power state: off") || !p.Since.Equal(readingtest.Ago(time.Minute)) {
+	if p := powerrules.Problems(f, s, nil, nil, readingtest.Noon)[0]; !strings.Contains(p.Why, "last known power state: off") || !p.Since.Equal(readingtest.Ago(time.Minute)) {
 		t.Errorf("%+v", p)
 	}
 }
@@ -128,7 +129,7 @@ func TestFoldedProblems(t *testing.T) {
 	add("r15", 6, 6, func(source string, _ int) {
 		store.Put(fleet.Reading{Source: source, At: readingtest.Noon, Facts: &bmcstate.Facts{Power: bmcstate.Off, Was: bmcstate.On, Changed: readingtest.Ago(time.Minute)}})
 	})
-	list := Problems(f, store.State(), nil, nil, readingtest.Noon)
+	list := powerrules.Problems(f, store.State(), nil, nil, readingtest.Noon)
 	want := `critical tokyo/r15: 6 hosts powered off unexpectedly in rack r15
 critical tokyo/r14: all 10 BMCs silent in rack r14
 warning r13n01: BMC silent
@@ -158,7 +159,7 @@ warning r13n03: BMC silent`
 	}
 	// Problems in more than two racks are merged by site.
 	add("r16", 5, 5, mute)
-	if got := readingtest.Describe(Problems(f, store.State(), nil, nil, readingtest.Noon)); !strings.Contains(got, "warning tokyo: 56 BMCs silent at tokyo") || strings.Contains(got, "rack r12") {
+	if got := readingtest.Describe(powerrules.Problems(f, store.State(), nil, nil, readingtest.Noon)); !strings.Contains(got, "warning tokyo: 56 BMCs silent at tokyo") || strings.Contains(got, "rack r12") {
 		t.Error(got)
 	}
 	// A few in each rack, but many across the site.
@@ -166,12 +167,12 @@ warning r13n03: BMC silent`
 	for i := range 6 {
 		add(fmt.Sprint("r2", i), 2, 1, mute)
 	}
-	if got := readingtest.Describe(Problems(f, store.State(), nil, nil, readingtest.Noon)); got != "warning tokyo: 6 BMCs silent at tokyo" {
+	if got := readingtest.Describe(powerrules.Problems(f, store.State(), nil, nil, readingtest.Noon)); got != "warning tokyo: 6 BMCs silent at tokyo" {
 		t.Error(got)
 	}
 	// Unverified connections are always reported per site.
 	f, s := readingtest.Rack(3, fleet.Reading{At: readingtest.Noon, Facts: &bmcstate.Facts{Power: bmcstate.On, Insecure: "TLS is not verified"}})
-	if got := readingtest.Describe(Problems(f, s, nil, nil, readingtest.Noon)); got != "warning tokyo: 3 BMCs are not verified at tokyo" {
+	if got := readingtest.Describe(powerrules.Problems(f, s, nil, nil, readingtest.Noon)); got != "warning tokyo: 3 BMCs are not verified at tokyo" {
 		t.Error(got)
 	}
 }
@@ -185,7 +186,7 @@ func BenchmarkPower1000(b *testing.B) {
 		asked = append(asked, a)
 	}
 	for b.Loop() {
-		if p := Problems(f, s, asked, nil, readingtest.Noon); len(p) > 0 {
+		if p := powerrules.Problems(f, s, asked, nil, readingtest.Noon); len(p) > 0 {
 			b.Fatal(readingtest.Describe(p))
 		}
 	}

@@ -1,4 +1,4 @@
-package registryrules
+package registryrules_test
 
 import (
 	"errors"
@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"ringside/actions/monitoring/rules/registryrules"
 	"ringside/actions/reading/synced"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -76,7 +77,7 @@ func TestRegistries(t *testing.T) {
 			}
 			store.Put(fleet.Reading{Source: "docker/e1", At: now, Facts: &docker.Facts{Engine: "e1", Containers: c.runs}})
 			var got []string
-			for _, p := range Problems(&g, store.State(), now) {
+			for _, p := range registryrules.Problems(&g, store.State(), now) {
 				line := fmt.Sprintf("%s %s: %s", p.Severity, p.Subject, p.Text)
 				if !p.Since.IsZero() {
 					line += " " + now.Sub(p.Since).String()
@@ -95,7 +96,7 @@ func TestRegistries(t *testing.T) {
 	late.Next = now.Add(-time.Hour)
 	store := watch.NewStore()
 	store.Put(fleet.Reading{Source: "registry/tyo-sha", At: now, Facts: late})
-	if p := Problems(f, store.State(), now); len(p) != 1 || p[0].Text != "not compared recently" {
+	if p := registryrules.Problems(f, store.State(), now); len(p) != 1 || p[0].Text != "not compared recently" {
 		t.Errorf("stale: %+v", p)
 	}
 }

@@ -1,10 +1,11 @@
-package servicerules
+package servicerules_test
 
 import (
 	"io"
 	"testing"
 	"time"
 
+	"ringside/actions/monitoring/rules/servicerules"
 	"ringside/actions/reading/deployed"
 	"ringside/backends/docker"
 )
@@ -28,7 +29,7 @@ func TestABackupIsLateOnlyByARecordThatWasRead(t *testing.T) {
 		s.Blue.Engines = []deployed.EngineColour{{Known: true, Container: &docker.Container{}}}
 		c.change(&s)
 
-		if got := LateBackups([]deployed.Service{s}, now); len(got) != c.want {
+		if got := servicerules.LateBackups([]deployed.Service{s}, now); len(got) != c.want {
 			t.Errorf("%s: got %+v, want %d problems", name, got, c.want)
 		}
 	}

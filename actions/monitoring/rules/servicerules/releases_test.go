@@ -1,9 +1,10 @@
-package servicerules
+package servicerules_test
 
 import (
 	"testing"
 	"time"
 
+	"ringside/actions/monitoring/rules/servicerules"
 	"ringside/actions/problem"
 	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/record"
@@ -33,7 +34,7 @@ func TestProjectBeforeItsAdoption(t *testing.T) {
 		if got := st.LiveContainers(""); c.problems == 0 && len(got) != 1 {
 			t.Errorf("%s: %d live containers, want the project's", name, len(got))
 		}
-		if got := Problems([]deployed.Service{st}); len(got) != c.problems {
+		if got := servicerules.Problems([]deployed.Service{st}); len(got) != c.problems {
 			t.Errorf("%s: %+v, want %d problems", name, got, c.problems)
 		}
 	}
@@ -47,12 +48,12 @@ func TestAServiceThatWasNeverDeployedIsNoProblem(t *testing.T) {
 	engines := map[string]deployed.Reading[record.Holdings]{"a": {At: time.Now(), Facts: record.Gather("web", []*docker.Container{onAnotherPort}, nil)}}
 
 	st := deployed.ServiceOf(s, engines, proxies)
-	if got := Problems([]deployed.Service{st}); got != nil || len(st.LiveContainers("")) > 0 {
+	if got := servicerules.Problems([]deployed.Service{st}); got != nil || len(st.LiveContainers("")) > 0 {
 		t.Errorf("got %+v and the containers %v, want none", got, st.LiveContainers(""))
 	}
 
 	st.History.Releases = []record.Release{{}}
-	if got := Problems([]deployed.Service{st}); len(got) != 1 || got[0].Severity != problem.Critical {
+	if got := servicerules.Problems([]deployed.Service{st}); len(got) != 1 || got[0].Severity != problem.Critical {
 		t.Errorf("with a release whose containers are gone: got %+v, want a critical problem", got)
 	}
 }

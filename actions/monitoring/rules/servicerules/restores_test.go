@@ -1,4 +1,4 @@
-package servicerules
+package servicerules_test
 
 import (
 	"cmp"
@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/monitoring/rules/servicerules"
 	"ringside/actions/problem"
 	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/record"
@@ -25,7 +26,7 @@ func TestNoProblemRecommendsAStartOnHalfRestoredData(t *testing.T) {
 		{nil, "service/half-restored/shop", ""}, // on a colleague's machine
 	} {
 		down := problem.Problem{Subject: shop.Target(), Advice: advice.Command("containers restart")}
-		got := AddRestores([]problem.Problem{down}, []deployed.Service{shop}, nil, c.runs, time.Now())
+		got := servicerules.AddRestores([]problem.Problem{down}, []deployed.Service{shop}, nil, c.runs, time.Now())
 
 		if len(got) != 2 || string(got[1].ID) != c.id || cmp.Or(got[0].Advice, &advice.Advice{}).Command != c.command {
 			t.Errorf("got %+v, want %s, and the advice %q", got, c.id, c.command)
@@ -39,7 +40,7 @@ func TestAnotherMachinesRestoreEndsAKilledOne(t *testing.T) {
 		load := actions.StepRecord{Status: actions.Running, Acted: true, Effects: actions.Changes.InManner(actions.ByOverwrite, fleet.Target{})}
 		runs := []actions.RunRecord{{ID: "2", Kind: "service.restore", Status: actions.Running, Targets: []fleet.Target{shop.Target()}, Steps: []actions.StepRecord{load}}}
 
-		if got := AddRestores(leftovers.AbandonedRuns(runs), []deployed.Service{shop}, nil, runs, time.Now()); len(got) != want {
+		if got := servicerules.AddRestores(leftovers.AbandonedRuns(runs), []deployed.Service{shop}, nil, runs, time.Now()); len(got) != want {
 			t.Errorf("if the latest restore is run %s: got %+v, want %d problems", latest, got, want)
 		}
 	}

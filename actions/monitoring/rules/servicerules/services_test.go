@@ -1,4 +1,4 @@
-package servicerules
+package servicerules_test
 
 import (
 	"errors"
@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"ringside/actions/monitoring/rules/servicerules"
 	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/readingtest"
 	"ringside/backends/docker"
@@ -17,7 +18,7 @@ import (
 func TestServiceProblems(t *testing.T) {
 	s := readingtest.NewService("production").Run("tokyo-1", "blue", docker.Healthy).Run("tokyo-2", "blue", docker.Unhealthy).Live("blue")
 	problems := func() string {
-		return readingtest.Describe(Problems(deployed.Services(s.Fleet, s.State("tokyo-1", "tokyo-2"))))
+		return readingtest.Describe(servicerules.Problems(deployed.Services(s.Fleet, s.State("tokyo-1", "tokyo-2"))))
 	}
 	if got := problems(); got != "critical web: blue is live but unhealthy: tokyo-2/web-blue is unhealthy" {
 		t.Error(got)

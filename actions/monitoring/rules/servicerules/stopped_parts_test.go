@@ -1,10 +1,11 @@
-package servicerules
+package servicerules_test
 
 import (
 	"testing"
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/monitoring/rules/servicerules"
 	"ringside/actions/problem"
 	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/record"
@@ -64,7 +65,7 @@ func TestStoppedParts(t *testing.T) {
 		deployed.ExcuseStoppedParts(&fleet.Fleet{}, store.State(), list, []actions.Hold{{Target: c.held, Loud: c.loud}}, []actions.RunRecord{c.run}, now)
 
 		got := ""
-		for _, p := range Problems(list) {
+		for _, p := range servicerules.Problems(list) {
 			if p.Severity == problem.Critical {
 				got += p.Text
 			}

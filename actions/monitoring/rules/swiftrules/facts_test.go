@@ -1,9 +1,10 @@
-package swiftrules
+package swiftrules_test
 
 import (
 	"testing"
 	"time"
 
+	"ringside/actions/monitoring/rules/swiftrules"
 	"ringside/actions/reading/readingtest"
 	"ringside/backends/fleet"
 	"ringside/backends/swift"
@@ -50,7 +51,7 @@ func TestProblemsInNodeFacts(t *testing.T) {
 				}
 			})
 		}
-		if got := texts(Problems(r.Known(), nil)); got != c.want {
+		if got := texts(swiftrules.Problems(r.Known(), nil)); got != c.want {
 			t.Errorf("%d nodes: %q, want %q", c.nodes, got, c.want)
 		}
 	}
@@ -68,7 +69,7 @@ func TestProblemsInProxyFacts(t *testing.T) {
 		facts := *p.Facts
 		change(&facts)
 		r.Store.Put(fleet.Reading{Source: swift.ProxySource("objects", r.Spec().Proxies[0]), At: p.At, Facts: &facts})
-		if got := texts(Problems(r.Known(), nil)); got != want {
+		if got := texts(swiftrules.Problems(r.Known(), nil)); got != want {
 			t.Errorf("%q, want %q", got, want)
 		}
 	}
@@ -83,7 +84,7 @@ func TestRingNodesThatMatchNoHost(t *testing.T) {
 		want  string
 	}{{8, ""}, {7, "warning objects: # ring node matches no host: #.#.#.#; list each under ip: of its host"}, {0, ""}} {
 		r.Fleet.Hosts = r.Fleet.Hosts[:c.hosts]
-		if got := texts(Problems(r.Known(), nil)); got != c.want {
+		if got := texts(swiftrules.Problems(r.Known(), nil)); got != c.want {
 			t.Errorf("%d hosts: %q, want %q", c.hosts, got, c.want)
 		}
 	}

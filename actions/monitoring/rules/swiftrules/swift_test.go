@@ -1,4 +1,4 @@
-package swiftrules
+package swiftrules_test
 
 import (
 	"fmt"
@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"ringside/actions/monitoring/rules/swiftrules"
 	"ringside/actions/problem"
 	"ringside/actions/reading/readingtest"
 	"ringside/backends/fleet"
@@ -88,11 +89,11 @@ func TestSwiftProblems(t *testing.T) {
 				r.StartWatch()
 				r.Until(func(o *swift.Overview) bool { return o.Quarantine.Known == len(o.Nodes) && len(o.Nodes) > 0 })
 				tt.fault(r.Lab)
-				r.Until(func(o *swift.Overview) bool { return texts(Problems(o, tt.quiet)) == want })
+				r.Until(func(o *swift.Overview) bool { return texts(swiftrules.Problems(o, tt.quiet)) == want })
 				return
 			}
 			tt.fault(r.Lab)
-			if got := texts(Problems(r.Poll(), tt.quiet)); got != want {
+			if got := texts(swiftrules.Problems(r.Poll(), tt.quiet)); got != want {
 				t.Errorf("told:\n%s\nwant:\n%s", got, want)
 			}
 		})
@@ -111,7 +112,7 @@ func TestWaitingUpdates(t *testing.T) {
 		r.Amend(n, func(f *swift.Node) {
 			f.Async.Value = swift.Async{Pending: c.now, Counted: n.At, Before: c.before, Earlier: n.At.Add(-13 * time.Hour)}
 		})
-		if got := texts(Problems(r.Known(), nil)); got != map[bool]string{true: "warning objects/sw004: # container updates pending and not draining"}[c.told] {
+		if got := texts(swiftrules.Problems(r.Known(), nil)); got != map[bool]string{true: "warning objects/sw004: # container updates pending and not draining"}[c.told] {
 			t.Errorf("%d, then %d: %q", c.before, c.now, got)
 		}
 	}
@@ -127,7 +128,7 @@ func TestDeadServer(t *testing.T) {
 			f.Servers = []swift.Server{{Port: f.Servers[0].Port, Kinds: []swift.Kind{swift.Container}}, {Port: 1, Kinds: []swift.Kind{swift.Object}, Up: refused}}
 		})
 		want := map[int]string{0: "warning objects/sw001: object server does not answer", 2: "warning objects: # of # nodes have object servers that do not answer"}[i]
-		if got := texts(Problems(r.Known(), nil)); want != "" && got != want {
+		if got := texts(swiftrules.Problems(r.Known(), nil)); want != "" && got != want {
 			t.Errorf("%d dead: %s", i+1, got)
 		}
 		if i == 2 {
@@ -141,7 +142,7 @@ func TestFailingDaemons(t *testing.T) {
 	t.Parallel()
 	r := readingtest.NewCluster(t)
 	r.Amend(r.Poll().Nodes[0], func(f *swift.Node) { f.Sharding.Value.Failure, f.Relinker.Value.Errors = 2, 3 })
-	if got := texts(Problems(r.Known(), nil)); got != "warning objects/sw001: the sharder failed on # containers" {
+	if got := texts(swiftrules.Problems(r.Known(), nil)); got != "warning objects/sw001: the sharder failed on # containers" {
 		t.Error(got)
 	}
 }

@@ -1,8 +1,9 @@
-package stock
+package stock_test
 
 import (
 	"testing"
 
+	"ringside/actions/planning/impact/stock"
 	"ringside/backends/docker"
 )
 
@@ -16,14 +17,14 @@ func TestChildrenGoFirstAndKeepTheirParent(t *testing.T) {
 		return img
 	}
 	// The child only changes a setting, so it is no larger than its parent.
-	items := Images(&docker.Images{Sized: true, List: []*docker.Image{image("parent", "", 20, "a", "b"), image("child", "parent", 20, "a", "b"), image("other", "", 20, "a", "c")}}, nil)
-	if r := Remove(items[:2]); len(r.Items) != 2 || r.Items[0].Target.Name != "child" || r.Frees[0] != 0 || r.Total != 10 {
+	items := stock.Images(&docker.Images{Sized: true, List: []*docker.Image{image("parent", "", 20, "a", "b"), image("child", "parent", 20, "a", "b"), image("other", "", 20, "a", "c")}}, nil)
+	if r := stock.Remove(items[:2]); len(r.Items) != 2 || r.Items[0].Target.Name != "child" || r.Frees[0] != 0 || r.Total != 10 {
 		t.Errorf("both: %+v", r)
 	}
-	if r := Remove(items[:1]); len(r.Items) != 0 || len(r.Parents) != 1 {
+	if r := stock.Remove(items[:1]); len(r.Items) != 0 || len(r.Parents) != 1 {
 		t.Errorf("the parent alone: %+v", r)
 	}
-	if n := Stored(items); n != 30 || Remove(items).Total != n {
-		t.Errorf("stored %d, freed %d; want 30", n, Remove(items).Total)
+	if n := stock.Stored(items); n != 30 || stock.Remove(items).Total != n {
+		t.Errorf("stored %d, freed %d; want 30", n, stock.Remove(items).Total)
 	}
 }

@@ -1,9 +1,10 @@
-package trace
+package trace_test
 
 import (
 	"strings"
 	"testing"
 
+	"ringside/actions/planning/impact/trace"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 )
@@ -12,7 +13,7 @@ func TestAContainerWithoutItsImageIsUnknown(t *testing.T) {
 	t.Parallel()
 	base := &docker.Image{ID: "sha256:1", Tags: []string{"debian:12"}, Layers: docker.Stack([]string{"a"})}
 	gone := &docker.Image{ID: "sha256:2", Users: []*docker.Container{{Engine: "a", Name: "shop", State: docker.Running}}}
-	w := &World{Fleet: &fleet.Fleet{}, Engines: []*docker.Images{{List: []*docker.Image{base}, Gone: []*docker.Image{gone}}}}
+	w := &trace.World{Fleet: &fleet.Fleet{}, Engines: []*docker.Images{{List: []*docker.Image{base}, Gone: []*docker.Image{gone}}}}
 	fleet.FlawedBases.Set(w.Fleet, fleet.Base{Name: "flaw", Image: "debian:12"})
 	if tr := w.Trace("debian:12"); tr.Summary() != "no container is known to use this image" || !strings.Contains(tr.Gap(), "a/shop is unknown") {
 		t.Errorf("%s; %s", tr.Summary(), tr.Gap())

@@ -1,6 +1,7 @@
 //go:build linux
 
-package console_test
+// Package terminal tests the built program in a pseudo-terminal.
+package terminal
 
 import (
 	"context"

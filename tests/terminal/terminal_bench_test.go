@@ -1,10 +1,10 @@
 //go:build linux
 
-package console_test
+package terminal
 
 // The budgets of the terminal, measured on the real binary in a pseudo-terminal:
 //
-//	go test -run '^$' -bench Terminal -benchtime 1x ./views/console
+//	go test -run '^$' -bench Terminal -benchtime 1x ./tests/terminal
 //
 // Engines are served by the lab from this process over unix sockets, so that CPU
 // and memory are those of the console alone.

@@ -1,6 +1,6 @@
 //go:build linux
 
-package console_test
+package terminal
 
 // These tests check what a user would see: the real binary in a terminal, using the lab's
 // engines.

@@ -1,6 +1,6 @@
 //go:build linux
 
-package console_test
+package terminal
 
 import (
 	"regexp"
