@@ -12,7 +12,7 @@ import (
 func Latest(f *fleet.Fleet, c fleet.Cluster, s *watch.State, now time.Time, memo *Memo) *Overview {
 	return Join(JoinInput{Fleet: f, Cluster: c, Now: now, Memo: memo, Read: func(source string) (Entry, bool) {
 		e, ok := s.Entry(source)
-		return Entry{Facts: e.Facts, At: e.At, Err: e.Err, Since: e.Since}, ok
+		return Entry{Facts: e.Facts, At: e.At, Err: e.Err, Since: e.Since, Waited: e.Waited}, ok
 	}})
 }
 

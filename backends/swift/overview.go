@@ -17,6 +17,8 @@ type Entry struct {
 	At    time.Time // when they were read
 	Err   error     // error from the latest attempt, if any
 	Since time.Time // start of the current streak of failures
+
+	Waited time.Duration // see watch.Entry.JudgedAt
 }
 
 // JoinInput is the input to Join.
@@ -247,7 +249,7 @@ func judge(e Entry, known bool, now time.Time) (State, string) {
 		return Down, why(e.Err)
 	case e.Err != nil:
 		return Unknown, why(e.Err)
-	case now.Sub(e.At) > StaleAfter:
+	case now.Sub(e.At)-e.Waited > StaleAfter:
 		return Unknown, "no report since " + e.At.Format(time.TimeOnly)
 	}
 	return Up, ""

@@ -27,6 +27,8 @@ type Entry struct {
 	Since  time.Time     // when the current series of failures began; zero if Err is nil
 	Heard  bool          // the source has delivered a reading, even a failed one
 	Polled time.Time     // when the latest poll was made, whether or not it succeeded
+
+	Waited time.Duration // for slower sources, if all were read once
 }
 
 // Age returns the age of the facts at now. ok is false if there are none.

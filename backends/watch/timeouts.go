@@ -6,6 +6,7 @@ import (
 	"net"
 	"strings"
 	"sync"
+	"time"
 
 	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
@@ -20,6 +21,7 @@ type Rereader interface {
 // OnceOrTwice is like Once. But if many readings time out, this machine may have been too busy, so it
 // repeats those at once.
 func OnceOrTwice(ctx context.Context, sources ...Source) *State {
+	began := time.Now()
 	store := NewStore()
 	late := make([][]string, len(sources))
 
@@ -38,7 +40,7 @@ func OnceOrTwice(ctx context.Context, sources ...Source) *State {
 	}
 	first.Wait()
 	if ctx.Err() != nil || !hasManyTimeouts(store.State()) {
-		return store.State()
+		return store.finalState(began)
 	}
 
 	report := func(r fleet.Reading) {
@@ -57,7 +59,7 @@ func OnceOrTwice(ctx context.Context, sources ...Source) *State {
 		}
 	}
 	second.Wait()
-	return store.State()
+	return store.finalState(began)
 }
 
 // hasManyTimeouts reports whether three readings have timed out, in systems where a tenth have.

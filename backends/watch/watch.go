@@ -33,13 +33,14 @@ func Sources[T Source](list []T) []Source {
 
 // Once reads the sources concurrently and returns the result.
 func Once(ctx context.Context, sources ...Source) *State {
+	began := time.Now()
 	store := NewStore()
 	var wg safe.Group
 	for _, src := range sources {
 		wg.Go("read "+src.Name(), func() { src.Read(ctx, store.Put) })
 	}
 	wg.Wait()
-	return store.State()
+	return store.finalState(began)
 }
 
 // Looker is a source that fetches more detail for the subjects on screen. Look must not

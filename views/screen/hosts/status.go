@@ -63,7 +63,7 @@ func StatusOf(e watch.Entry, read bool, now time.Time) Status {
 		return Status{Kind: Unreadable, Word: string(cmp.Or(trouble, bmcstate.Other))}
 	case facts == nil:
 		return Status{Kind: Unread, Word: "not read yet"}
-	case now.Sub(e.At) > staleAfter:
+	case e.JudgedAt(now).Sub(e.At) > staleAfter:
 		return Status{Kind: Silent, Word: "stale"}
 	}
 	s, ok := known[facts.Power]

@@ -109,7 +109,7 @@ func status(y *Sync, now time.Time) Status {
 		return Status{Unread, "not read"}
 	case f.Swept.IsZero():
 		return Status{Unread, "comparing"}
-	case synced.IsStale(f, now):
+	case synced.IsStale(f, y.Entry.JudgedAt(now)):
 		return Status{Stale, "stale"}
 	case f.Counts.Behind() > 0:
 		return Status{Behind, fmt.Sprintf("%d behind", f.Counts.Behind())}

@@ -80,7 +80,6 @@ func appendEngineProblems(out []problem.Problem, e fleet.Engine, entry watch.Ent
 		return problem.Problem{ID: symptom.Of(e.Name), System: "docker", Subject: e.Target()}
 	}
 
-	age, ok := entry.Age(now)
 	switch {
 	case entry.Err != nil:
 		p := about(problem.EngineSilent)
@@ -98,7 +97,7 @@ func appendEngineProblems(out []problem.Problem, e fleet.Engine, entry watch.Ent
 			p.Text += fmt.Sprintf("; data for its %d containers is stale", len(facts.Containers))
 		}
 		out = append(out, p)
-	case ok && age > watch.StaleAfter:
+	case entry.IsStale(now):
 		p := about(problem.EngineStale)
 		p.Severity = problem.Warning
 		p.Text = "no updates from the engine"

@@ -69,9 +69,12 @@ var hostRules = [][]hostRule{
 			since:      func(h *hostReading) time.Time { return h.entry.Since },
 		},
 		{
-			symptom:    problem.BMC.Symptom("stale"),
-			severity:   problem.Warning,
-			applies:    func(h *hostReading) bool { age, ok := h.entry.Age(h.now); return ok && age > 2*watch.StaleAfter },
+			symptom:  problem.BMC.Symptom("stale"),
+			severity: problem.Warning,
+			applies: func(h *hostReading) bool {
+				age, ok := h.entry.Age(h.entry.JudgedAt(h.now))
+				return ok && age > 2*watch.StaleAfter
+			},
 			text:       always("no updates from the BMC"),
 			textOfMany: always("BMCs stopped reporting"),
 			why:        always("the last update is old, but there was no error"),

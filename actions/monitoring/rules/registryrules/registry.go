@@ -69,7 +69,7 @@ func findUncompared(f *fleet.Fleet, spec fleet.Sync, entry watch.Entry, facts *r
 		p.Text = "cannot be compared: " + explainError(entry.Err)
 		p.Why = entry.Err.Error()
 		p.Advise("Ringside keeps retrying; run %s to test both registries", advice.Command("check"))
-	case facts != nil && synced.IsStale(facts, now):
+	case facts != nil && synced.IsStale(facts, entry.JudgedAt(now)):
 		p.ID = problem.Registries.Symptom("stale").Of(spec.Name)
 		p.Severity = problem.Warning
 		p.Since = facts.Swept
