@@ -157,6 +157,8 @@ type Mutex interface {
 type LapsingMutex interface {
 	// KeepAlive returns nil when ctx ends, or a TakenOver if the run has slept and lost the mutex.
 	KeepAlive(ctx context.Context, run RunRecord) error
+	// IsHeldBy reports whether the run is seen to have the mutex.
+	IsHeldBy(ctx context.Context, run string) bool
 }
 
 // Continues reports whether the plan resumes a run or rolls it back.

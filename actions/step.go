@@ -56,6 +56,9 @@ type Step struct {
 	Together string
 	// Unbroken names a series of steps within which the run never pauses. It defaults to Together.
 	Unbroken string
+	// Commits marks a step that closes a site or begins a migration. Once it acts, stopping is no longer
+	// safe, so the plan's Mutex alone keeps others out, and the run does not need the team's database.
+	Commits bool
 	// RestoredIfSkipped replaces Plan.Restored if the step found its effect in place, since a
 	// rollback then leaves it so.
 	RestoredIfSkipped string

@@ -97,3 +97,18 @@ type Shown struct {
 
 // Open reports whether the request can still lead to a run.
 func (q Request) Open() bool { return q.State == Waiting || q.State == Approved }
+
+// LeaseLost is the TakenOver of a run whose lease had expired, for example because it could not reach the database.
+type LeaseLost struct{ TakenOver }
+
+func (e LeaseLost) Unwrap() error { return e.TakenOver }
+
+type committedKey struct{}
+
+// AsCommitted marks the writes of a run that cannot stop safely; see Step.Commits.
+func AsCommitted(ctx context.Context) context.Context {
+	return context.WithValue(ctx, committedKey{}, true)
+}
+
+// IsCommitted reports whether a write must succeed without the team's database, and be uploaded later.
+func IsCommitted(ctx context.Context) bool { return ctx.Value(committedKey{}) != nil }

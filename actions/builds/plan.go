@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"ringside/actions"
@@ -151,6 +152,11 @@ func (all mutexes) Lock(ctx context.Context, run actions.RunRecord) error {
 // KeepAlive implements actions.LapsingMutex. The loss of one lock ends the run.
 func (all mutexes) KeepAlive(ctx context.Context, run actions.RunRecord) error {
 	return lock.KeepAlive(ctx, run, all...)
+}
+
+// IsHeldBy implements actions.LapsingMutex.
+func (all mutexes) IsHeldBy(ctx context.Context, run string) bool {
+	return !slices.ContainsFunc(all, func(l lock.Lock) bool { return !l.IsHeldBy(ctx, run) })
 }
 
 func (all mutexes) Unlock(ctx context.Context, run actions.RunRecord) (err error) {

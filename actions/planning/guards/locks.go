@@ -105,8 +105,10 @@ func describeLock(ctx context.Context, env *actions.Env, p *actions.Plan, l acti
 
 	guard, level, hint := "lock", actions.Warn, "wait, or skip this target"
 	switch {
+	case l.Expired && (goesBack || locksService): // for a service, the claim on its engine decides
+		return expiredLease(env, l, t, actions.Note)
 	case l.Expired:
-		return expiredLease(env, p, l, t.String())
+		return expiredLease(env, l, t, actions.Warn)
 	case goesBack && locksService && l.Yields(ctx, env):
 		guard, hint = actions.YieldGuard, actions.GivesWay
 	case takesOver(ctx, env, p, l):
@@ -143,12 +145,8 @@ func takesOver(ctx context.Context, env *actions.Env, p *actions.Plan, l actions
 }
 
 // expiredLease returns the finding for a lock whose run has stopped renewing it.
-func expiredLease(env *actions.Env, p *actions.Plan, l actions.Lock, subject string) actions.Finding {
-	f := actions.Finding{Guard: actions.LeaseGuard, Key: "expired", Level: actions.Warn, Subject: subject, Run: l.Run,
+func expiredLease(env *actions.Env, l actions.Lock, t fleet.Target, level actions.Level) actions.Finding {
+	return actions.Finding{Guard: actions.LeaseGuard, Key: "expired", Level: level, Subject: t.String(), Run: l.Run,
 		Text: fmt.Sprintf("takes over the lock of %q, which has not responded for more than %s: %s. If that process is only paused or disconnected, it may still finish its current steps",
 			l.Title, human.Span(env.Fleet.Team.Lease), l.Holder())}
-	if p.Urgent || p.Undo {
-		f.Level = actions.Note
-	}
-	return f
 }

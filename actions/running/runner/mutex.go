@@ -2,7 +2,9 @@ package runner
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"ringside/actions"
@@ -57,4 +59,25 @@ func (x *run) unlock(end *ending) {
 	if err := x.plan.Mutex.Unlock(ctx, x.picture()); err != nil {
 		end.note(fmt.Sprintf("could not unlock its targets: %v", err))
 	}
+}
+
+// noteCommitment is called for each step that has acted. A step that may migrate data commits by its effects.
+func (x *run) noteCommitment(s actions.Step) {
+	migrates := slices.ContainsFunc(s.Effects, func(e actions.Effect) bool { return e.Manner == actions.ToMigrate })
+	if x.plan.Mutex != nil && (s.Commits || migrates) {
+		x.scribe.isCommitted.Store(true)
+	}
+}
+
+// outlivesLease reports whether a committed run has lost only its lease, and still has the mutex. A
+// colleague's backup takes an expired lease, and would not reopen the site.
+func (x *run) outlivesLease(writeErr error) bool {
+	mutex, canTell := x.plan.Mutex.(actions.LapsingMutex)
+	if !canTell || !x.scribe.isCommitted.Load() || !errors.As(writeErr, new(actions.LeaseLost)) {
+		return false
+	}
+
+	ctx, cancel := context.WithTimeout(context.Background(), mutexTimeout)
+	defer cancel()
+	return mutex.IsHeldBy(ctx, x.id)
 }

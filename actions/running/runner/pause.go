@@ -61,6 +61,9 @@ func (x *run) setPhase(i int, phase actions.Phase) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	x.phases[i] = phase
+	if phase == actions.Behind {
+		x.noteCommitment(x.plan.Steps[i])
+	}
 	if s := seriesOf(x.plan.Steps[i]); phase == actions.Behind && s.name != "" {
 		x.begunSeries[s] = true
 	}

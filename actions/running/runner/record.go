@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"ringside/actions"
@@ -12,7 +13,8 @@ import (
 // scribe writes the steps of one run. Steps that arrive during a write are batched into the
 // next one, so a lane waits for at most two writes, however many lanes there are.
 type scribe struct {
-	writing sync.Mutex // held during a write
+	writing     sync.Mutex  // held during a write
+	isCommitted atomic.Bool // see actions.Step.Commits
 
 	mu   sync.Mutex
 	next *batch // the batch waiting to be written
@@ -43,7 +45,11 @@ func (s *scribe) write(ledger actions.Ledger, run string, steps []actions.StepRe
 		s.mu.Unlock()
 		ctx, cancel := context.WithTimeout(context.Background(), ledgerTimeout)
 		defer cancel()
-		b.written, b.err = true, ledger.Step(ctx, run, b.steps...)
+		if s.isCommitted.Load() {
+			ctx = actions.AsCommitted(ctx)
+		}
+		b.written = true
+		b.err = ledger.Step(ctx, run, b.steps...)
 	}
 	return b.err
 }
@@ -58,6 +64,9 @@ func (x *run) record(steps ...actions.StepRecord) error {
 		return nil
 	}
 	err := x.scribe.write(x.r.env.Ledger, x.id, steps)
+	if x.outlivesLease(err) {
+		return nil
+	}
 	if x.plan.Hurries() && errors.Is(err, actions.ErrBrokenLedger) {
 		x.mu.Lock()
 		defer x.mu.Unlock()

@@ -200,6 +200,7 @@ func (r *restorer) stopStep() actions.Step {
 			return nil
 		}}},
 		Do: r.writers.stop, Undo: r.startWriters, Undone: r.writers.areRunning, UndoRequires: []actions.Precondition{r.isLatest()}}
+	step.Commits = true
 	step.Effects = actions.TakesDown.InManner(actions.WithService, r.Writers...)
 
 	if r.Earlier.Unfinished { // an undo brings back incomplete data

@@ -203,6 +203,7 @@ func (x *upgrader) closeStep() actions.Step {
 		Key:         "close",
 		Name:        "stop " + human.Count(len(x.Writers), "writer"),
 		Timeout:     writerLimit,
+		Commits:     true,
 		Effects:     actions.TakesDown.InManner(actions.WithService, x.Writers...),
 		UndoEffects: actions.Starts.InManner(actions.WithService, x.Writers...),
 		Done:        x.writers.areStopped,

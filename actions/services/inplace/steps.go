@@ -215,6 +215,7 @@ func (r *run) closeStep() actions.Step {
 	step.Effects = slices.Concat(actions.TakesDown.InManner(actions.WithService, r.containerTargets(r.plan.Stops)...), actions.Uses.InManner(actions.ToMigrate, r.containerTargets(r.plan.Databases)...))
 	step.UndoEffects = append(r.startEffects(), actions.Effect{Verb: actions.SendsUsers, Target: r.service.Target(), Identity: r.plan.oldName()})
 
+	step.Commits = true
 	step.Undo = r.cleaningUpOnFailure(r.wayBack.goBack)
 	step.Undone = func(ctx context.Context) (bool, error) {
 		now, err := r.read(ctx)

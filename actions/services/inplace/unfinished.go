@@ -121,6 +121,7 @@ func (r *run) endingStep() actions.Step {
 	hasEnded := func(now state) bool { return now.Change.Run != r.plan.Unfinished.Run || !now.Change.IsUnfinished() }
 	step := r.newStep(stepEndUnfinished, "end the unfinished run "+r.plan.Unfinished.Run, hasEnded, r.endUnfinished)
 	if !r.plan.Unfinished.Accepts {
+		step.Commits = true
 		step.Effects = slices.Concat(r.startEffects(), actions.Uses.InManner(actions.ToMigrate, r.containerTargets(r.plan.Databases)...))
 	}
 	return step

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -53,22 +54,25 @@ func (l *Ledger) isStartingRun() bool {
 }
 
 // Step implements actions.Ledger. A step that is about to act waits for the database, whose answer
-// proves that the run still has its locks. Other records wait in memory while the database is gone.
+// proves that the run still has its locks, unless the run is committed. Other records wait
+// in memory while the database is gone.
 func (l *Ledger) Step(ctx context.Context, run string, steps ...actions.StepRecord) error {
 	x := l.execution(run)
 	if err := l.o.Own.Step(ctx, run, steps...); err != nil || x == nil {
 		return err
 	}
+
 	acts := x.queue(steps)
+	needsLease := acts && !x.alone && !actions.IsCommitted(ctx)
 	err := x.send(ctx, nil)
-	for acts && !x.alone && errors.Is(err, actions.ErrNoTeam) && retry.Sleep(ctx, 100*time.Millisecond) == nil { // it may be restarting
+	for needsLease && errors.Is(err, actions.ErrNoTeam) && retry.Sleep(ctx, 100*time.Millisecond) == nil { // it may be restarting
 		if again := x.send(ctx, nil); ctx.Err() == nil || again == nil {
 			err = again
 		}
 	}
 	switch {
 	case !errors.Is(err, actions.ErrNoTeam):
-	case acts && !x.alone:
+	case needsLease:
 		return err
 	case acts || slices.ContainsFunc(steps, func(s actions.StepRecord) bool { return s.Undoing }):
 		err = x.fallBehind()
@@ -187,12 +191,20 @@ func (x *execution) send(ctx context.Context, end object) error {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	if answer.Lost != "" {
-		x.lost = actions.TakenOver(answer.Lost)
+		x.lost = explainLoss(answer.Lost)
 	} else {
 		x.renewed = time.Now()
 	}
 	maps.DeleteFunc(x.unsent, func(i int, row stepRow) bool { return sent[i] == row })
 	return x.lost
+}
+
+// explainLoss knows an expired lease by the words of begin_run, which a released schema never changes.
+func explainLoss(why string) error {
+	if strings.HasPrefix(why, "its lease expired") {
+		return actions.LeaseLost{TakenOver: actions.TakenOver(why)}
+	}
+	return actions.TakenOver(why)
 }
 
 // renew keeps the lease and uploads events, also while a long step writes nothing.
