@@ -3,6 +3,8 @@ package actions
 import (
 	"context"
 	"fmt"
+	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -87,4 +89,17 @@ func (l Lock) Holder() string {
 		at = strings.TrimPrefix(fmt.Sprintf("%s, pid %d", at, l.Actor.PID), ", ")
 	}
 	return fmt.Sprintf("%s on %s (%s) since %s, run %s", l.Actor.User, l.Actor.Host, at, l.Since.Local().Format(time.TimeOnly), l.Run)
+}
+
+// MarkOvertaken records that another run has taken the service from this execution.
+func (r *RunRecord) MarkOvertaken() {
+	r.Steps[0].Notes = r.Steps[0].Notes.With(NoteOvertaken, strconv.Itoa(len(r.Earlier)))
+}
+
+// WasOvertaken reports whether the run has ended because another took its service.
+func (r *RunRecord) WasOvertaken() bool {
+	return slices.ContainsFunc(r.Steps, func(s StepRecord) bool {
+		wasCutShort := s.Status == Failed && s.Notes[NoteGaveWay] != nil
+		return wasCutShort || slices.Contains(s.Notes[NoteOvertaken], strconv.Itoa(len(r.Earlier)))
+	})
 }

@@ -156,6 +156,7 @@ const (
 	NoteUnsure     = "unsure"      // the step was not repeated, since it may have worked
 	NoteVerdict    = "verdict"     // lines that a successful step adds to the verdict
 	NoteGaveWay    = "gave-way"    // a takeover has cut the step short
+	NoteOvertaken  = "overtaken"   // on the first step: the execution that lost its service to another run
 	NoteDeadline   = "deadline"    // until when the step's target may be down without an alert
 	NoteRemarked   = "remarked"    // its output is more than detail
 	NoteDismissed  = "dismissed"   // of the first step: the number of the execution that only ended the run

@@ -52,7 +52,11 @@ func (x *run) finish(todo int) {
 		}
 		rest = append(rest, *s)
 	}
-	if x.rec.MarkIfLasting() {
+	isOvertaken := x.hasLostItsService()
+	if isOvertaken {
+		x.rec.MarkOvertaken()
+	}
+	if x.rec.MarkIfLasting() || isOvertaken {
 		rest = append(rest, x.rec.Steps[0])
 	}
 	x.mu.Unlock()

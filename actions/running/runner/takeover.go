@@ -2,6 +2,7 @@ package runner
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -157,4 +158,12 @@ func (x *run) cedeTakenSteps() (ceded []actions.StepRecord) {
 		}
 	}
 	return ceded
+}
+
+// hasLostItsService is false for a run that was only building, and can still deploy. The caller must hold mu.
+func (x *run) hasLostItsService() bool {
+	if x.plan.Mutex == nil || x.consent.Moves == nil || x.rec.Building() {
+		return false
+	}
+	return x.gaveWay() || errors.As(x.broken, new(actions.TakenOver))
 }

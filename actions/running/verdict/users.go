@@ -30,7 +30,7 @@ func describeUsers(r *actions.RunRecord) (lines []string) {
 		switch {
 		case j.planned.Headless, j.to == "" && !hasFailedToPrepare:
 			continue
-		case endedByTakeover(r):
+		case r.WasOvertaken():
 			lines = append(lines, fmt.Sprintf("The run that took over decides which release the users of %s get.", service))
 			continue
 		case j.to != "" && !j.incomplete:

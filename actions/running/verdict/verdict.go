@@ -254,12 +254,6 @@ func linesFromSteps(r *actions.RunRecord) (lines []string) {
 	return lines
 }
 
-func endedByTakeover(r *actions.RunRecord) bool {
-	return slices.ContainsFunc(r.Steps, func(s actions.StepRecord) bool {
-		return s.Status == actions.Failed && s.Notes[actions.NoteGaveWay] != nil
-	})
-}
-
 // DescribeUndoneInUse names the daemons that still run what a rollback has undone. It is nil if there are none.
 func DescribeUndoneInUse(r *actions.RunRecord) []string {
 	var units []string

@@ -80,7 +80,7 @@ func HasChangedNothing(r *actions.RunRecord) bool {
 	return !r.Back && !slices.ContainsFunc(r.Steps, func(s actions.StepRecord) bool { return s.Acted })
 }
 
-// hasLostItsService reports whether another run has taken over a change in place, and so has ended it.
+// hasLostItsService reports whether another run has taken over the only service of this one.
 func hasLostItsService(r *actions.RunRecord) bool {
-	return len(r.Consent.Moves) == 1 && r.Consent.Moves[0].InPlace && endedByTakeover(r)
+	return len(r.Consent.Moves) == 1 && r.WasOvertaken()
 }

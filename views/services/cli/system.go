@@ -20,6 +20,7 @@ import (
 	"ringside/actions/services/exposure"
 	"ringside/actions/services/gate"
 	"ringside/actions/services/inplace"
+	"ringside/actions/services/lock"
 	"ringside/actions/services/oneoff"
 	"ringside/actions/services/removal"
 	"ringside/actions/services/swap"
@@ -44,7 +45,7 @@ func System(a *cli.App) cli.System {
 	s.Actions = slices.Concat(deploys, swap.Actions(a), []actions.Action{oneoff.Action(a)}, backup.Actions(a, deploy.FindProject), []actions.Action{deploy.Replace(a), removal.Action(a)})
 	s.Actions = inPlace(a).Extend(s.Actions)
 	s.Guards = append(deploy.Guards(a), swap.Guards(a)...)
-	s.Guards = append(s.Guards, backup.RestoreGuard(a), backup.UpgradeGuard(), inplace.ResumeGuard())
+	s.Guards = append(s.Guards, backup.RestoreGuard(a), backup.UpgradeGuard(), inplace.ResumeGuard(), lock.OvertakenGuard(a))
 	s.Checks = serviceChecks(a)
 	return cli.System{
 		System:   s,
