@@ -33,6 +33,8 @@ func describeUsers(r *actions.RunRecord) (lines []string) {
 		case r.WasOvertaken():
 			lines = append(lines, fmt.Sprintf("The run that took over decides which release the users of %s get.", service))
 			continue
+		case j.to != "" && !j.incomplete && HasGoneAllBack(r): // it found the switch made, and its error says where users went
+			continue
 		case j.to != "" && !j.incomplete:
 			where = "are on " + j.to
 		case j.mayHaveMoved:

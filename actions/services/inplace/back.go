@@ -29,6 +29,8 @@ type wayBack struct {
 	launcher launcher
 	finisher *finisher
 
+	earlierDowntime time.Duration // from an unfinished change, after which the site was opened again
+
 	hasFailed   bool   // a step has failed, and not because the run was stopped
 	hasGoneBack bool   // or has tried to
 	restored    string // where users are after that
@@ -75,12 +77,13 @@ func (b *wayBack) goBack(ctx context.Context, pr actions.Progress) error {
 	change := now.Change
 	hasStarted := change.Phase >= record.Shipped || b.plan.Restore != ""
 	restores := hasStarted && change.MayRestore() && !now.isReopened(b.service)
+	isOneWay := b.plan.Migration && !now.isSameRelease(change.From, change.To)
 	wasOpen := change.Phase == record.Opened || change.Phase == record.Finished
 
 	switch {
 	case change.Run != b.plan.Run:
 		return actions.NothingDone(advice.Errorf("the service has changed since this run; use %s", advice.Action(rollbackID, b.service.Target())))
-	case b.plan.Migration && hasStarted && !restores:
+	case isOneWay && hasStarted && !restores:
 		return actions.NothingDone(actions.Stale(b.adviseWithData(fmt.Errorf("%s cannot run after the contract migration", b.plan.oldName()))))
 	}
 
@@ -224,7 +227,7 @@ func (b *wayBack) describeReturn(change record.Change, hasStarted, restored bool
 		return "There is no previous release, so the site is down. The stopped containers have their logs."
 	}
 
-	text := fmt.Sprintf("Users are on %s, after %s of downtime.", b.plan.oldName(), human.Span(time.Since(change.Since)))
+	text := fmt.Sprintf("Users are on %s, after %s of downtime.", b.plan.oldName(), human.Span(b.earlierDowntime+time.Since(change.Since)))
 	switch {
 	case restored:
 		return text + " Its data is as it was before."

@@ -22,6 +22,9 @@ func (r *run) closeSite(ctx context.Context, pr actions.Progress) error {
 		_ = retry.Sleep(ctx, lock.YieldTime) // the next call fails too
 	}
 	now, to, err := r.store.loadRelease(ctx, r.plan.Will.Run)
+	if err == nil && r.canInheritChange(now) {
+		return r.inheritChange(ctx, pr, now)
+	}
 	if err == nil {
 		err = r.checkReadyToClose(ctx, now, to)
 	}
@@ -153,6 +156,12 @@ func (r *run) startNew(ctx context.Context, pr actions.Progress) error {
 }
 
 func (r *run) testNew(ctx context.Context, pr actions.Progress) error {
+	if r.hasInherited { // a release that users have is judged by the watch
+		if now, err := r.read(ctx); err == nil && now.Change.Phase == record.Opened {
+			return nil
+		}
+	}
+
 	err := r.launchOfNew().test(ctx, pr)
 	if err != nil && r.plan.isUrgent() && ctx.Err() == nil {
 		return actions.Stale(r.adviseWithData(err))
@@ -168,7 +177,23 @@ func (r *run) openNew(ctx context.Context, pr actions.Progress) error {
 	return r.journal.amend(ctx, func(c *record.Change) {
 		c.Phase = record.Opened
 		if r.plan.Was.Run != "" {
-			pr.Note(actions.Notes{actions.NoteVerdict: {"Downtime: " + human.Span(opened.Sub(c.Since)) + "."}})
+			pr.Note(actions.Notes{actions.NoteVerdict: {describeDowntime(r.wayBack.earlierDowntime, opened.Sub(c.Since))}})
 		}
 	})
+}
+
+// describeDowntime counts from the first closing. The time between two closings, when the site was up, is left out.
+func describeDowntime(earlier, own time.Duration) string {
+	if earlier <= 0 {
+		return "Downtime: " + human.Span(own) + "."
+	}
+	return fmt.Sprintf("Downtime: %s, including %s after an unfinished run.", human.Span(earlier+own), human.Span(earlier))
+}
+
+func (r *run) watchNew(ctx context.Context, pr actions.Progress) error {
+	err := r.launchOfNew().watch(ctx, pr)
+	if r.hasInherited {
+		r.recordInheritedWatch(ctx, err)
+	}
+	return err
 }

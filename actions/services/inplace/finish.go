@@ -39,6 +39,9 @@ func (f *finisher) finish(ctx context.Context, pr actions.Progress) error {
 	if f.visitor.loginAdvice != "" {
 		verdict = append(verdict, f.visitor.loginAdvice)
 	}
+	if !f.plan.isRollback() && !f.isStandIn && now.isSameRelease(f.plan.Was.Run, f.plan.Will.Run) {
+		verdict = append(verdict, "This release was live already, so the previous release and its saved data stay as they were.")
+	}
 	if verdict != nil {
 		pr.Note(actions.Notes{actions.NoteVerdict: verdict})
 	}
@@ -97,9 +100,8 @@ func (f *finisher) markLive(h *record.History, now state, live string) {
 	if h.Change.Phase == record.Finished {
 		release.Colour = f.plan.To
 	}
-	if h.Change.Phase == record.Finished && !f.plan.isRollback() {
-		layout.Previous = f.plan.Was.Run
-		layout.Saved = h.Change.Saved
+	if !f.plan.isRollback() {
+		f.setWayBack(&layout, &h.Change, now)
 	}
 
 	release.Needs = nil
@@ -113,6 +115,26 @@ func (f *finisher) markLive(h *record.History, now state, live string) {
 		case h.Change.Phase == record.Finished && !f.isStandIn: // the watch has seen it exit with 0
 			layout.Members[i].Job = true
 		}
+	}
+}
+
+// setWayBack says where a rollback from the live release leads. A deploy of the same release again changes
+// neither that nor the saved data; its own copy was only for its own failure.
+func (f *finisher) setWayBack(live *record.Layout, change *record.Change, now state) {
+	isRepeat := now.isSameRelease(f.plan.Was.Run, f.plan.Will.Run)
+	hasSucceeded := change.Phase == record.Finished
+
+	switch {
+	case isRepeat && hasSucceeded:
+		was := now.layoutOf(f.plan.Was.Run)
+		live.Previous = was.Previous
+		live.Saved = cmp.Or(was.Saved, live.Saved)
+		change.Saved = ""
+	case isRepeat: // the rollback of a finished run returns the copy
+		live.Saved = cmp.Or(live.Saved, now.layoutOf(f.plan.Will.Run).Saved)
+	case hasSucceeded:
+		live.Previous = f.plan.Was.Run
+		live.Saved = change.Saved
 	}
 }
 

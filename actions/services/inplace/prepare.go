@@ -146,6 +146,10 @@ func (p *preparer) completeRelease(ctx context.Context, now state, d *definition
 		}
 	}
 
+	if live := now.layoutOf(p.plan.Was.Run); live != nil && isSameLayout(live, release.Layout) {
+		release.Contract = release.Contract || now.Release(p.plan.Was.Run).Contract // it gets the same way back
+	}
+
 	web, err := p.engine.ImageOf(ctx, p.plan.Layout.Member(p.service.Compose.Service).Image)
 	digest := imagename.Parse(cmp.Or(web.Digests...)).Digest
 	release.Digest = cmp.Or(digest, web.ID)

@@ -21,7 +21,8 @@ type run struct {
 	finisher *finisher
 	wayBack  *wayBack
 
-	downSince time.Time // set if the site has stayed down since an unfinished change
+	hasInherited bool      // see inheritChange
+	downSince    time.Time // set if the site has stayed down since an unfinished change
 }
 
 func newRun(srv server, plan params) *run {

@@ -145,13 +145,14 @@ func (r *run) newStep(key, name string, shows func(state) bool, do func(context.
 			return true, nil
 		}
 		now, err := r.read(ctx)
+		r.followInheritedChange(now)
 		return err == nil && shows(now), err
 	}
 	return step
 }
 
 func (r *run) preparingSteps() []actions.Step {
-	isStored := func(now state) bool { return now.layoutOf(r.plan.Run) != nil }
+	isStored := func(now state) bool { return now.layoutOf(r.plan.Run) != nil || r.hasInherited }
 	harmless := func(do func(context.Context, actions.Progress) error) func(context.Context, actions.Progress) error {
 		return func(ctx context.Context, pr actions.Progress) error { return actions.NothingDone(do(ctx, pr)) }
 	}
@@ -189,7 +190,7 @@ func (r *run) changingSteps() []actions.Step {
 		start,
 		r.newCheck(services.StepGate, "test "+cmp.Or(r.plan.Will.Version, r.plan.Will.Run), r.testNew),
 		open,
-		r.newCheck(services.StepWatch, "watch it for "+human.Span(r.service.Verify), r.launchOfNew().watch),
+		r.newCheck(services.StepWatch, "watch it for "+human.Span(r.service.Verify), r.watchNew),
 	}
 	if !r.plan.isRollback() && slices.Contains(r.plan.Hooks, fleet.AfterRollback) {
 		event := services.Event{Hook: fleet.AfterRollback, Run: r.plan.Run, By: r.plan.Will.By, From: r.plan.To, To: r.plan.From, Was: r.plan.Will, Will: r.plan.Was}
@@ -219,6 +220,7 @@ func (r *run) closeStep() actions.Step {
 	step.Undo = r.cleaningUpOnFailure(r.wayBack.goBack)
 	step.Undone = func(ctx context.Context) (bool, error) {
 		now, err := r.read(ctx)
+		r.followInheritedChange(now)
 		return err == nil && r.wayBack.hasReturned(now), err
 	}
 	return step

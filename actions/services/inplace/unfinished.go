@@ -98,7 +98,12 @@ func (p *planner) planEnding() string {
 	now := p.now
 	p.plan.Unfinished = &unfinished{Run: now.Change.Run, Accepts: now.hasOpened(p.service, p.present.Live), WasFirst: now.Change.From == ""}
 	if p.plan.Unfinished.Accepts {
-		return "First Ringside accepts " + p.plan.oldName() + ", which an unfinished run has opened to users."
+		text := "First Ringside accepts " + p.plan.oldName() + ", which an unfinished run has opened to users."
+		isSame := func(a, b record.Member) bool { return a.Named == b.Named && a.Sum == b.Sum }
+		if p.plan.Kind == deployID && slices.EqualFunc(now.membersOf(now.Change.To), p.plan.Layout.Members, isSame) {
+			text += " If the images are still the same, it only watches that release, and stops nothing."
+		}
+		return text
 	}
 
 	now.Change = now.findUnfinished()
@@ -147,7 +152,12 @@ func (r *run) endUnfinished(ctx context.Context, pr actions.Progress) error {
 	if err := now.checkJobsMayRun(r.service); err != nil && !r.plan.SkipJobs && !actions.IsOverridden(ctx) {
 		return actions.NothingDone(actions.Stale(err))
 	}
+
+	wasClosed := !now.isReopened(r.service)
 	r.downSince, err = earlier.wayBack.abandon(ctx, pr, now)
+	if wasClosed && r.downSince.IsZero() {
+		r.wayBack.earlierDowntime = time.Since(now.Change.Since)
+	}
 	return err
 }
 
@@ -155,12 +165,12 @@ func (r *run) endUnfinished(ctx context.Context, pr actions.Progress) error {
 func (r *run) standInFor(now state) *run {
 	c := now.Change
 	p := params{Kind: swapID, Run: c.Run, Service: r.plan.Service, Project: r.plan.Project, Directory: r.plan.Directory, Ways: r.plan.Ways, Colours: r.plan.Colours}
-	p.move = move{From: c.Colour.Other(), To: c.Colour, Was: describeRecord(now.Release(c.From)), Will: describeRecord(now.Release(c.To))}
+	p.move = now.describeMove()
 
 	if now.IsRollingBack() || c.From == c.To {
 		p.Kind = rollbackID
-	} else if to := now.Release(c.To); to != nil {
-		p.Migration = to.Contract
+	} else {
+		p.Migration = now.isOneWay()
 	}
 	if layout := now.layoutOf(c.To); layout != nil {
 		p.Directory = layout.Directory
