@@ -182,7 +182,9 @@ func (j *job) attempt(ctx context.Context, pr actions.Progress, withBase bool) e
 	case ctx.Err() != nil:
 		err = fmt.Errorf("it took longer than %s; raise timeout: in ringside.yaml if that is expected", human.Span(j.limit()))
 	}
-	err = fmt.Errorf("%w; %s", err, cleaned)
+	if left != nil || !docker.IsDiskFull(err) { // the build cache keeps what has filled the disk
+		err = fmt.Errorf("%w; %s", err, cleaned)
+	}
 	r.Error = sanitize.Line(err.Error())
 	return actions.NothingDone(errors.Join(err, j.store.Put(r)))
 }

@@ -183,5 +183,5 @@ func pullAndKeep(ctx context.Context, pr actions.Progress, e *docker.Engine, ref
 		return "", actions.NothingDone(err)
 	}
 	defer release()
-	return e.Pull(ctx, ref, docker.Summed(pr.Amount))
+	return e.PullWithinRoom(ctx, ref, "", docker.Summed(pr.Amount))
 }

@@ -134,7 +134,7 @@ func (b *Builder) pullOrKeep(ctx context.Context, image dockerfile.Image) (Base,
 	b.Progress.Detail("pulling the base, %s", image.Name)
 	report := docker.Summed(b.Progress.Amount)
 	defer b.Progress.Amount(0, 0, "")
-	digest, err := b.Engine.PullFor(pulling, image.Name, image.Platform, func(p docker.PullProgress) {
+	digest, err := b.Engine.PullWithinRoom(pulling, image.Name, image.Platform, func(p docker.PullProgress) {
 		silence.Stop()
 		report(p)
 	})
@@ -143,6 +143,8 @@ func (b *Builder) pullOrKeep(ctx context.Context, image dockerfile.Image) (Base,
 	case err == nil:
 		own, err = b.Engine.ImageOf(ctx, image.Name)
 		return Base{own.ID, digest}, err
+	case docker.IsDiskFull(err):
+		return Base{}, err
 	case !hasCopy, ctx.Err() != nil, b.MustPull && !b.isInNoRegistry(ctx, image.Name, err):
 		return Base{}, err
 	case pulling.Err() != nil:

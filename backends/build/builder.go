@@ -110,7 +110,7 @@ func (b *Builder) runDocker(ctx context.Context, w *workspace, what docker.Build
 
 	defer b.Engine.NoteBuild()
 	err := b.execute(ctx, w, slices.Concat([]string{"docker", "build", "--force-rm"}, final.Flags, []string{"--", source}), dir)
-	if err == nil || ctx.Err() != nil {
+	if err == nil || ctx.Err() != nil || docker.IsDiskFull(err) {
 		return err
 	}
 	if lack := CheckClient(ctx, what); lack != nil {
@@ -157,7 +157,7 @@ const earlierLines = 4000
 
 // execute runs a build's program, and stores its log after those of the earlier builds.
 func (b *Builder) execute(ctx context.Context, w *workspace, command []string, dir string) error {
-	failed := w.execute(ctx, command, dir, b.Progress.Output)
+	failed := b.withinRoom(ctx, func(ctx context.Context) error { return w.execute(ctx, command, dir, b.Progress.Output) })
 	own := w.log.all()
 	if own == nil {
 		return failed
@@ -170,6 +170,13 @@ func (b *Builder) execute(ctx context.Context, w *workspace, command []string, d
 		b.Progress.Log("could not save the log: %v", err)
 	}
 	return failed
+}
+
+func (b *Builder) withinRoom(ctx context.Context, build func(context.Context) error) error {
+	if b.Engine == nil {
+		return build(ctx)
+	}
+	return b.Engine.BuildWithinRoom(ctx, build)
 }
 
 // Log returns the end of the builds' output, cleaned and masked.

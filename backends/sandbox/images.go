@@ -80,7 +80,7 @@ func (e engine) pulled(ctx context.Context, from compose.Supply, log Log) (image
 		return image{}, fmt.Errorf("%w; the pull_policy of %s forbids a pull, so load or build it there first", err, from.Service)
 	case !from.NoPull && (lacks || err == nil && (from.MaxAge == 0 || time.Since(img.Tagged) > from.MaxAge)):
 		log("pulling %s", from.Image)
-		if _, err = e.PullFor(ctx, from.Image, from.Platform, nil); err == nil {
+		if _, err = e.PullWithinRoom(ctx, from.Image, from.Platform, nil); err == nil {
 			img, err = e.ImageOf(ctx, from.Image)
 		}
 	}

@@ -6,16 +6,12 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
-	"strconv"
 	"syscall"
 	"time"
 
 	"ringside/actions"
 	"ringside/actions/services/data"
 	"ringside/backends/base/human"
-	"ringside/backends/base/retry"
-	"ringside/backends/base/safe"
 	"ringside/backends/docker"
 	"ringside/backends/docker/dump"
 )
@@ -59,33 +55,22 @@ func (f *folder) sizeWhenLoaded(it Item) (size int64) {
 	return size
 }
 
-// freeScript prints the free kibibytes for each argument, which need not exist yet. Without df, it prints nothing.
-const freeScript = `for dir; do
-	while [ ! -e "$dir/" ]; do dir=${dir%/*}; done
-	{ df -Pk "$dir/" || busybox df -Pk "$dir/"; } 2>/dev/null | { read -r _ && read -r _ _ _ free _ && echo "$free"; } || true
-done`
-
 var errNoDF = errors.New("the image has no df")
 
 // readFree returns the room on the fullest of the copy's disks.
 func (c secondCopy) readFree(ctx context.Context, container string) (int64, error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
-	lines, err := readScript(ctx, c.engine, container, freeScript, c.paths...)
+	lines, err := readScript(ctx, c.engine, container, docker.FreeScript, c.paths...)
 	if err != nil {
 		return 0, err
 	}
 
-	var free []int64
-	for _, line := range lines {
-		if kibibytes, err := strconv.ParseInt(line, 10, 64); err == nil {
-			free = append(free, kibibytes<<10)
-		}
-	}
-	if free == nil {
+	free, isKnown := docker.ParseFree(lines)
+	if !isKnown {
 		return 0, errNoDF
 	}
-	return slices.Min(free), nil
+	return free, nil
 }
 
 // checkRoom measures in an idle container with the copy's mounts. The live database may be on another disk.
@@ -107,31 +92,17 @@ func (c secondCopy) checkRoom(ctx context.Context, pr actions.Progress, name str
 	})
 }
 
-// roomPace is how often the disk is measured during a load.
-const roomPace = time.Second / 4
-
 // whileRoomLasts ends a load that reaches the margin, since the estimate may be wrong and others write too.
 func (c secondCopy) whileRoomLasts(ctx context.Context, container string, load func(context.Context) error) error {
-	loading, stop := context.WithCancelCause(ctx)
-	var measuring safe.Group
-	defer measuring.Wait()
-	defer stop(nil)
-
-	margin := data.Margin(c.size)
-	measuring.Go("measure the free space", func() {
-		for pace := roomPace; retry.Sleep(loading, pace) == nil; {
-			free, err := c.readFree(loading, container)
-			if err == nil && free < margin {
-				stop(noRoomError{fmt.Errorf("the second copy had left only %s free on %s", human.Size(free), c.engine.Spec().Name)})
-			}
-			spareGibibytes := max(0, free-margin) >> 30
-			pace = roomPace * time.Duration(1+min(spareGibibytes, 20))
-		}
-	})
-
-	err := load(loading)
-	if cause := context.Cause(loading); err != nil && lacksRoom(cause) {
-		return cause
+	watch := docker.RoomWatch{
+		Margin: data.Margin(c.size),
+		Measure: func(ctx context.Context) (int64, bool) {
+			free, err := c.readFree(ctx, container)
+			return free, err == nil
+		},
+		Refuse: func(free int64) error {
+			return noRoomError{fmt.Errorf("the second copy had left only %s free on %s", human.Size(free), c.engine.Spec().Name)}
+		},
 	}
-	return err
+	return watch.Run(ctx, load)
 }

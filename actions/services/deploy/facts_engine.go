@@ -26,9 +26,8 @@ type engineFacts struct {
 	imageID     string // only if the image is in no registry
 	labels      map[string]string
 
-	liveSize  int64 // of the live image; 0 if unknown
-	freeBytes int64
-	knowsFree bool
+	liveSize int64 // of the live image; 0 if unknown
+	room     docker.ImageRoom
 
 	missingNetworks []string
 	missingVolumes  []string // external ones
@@ -68,7 +67,7 @@ func (f *facts) readEngine(ctx context.Context, name string) engineFacts {
 	wg.Go("read the volumes of "+name, func() { at.missingVolumes, volumesErr = e.LacksVolumes(ctx, needs.External...) })
 	wg.Go("find the image on "+name, func() { imageErr = f.findImage(ctx, name, &at) })
 	wg.Go("read the live image on "+name, func() { at.liveSize = f.readLiveSize(ctx, name, e) })
-	wg.Go("read the free space of "+name, func() { at.freeBytes, at.knowsFree, spaceErr = e.Space(ctx) })
+	wg.Go("read the free space of "+name, func() { at.room, spaceErr = e.ReadImageRoom(ctx) })
 	wg.Wait()
 
 	at.err = cmp.Or(networksErr, volumesErr, imageErr, spaceErr)

@@ -108,7 +108,7 @@ func provideImageAndNetworks(ctx context.Context, pr actions.Progress, e *docker
 	if in.Build != nil {
 		err = builder.Build(ctx, in.Image, *in.Build, in.Image)
 	} else if _, err = e.ImageOf(ctx, in.Image); docker.IsNotFound(err) {
-		_, err = e.PullFor(ctx, in.Image, in.Platform, docker.Summed(pr.Amount))
+		_, err = e.PullWithinRoom(ctx, in.Image, in.Platform, docker.Summed(pr.Amount))
 		if err != nil && in.FallbackBuild != nil {
 			pr.Log("%v", err)
 			err = builder.Build(ctx, in.Image, *in.FallbackBuild, in.Image)

@@ -7,6 +7,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/reading/deployed"
 	"ringside/actions/services"
+	"ringside/backends/base/human"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 )
@@ -55,12 +56,12 @@ const leastFree = 256 << 20
 func checkDiskSpace(name string, f engineFacts) (findings services.Findings) {
 	switch need := max(f.liveSize, leastFree); {
 	case f.hasImage || f.err != nil:
-	case !f.knowsFree:
+	case !f.room.IsKnown:
 		findings.Add("disk/unknown", actions.Note, name, "free disk space is unknown")
-	case f.freeBytes < need:
-		findings.Add("disk/full", actions.Block, name, "disk too full: %d MiB free, the image may need %d; free some space first (docker image prune)", f.freeBytes>>20, need>>20)
-	case f.freeBytes < 2*need:
-		findings.Add("disk/nearly-full", actions.Warn, name, "disk nearly full: %d MiB free, the image may need %d", f.freeBytes>>20, need>>20)
+	case f.room.Free < need:
+		findings.Add("disk/full", actions.Block, name, "disk too full: %s free, the image may need %s; %s", human.Size(f.room.Free), human.Size(need), docker.HowToFreeRoom)
+	case f.room.Free < 2*need:
+		findings.Add("disk/nearly-full", actions.Warn, name, "disk nearly full: %s free, the image may need %s; %s", human.Size(f.room.Free), human.Size(need), docker.HowToFreeRoom)
 	}
 	return findings
 }

@@ -145,7 +145,7 @@ func (o newContainer) pullStep() actions.Step {
 			if o.params.Local != nil {
 				return fmt.Errorf("%s no longer has the image, which has no digest to pull it by", o.place.Engine)
 			}
-			if _, err := o.PullFor(ctx, o.pinnedImage(), o.place.Platform, docker.Summed(pr.Amount)); err != nil {
+			if _, err := o.PullWithinRoom(ctx, o.pinnedImage(), o.place.Platform, docker.Summed(pr.Amount)); err != nil {
 				return fmt.Errorf("%w%s", err, adviseOnFullDisk(err))
 			}
 			pulled = true

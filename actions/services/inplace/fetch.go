@@ -10,6 +10,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
+	"ringside/backends/base/bound"
 	"ringside/backends/base/human"
 	"ringside/backends/build"
 	"ringside/backends/docker"
@@ -121,12 +122,12 @@ func (f *imageFetcher) pull(ctx context.Context, part compose.RenderedPart) (id 
 	}
 
 	f.progress.Detail("pulling %s", part.Image)
-	_, err := f.engine.PullFor(ctx, part.Image, part.Platform, docker.Summed(f.progress.Amount))
+	_, err := f.engine.PullWithinRoom(ctx, part.Image, part.Platform, docker.Summed(f.progress.Amount))
 	isUnpublished := len(image.Digests) == 0 || docker.IsUnknownImage(err) || docker.IsDenied(err)
 	switch {
 	case err == nil:
 		image, err = f.engine.ImageOf(ctx, part.Image)
-	case ctx.Err() != nil:
+	case ctx.Err() != nil, docker.IsDiskFull(err):
 		return "", err
 	case part.FallbackBuild != nil && isUnpublished:
 		f.progress.Log("%v", err)
@@ -143,4 +144,22 @@ func (f *imageFetcher) pull(ctx context.Context, part compose.RenderedPart) (id 
 		err = fmt.Errorf("%s is labelled for %s, but this is production", part.Image, stamp)
 	}
 	return image.ID, err
+}
+
+// lowRoom is the free space below which a plan mentions the disk.
+const lowRoom = 512 << 20
+
+// checkImageRoom gives only a note: the images may be there already, and the step protects the disk itself.
+func (srv server) checkImageRoom(ctx context.Context) (found services.Findings) {
+	if actions.WantsOnlyBlocks(ctx) {
+		return nil
+	}
+	ctx, cancel := bound.Silence(ctx, askLimit)
+	defer cancel()
+
+	room, _ := srv.engine.ReadImageRoom(ctx) // the plan's other readings report a silent engine
+	if room.IsKnown && room.Free < lowRoom {
+		found.Lead("disk/low", srv.engine.Name(), "has only %s free, so Ringside may have to stop a build or a pull; %s", human.Size(room.Free), docker.HowToFreeRoom)
+	}
+	return found
 }

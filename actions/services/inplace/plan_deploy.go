@@ -78,6 +78,7 @@ func (p *planner) planDeploy(ctx context.Context) error {
 	p.judgeProxies(ctx, d, live)
 	p.judgeNeighbours(ctx, d)
 	p.judgeExposure(ctx, d)
+	p.Include(p.checkImageRoom(ctx))
 	p.plan.Setups.Judge(ctx, &p.Findings, p.world, p.service, p.plan.Run, p.args["start-missing"] == "true")
 	return p.planOptions(ctx)
 }

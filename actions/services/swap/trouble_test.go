@@ -208,7 +208,7 @@ func TestFindings(t *testing.T) {
 		"engine held":         {before: held(fleet.Target{Kind: fleet.KindEngine, Name: "tokyo-2"}), want: "block hold: tokyo-2 put on hold by aoi"},
 		"site held":           {before: held(fleet.Target{Kind: fleet.KindSite, Name: "tokyo"}), want: "block hold: tokyo put on hold by aoi"},
 		"disk full": {before: func(_ *testing.T, l *lab.Lab, _ *rig) { l.Engine("tokyo-2").SetSpace(100 << 20) },
-			want: "block disk: tokyo-2 disk too full: 100 MiB free, the image may need 256; free some space first (docker image prune)"},
+			want: "block disk: tokyo-2 disk too full: 104.9 MB free, the image may need 268.4 MB; on that server"},
 		"disk nearly full": {before: func(t *testing.T, l *lab.Lab, r *rig) {
 			l.Engine("tokyo-2").SetSpace(roomFor(t, r, "tokyo-2") + 20<<20)
 		},
