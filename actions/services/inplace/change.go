@@ -158,6 +158,7 @@ func (r *run) startNew(ctx context.Context, pr actions.Progress) error {
 func (r *run) testNew(ctx context.Context, pr actions.Progress) error {
 	if r.hasInherited { // a release that users have is judged by the watch
 		if now, err := r.read(ctx); err == nil && now.Change.Phase == record.Opened {
+			_ = r.launchOfNew().askWeb(ctx) // only to see whether it wants a login
 			return nil
 		}
 	}

@@ -36,6 +36,7 @@ type finisher struct {
 func (f *finisher) finish(ctx context.Context, pr actions.Progress) error {
 	now, _ := f.read(ctx) // conclude reports a failure
 	verdict := describeRestarting(f.service, now.members)
+	verdict = append(verdict, f.describeFrontPage(ctx)...)
 	if f.visitor.loginAdvice != "" {
 		verdict = append(verdict, f.visitor.loginAdvice)
 	}

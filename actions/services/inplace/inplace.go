@@ -134,6 +134,7 @@ type params struct {
 	Serial     int         `json:"serial,omitempty"` // of the Change that the plan saw
 	Unfinished *unfinished `json:"unfinished,omitempty"`
 	AsksFront  bool        `json:"asks_front,omitempty"` // "/" must not fail before the site opens
+	Logins     logins      `json:"logins,omitzero"`
 
 	Hooks     []fleet.Hook       `json:"hooks,omitempty"`
 	Setups    deploy.ProxySetups `json:"setups,omitempty"`

@@ -55,7 +55,7 @@ func (l launch) test(ctx context.Context, pr actions.Progress) error {
 		return err
 	}
 
-	if l.plan.AsksFront && l.release == l.plan.Will.Run {
+	if l.plan.AsksFront && !l.visitor.isWayBack && !actions.IsOverridden(ctx) {
 		return l.awaitAnswer(ctx, func(ctx context.Context) error { return l.askFrontPage(ctx, l.colour) })
 	}
 	return nil

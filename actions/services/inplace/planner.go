@@ -244,6 +244,7 @@ func (p *planner) finish(ctx context.Context) (*actions.Plan, error) {
 		p.planDowntime()
 		p.judgeWebPort()
 		p.planGate(ctx)
+		p.noteLiveAnswers(ctx)
 		p.Include(services.CheckRestore(p.service, record.History{Restore: p.now.Restore})) // it completes that of a change itself
 	}
 	p.plan.Takeover = lock.Lock{World: p.world, Service: p.service, Back: p.Back, Rival: p.plan.Rival}.Check(ctx, &p.Findings, p.env)
@@ -340,18 +341,5 @@ func (p *planner) planGate(ctx context.Context) {
 	if !p.Back {
 		p.Include(services.CheckAddresses(p.present.Service, p.plan.To))
 		p.plan.FrontAt = gate.VisitFrontPage(ctx, &p.Findings, p.env, p.world, p.present).WorksAt()
-		p.plan.AsksFront = p.mayAskFrontPage(ctx)
 	}
-}
-
-// mayAskFrontPage reports whether a server error at "/" would be the new release's own, before the site is open.
-func (p *planner) mayAskFrontPage(ctx context.Context) bool {
-	mayBeNeeded := func(m record.Member) bool { return m.Late && m.Name != p.service.OwnProxy.Part }
-	switch {
-	case p.plan.Was.Run == "", p.service.Gate.Path == "/", p.env.Fleet.NoProbes, actions.WantsOnlyBlocks(ctx):
-		return false
-	case slices.ContainsFunc(p.plan.Layout.Members, mayBeNeeded):
-		return false
-	}
-	return p.askFrontPage(ctx, p.plan.From) == nil
 }

@@ -155,6 +155,9 @@ func (r *run) endUnfinished(ctx context.Context, pr actions.Progress) error {
 
 	wasClosed := !now.isReopened(r.service)
 	r.downSince, err = earlier.wayBack.abandon(ctx, pr, now)
+	if earlier.launcher.visitor.loginAdvice != "" { // the plan could not ask a closed site
+		r.plan.Logins = logins{AtWeb: true, AtOwnProxy: true}
+	}
 	if wasClosed && r.downSince.IsZero() {
 		r.wayBack.earlierDowntime = time.Since(now.Change.Since)
 	}

@@ -43,6 +43,19 @@ func (srv server) visit(ctx context.Context, address, scheme, path string) (traf
 	return v.Visit(ctx, path)
 }
 
+func (srv server) visitWeb(ctx context.Context, colour fleet.Colour, path string) (traffic.Visited, error) {
+	return srv.visit(ctx, srv.service.Ports.On(srv.service.Engines[0]).Address(colour), "http", path)
+}
+
+// visitOwnProxy goes to the server itself, wherever DNS leads.
+func (srv server) visitOwnProxy(ctx context.Context, path string) (traffic.Visited, error) {
+	u, port, err := fleet.ParseEndpointURL(srv.service.OwnProxy.URL)
+	if err != nil {
+		return traffic.Visited{}, err
+	}
+	return srv.visit(ctx, fmt.Sprint("127.0.0.1:", port), u.Scheme, path)
+}
+
 // serverRoutes keeps the routes to a server's ports open during one visit.
 type serverRoutes struct {
 	engine *docker.Engine
@@ -102,17 +115,12 @@ type siteVisitor struct {
 	loginAdvice string // see tolerateLogin
 }
 
-func (v *siteVisitor) askGatePage(ctx context.Context, address, scheme string) error {
-	seen, err := v.visit(ctx, address, scheme, v.service.Gate.Path)
-	v.tolerateLogin(cmp.Or(seen.Secure, seen.First))
-	return judgeVisit(v.service.Gate, seen, err)
-}
-
 // tolerateLogin keeps a release running whose page wants a login, if there is no better one: in a first deploy,
-// where the gate was only a guess, and on the way back.
+// where the gate was only a guess, on the way back, and if the live release wants one too.
 func (v *siteVisitor) tolerateLogin(status int) {
 	isFirst := v.plan.Was.Run == "" || (v.plan.Unfinished != nil && v.plan.Unfinished.WasFirst)
-	if line := gate.DescribeLogin(v.service.Gate, status); line != "" && (isFirst || v.isWayBack) {
+	hasNoBetter := isFirst || v.isWayBack || v.plan.Logins.AtWeb
+	if line := gate.DescribeLogin(v.service.Gate, status); line != "" && hasNoBetter {
 		v.service.Gate.ToleratesLogin = true
 		v.loginAdvice = line
 	}
@@ -120,7 +128,9 @@ func (v *siteVisitor) tolerateLogin(status int) {
 
 // askWeb only waits for the application; the gate judges its answers.
 func (l launch) askWeb(ctx context.Context) error {
-	if err := l.visitor.askGatePage(ctx, l.service.Ports.On(l.service.Engines[0]).Address(l.colour), "http"); !errors.Is(err, errRefuses) {
+	seen, err := l.visitWeb(ctx, l.colour, l.service.Gate.Path)
+	l.visitor.tolerateLogin(cmp.Or(seen.Secure, seen.First))
+	if err := judgeVisit(l.service.Gate, seen, err); !errors.Is(err, errRefuses) {
 		return err
 	}
 	return nil
@@ -131,22 +141,36 @@ func (srv server) askFrontPage(ctx context.Context, colour fleet.Colour) error {
 	ctx, cancel := context.WithTimeout(ctx, frontPageLimit)
 	defer cancel()
 
-	seen, _ := srv.visit(ctx, srv.service.Ports.On(srv.service.Engines[0]).Address(colour), "http", "/")
+	seen, _ := srv.visitWeb(ctx, colour, "/")
 	if seen.Status >= http.StatusInternalServerError {
 		return fmt.Errorf("GET / returned %d; %w", seen.Status, errFrontPage)
 	}
 	return nil
 }
 
-var errFrontPage = errors.New(`if that page works only once users can reach the site, set "no_probes: true" in ringside.yaml`)
+var errFrontPage = errors.New(`if that page works only once users can reach the site, set "no_probes: true" in ringside.yaml; to continue anyway, add --override`)
 
-// askOwnProxy goes to the server itself, wherever DNS leads.
+// judgeOwnProxy accepts a login that the live site has too, and a new password before a web part that has passed
+// its test. A new 403 fails, since this proxy is a part of the release, and may have lost its files.
+func (v *siteVisitor) judgeOwnProxy(seen traffic.Visited, err error) error {
+	status := cmp.Or(seen.Secure, seen.First)
+	v.tolerateLogin(status)
+
+	wanted := v.service.Gate
+	isNewPassword := status == http.StatusUnauthorized && v.plan.Ways != nil
+	if isNewPassword || v.plan.Logins.AtOwnProxy {
+		wanted.ToleratesLogin = true
+		v.loginAdvice = cmp.Or(v.loginAdvice, gate.DescribeLogin(wanted, status))
+	}
+	return judgeVisit(wanted, seen, err)
+}
+
 func (v *siteVisitor) askOwnProxy(ctx context.Context) error {
-	u, port, err := fleet.ParseEndpointURL(v.service.OwnProxy.URL)
+	u, _, err := fleet.ParseEndpointURL(v.service.OwnProxy.URL)
 	if err != nil {
 		return err
 	}
-	err = v.askGatePage(ctx, fmt.Sprint("127.0.0.1:", port), u.Scheme)
+	err = v.judgeOwnProxy(v.visitOwnProxy(ctx, v.service.Gate.Path))
 	if err == nil || u.Scheme != "https" || v.plan.Was.Run != "" {
 		return err
 	}
