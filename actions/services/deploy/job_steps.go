@@ -72,7 +72,7 @@ const (
 // The engine runs it, so it outlives Ringside.
 func (o jobContainer) runStep() actions.Step {
 	limit := cmp.Or(o.place.Role.Timeout, time.Hour)
-	st := actions.Step{Target: o.target(), Key: jobKey(o.place.Role), Detached: true, Timeout: limit + time.Minute,
+	st := actions.Step{Target: o.target(), Key: jobKey(o.place.Role), Detached: true, Commits: true, Timeout: limit + time.Minute,
 		Name:     fmt.Sprintf("run the job %s on %s", o.place.Role.Name, o.place.Engine),
 		Effects:  actions.Uses.InManner(actions.ToMigrate, o.params.Stores...),
 		Requires: []actions.Precondition{{Text: "no other release's job is running", Holds: o.checkNoOtherJob}},
