@@ -165,7 +165,11 @@ func (l launch) watch(ctx context.Context, pr actions.Progress) (err error) {
 	}
 
 	if l.service.Traffic != nil {
-		err = swap.Watch(ctx, pr, l.world, l.service, swap.Params{From: l.plan.From, To: l.plan.To, Will: l.plan.Will, Verify: l.service.Verify, Back: l.plan.isRollback(), FrontPageAt: l.plan.FrontAt})
+		watched := swap.Params{From: l.plan.From, To: l.plan.To, Will: l.plan.Will, Verify: l.service.Verify, Back: l.plan.isRollback()}
+		if !actions.IsOverridden(ctx) { // failing now would leave the old release on migrated data
+			watched.FrontPageAt = l.plan.FrontAt
+		}
+		err = swap.Watch(ctx, pr, l.world, l.service, watched)
 	} else {
 		err = l.watchOwnProxy(ctx, pr)
 	}

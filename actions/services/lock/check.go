@@ -48,6 +48,10 @@ func (l Lock) Check(ctx context.Context, t *services.Findings, env *actions.Env)
 		}
 
 		level, remedy := judgeHolder(ctx, env, s, on.container)
+		if level == actions.Note && !l.Back && hasOnlyLostItsLease(ctx, env, s, on.container) {
+			level = actions.Block
+			remedy = askTheHolder
+		}
 		if mayLapse := remedy == askTheHolder && record.IsRenewed(on.container); mayLapse && l.seesLapse(ctx, on) {
 			level = actions.Note
 			remedy = "that run no longer responds; taking over its lock"

@@ -3,6 +3,10 @@ package lock
 import (
 	"context"
 
+	"ringside/actions"
+	"ringside/actions/reading/record"
+	"ringside/actions/store/ledger"
+	"ringside/backends/docker"
 	"ringside/backends/fleet"
 )
 
@@ -18,4 +22,17 @@ func (l Lock) IsHeldBy(ctx context.Context, run string) (isHeld bool) {
 		isHeld = true
 	}
 	return isHeld
+}
+
+// hasOnlyLostItsLease reports whether a team takes a lock's run for dead only because its lease has expired.
+// It may be at work without the database, so its claim decides.
+func hasOnlyLostItsLease(ctx context.Context, env *actions.Env, s fleet.Service, c *docker.Container) bool {
+	if env.Team == nil || !record.IsRenewed(c) {
+		return false
+	}
+	run, err := env.Ledger.Run(ctx, record.LockOf(s, c).Run)
+	if err != nil || !run.Ended.IsZero() {
+		return false
+	}
+	return !run.Actor.SharesMachine(env.Actor) || !ledger.HasEnded(run.Actor)
 }
