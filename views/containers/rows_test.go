@@ -39,7 +39,7 @@ func TestRowsSayWhatIsKnown(t *testing.T) {
 }
 
 func TestShortForms(t *testing.T) {
-	for n, want := range map[int64]string{0: "0B", 1023: "1023B", 1024: "1.0K", 10 << 10: "10K", 1023 << 10: "1.0M", 490 << 20: "490M", 1 << 40: "1.0T"} {
+	for n, want := range map[int64]string{0: "0B", 1023: "1.0K", 1024: "1.0K", 10 << 10: "10K", 1023 << 10: "1.0M", 490 << 20: "490M", 1 << 40: "1.0T"} {
 		if got := size(n); got != want || len(got) > 5 {
 			t.Errorf("size(%d) = %q, want %q", n, got, want)
 		}
