@@ -98,7 +98,7 @@ type Shown struct {
 // Open reports whether the request can still lead to a run.
 func (q Request) Open() bool { return q.State == Waiting || q.State == Approved }
 
-// LeaseLost is the TakenOver of a run whose lease had expired, for example because it could not reach the database.
+// LeaseLost is the TakenOver of a run whose lease another run has taken, as happens if it cannot reach the database.
 type LeaseLost struct{ TakenOver }
 
 func (e LeaseLost) Unwrap() error { return e.TakenOver }

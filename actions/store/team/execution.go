@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -188,23 +187,28 @@ func (x *execution) send(ctx context.Context, end object) error {
 	if err != nil {
 		return err
 	}
+	if answer.Lost != "" {
+		lost = x.l.explainLoss(ctx, entry, actions.TakenOver(answer.Lost))
+	}
+
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if answer.Lost != "" {
-		x.lost = explainLoss(answer.Lost)
-	} else {
+	x.lost = lost
+	if lost == nil {
 		x.renewed = time.Now()
 	}
 	maps.DeleteFunc(x.unsent, func(i int, row stepRow) bool { return sent[i] == row })
 	return x.lost
 }
 
-// explainLoss knows an expired lease by the words of begin_run, which a released schema never changes.
-func explainLoss(why string) error {
-	if strings.HasPrefix(why, "its lease expired") {
-		return actions.LeaseLost{TakenOver: actions.TakenOver(why)}
+// explainLoss tells the loss of the lease from that of the run itself, which another machine may have resumed.
+func (l *Ledger) explainLoss(ctx context.Context, entry runEntry, why actions.TakenOver) error {
+	latest, version, err := l.find(ctx, entry.Run)
+	isFromDatabase := err == nil && version != 0
+	if isFromDatabase && attempts(latest)[0] == entry.Attempt {
+		return actions.LeaseLost{TakenOver: why}
 	}
-	return actions.TakenOver(why)
+	return why
 }
 
 // renew keeps the lease and uploads events, also while a long step writes nothing.
