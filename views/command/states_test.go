@@ -6,13 +6,15 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/charmbracelet/x/ansi"
+
 	"ringside/backends/fleet"
 	"ringside/backends/lab"
 	"ringside/backends/lab/labtest"
+	"ringside/keymap"
 	"ringside/views/home"
-	"ringside/views/kit/kittest"
+	"ringside/views/kit"
 	"ringside/views/screen"
-	"ringside/views/screen/screentest"
 	"ringside/views/screen/summary"
 )
 
@@ -67,11 +69,14 @@ func drawEveryPage(t *testing.T, systems screen.Systems, snap screen.Snapshot) m
 		}
 	}
 
+	keys, _ := keymap.New(keymap.Table, nil)
 	lines := map[string][]string{}
 	for name, page := range pages {
-		robot := &screentest.Robot[any]{Hold: true}
-		robot.Start(t, nil, page, func() screen.Snapshot { return snap }, 140, 600)
-		lines[name] = strings.FieldsFunc(kittest.Plain(page.View()), func(r rune) bool { return r == '\n' || r == '│' })
+		t.Cleanup(page.Close)
+		page.Resize(140, 600)
+		page.Restyle(screen.Look{Keys: keys, Theme: kit.NewTheme(true, false)})
+		page.Refresh(snap)
+		lines[name] = strings.FieldsFunc(ansi.Strip(page.View()), func(r rune) bool { return r == '\n' || r == '│' })
 	}
 	return lines
 }

@@ -120,7 +120,8 @@ func isMeantToBeDown(c *docker.Container) bool {
 func mayNeedSibling(own, other *docker.Container, now time.Time) bool {
 	isSibling := other.IsProjectMember() && other.Project == own.Project && other.Service != own.Service
 	_, isReverse := sharing.Dependency(other, own)
-	if !isSibling || isReverse || (sharing.RunsServer(own) && sharing.KeepsData(own)) {
+	isDatabase := sharing.RunsServer(own) && sharing.KeepsData(own)
+	if !isSibling || isReverse || isDatabase {
 		return false
 	}
 
