@@ -417,9 +417,6 @@ func (w *world) recover() {
 				last = w.command(r.first.account, fmt.Sprintf(line, r.id))
 			}
 		}
-		if last != nil && strings.Contains(last.output.String(), "since this run stopped") { // a later deploy has overtaken it
-			last = w.command(r.first.account, "runs dismiss "+r.id)
-		}
 		if slices.Contains(w.unfinished(), r) && !w.failed() {
 			w.fail("stuck", "the run of %v can be neither resumed nor rolled back: exit %d", r.first, last.code)
 		}
