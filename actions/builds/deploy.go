@@ -63,6 +63,11 @@ func (x Set) prepareDeploy(ctx context.Context, env *actions.Env, kind, service 
 		return nil, err
 	}
 
+	var p deployParams
+	if err := json.Unmarshal(checked.Params, &p); err != nil || p.Build == "" { // an unfinished run has built this commit already
+		return checked, err
+	}
+
 	plan, err := x.planDeploy(env, kind, checked.Params)
 	if err == nil {
 		plan.Findings, plan.Sides = append(t, checked.Findings...), checked.Sides

@@ -11,6 +11,7 @@ import (
 	"ringside/actions/reading/present"
 	"ringside/actions/reading/record"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 )
 
 // Runs is like ReadRuns, but an unreadable ledger counts as empty.
@@ -89,9 +90,21 @@ func deployedBy(r *actions.RunRecord) string {
 	return p.Will.Run
 }
 
-// Unproven returns the service's latest run that moved users, if it ended before its watch had passed
-// and did not move them back. Otherwise it returns "". runs must be sorted newest first.
+// Unproven returns the run that gave users the live release, if that has not passed its watch. Otherwise it returns "".
 func Unproven(runs []actions.RunRecord, s deployed.Service) string {
+	live, _ := s.Colour(s.Live).Release()
+	switch s.History.WatchOf(live.Run) {
+	case record.WatchAwaited, record.WatchFailed:
+		return s.History.Release(live.Run).SwappedBy
+	case record.WatchPassed:
+		return ""
+	}
+	return findUnprovenInLedger(runs, s)
+}
+
+// findUnprovenInLedger is for swaps of 0.7. It returns the service's latest run that moved users, if it ended before its watch had passed
+// and did not move them back. Otherwise it returns "". runs must be sorted newest first.
+func findUnprovenInLedger(runs []actions.RunRecord, s deployed.Service) string {
 	for i := range runs {
 		if !slices.ContainsFunc(runs[i].Targets, func(t fleet.Target) bool { return t.Key() == s.Target().Key() }) {
 			continue
@@ -117,9 +130,28 @@ func Unproven(runs []actions.RunRecord, s deployed.Service) string {
 
 // CheckUnproven warns a plan that removes the idle colour, if users left it in a swap that did not finish.
 // Only a finished swap puts the old colour on hold.
-func CheckUnproven(ctx context.Context, env *actions.Env, s deployed.Service, idle *deployed.ColourState) (found Findings) {
-	if id := Unproven(Runs(ctx, env, s.Service), s); id != "" && !idle.Empty() {
-		found.Add("hold/unproven", actions.Warn, s.Name, "%s may be the last good release: run %s moved users, but its watch did not pass; resume it or roll it back first", idle.Colour, id)
+func CheckUnproven(runs []actions.RunRecord, s deployed.Service, idle *deployed.ColourState) (found Findings) {
+	const risk = "%s may be the last good release: run %s moved users, but its watch did not pass; "
+
+	s.History = record.Merge(s.History, HistoryIn(runs, s.Service))
+	switch run := Unproven(runs, s); {
+	case run == "" || idle.Empty():
+		return nil
+	case CanContinue(runs, s.History, run):
+		found.Add("hold/unproven", actions.Warn, s.Name, risk+"resume it or roll it back first", idle.Colour, run)
+	default:
+		found.Add("hold/unproven", actions.Warn, s.Name, risk+"if the live release fails, run: %s", idle.Colour, run, advice.Action("service.rollback", s.Target()))
 	}
 	return found
+}
+
+// CanContinue reports whether "runs resume" and "runs rollback" are good advice: the run is in this ledger, and
+// nobody has overtaken it.
+func CanContinue(runs []actions.RunRecord, h record.History, run string) bool {
+	return IsAmong(runs, run) && !h.IsOvertaken(run)
+}
+
+// IsAmong reports whether one of the runs has an ID.
+func IsAmong(runs []actions.RunRecord, id string) bool {
+	return slices.ContainsFunc(runs, func(r actions.RunRecord) bool { return r.ID == id })
 }

@@ -18,8 +18,10 @@ func Mark(list []deployed.Service, late []actions.MissedSwitch, runs []actions.R
 		s.History = record.Merge(s.History, HistoryIn(runs, s.Service))
 		s.MarkFailures()
 		markOpenRuns(s, runs)
-		s.Unproven = Unproven(runs, *s)
 		markLateProxies(s, late)
+		if !s.Running && !s.Moving {
+			s.Unproven = Unproven(runs, *s)
+		}
 	}
 }
 
@@ -36,7 +38,7 @@ func markOpenRuns(s *deployed.Service, runs []actions.RunRecord) {
 		s.Moving = r.Alive && movesWork(Part(&r, s.Name))
 		if r.Alive {
 			s.Running = true
-		} else {
+		} else if !s.History.IsOvertaken(r.ID) {
 			s.Unfinished = r.ID
 		}
 	}

@@ -20,6 +20,7 @@ var phases = map[string]string{
 	StepRoutes: "proxy", StepProxyUp: "proxy", StepCertificate: "proxy",
 	StepJob: "job", StepStopSingletons: "workers", StepStartSingletons: "workers", StepStartWorkers: "workers", StepStopWorkers: "drain",
 	StepStop: "remove", StepRemove: "remove",
+	StepEndUnfinished: "end unfinished", StepBackup: "backup", StepFrontPage: "gate",
 }
 
 // PhaseOf returns the phase of the step with a key, or "" if it is too slight for one.

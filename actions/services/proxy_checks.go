@@ -64,7 +64,7 @@ func checkLiveColour(st Present) (found Findings) {
 	case colourless >= 0 && st.Blue.Empty() && st.Green.Empty():
 		found.Add("proxy/split", actions.Block, st.Name, "sends users to %s: %s", st.Proxies[colourless].View.LiveName, traffic.ToAdopt)
 	case st.Live == "" && st.Settled() && !st.Headless():
-		found.Add("proxy/split", actions.Block, st.Name, "no colour is live on all proxies: %s; resume or roll back the unfinished run, or switch by hand", st.Why)
+		found.Add("proxy/split", actions.Block, st.Name, "no colour is live on all proxies: %s; resume or roll back the unfinished run on its machine, deploy again with --swap, or switch by hand", st.Why)
 	}
 	return found
 }

@@ -21,7 +21,10 @@ const recordsLimit = 2 * time.Second
 
 // Record is a volume that only exists for its LabelRecord. Unlike a container that is not running,
 // it survives "docker system prune".
-type Record struct{ Volume, Service, Text string }
+type Record struct {
+	Volume, Service, Text string
+	Created               time.Time // by the engine's clock; zero if unknown
+}
 
 // Records returns the records of all services, in descending order of their names.
 func (e *Engine) Records(ctx context.Context) (records []Record, err error) {
@@ -42,7 +45,8 @@ func (e *Engine) Records(ctx context.Context) (records []Record, err error) {
 func recordsIn(list client.VolumeListResult) (records []Record) {
 	for _, v := range list.Items {
 		if text := v.Labels[LabelRecord]; text != "" {
-			records = append(records, Record{sanitize.Line(v.Name), sanitize.Line(v.Labels[fleet.LabelService]), text})
+			created, _ := time.Parse(time.RFC3339, v.CreatedAt)
+			records = append(records, Record{sanitize.Line(v.Name), sanitize.Line(v.Labels[fleet.LabelService]), text, created.UTC()})
 		}
 	}
 	slices.SortFunc(records, func(a, b Record) int { return strings.Compare(b.Volume, a.Volume) })

@@ -30,6 +30,8 @@ type Release struct {
 	WorkerDies bool              // its workers exit right after starting
 	Recycles   time.Duration     // its workers exit with 0 after this long
 	Errors     int               // percentage of requests that return 500
+	GoodFor    int               // Errors begin after this many requests, so that a test of its home page passes
+	Login      bool              // its pages return 401
 	SickAfter  int               // becomes unhealthy after this many user requests; 0 means never
 	Slow       time.Duration     // delay before every response
 	NoHTTP2    bool              // no HTTP/2; applies only if its proxy passes TLS through
@@ -140,6 +142,10 @@ func (a *app) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case r.URL.Path == "/stream":
 		a.stream(w, r)
+	case a.release.Login:
+		http.Error(w, "log in first", http.StatusUnauthorized)
+	case n > 0 && n <= int64(a.release.GoodFor):
+		fmt.Fprintln(w, a.name, a.version)
 	case int(sim.Mix(a.c.seed, uint64(n+time.Now().UnixNano()))%100) < a.release.Errors:
 		http.Error(w, "something went wrong", http.StatusInternalServerError)
 	case r.URL.Path == "/slow":

@@ -38,7 +38,7 @@ func init() {
 	releases[repository+":"+slowJob] = lab.Release{JobTakes: 20 * time.Second}
 
 	addAnnex("in-place", addShop, map[string]string{
-		"in-place:service.deploy":   "deploy shop {4|6|6|bad-start|bad-pages}{ --swap| --swap| --swap|}",
+		"in-place:service.deploy":   "deploy shop {4|6|6|bad-start|bad-home}{ --swap| --swap| --swap|}",
 		"in-place:service.swap":     "swap shop",
 		"in-place:service.rollback": "rollback shop",
 	}, theme{[]string{"in-place:", "in-place:service.deploy", "in-place:service.deploy"}, "e2", "", []int{40, 90},
@@ -195,7 +195,7 @@ func TestDeployingInPlaceAgainIsSafe(t *testing.T) {
 			c.happen("wait 1s")
 			c.happen("add-order now")
 			if had := cmp.Or(s.liveVersion(), "3"); at%2 == 0 {
-				c.happen("aoi$ ringside deploy shop bad-pages --swap")
+				c.happen("aoi$ ringside deploy shop bad-home --swap")
 				expect(had)
 			}
 

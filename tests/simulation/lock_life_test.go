@@ -3,10 +3,12 @@ package simulation
 import (
 	"context"
 	"errors"
+	"sync"
 	"testing"
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/reading/record"
 	"ringside/actions/services"
 	"ringside/actions/services/lock"
 	"ringside/backends/docker"
@@ -60,3 +62,41 @@ func TestALockOfAnotherMachineLastsAsLongAsItsRun(t *testing.T) {
 type noProgress struct{ actions.Progress }
 
 func (noProgress) Note(actions.Notes) {}
+
+func TestADeployWaitsUnaskedOnlyWhileADeadRunKeepsTheSiteClosed(t *testing.T) {
+	for name, test := range map[string]struct {
+		phase             record.Phase
+		isAlive, getsLock bool
+	}{
+		"closed by a dead run": {phase: record.Closed, getsLock: true},
+		"closed by a live run": {phase: record.Closed, isAlive: true},
+		"open":                 {phase: record.Opened},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inCell(t, "", row{}, func(c *cell) {
+				ctx := context.Background()
+				w := oneEngine{docker.New(fleet.Engine{Name: "e1", Address: c.lab.Engine("e1").Address()})}
+				defer w.engine.Close()
+				mutex := lock.Lock{World: w, Service: fleet.Service{Name: "blog", InPlace: true, Engines: []string{"e1"}}}
+				holder := actions.RunRecord{ID: actions.NewID(time.Now()), Actor: actions.Actor{Host: "runner", Machine: "another"}}
+				must(mutex.Lock(ctx, holder))
+				must(services.Amend(ctx, w.engine, "blog", func(h *record.History) { h.Change = record.Change{Serial: 1, Run: holder.ID, Phase: test.phase} }))
+
+				var renewing sync.WaitGroup
+				defer renewing.Wait()
+				alive, end := context.WithCancel(ctx)
+				defer end()
+				if test.isAlive {
+					renewing.Go(func() { _ = mutex.KeepAlive(alive, holder) })
+				}
+
+				queue := lock.Queue{Env: &actions.Env{}, World: w, Service: mutex.Service, Began: time.Now(), Report: func(string) {}}
+				must(queue.AwaitLapse(ctx))
+				hasWaited := time.Since(queue.Began) > record.ClaimLife // in simulated time
+				if isHeld := lock.IsHeld(ctx, queue.Env, w, mutex.Service); isHeld == test.getsLock || hasWaited != test.getsLock {
+					c.fail("lock", "got held %v after %v, want it free: %v", isHeld, time.Since(queue.Began), test.getsLock)
+				}
+			})
+		})
+	}
+}

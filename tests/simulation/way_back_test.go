@@ -13,7 +13,7 @@ func TestARollbackAsksTheOldColour(t *testing.T) {
 	labtest.Slow(t)
 	inCell(t, "", row{}, func(c *cell) {
 		for _, engine := range engines {
-			old := colour("green", "bad-pages", "always", 2*time.Hour)
+			old := colour("green", "bad-home", "always", 2*time.Hour)
 			old.Labels[fleet.LabelRun] = "01k9q2m4xt7a1"
 			old.Env = []string{"TOKEN=old"}
 			c.askEngine(engine, http.MethodDelete, "containers/web-green-1?force=1")

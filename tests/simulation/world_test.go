@@ -34,7 +34,8 @@ var (
 
 	// Tags that begin with "bad" must never stay live.
 	releases = map[string]lab.Release{repository + ":3": {}, repository + ":4": {},
-		repository + ":bad-health": {Ill: true}, repository + ":bad-flaky": {Flaky: true}, repository + ":bad-start": {Dies: true}, repository + ":bad-pages": {Errors: 100}}
+		repository + ":bad-health": {Ill: true}, repository + ":bad-flaky": {Flaky: true}, repository + ":bad-start": {Dies: true}, repository + ":bad-pages": {Errors: 100, GoodFor: 1},
+		repository + ":bad-home": {Errors: 100}}
 )
 
 // world is a small fleet, the people who work on it, and the judge.

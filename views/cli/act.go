@@ -71,7 +71,12 @@ func (a *App) ActionCommand(x actions.Action) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return a.Act(ctx, x, targets, state, values)
+
+		act := func(ctx context.Context) error { return a.Act(ctx, x, targets, state, values) }
+		if queue, takesTurns := choice.(TurnTaker); takesTurns {
+			return queue.InTurn(ctx, a, targets[0], values, act)
+		}
+		return act(ctx)
 	})
 	return c
 }

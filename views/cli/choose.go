@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"ringside/actions"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
@@ -23,6 +24,11 @@ type Chooser interface {
 	Check(args []string) error
 	// targets resolves the selection and reads the state that guards need.
 	Targets(ctx context.Context, a *App, args []string) ([]fleet.Target, *watch.State, error)
+}
+
+// TurnTaker is a Chooser that waits for other runs on its one target. It may call act more than once.
+type TurnTaker interface {
+	InTurn(ctx context.Context, a *App, target fleet.Target, args actions.Args, act func(context.Context) error) error
 }
 
 // NarrowingFlag is a flag whose comma-separated values narrow a selection. It rejects an empty

@@ -17,6 +17,7 @@ import (
 	"ringside/actions/hosts"
 	"ringside/actions/reading/present"
 	"ringside/actions/running/runner"
+	"ringside/actions/running/verdict"
 	"ringside/actions/services/oneoff"
 	"ringside/backends/base/human"
 	"ringside/backends/base/retry"
@@ -246,6 +247,9 @@ func (f *follower) halt(cause error) {
 		}
 	})
 	f.out.Complain("interrupted: run %s will start no new steps and will stop at a safe point", f.run)
+	for _, line := range verdict.UsersSoFar(new(f.record())) { // a CI job may be killed before the verdict
+		f.out.tell(line)
+	}
 }
 
 // followPace is how often the ledger is read for a run of another process.

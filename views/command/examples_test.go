@@ -60,6 +60,7 @@ var runElsewhere = []string{
 	"long-runs.md",           // views/console/outlive_process_test.go
 	"install.md",             // .ci/downloads
 	"first-deploy.md",        // first_site_linux_test.go
+	"ci.md",                  // ci_guide_linux_test.go
 	"deploy-with-haproxy.md", // first_unix_test.go
 }
 

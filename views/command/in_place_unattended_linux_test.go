@@ -59,6 +59,13 @@ cat /proc/sys/kernel/random/uuid >$d/boot; mount --bind $d/boot /proc/sys/kernel
 XDG_STATE_HOME=$d RINGSIDE_SHARED=$d/shared exec ` + command + "'"
 }
 
+// joinTeam starts a database at the desk, and adds it to the configuration.
+func (b bareServers) joinTeam() {
+	b.shell(filepath.Dir(b.script) + `/team up /run/team >../team.log 2>&1 && . /run/team/env &&
+echo "team: {database: 'postgres://postgres@$RINGSIDE_TEST_TEAM/postgres?sslmode=disable&passfile=/run/pgpass'}" >>ringside.yaml &&
+(umask 077; echo '*:*:*:*:horse-staple' >/run/pgpass) && ringside team init postgres`)
+}
+
 // killDeploy kills one after a step. Its watch is so long that it cannot finish first.
 func (b bareServers) killDeploy(afterStep string) (run string) {
 	b.Helper()
@@ -78,9 +85,7 @@ func TestRealSiteInPlaceFromCI(t *testing.T) {
 			t.Parallel()
 			b := startMigratingShop(t)
 			if setup == "team" {
-				b.shell(filepath.Dir(b.script) + `/team up /run/team >../team.log 2>&1 && . /run/team/env &&
-echo "team: {database: 'postgres://postgres@$RINGSIDE_TEST_TEAM/postgres?sslmode=disable&passfile=/run/pgpass'}" >>ringside.yaml &&
-(umask 077; echo '*:*:*:*:horse-staple' >/run/pgpass) && ringside team init postgres`)
+				b.joinTeam()
 			}
 
 			for i, step := range []string{"close the site", "put its files", "with Compose", "open the site"} {

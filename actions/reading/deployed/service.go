@@ -30,8 +30,8 @@ type Service struct {
 	Running    bool              // according to the ledger, a run is at work on it
 	Moving     bool              // a run is moving its work from one colour to the other
 	Mover      *docker.Container // the lock that says so
-	Unfinished string            // according to the ledger, its newest interrupted run, or ""
-	Unproven   string            // according to the ledger, the run that moved its users and whose watch never passed, or ""
+	Unfinished string            // according to the ledger, its newest interrupted run that nobody has overtaken, or ""
+	Unproven   string            // the run that moved its users and whose watch never passed, or ""
 }
 
 // Colour returns the state of colour c.

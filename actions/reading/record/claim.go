@@ -1,6 +1,7 @@
 package record
 
 import (
+	"cmp"
 	"encoding/json"
 	"slices"
 	"strings"
@@ -20,7 +21,8 @@ type Claim struct {
 	At       time.Time        `json:"at"` // by the clock of the run's machine
 	Accesses []actions.Access `json:"accesses"`
 
-	Volume string `json:"-"`
+	Volume string    `json:"-"`
+	Stored time.Time `json:"-"` // by the clock of the engine; zero if unknown
 }
 
 // A run renews its claim every ClaimRenewal. One that nobody has renewed for ClaimLife is void.
@@ -43,7 +45,7 @@ func (c Claim) Record() docker.Record {
 // Claims returns those among an engine's records. A run that has renewed its claim has two.
 func Claims(records []docker.Record) (claims []Claim) {
 	for _, r := range records {
-		c := Claim{Volume: r.Volume}
+		c := Claim{Volume: r.Volume, Stored: r.Created}
 		if strings.HasPrefix(r.Volume, claimPrefix) && json.Unmarshal([]byte(r.Text), &c) == nil {
 			claims = append(claims, c)
 		}
@@ -58,7 +60,7 @@ func ClaimsOf(run string, records []docker.Record) []Claim {
 
 // IsAlive reports whether a run of any machine has lately renewed a claim.
 func IsAlive(run string, records []docker.Record, now time.Time) bool {
-	return slices.ContainsFunc(ClaimsOf(run, records), func(c Claim) bool { return now.Sub(c.At) < ClaimLapse })
+	return slices.ContainsFunc(ClaimsOf(run, records), func(c Claim) bool { return now.Sub(cmp.Or(c.Stored, c.At)) < ClaimLapse })
 }
 
 // LabelRenewed is on the lock container of a run that renews a claim. Locks of earlier releases lack it.

@@ -28,6 +28,9 @@ type Origin struct {
 	Local   string `json:"local,omitempty"`   // the ID of an image that has no digest
 	Clean   bool   `json:"clean,omitempty"`   // its run built it from Commit, and nothing was uncommitted
 	Repeats string `json:"repeats,omitempty"` // the rolled back release that had the same image and settings
+	Inputs  string `json:"inputs,omitempty"`  // a checksum of its parts' files and numbers
+
+	Requested time.Time `json:"requested,omitzero"` // when its command was started, by the server's clock
 }
 
 // Need is a long-lived part that has to run for as long as the release is live.

@@ -82,6 +82,10 @@ type Release struct {
 	// all its containers are gone.
 	Kept bool `json:"kept,omitempty"`
 
+	// The latest run that has set out to give it users, and the latest whose watch it has passed; see WatchOf.
+	SwappedBy string `json:"swapped_by,omitempty"`
+	WatchedBy string `json:"watched_by,omitempty"`
+
 	Without  []string `json:"without,omitempty"`   // engines that it was not deployed to
 	LeftOut  []string `json:"left_out,omitempty"`  // roles that run only on those
 	TakenOut []Server `json:"taken_out,omitempty"` // their servers
@@ -160,6 +164,8 @@ func Merge(histories ...History) (all History) {
 		for _, r := range h.Releases {
 			if known := all.Release(r.Run); known != nil {
 				known.addParts(r.Parts)
+				known.SwappedBy = max(known.SwappedBy, r.SwappedBy)
+				known.WatchedBy = max(known.WatchedBy, r.WatchedBy)
 			} else {
 				all.Releases = append(all.Releases, r)
 			}

@@ -56,7 +56,7 @@ func judgeStalls(ctx context.Context, t *services.Findings, found *data.List) {
 	case pause != nil:
 		t.Add("backup/stalls", actions.Warn, found.Name, "users may have to wait while %s is copied on the server", human.Few(pause, 3))
 	default:
-		t.Add("backup/pause", actions.Note, found.Name, "pauses %s for a moment if a database file keeps changing while it is copied", human.Few(writers, 3))
+		t.Add("backup/pause", actions.Note, found.Name, "does not pause %s, unless it has a database file that keeps changing", human.Few(writers, 3))
 	}
 }
 

@@ -59,7 +59,7 @@ func Step(env *actions.Env, w services.World, s fleet.Service, dir string, expir
 }
 
 func (p saving) saveStep(c copier, save func(context.Context, *saver) error) actions.Step {
-	step := services.Repeatable(c.service, "backup", "back up "+c.service.Name, func(ctx context.Context, pr actions.Progress) error {
+	step := services.Repeatable(c.service, services.StepBackup, "back up "+c.service.Name, func(ctx context.Context, pr actions.Progress) error {
 		if err := save(ctx, &saver{copier: c, pr: pr}); err != nil {
 			return actions.NothingDone(fmt.Errorf("no backup was made: %w", err))
 		}

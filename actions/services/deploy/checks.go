@@ -30,6 +30,7 @@ type results struct {
 	unapplied []string
 
 	swap     *swap.Params
+	ending   *swap.Ending
 	ways     []gate.Way
 	takeover []string
 }
@@ -73,6 +74,9 @@ func (r *results) checkRelease(ctx context.Context, f *facts) error {
 
 	r.origin, findings = checkRepeat(ctx, f, r.origin)
 	r.merge(findings)
+
+	r.origin.Inputs = f.sumInputs()
+	r.ending = planEnding(ctx, f, r.origin, r.needs)
 	return nil
 }
 
@@ -99,9 +103,9 @@ func (r *results) checkRollout(ctx context.Context, f *facts) (err error) {
 		r.merge(services.CheckSwitchCosts(f.state, false))
 	}
 
-	r.ways = gate.ChooseWays(ctx, &r.Findings, services.Without{World: f.World, Silent: f.present.Silent}, f.state, actions.Warn)
+	r.ways = gate.ChooseWays(ctx, &r.Findings, services.Without{World: f.World, Silent: f.present.Silent}, f.stateForRequests(), actions.Warn)
 	r.merge(services.CheckRestore(f.service, f.state.History))
-	r.takeover = lock.Check(ctx, &r.Findings, f.env, f.World, f.service)
+	r.takeover = lock.Lock{World: f.World, Service: f.service, Deploys: true}.Check(ctx, &r.Findings, f.env)
 
 	if findings, err = checkReplacedColour(ctx, f, r.volumes.web); err != nil {
 		return err
@@ -138,7 +142,7 @@ func checkSwap(ctx context.Context, f *facts, servers serverPlan, front gate.Fro
 
 	p.NoteOverlap(&findings, f.state)
 	p.Survey(ctx, f.env, &findings)
-	p.NoteFrontPage(front)
+	p.NoteFrontPage(f.env, f.service, front)
 	return &p, findings, nil
 }
 
@@ -164,8 +168,10 @@ func checkReplacedColour(ctx context.Context, f *facts, web []place) (findings s
 		return nil, nil
 	}
 
-	findings.Include(services.CheckOpenSessions(f.state, old))
-	findings.Include(services.CheckUnproven(ctx, f.env, f.state, old))
+	if !f.ending.MovesUsers() { // otherwise they belong to the users who are about to leave it
+		findings.Include(services.CheckOpenSessions(f.state, old))
+	}
+	findings.Include(checkLastGood(f))
 	if f.env.Ledger == nil {
 		return findings, nil
 	}

@@ -112,7 +112,9 @@ func Surprises(ctx context.Context, s fleet.Service) (list []string) {
 	for _, role := range append([]fleet.Role{{}}, s.Roles...) {
 		in, err := composeQuery{service: s, engine: s.Engines[0], remote: true, colour: fleet.Blue, role: role, tag: anyTag}.read(ctx)
 		if err != nil {
-			list = append(list, strings.Split(err.Error(), "\n")...)
+			for line := range strings.SplitSeq(err.Error(), "\n") {
+				appendOnce(&list, line) // all parts share the errors of the whole file
+			}
 		}
 
 		name := cmp.Or(role.Name, s.Compose.Service)

@@ -81,7 +81,7 @@ func (d *deployment) plan(env *actions.Env, s fleet.Service, p params) (*actions
 		p.drafts[pl.Engine] = &record.History{}
 	}
 
-	mutex := lock.Lock{World: d.World, Service: s, Takeover: p.Takeover, To: p.Colour, Deploys: true, Moves: p.Swap != nil}
+	mutex := lock.Lock{World: d.World, Service: s, Takeover: p.Takeover, To: p.Colour, Deploys: true, Moves: p.Swap != nil || p.Ending != nil}
 	mutex.CheckLive = func(ctx context.Context, run actions.RunRecord) error { return p.checkLive(ctx, d.World, s, run) }
 	plan := &actions.Plan{
 		ID:       p.Run,
@@ -93,18 +93,31 @@ func (d *deployment) plan(env *actions.Env, s fleet.Service, p params) (*actions
 		Mutex:    mutex,
 		Compare:  &actions.Comparing{},
 	}
-	if err := d.addSteps(env, s, p, plan); err != nil {
-		return nil, err
+	if !p.onlyEndsSwap() {
+		if err := d.addSteps(env, s, p, plan); err != nil {
+			return nil, err
+		}
+		p.declareEffects(env, s, plan.Steps)
+		services.Outline(plan, p.move(s))
+		p.addVerdict(s, plan.Steps)
 	}
 
-	p.declareEffects(env, s, plan.Steps)
-	services.Outline(plan, p.move(s))
-	p.addVerdict(s, plan.Steps)
+	if p.Ending != nil {
+		first := []actions.Step{p.Ending.Step(env, d.World, s)}
+		first[0].Heading = services.HeadingOf(first[0].Key)
+		swap.DeclareWorkOn(env, s, first)
+		insertStages(plan, 0, first)
+		plan.Outcome = p.Ending.Describe()
+	}
 	mutex.Yield(p.Run, plan.Steps)
 	return plan, nil
 }
 
 func (p params) title() string {
+	if p.onlyEndsSwap() {
+		return fmt.Sprintf("finish the swap to %s %s", p.Service, nameRelease(p.Release))
+	}
+
 	verb := "deploy"
 	if p.Swap != nil {
 		verb = "deploy and swap to"
@@ -195,7 +208,7 @@ func (d *deployment) addWebRole(env *actions.Env, s fleet.Service, p params, pla
 	addToStage(plan, stageStart, d.enlistSteps(s, p)...)
 
 	if !p.Headless {
-		plan.Steps = append(plan.Steps, gate.Gate{
+		test := gate.Gate{
 			World:   services.Without{World: d.World, Silent: p.Silent},
 			Service: s,
 			Colour:  p.Colour,
@@ -204,7 +217,11 @@ func (d *deployment) addWebRole(env *actions.Env, s fleet.Service, p params, pla
 			Ways:    p.Ways,
 			Fresh:   true,
 			Partial: p.TakeOut != nil,
-		}.Step(stageGate))
+		}
+		if p.Swap != nil {
+			test.Finally = p.Swap.AfterDeploy().AfterGate(d.World, s)
+		}
+		plan.Steps = append(plan.Steps, test.Step(stageGate))
 	}
 	p.declareMigrationAtStart(s, plan.Steps)
 	return nil
@@ -245,7 +262,8 @@ func (p params) checkLive(ctx context.Context, w services.World, s fleet.Service
 	}
 
 	live, isUniform := st.Colour(st.Live).Release()
-	if isUniform && live.Run != "" && live.Run != p.Was.Run {
+	isAsPlanned := live.Run == p.Was.Run || (p.Ending.MovesUsers() && live.Run == p.Ending.Move.Was.Run)
+	if isUniform && live.Run != "" && !isAsPlanned {
 		return lock.ChangedSincePlan(s, live.Run)
 	}
 	return nil

@@ -9,6 +9,7 @@ import (
 	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
+	"ringside/actions/services/lock"
 	"ringside/actions/services/swap"
 	"ringside/backends/base/safe"
 	"ringside/backends/docker"
@@ -29,6 +30,10 @@ type facts struct {
 	state   deployed.Service // that of present
 	runs    []actions.RunRecord
 	setups  ProxySetups
+
+	ending    *swap.Ending // of an unfinished swap, or nil; present is as it will be afterwards
+	liveNow   fleet.Colour // before that
+	requested time.Time    // see record.Origin
 
 	tenants   tenants
 	projects  map[string][]*docker.Container // what "docker compose up" has made, by engine
@@ -66,12 +71,14 @@ func (d *deployment) readFacts(ctx context.Context, env *actions.Env, asked requ
 func (f *facts) readService(ctx context.Context, findings *services.Findings) (err error) {
 	var wg safe.Group
 	wg.Go("read the neighbours of "+f.service.Name, func() { f.tenants = readTenants(ctx, f.World, f.service) })
+	wg.Go("read the clock of "+f.service.Name, func() { f.requested = lock.ReadRequestTime(ctx, f.World, f.service) })
 	f.present = services.NowWithin(ctx, f.env, f.World, f.service, askLimit)
 	wg.Wait()
 
 	if f.setups, err = PresumeProxies(ctx, f.World, &f.present); err != nil {
 		return fmt.Errorf("deploy: %w", err)
 	}
+	f.readUnfinished(ctx)
 	findings.Include(services.CheckProxies(f.present, false))
 	if f.present.Live == "" {
 		return swap.Undecided("deploy", f.present, *findings)
@@ -105,6 +112,9 @@ func (f *facts) readReleases(ctx context.Context) (err error) {
 	f.present.History = record.Merge(f.present.History, services.HistoryIn(f.runs, f.service))
 	f.state = f.present.Service
 	f.live, _ = f.liveColour().Release()
+	if err := lock.CheckNewest(ctx, f.service, f.state.History.Release(f.live.Run), f.requested); err != nil {
+		return err
+	}
 
 	if f.want.live {
 		if f.want, err = liveImage(f.state); err != nil {

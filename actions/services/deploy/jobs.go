@@ -4,12 +4,14 @@ import (
 	"context"
 	"encoding/json"
 	"slices"
+	"time"
 
 	"ringside/actions"
 	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
 	"ringside/backends/base/sanitize"
+	"ringside/backends/build"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
@@ -34,7 +36,8 @@ func (ck *roleCheck) judgeJob(ctx context.Context, role fleet.Role, i int, files
 	if pruned, ok := ck.recordedJob(role); ok && last.isBefore(pruned.Run()) && startedBy <= pruned.Run() {
 		last = jobAttempt{pruned, ck.engines[i]}
 	}
-	if last.hadImage(ck.release.Digest) && !last.Active() {
+	hadSameCode := last.hadImage(ck.release.Digest) || ck.retriesBuildOf(ctx, last)
+	if hadSameCode && !last.Active() {
 		return ck.judgeRepeatedJob(ctx, role, last, ck.onEngines[i].engine, filesSum)
 	}
 
@@ -42,6 +45,30 @@ func (ck *roleCheck) judgeJob(ctx context.Context, role fleet.Role, i int, files
 		ck.Add("job/again", actions.Warn, ck.service.Name, "%s runs again: run %s started it for this image; to skip it, deploy with %s", role.Name, startedBy, advice.Flag("skip-jobs"))
 	}
 	return true
+}
+
+// retryWindow is how long a second build of one commit is taken to have the same jobs. Later, its base may have moved.
+const retryWindow = time.Hour
+
+// retriesBuildOf reports whether the deploy builds the commit of a run that has just died after its job succeeded.
+func (ck *roleCheck) retriesBuildOf(ctx context.Context, job jobAttempt) bool {
+	if ck.want.unbuilt == nil || job.Container == nil || job.ExitCode != 0 {
+		return false
+	}
+	earlier := ck.state.History.Release(job.Run())
+	if earlier == nil || !earlier.Clean || earlier.Colour != ck.colour {
+		return false
+	}
+
+	onEngine, _ := ck.idleColour().On(job.engine) // a ledger has the outcomes of a killed run too
+	hasEnded := slices.ContainsFunc(onEngine.History.Outcomes, func(o record.Outcome) bool { return o.Release == earlier.Run })
+	if hasEnded || ck.requested.Sub(job.Finished).Abs() > retryWindow {
+		return false
+	}
+
+	checkout := build.Checkout(ck.want.unbuilt.Dir)
+	commit, _, _ := checkout.Head(ctx)
+	return commit == earlier.Commit && checkout.IsClean(ctx)
 }
 
 // judgeRepeatedJob reports whether a job runs again, although its last attempt had the same image.
@@ -73,8 +100,14 @@ func (ck *roleCheck) judgeRepeatedJob(ctx context.Context, role fleet.Role, last
 // checkRunningJob blocks a deploy while an earlier release's job is running.
 func checkRunningJob(f *facts, role fleet.Role) (findings services.Findings) {
 	for _, job := range listAttempts(f.state, role) {
-		if job.Active() {
+		if !job.Active() {
+			continue
+		}
+
+		if services.CanContinue(f.runs, f.state.History, job.Run()) {
 			findings.Add("job/running", actions.Block, job.engine+"/"+job.Name, "is still running; wait for it, or follow it: %s", advice.Command("runs resume", job.Run()))
+		} else {
+			findings.Add("job/running", actions.Block, job.engine+"/"+job.Name, "is still running; to wait for it, add --wait 10m; to follow it, run: %s", advice.Command("containers logs", job.engine+"/"+job.Name))
 		}
 	}
 	return findings
@@ -149,11 +182,21 @@ func (ck *roleCheck) listDeploysOfImage() (deploys []actions.RunRecord) {
 func (ck *roleCheck) findStartInLedger(job fleet.Role) (run string) {
 	startedJob := func(s actions.StepRecord) bool { return s.Key == jobKey(job) && !s.Started.IsZero() }
 	for _, r := range ck.listDeploysOfImage() {
-		if slices.ContainsFunc(r.Steps, startedJob) {
+		if slices.ContainsFunc(r.Steps, startedJob) && !hasUnstartedJob(ck.state, job, r.ID) {
 			run = max(run, r.ID)
 		}
 	}
 	return run
+}
+
+// hasUnstartedJob reports whether the container of a run's job shows that the run died just before its start.
+func hasUnstartedJob(st deployed.Service, job fleet.Role, run string) bool {
+	isUnstarted := func(r deployed.Role) bool {
+		return r.Run() == run && r.Called() == job.Name && r.State == docker.Created
+	}
+	return slices.ContainsFunc(slices.Concat(st.Blue.Engines, st.Green.Engines), func(at deployed.EngineColour) bool {
+		return slices.ContainsFunc(at.Roles, isUnstarted)
+	})
 }
 
 // predatesLive reports whether the requested release is older than the live one, going by when it

@@ -49,6 +49,8 @@ type params struct {
 	Source string      `json:"source,omitempty"` // the engine that has an image which is in no registry
 	Setups ProxySetups `json:"setups,omitempty"`
 
+	Ending *swap.Ending `json:"ending,omitempty"` // of another run's swap
+
 	Carries bool `json:"carries,omitempty"` // the web containers have copies that they write to
 
 	Backup     string   `json:"backup,omitempty"`  // the directory for the one before the jobs
@@ -95,6 +97,7 @@ func newParams(f *facts, r results) params {
 	origin.Project = f.service.Compose.Project
 	origin.Engines = f.whole.Engines
 	origin.Needs = r.needs.servers
+	origin.Requested = f.requested
 	origin.Lasting = true
 
 	return params{
@@ -107,6 +110,7 @@ func newParams(f *facts, r results) params {
 		Migration: f.hasFlag("contract-migration"),
 		Hooks:     services.Hooks(f.service, fleet.BeforeDeploy, fleet.AfterDeploy),
 		Takeover:  r.takeover,
+		Ending:    r.ending,
 
 		Stamp:  f.supply.stamp,
 		Sync:   f.supply.syncs,

@@ -113,6 +113,9 @@ func (o newContainer) storeRecord(ctx context.Context, pr actions.Progress) {
 	if own := h.Release(o.params.Run); err == nil && own != nil {
 		release := *own
 		release.Kept = true
+		if o.params.Swap != nil {
+			release.BeginSwap(o.params.Run, o.params.Swap.Verify)
+		}
 		release.Parts = slices.Clone(own.Parts)
 		safe.Each("read the volumes of a part", own.Parts, safe.AllAtOnce, func(i int, part record.Part) {
 			release.Parts[i].Done = part.Kind == fleet.Job

@@ -78,6 +78,9 @@ func (d *deployment) prepare(ctx context.Context, env *actions.Env, s fleet.Serv
 	if err := checked.checkRelease(ctx, f); err != nil {
 		return nil, err
 	}
+	if checked.ending != nil && checked.ending.IsAll {
+		return d.prepareEnding(ctx, f, checked.ending)
+	}
 	if err := checked.checkRollout(ctx, f); err != nil {
 		return nil, err
 	}

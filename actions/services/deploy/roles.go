@@ -90,7 +90,11 @@ func (f *facts) isOwnImage(image string, at engineFacts) bool {
 
 // checkRoles plans the containers of the jobs, workers and singletons.
 func checkRoles(ctx context.Context, f *facts) (rolePlan, services.Findings, error) {
-	ck := roleCheck{facts: f, Findings: workers.CheckIdleRoles(f.state, f.idleColour(), f.worksInstead)}
+	ck := roleCheck{facts: f}
+	if f.ending == nil {
+		ck.Findings = workers.CheckIdleRoles(f.state, f.idleColour(), f.worksInstead)
+	}
+
 	hasItsOwnData := slices.ContainsFunc(f.service.Roles, func(r fleet.Role) bool { return ck.isOnRestoredData(r.Name) })
 	ck.isOlder = f.service.Has(fleet.Job) && ck.predatesLive() && !hasItsOwnData
 

@@ -27,7 +27,7 @@ type Ahead struct {
 }
 
 // Prepare runs the same checks as for any other deploy. Only the Params, Findings and Sides
-// of the returned plan may be used.
+// of the returned plan may be used, unless its parameters name no build.
 func (a Ahead) Prepare(ctx context.Context, env *actions.Env, s fleet.Service, image Unbuilt, args actions.Args) (*actions.Plan, error) {
 	return (&deployment{a.World, a.Registries}).prepare(ctx, env, s, imageRequest{tag: image.Tag, unbuilt: &image}, image.Run, args)
 }

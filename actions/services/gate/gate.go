@@ -44,6 +44,9 @@ type Gate struct {
 
 	Brief bool // users are waiting, so the sample ends after briefSample
 
+	// Finally is called once all other tests have passed, and may still fail the gate. It may be nil.
+	Finally func(context.Context, actions.Progress) error
+
 	limits *sync.Map // its keys are lines for the verdict
 }
 
@@ -77,6 +80,9 @@ func (g Gate) run(ctx context.Context, p actions.Progress) error {
 	})
 
 	err := g.testColour(ctx, p)
+	if err == nil && g.Finally != nil {
+		err = g.Finally(ctx, p)
+	}
 	fail(nil)
 	<-watched
 	if err == nil {

@@ -77,6 +77,7 @@ func (g Gate) openWays(ctx context.Context, askers []asker) error {
 			if askers[i], err = way.open(ctx, g.World, g.Service, g.Colour); err != nil {
 				return services.Inconclusive(fmt.Errorf("cannot send test requests: %w", err))
 			}
+			askers[i].ask = g.excusingLogins(askers[i].ask, way)
 			if !isProxyRound && throughProxy { // a container may redirect all but its proxy
 				askers[i].visit = nil
 			}

@@ -53,5 +53,5 @@ func DescribeLogin(g fleet.Gate, status int) string {
 	if g.Accepts(status) || !fleet.WantsLogin(status) {
 		return ""
 	}
-	return fmt.Sprintf("The site runs, but GET %s returns %d. If that is right, set \"status: %[2]d\" under gate: in ringside.yaml, or choose a public page with \"path:\". Otherwise the next release fails its test.", g.Path, status)
+	return fmt.Sprintf("The site runs, but GET %s returns %d. If that is right, set \"status: %[2]d\" under gate: in ringside.yaml, or choose a public page with \"path:\". Until then, its releases are not tested behind that login.", g.Path, status)
 }

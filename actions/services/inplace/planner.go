@@ -234,6 +234,13 @@ func (m move) oldName() string { return cmp.Or(services.NameBeside(m.Was, m.Will
 func (m move) newName() string { return cmp.Or(services.NameBeside(m.Will, m.Was), "nothing") }
 
 func (p *planner) finish(ctx context.Context) (*actions.Plan, error) {
+	if p.plan.Kind == deployID {
+		p.plan.Origin.Requested = lock.ReadRequestTime(ctx, p.world, p.service)
+		if err := lock.CheckNewest(ctx, p.service, p.now.Release(p.plan.Was.Run), p.plan.Origin.Requested); err != nil {
+			return nil, err
+		}
+	}
+
 	var ending string
 	if p.now.Change.IsUnfinished() && (p.plan.Swap != nil || p.plan.Kind == swapID) {
 		ending = p.planEnding()
@@ -247,7 +254,7 @@ func (p *planner) finish(ctx context.Context) (*actions.Plan, error) {
 		p.noteLiveAnswers(ctx)
 		p.Include(services.CheckRestore(p.service, record.History{Restore: p.now.Restore})) // it completes that of a change itself
 	}
-	p.plan.Takeover = lock.Lock{World: p.world, Service: p.service, Back: p.Back, Rival: p.plan.Rival}.Check(ctx, &p.Findings, p.env)
+	p.plan.Takeover = lock.Lock{World: p.world, Service: p.service, Back: p.Back, Deploys: p.plan.Kind == deployID, Rival: p.plan.Rival}.Check(ctx, &p.Findings, p.env)
 
 	plan, err := newRun(p.server, p.plan).buildPlan(p.env)
 	if err != nil {

@@ -26,7 +26,7 @@ func Check(ctx context.Context, t *services.Findings, env *actions.Env, w servic
 	return Lock{World: w, Service: s}.Check(ctx, t, env)
 }
 
-// Check is like the function of that name, but heeds Back and Rival.
+// Check is like the function of that name, but heeds Back, Deploys and Rival.
 func (l Lock) Check(ctx context.Context, t *services.Findings, env *actions.Env) (takeover []string) {
 	s := l.Service
 	seen := map[string]bool{}
@@ -57,6 +57,12 @@ func (l Lock) Check(ctx context.Context, t *services.Findings, env *actions.Env)
 			remedy = "that run no longer responds; taking over its lock"
 		} else if mayLapse {
 			remedy += "; if that run has died, its lock expires within two minutes"
+		}
+		if l.Deploys && level == actions.Warn && record.IsRenewed(on.container) { // its process is gone, and a deploy ends what it has left
+			level = actions.Note
+		}
+		if level == actions.Block {
+			queueOf(ctx).noteRival()
 		}
 		addLocked(t, s, lock, level, remedy)
 	}
@@ -131,11 +137,11 @@ func FindHolder(ctx context.Context, env *actions.Env, w services.World, s fleet
 	return "", nil
 }
 
-// seesLapse reports whether the run of a lock has stopped renewing its claim. The clock of its machine may be
-// behind, so a plan that is in no hurry also waits for the next renewal.
+// seesLapse reports whether the run of a lock has stopped renewing its claim. A clock may have
+// jumped, so a plan that is in no hurry also waits for the next renewal.
 func (l Lock) seesLapse(ctx context.Context, on engineLock) bool {
 	before, err := on.engine.Records(ctx)
-	if err != nil || !record.HasLapsed(on.container, before, time.Now()) {
+	if err != nil || !record.HasLapsed(on.container, before, readClock(ctx, on.engine)) {
 		return false
 	}
 	if l.Back || actions.WantsOnlyBlocks(ctx) {

@@ -87,6 +87,7 @@ func (l Lock) Lock(ctx context.Context, run actions.RunRecord) error {
 	if l.CheckLive != nil && !run.Back {
 		if err := l.CheckLive(ctx, run); err != nil {
 			_ = l.Unlock(ctx, run) // or it lapses
+			queueOf(ctx).noteRival()
 			return fmt.Errorf("%w; %w", actions.ErrBlocked, err)
 		}
 	}

@@ -78,7 +78,7 @@ func (l Lock) dismiss(ctx context.Context, e *docker.Engine, lock *docker.Contai
 	loser := lock.Labels[fleet.LabelRun]
 	removeLockClaims(ctx, e, records, loser)
 
-	if !record.HasLapsed(lock, records, time.Now()) {
+	if !record.HasLapsed(lock, records, readClock(ctx, e)) {
 		return false
 	}
 	_ = services.Amend(ctx, e, l.Service.Name, func(h *record.History) { h.Takeover = record.Takeover{From: loser, By: by} }) // the new lock says so too

@@ -94,16 +94,23 @@ func removed(ctx context.Context, env *actions.Env, st services.Present, idle de
 
 // forward blocks a rollback that would send users to a newer release, and suggests
 // alternatives.
-func forward(t *services.Findings, st services.Present, next deployed.Release) {
+func forward(t *services.Findings, st services.Present, runs []actions.RunRecord, next deployed.Release) {
 	now, _ := st.Colour(st.Live).Release()
 	to := st.Live.Other()
 	text := fmt.Sprintf("not a rollback: %s %s was deployed after live %s %s", to, version(next), st.Live, version(now))
 	for _, p := range st.Colour(to).Engines {
 		i := slices.IndexFunc(p.Others, func(c *docker.Container) bool { return order(c) < liveOrder(st) })
-		if i >= 0 {
-			text += fmt.Sprintf(". To get %s back into %s, run: %s; then roll back again", version(deployed.ReleaseOf(p.Others[i])), to, advice.Command("runs rollback", next.Run))
-			break
+		if i < 0 {
+			continue
 		}
+
+		previous := version(deployed.ReleaseOf(p.Others[i]))
+		if services.IsAmong(runs, next.Run) { // its release is still there, so nobody has overtaken it
+			text += fmt.Sprintf(". To get %s back into %s, run: %s; then roll back again", previous, to, advice.Command("runs rollback", next.Run))
+		} else {
+			text += fmt.Sprintf(". To go back to %s, deploy it again", previous)
+		}
+		break
 	}
 	if st.History.Failure(next.Run, next.Digest) != nil {
 		t.Add("back/newer", actions.Block, st.Name, "%s", text)

@@ -72,6 +72,7 @@ type meter struct {
 	baseline asked        // what the old colour got before
 	last     *counted     // nil before the first reading
 	probes   int64        // the watch's own good requests among sum
+	logins   int64        // its own requests that have got an excused 401 or 403
 	blind    string       // why the latest reading has no counts, or ""
 	partial  *traffic.Gap // why sum may lack responses, or nil
 }

@@ -8,8 +8,12 @@ import (
 	"slices"
 	"time"
 
+	"ringside/actions"
+	"ringside/actions/reading/deployed"
+	"ringside/actions/services"
 	"ringside/actions/services/gate"
 	"ringside/backends/base/retry"
+	"ringside/backends/fleet"
 	"ringside/backends/traffic"
 )
 
@@ -20,7 +24,18 @@ const (
 
 // NoteFrontPage records what "/" gives before the swap. A health page says little about the others, and a
 // quiet site has too few users for the watch to judge by.
-func (p *Params) NoteFrontPage(front gate.FrontPage) {
+func (p *Params) NoteFrontPage(env *actions.Env, s fleet.Service, front gate.FrontPage) {
+	p.ReportsFrontPage = !env.Fleet.NoProbes
+	if !env.Fleet.NoProbes && !p.Headless && p.Was != (deployed.Release{}) {
+		p.FrontPageTest = services.StepGate
+		if len(services.Hooks(s, fleet.AfterDeploy, fleet.BeforeSwap)) > 0 { // the page may need what they do
+			p.FrontPageTest = services.StepFrontPage
+		}
+	}
+	if fleet.WantsLogin(front.Status) {
+		p.Login = front.Status
+	}
+
 	p.FrontPageAt = front.WorksAt()
 	if front.Status/100 != 4 || !front.Proxy.CountsProbes() {
 		return
@@ -33,6 +48,79 @@ func (p *Params) NoteFrontPage(front gate.FrontPage) {
 	}
 }
 
+// AfterGate returns what a swap adds to the gate of its new colour.
+func (p Params) AfterGate(w services.World, s fleet.Service) func(context.Context, actions.Progress) error {
+	return func(ctx context.Context, pr actions.Progress) error {
+		if p.FrontPageTest == services.StepGate {
+			if err := p.testFrontPage(ctx, w, s); err != nil {
+				return err
+			}
+		}
+		p.recordSwap(ctx, pr, w, s)
+		return nil
+	}
+}
+
+// frontPageSteps returns the test as a step of its own, if the plan has it so.
+func (p Params) frontPageSteps(w services.World, s fleet.Service) []actions.Step {
+	if p.FrontPageTest != services.StepFrontPage {
+		return nil
+	}
+	step := actions.Step{Target: s.Target(), Key: services.StepFrontPage, Name: "test the home page of " + string(p.To)}
+	return []actions.Step{services.Check(step, func(ctx context.Context, _ actions.Progress) error { return p.testFrontPage(ctx, w, s) })}
+}
+
+// testFrontPage keeps users from a release whose "/" gives a server error, while that of the live one works.
+func (p Params) testFrontPage(ctx context.Context, w services.World, s fleet.Service) error {
+	if actions.IsOverridden(ctx) || s.Gate.Path == "/" {
+		return nil
+	}
+
+	w = services.Without{World: w, Silent: p.Silent, Deaf: p.Deaf}
+	pages := newPageReader(ctx, w, s)
+	if pages.view != nil && pages.view.Live == p.To { // a resumed run leaves it to the watch, which takes users back
+		return nil
+	}
+	loss := confirmFault(ctx, func() string {
+		return findLoss(p.To, "/", func(c fleet.Colour) []int { return pages.read(ctx, c, "/") })
+	})
+	if loss == "" {
+		return ctx.Err()
+	}
+	return fmt.Errorf("%s, so users are not moved. Fix the release; --override skips this test, but not the watch", loss)
+}
+
+// confirmFault repeats a test, so that a page which fails now and then, or while it warms up, does not count.
+// It returns the last fault, or "" as soon as there is none.
+func confirmFault(ctx context.Context, test func() string) (fault string) {
+	for tries, began := 0, time.Now(); tries < enough && time.Since(began) < frontPageLimit; tries++ {
+		fault = test()
+		if fault == "" || retry.Sleep(ctx, frontPagePace) != nil {
+			return ""
+		}
+	}
+	return fault
+}
+
+// describeFailingFrontPage returns a line for the verdict if "/" gives a server error, although the release stays.
+func (v *verifying) describeFailingFrontPage(ctx context.Context) []string {
+	at := slices.IndexFunc(v.proxies, (*traffic.Proxy).Asks)
+	if at < 0 || !v.p.ReportsFrontPage || v.s.Gate.Path == "/" {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, pageLimit)
+	defer cancel()
+
+	var answer traffic.Answer
+	for range patience {
+		answer, _ = v.proxies[at].Visit(ctx, "", "/") // silence is left to the watch's own requests
+		if !isServerError(answer.Status) {
+			return nil
+		}
+	}
+	return []string{fmt.Sprintf("The home page of %s fails: GET / returns %d.", v.s.Name, answer.Status)}
+}
+
 // judgeFrontPage fails if that page is lost, and users have not shown that the release works.
 func (v *verifying) judgeFrontPage(ctx context.Context) error {
 	at := slices.IndexFunc(v.proxies, func(x *traffic.Proxy) bool { return x.Spec().Name == v.p.FrontPageAt })
@@ -40,14 +128,9 @@ func (v *verifying) judgeFrontPage(ctx context.Context) error {
 		return nil
 	}
 
-	var loss string
-	for tries, began := 0, time.Now(); tries < enough && time.Since(began) < frontPageLimit; tries++ {
-		if loss = describeLoss(v.proxies[at].Visit(ctx, "", "/")); loss == "" {
-			return nil
-		}
-		if err := retry.Sleep(ctx, frontPagePace); err != nil {
-			return err
-		}
+	loss := confirmFault(ctx, func() string { return describeLoss(v.proxies[at].Visit(ctx, "", "/")) })
+	if loss == "" {
+		return ctx.Err()
 	}
 	return fmt.Errorf("GET / through %s %s, but returned a page before; if that is intended, deploy once with \"no_probes: true\" in ringside.yaml", v.p.FrontPageAt, loss)
 }

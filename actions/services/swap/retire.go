@@ -153,7 +153,7 @@ func buildRetire(ctx context.Context, env *actions.Env, w services.World, s flee
 			break
 		}
 	}
-	t.Include(services.CheckUnproven(ctx, env, st.Service, old))
+	t.Include(services.CheckUnproven(services.Runs(ctx, env, s), st.Service, old))
 	t.Include(services.CheckOpenSessions(st.Service, old))
 	t.Include(workers.CheckIdleRoles(st.Service, old, nil))
 	p.Takeover = lock.Check(ctx, &t, env, w, s)

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -47,15 +45,7 @@ func findLossOnReturn(ctx context.Context, x *traffic.Proxy, v *traffic.View, ga
 	paths := slices.Compact([]string{"/", gatePath})
 	losses := make([]string, len(paths))
 	safe.Each("ask "+string(old), paths, safe.AllAtOnce, func(i int, path string) {
-		then := askServers(ctx, x, x.Addresses(v, old), path)
-		if len(then) == 0 || slices.Min(then) < http.StatusInternalServerError {
-			return
-		}
-
-		works := func(status int) bool { return status != 0 && status < http.StatusInternalServerError }
-		if slices.ContainsFunc(askServers(ctx, x, x.Addresses(v, old.Other()), path), works) {
-			losses[i] = fmt.Sprintf("%s returns %d for GET %s, and %s does not", old, then[0], path, old.Other())
-		}
+		losses[i] = findLoss(old, path, func(c fleet.Colour) []int { return askServers(ctx, x, x.Addresses(v, c), path) })
 	})
 	return cmp.Or(losses...)
 }

@@ -73,7 +73,7 @@ func judgeRoles(t *services.Findings, st services.Present, plan Params) {
 	for _, p := range to.Engines {
 		for _, r := range p.Current() {
 			if !back && r.Kind() == fleet.Job && (r.State != docker.Exited || r.ExitCode != 0) {
-				t.Add("job/unfinished", actions.Block, p.Engine+"/"+r.Name, "has not succeeded: it %s; resume its run, or deploy again", r.Trouble())
+				t.Add("job/unfinished", actions.Block, p.Engine+"/"+r.Name, "has not succeeded: it %s; deploy again", r.Trouble())
 			}
 		}
 	}
@@ -125,6 +125,9 @@ func (s *shift) anchor() []actions.Step {
 		Done:   func(context.Context) (bool, error) { return passed, nil },
 		Undone: func(context.Context) (bool, error) { return undone, nil },
 		Do: func(ctx context.Context, pr actions.Progress) (err error) {
+			if s.p.Headless && !s.p.Back { // it has had no gate
+				s.p.recordSwap(ctx, pr, s.World, s.s)
+			}
 			if !s.free() {
 				err = s.to().Recreate(ctx, pr)
 			}

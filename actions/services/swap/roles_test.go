@@ -25,7 +25,7 @@ import (
 var appRoles = []fleet.Role{{Name: "migrate", Kind: fleet.Job}, {Name: "worker", Kind: fleet.Worker}, {Name: "cron", Kind: fleet.Singleton}}
 
 func roleOptions(s shape, roles ...fleet.Role) lab.Options {
-	s.releases = map[string]lab.Release{"team/web:4": {}, "team/web:badjob": {JobFails: true}, "team/web:badworker": {WorkerDies: true}, "team/web:slow": {JobTakes: time.Hour}}
+	s.releases = map[string]lab.Release{"team/web:4": {}, "team/web:good": {}, "team/web:badjob": {JobFails: true}, "team/web:badworker": {WorkerDies: true}, "team/web:slow": {JobTakes: time.Hour}}
 	o := s.options()
 	o.Services[0].Roles = slices.Concat(appRoles, roles)
 	return o

@@ -101,7 +101,7 @@ func buildAbort(env *actions.Env, w services.World, st services.Present) (*actio
 func buildPromote(ctx context.Context, env *actions.Env, w services.World, st services.Present) (*actions.Plan, error) {
 	share := st.Share()
 	if holder, err := lock.FindHolder(ctx, env, w, st.Service.Service); err == nil && holder == "" {
-		return nil, advice.Errorf("promote: %w: no run is watching the canary of %s; resume its run first, or end it: %s", actions.ErrNoWay, st.Name, advice.Action("service.rollback", st.Target()))
+		return nil, advice.Errorf("promote: %w: no run is watching the canary of %s; resume its run on the machine that started it, or end it: %s", actions.ErrNoWay, st.Name, advice.Action("service.rollback", st.Target()))
 	}
 	p := steered{Service: st.Name, Colour: share.To, Percent: share.Percent}
 	for _, x := range st.Proxies {

@@ -46,7 +46,7 @@ func Steps(env *actions.Env, w services.World, s fleet.Service, p Params, stage 
 	m := &moving{World: w, env: env, s: s, p: p, proxies: proxies}
 	before, after := m.legSteps()
 	work := &shift{moving: m}
-	for _, st := range slices.Concat(p.hook(s, fleet.BeforeSwap, fleet.BeforeRollback), before, work.undoHook(), p.carryBack(w, s), m.canarySteps(), work.anchor()) {
+	for _, st := range slices.Concat(p.hook(s, fleet.BeforeSwap, fleet.BeforeRollback), p.frontPageSteps(w, s), before, work.undoHook(), p.carryBack(w, s), m.canarySteps(), work.anchor()) {
 		add(st)
 	}
 	for _, x := range proxies {

@@ -78,8 +78,9 @@ type Params struct {
 	Contract bool             `json:"contract,omitempty"` // the old release cannot run any more, so nothing is undone automatically
 	Headless bool             `json:"headless,omitempty"` // there are no users to move
 
-	Rival      string                   `json:"rival,omitempty"`    // the run that a rollback takes over from
-	Replaces   bool                     `json:"replaces,omitempty"` // that run is about to replace the new colour
+	Rival      string                   `json:"rival,omitempty"`       // the run that a rollback takes over from
+	KnowsRival bool                     `json:"knows_rival,omitempty"` // that run is in the ledger
+	Replaces   bool                     `json:"replaces,omitempty"`    // that run is about to replace the new colour
 	LostWeb    lostWeb                  `json:"lost_web,omitempty"`
 	Unrecorded map[string][]record.Part `json:"unrecorded,omitempty"` // see workers.FindUnrecorded
 	Adopted    []fleet.Target           `json:"adopted,omitempty"`    // workers and singletons of "docker compose up" that stop
@@ -101,6 +102,12 @@ type Params struct {
 	Open map[string]int `json:"open,omitempty"`
 	// FrontPageAt is the proxy through which "/" was a page at planning time, or "".
 	FrontPageAt string `json:"front_page_at,omitempty"`
+	// FrontPageTest is the key of the step that tests the new colour's "/" before users move, or "".
+	FrontPageTest string `json:"front_page_test,omitempty"`
+	// ReportsFrontPage makes the verdict say if "/" fails after the watch.
+	ReportsFrontPage bool `json:"reports_front_page,omitempty"`
+	// Login is the 401 or 403 that the live site gave at planning time, or 0.
+	Login int `json:"login,omitempty"`
 	// Legs holds the responses that users were getting at planning time, by endpoint. See
 	// Survey.
 	Legs map[string]*endpoint.Report `json:"legs,omitempty"`
@@ -188,6 +195,7 @@ func (a *way) build(ctx context.Context, env *actions.Env, targets []fleet.Targe
 	p := Prepare(env, st, actions.NewID(env.Now()))
 	p.Will, _ = st.Colour(to).Release()
 	p.Rival, p.Replaces = rival.Run, rival.To == to
+	p.KnowsRival = services.IsAmong(runs, rival.Run)
 	p.Without, p.TakenOut = without, st.Colour(to).Record().TakenOut
 	p.LostWeb, p.Unrecorded = findLostWeb(st.Colour(to)), workers.FindUnrecorded(runs, st.Service, to)
 	p.Wakes = isAsleep(s, st.Colour(to))
@@ -211,7 +219,7 @@ func (a *way) build(ctx context.Context, env *actions.Env, targets []fleet.Targe
 	}
 	if p.Back && rival.To != p.From {
 		if next, ok := ahead(ctx, env, st); ok {
-			forward(&t, st, next)
+			forward(&t, st, runs, next)
 		} else if st.Colour(to).Empty() {
 			forwardOnRecord(ctx, env, &t, st)
 		}
@@ -230,7 +238,7 @@ func (a *way) build(ctx context.Context, env *actions.Env, targets []fleet.Targe
 		p.Ways = gate.ChooseWays(ctx, &t, services.Without{World: a.World, Silent: p.Silent, Deaf: p.Deaf}, st.Service, actions.Warn)
 		p.NoteOverlap(&t, st.Service)
 		p.Survey(ctx, env, &t)
-		p.NoteFrontPage(gate.VisitFrontPage(ctx, &t, env, a.World, st))
+		p.NoteFrontPage(env, s, gate.VisitFrontPage(ctx, &t, env, a.World, st))
 	}
 	t.Include(services.CheckRestore(s, st.History))
 	p.Takeover = p.readLocksAndVariables(ctx, env, services.Without{World: a.World, Deaf: p.Deaf}, &t, st)
@@ -483,6 +491,7 @@ func (p Params) Move() actions.Move {
 func gateStep(w services.World, s fleet.Service, p Params) actions.Step {
 	if !p.Back {
 		g := gate.Gate{World: services.Without{World: w, Silent: p.Silent}, Service: s, Colour: p.To, Digest: p.Will.Digest, Times: p.Times, Ways: p.Ways, Partial: p.Partial}
+		g.Finally = p.AfterGate(w, s)
 		return g.Step(0)
 	}
 	return (&moving{World: w, s: s, p: p}).upStep()

@@ -58,7 +58,10 @@ func (p Params) awaitRival(w services.World, s fleet.Service) actions.Step {
 
 		st := services.Look(ctx, services.Without{World: w, Silent: p.Proxies, Deaf: p.Deaf}, s)
 		if up, why := staysUp(st.Colour(p.To)); !up {
-			return advice.Errorf("users stay on %s: the interrupted run had begun to replace %s, and %s; to restore it, run: %s", p.From, p.To, why, advice.Command("runs rollback", p.Rival))
+			if p.KnowsRival {
+				return advice.Errorf("users stay on %s: the interrupted run had begun to replace %s, and %s; to restore it, run: %s", p.From, p.To, why, advice.Command("runs rollback", p.Rival))
+			}
+			return fmt.Errorf("users stay on %s: the interrupted run had begun to replace %s, and %s; deploy %s again", p.From, p.To, why, version(p.Will))
 		}
 		return nil
 	})

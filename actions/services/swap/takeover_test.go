@@ -54,13 +54,13 @@ func TestAdviceAfterARollbackThatCameTooLate(t *testing.T) {
 		return do(ctx, pr)
 	}
 	id, err := other.Start(t.Context(), back, confirmed)
-	fails(t, other.ended(t, id, err), "ringside runs rollback "+first)
+	fails(t, other.ended(t, id, err), "; deploy 1 again") // its ledger lacks the first run
 	r.ended(t, first, nil)
 	r.wantLive(t, "2")
 
 	id, err = r.Rollback(t.Context(), first, confirmed)
 	if rec := r.ended(t, id, err); rec.Status != actions.RolledBack {
-		t.Fatalf("the recommended command: %s %s\n%s", rec.Status, rec.Error, steps(rec))
+		t.Fatalf("on the first machine: %s %s\n%s", rec.Status, rec.Error, steps(rec))
 	}
 	r.done(t, "service.rollback", nil)
 	r.wantLive(t, "1")

@@ -12,6 +12,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/services"
+	"ringside/actions/services/gate"
 	"ringside/actions/services/workers"
 	"ringside/backends/base/evidence"
 	"ringside/backends/base/human"
@@ -105,7 +106,8 @@ func (v *verifying) watch(ctx context.Context, pr actions.Progress) error {
 				summary = strings.Replace(summary, string(v.p.To), "release "+v.p.Will.Version, 1)
 			}
 			pr.Detail("%s", summary)
-			pr.Note(actions.Notes{actions.NoteVerdict: {"Watch: " + summary + "."}})
+			pr.Note(actions.Notes{actions.NoteVerdict: append(v.describeFailingFrontPage(ctx), "Watch: "+summary+".")})
+			v.recordPass(ctx, pr)
 			return nil
 		}
 		select {
@@ -249,7 +251,8 @@ func (v *verifying) requests(proxy string) asked {
 	m := v.meters[proxy]
 	all := m.success.total(v.p.Open[proxy])
 	if v.s.Gate.Accepts(http.StatusOK) || all.Refused < m.probes {
-		all.Good = max(0, all.Good-m.probes)
+		all.Good = max(0, all.Good-max(0, m.probes-m.logins))
+		all.Refused = max(0, all.Refused-m.logins)
 	} else { // a gate may expect 401
 		all.Refused -= m.probes
 	}
@@ -265,6 +268,10 @@ func (v *verifying) probe(ctx context.Context, x *traffic.Proxy) error {
 		return nil
 	}
 	a, err := x.Probe(ctx, v.s.Gate.Path)
+	if err == nil && v.excuseLogin(ctx, x, a) {
+		v.bad = 0
+		return nil
+	}
 	if m := v.meters[x.Spec().Name]; err == nil && a.Status < 500 && m.last != nil && x.CountsProbes() {
 		m.probes++
 	}
@@ -286,6 +293,27 @@ func (v *verifying) probe(ctx context.Context, x *traffic.Proxy) error {
 		hint = `; if the proxy itself redirects, set its "url" to the address that users end up at`
 	}
 	return fmt.Errorf("GET %s through %s returned %d, expected %s%s", v.s.Gate.Path, x.Spec().Name, a.Status, v.s.Gate.Expected(), hint)
+}
+
+// excuseLogin reports whether a probe has got a 401 or 403 that is no failure of the release.
+func (v *verifying) excuseLogin(ctx context.Context, x *traffic.Proxy, a traffic.Answer) bool {
+	if !fleet.WantsLogin(a.Status) || v.s.Gate.Accepts(a.Status) {
+		return false
+	}
+
+	source := gate.TraceLogin(ctx, v.World, v.s, v.p.To)
+	if source == gate.LoginOfRelease || (source == gate.LoginUnknown && a.Status != v.p.Login) {
+		return false
+	}
+
+	// HAProxy and access logs may count a refusal of the proxy for the colour too.
+	if m := v.meters[x.Spec().Name]; m.last != nil && x.CountsProbes() {
+		m.logins++
+		if source == gate.LoginOfSite {
+			m.probes++
+		}
+	}
+	return true
 }
 
 // health checks the containers on each engine. An unreachable engine does not trigger a

@@ -19,6 +19,7 @@ import (
 	"ringside/backends/base/safe"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 )
 
 // roleLimit is the timeout for one request about a worker or singleton.
@@ -379,7 +380,8 @@ func CheckIdleRoles(st deployed.Service, idle *deployed.ColourState, excused fun
 		for _, r := range p.Roles {
 			isWorking := r.Kind().Lasts() && r.Active()
 			if isWorking && (excused == nil || !excused(p.Engine, r)) {
-				found.Add("role/working", actions.Block, p.Engine+"/"+r.Name, "is still running, although %s is live: first resume or roll back the run that was switching it, or run: %s", st.Live, deployed.SettleRoles(st.Service))
+				found.Add("role/working", actions.Block, p.Engine+"/"+r.Name, "is still running, although %s is live: if that release works, run: %s; otherwise run: %s",
+					st.Live, deployed.SettleRoles(st.Service), advice.Action("service.rollback", st.Target()))
 			}
 		}
 	}

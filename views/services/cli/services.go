@@ -20,10 +20,7 @@ import (
 	"ringside/actions/services"
 	"ringside/actions/services/backup"
 	"ringside/actions/services/deploy"
-	"ringside/actions/services/lock"
 	"ringside/actions/services/removal"
-	"ringside/backends/base/human"
-	"ringside/backends/base/retry"
 	"ringside/backends/base/safe"
 	"ringside/backends/endpoint"
 	"ringside/backends/fleet"
@@ -115,45 +112,12 @@ func (c *serviceChoice) Targets(ctx context.Context, a *cli.App, args []string) 
 	}
 	var targets []fleet.Target
 	for _, s := range list {
-		if c.wait > 0 && !a.Flags.DryRun {
-			if err := waitFor(ctx, a, s, c.wait); err != nil {
-				return nil, nil, err
-			}
+		if err := c.newQueue(a, s).Await(ctx); err != nil {
+			return nil, nil, err
 		}
 		targets = append(targets, s.Target())
 	}
 	return targets, &watch.State{}, nil
-}
-
-// waitPace is the interval for polling a service's lock.
-const waitPace = time.Second
-
-// waitFor waits until no other run, on this machine or another, has the service locked.
-func waitFor(ctx context.Context, a *cli.App, s fleet.Service, limit time.Duration) error {
-	f, err := a.Load()
-	if err != nil {
-		return err
-	}
-	env := a.Env(f, func() *watch.State { return nil }, "command")
-	over := time.Now().Add(limit)
-	told := ""
-	for {
-		holder, err := lock.FindHolder(ctx, env, a, s)
-		switch {
-		case err != nil:
-			return err
-		case holder == "":
-			return nil
-		case time.Now().After(over):
-			return cli.Exitf(cli.ExitBlocked, "%s is still locked after %v: %s; nothing was started", s.Name, human.Span(limit), holder)
-		case holder != told:
-			a.Complain("waiting for %s: %s", s.Name, holder)
-			told = holder
-		}
-		if err := retry.Sleep(ctx, waitPace); err != nil {
-			return err
-		}
-	}
 }
 
 // namedServices returns the named services, or all services if names is empty.

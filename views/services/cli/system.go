@@ -51,7 +51,7 @@ func System(a *cli.App) cli.System {
 		System:   s,
 		Jobs:     swap.Jobs(cmp.Or(a.Fleet, &fleet.Fleet{})),
 		Commands: func() []*cobra.Command { return append(releases(a), servicesCommand(a)) },
-		Choosers: cli.Choosers{fleet.KindService: func(actions.Action) cli.Chooser { return &serviceChoice{} }},
+		Choosers: cli.Choosers{fleet.KindService: newChooser},
 		Status: func(snap *screen.Snapshot) cli.Section {
 			var rows []serviceRow
 			for _, r := range view.Rows(snap.Services, snap.Holds, snap.Now) {

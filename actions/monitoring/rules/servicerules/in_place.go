@@ -42,6 +42,10 @@ func unfinishedChangeProblems(s *deployed.Service) []problem.Problem {
 		p.Severity = problem.Warning
 		p.Text = "a release was not finished, so it was not watched for errors"
 	}
-	p.Advise("deploy again, resume that run, or run %s", advice.Action("service.rollback", s.Target()))
+	if rollback := advice.Action("service.rollback", s.Target()); s.Unfinished == s.History.Change.Run {
+		p.Advise("deploy again, resume that run, or run %s", rollback)
+	} else {
+		p.Advise("deploy again, or run %s", rollback)
+	}
 	return []problem.Problem{p}
 }

@@ -18,6 +18,11 @@ func roleProblems(s *deployed.Service) (out []problem.Problem) {
 
 	down, stray := findMisplacedRoles(s)
 	cure := deployed.SettleRoles(s.Service)
+	remedy := "run: " + cure.String()
+	if s.Unfinished != "" {
+		remedy = "if a swap or rollback did not finish, resume it; otherwise " + remedy
+	}
+
 	add := func(id string, severity problem.Severity, text, why string) {
 		out = append(out, problem.Problem{
 			ID:       problem.Services.Symptom(id).Of(s.Name),
@@ -26,7 +31,7 @@ func roleProblems(s *deployed.Service) (out []problem.Problem) {
 			Subject:  s.Target(),
 			Text:     text,
 			Why:      why,
-			Do:       "if a swap or rollback did not finish, resume it; otherwise run: " + cure.String(),
+			Do:       remedy,
 			Advice:   cure,
 		})
 	}

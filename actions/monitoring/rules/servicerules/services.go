@@ -87,7 +87,7 @@ func liveColourProblems(s *deployed.Service) []problem.Problem {
 		return nil // an engine's problem, or no release yet
 	case s.Live == "":
 		p.Text = "no colour is live on all proxies"
-		p.Do = "resume or roll back the unfinished run, or switch the proxy by hand"
+		p.Do = "resume or roll back the unfinished run on its machine, deploy again, or switch the proxy by hand"
 	default:
 		return slices.Concat(unprovenProblems(s), roleProblems(s), behindProblems(s), servingProblems(s))
 	}
@@ -102,7 +102,11 @@ func unprovenProblems(s *deployed.Service) []problem.Problem {
 	p := newProblem(s, problem.Services.Symptom("unproven").Of(s.Name), problem.Warning)
 	p.Text = "a swap did not finish, so the live release was not watched for errors"
 	p.Why = "run " + s.Unproven + " ended after it moved users"
-	p.Do = "resume that run or roll it back"
+	if s.Unfinished == s.Unproven {
+		p.Do = "resume that run or roll it back"
+	} else {
+		p.Do = "deploy again, which tests it first; if it fails, run " + advice.Action("service.rollback", s.Target()).String()
+	}
 	return []problem.Problem{p}
 }
 

@@ -1,0 +1,60 @@
+package record
+
+import (
+	"cmp"
+	"slices"
+	"time"
+)
+
+// WatchState says how far a release has come in its latest blue-green swap.
+type WatchState int
+
+// States of a watch.
+const (
+	WatchUnknown WatchState = iota // the record cannot tell, as in those of 0.7
+	WatchAwaited                   // it may have users, and has not passed
+	WatchFailed
+	WatchPassed // but the run has not come to its end
+	SwapFinished
+)
+
+// WatchOf returns the state of a release. A run stores its outcomes as it ends, so a killed one has none.
+func (h History) WatchOf(release string) WatchState {
+	r := cmp.Or(h.Release(release), &Release{})
+	for _, o := range h.Outcomes {
+		switch {
+		case o.Release != release, o.Run < r.SwappedBy:
+			continue
+		case o.Failed && r.SwappedBy > r.WatchedBy:
+			return WatchFailed
+		case !o.Failed && (o.Trial == Watch || o.Trial == Rollback):
+			return SwapFinished
+		}
+	}
+
+	switch {
+	case r.SwappedBy == "":
+		return WatchUnknown
+	case r.WatchedBy >= r.SwappedBy:
+		return WatchPassed
+	}
+	return WatchAwaited
+}
+
+// BeginSwap notes that a run is about to give the release users. Without a watch, it counts as passed.
+func (r *Release) BeginSwap(run string, watch time.Duration) {
+	r.SwappedBy = max(r.SwappedBy, run)
+	if watch == 0 {
+		r.PassWatch()
+	}
+}
+
+// PassWatch notes that the release has passed the watch of its latest swap.
+func (r *Release) PassWatch() { r.WatchedBy = r.SwappedBy }
+
+// IsOvertaken reports whether a later run has deployed or tested a release, or has taken over from a run.
+func (h History) IsOvertaken(run string) bool {
+	deployedLater := slices.ContainsFunc(h.Releases, func(r Release) bool { return r.Run > run && r.Kept })
+	testedLater := slices.ContainsFunc(h.Outcomes, func(o Outcome) bool { return o.Run > run })
+	return deployedLater || testedLater || h.Takeover.From == run
+}

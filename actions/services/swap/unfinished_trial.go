@@ -1,0 +1,113 @@
+package swap
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+
+	"ringside/actions"
+	"ringside/actions/reading/deployed"
+	"ringside/actions/services"
+	"ringside/backends/docker"
+	"ringside/backends/fleet"
+)
+
+// colourTest finds out which colours of an unfinished swap work.
+type colourTest struct {
+	state deployed.Service
+	pages pageReader
+	paths []string // the gate's comes first; none without a proxy
+}
+
+func newColourTest(ctx context.Context, env *actions.Env, w services.World, st deployed.Service) colourTest {
+	t := colourTest{state: st, pages: newPageReader(ctx, w, st.Service)}
+	if st.Headless() {
+		return t
+	}
+
+	t.paths = []string{st.Gate.Path}
+	if !env.Fleet.NoProbes && st.Gate.Path != "/" {
+		failsIn := func(c fleet.Colour) bool { return isServerError(slices.Min(t.pages.read(ctx, c, "/"))) }
+		if !failsIn(fleet.Blue) || !failsIn(fleet.Green) { // otherwise the page is no evidence
+			t.paths = append(t.paths, "/")
+		}
+	}
+	return t
+}
+
+// testUnproven returns how a release fails, or "". isTested is false if no request reaches either colour.
+func (t colourTest) testUnproven(ctx context.Context, c fleet.Colour) (fault string, isTested bool) {
+	if fault := t.findFailedContainer(c); fault != "" {
+		return fault, true
+	}
+
+	isTested = t.state.Headless()
+	for _, path := range t.paths {
+		fault := confirmFault(ctx, func() string {
+			own := t.pages.read(ctx, c, path)
+			isTested = isTested || slices.ContainsFunc(own, isAnswer)
+			return comparePage(path, own, func() []int { return t.pages.read(ctx, c.Other(), path) })
+		})
+		if fault != "" {
+			return fault, true
+		}
+	}
+	return "", isTested
+}
+
+// comparePage returns how the servers of a release fail a page, or "". Silence, and a missing home page, count
+// only if the other colour does better.
+func comparePage(path string, own []int, askOther func() []int) string {
+	isPage := func(status int) bool { return status/100 == 2 }
+
+	switch worst := slices.Max(own); {
+	case isServerError(worst):
+		return fmt.Sprintf("GET %s returns %d", path, worst)
+	case !isAnswer(worst) && slices.ContainsFunc(askOther(), isWorking):
+		return fmt.Sprintf("GET %s gets no answer", path)
+	case worst == http.StatusNotFound && path == "/" && slices.ContainsFunc(askOther(), isPage):
+		return "GET / returns 404"
+	}
+	return ""
+}
+
+// findFailedContainer leaves out the workers that the swap has not started yet.
+func (t colourTest) findFailedContainer(c fleet.Colour) string {
+	for _, at := range t.state.Colour(c).Engines {
+		if at.Behind {
+			continue
+		}
+		for _, web := range at.Web() {
+			if trouble := (deployed.Role{Container: web}).Trouble(); trouble != "" {
+				return fmt.Sprintf("its web container on %s %s", at.Engine, trouble)
+			}
+		}
+
+		other, _ := t.state.Colour(c.Other()).On(at.Engine)
+		for _, r := range at.Current() {
+			wasStarted := r.Active() || (r.State != docker.Created && !r.RanAgain(other.Roles))
+			if r.Kind().Lasts() && wasStarted && r.Trouble() != "" {
+				return fmt.Sprintf("%s on %s %s", r.Called(), at.Engine, r.Trouble())
+			}
+		}
+	}
+	return ""
+}
+
+// canTakeUsers reports whether the old colour works. As in any rollback, one working server is enough.
+func (t colourTest) canTakeUsers(ctx context.Context, old fleet.Colour) bool {
+	for _, path := range t.paths {
+		fault := confirmFault(ctx, func() string {
+			own := t.pages.read(ctx, old, path)
+			if slices.ContainsFunc(own, isWorking) {
+				return ""
+			}
+			return comparePage(path, own, func() []int { return t.pages.read(ctx, old.Other(), path) })
+		})
+		if fault != "" {
+			return false
+		}
+	}
+	return true
+}

@@ -1,0 +1,44 @@
+package swap
+
+import (
+	"context"
+
+	"ringside/actions"
+	"ringside/actions/reading/record"
+	"ringside/actions/services"
+	"ringside/backends/base/safe"
+	"ringside/backends/fleet"
+)
+
+// recordSwap tells all machines that the release is about to get users. A deploy says so in its own record.
+func (p Params) recordSwap(ctx context.Context, pr actions.Progress, w services.World, s fleet.Service) {
+	if !p.deploys {
+		p.amendRelease(ctx, pr, w, s, p.Will.Run, func(_ *record.History, r *record.Release) { r.BeginSwap(p.Run, p.Verify) })
+	}
+}
+
+// recordPass does not wait for the end of the run, since the old workers may take hours to stop.
+func (v *verifying) recordPass(ctx context.Context, pr actions.Progress) {
+	if !v.p.Back && !v.s.InPlace {
+		v.p.amendRelease(ctx, pr, v.World, v.s, v.p.Will.Run, func(_ *record.History, r *record.Release) { r.PassWatch() })
+	}
+}
+
+// amendRelease changes the record on each engine that knows a release. A failure stops nothing.
+func (p Params) amendRelease(ctx context.Context, pr actions.Progress, w services.World, s fleet.Service, release string, change func(*record.History, *record.Release)) {
+	safe.Each("amend the record of "+s.Name, s.Engines, safe.AllAtOnce, func(_ int, name string) {
+		e, ok := services.Without{World: w, Deaf: p.Deaf}.Engine(name)
+		if !ok {
+			return
+		}
+
+		err := services.Amend(ctx, e, s.Name, func(h *record.History) {
+			if r := h.Release(release); r != nil {
+				change(h, r)
+			}
+		})
+		if err != nil {
+			pr.Log("warning: cannot update the record on %s: %v", name, err)
+		}
+	})
+}

@@ -1,0 +1,58 @@
+package cli
+
+import (
+	"context"
+	"time"
+
+	"ringside/actions"
+	"ringside/actions/services/lock"
+	"ringside/backends/fleet"
+	"ringside/backends/watch"
+	"ringside/views/cli"
+)
+
+func newChooser(action actions.Action) cli.Chooser {
+	if action.ID == "service.deploy" {
+		return &deployChoice{}
+	}
+	return &serviceChoice{}
+}
+
+// newQueue needs the fleet to be loaded.
+func (c *serviceChoice) newQueue(a *cli.App, s fleet.Service) *lock.Queue {
+	q := &lock.Queue{
+		Env:     a.Env(a.Fleet, func() *watch.State { return nil }, "command"),
+		World:   a,
+		Service: s,
+		Began:   time.Now(),
+		Report:  func(obstacle string) { a.Complain("waiting for %s: %s", s.Name, obstacle) },
+	}
+	if !a.Flags.DryRun {
+		q.Limit = c.wait
+	}
+	return q
+}
+
+// deployChoice waits around its plan instead of before it, so that it can wait again.
+type deployChoice struct{ serviceChoice }
+
+func (c *deployChoice) Targets(ctx context.Context, a *cli.App, args []string) ([]fleet.Target, *watch.State, error) {
+	return new(serviceChoice).Targets(ctx, a, args)
+}
+
+func (c *deployChoice) InTurn(ctx context.Context, a *cli.App, target fleet.Target, args actions.Args, act func(context.Context) error) error {
+	s, _ := a.Fleet.Service(target.Name)
+	queue := c.newQueue(a, s)
+
+	runsHere := !a.Flags.DryRun && !a.Flags.ReadOnly && !a.HandsOver()
+	if runsHere && args["swap"] == "true" && a.Flags.Override == "" {
+		if err := queue.AwaitLapse(ctx); err != nil {
+			return err
+		}
+	}
+
+	return queue.Deploy(ctx, func(ctx context.Context) (isRefused bool, _ error) {
+		err := act(ctx)
+		return cli.CodeOf(err) == cli.ExitBlocked, err
+	})
+}
