@@ -46,7 +46,7 @@ func (s *Snapshot) AnswerFor(t fleet.Target) Answer {
 	a := Answer{Lately: s.listChanges(t)}
 	for _, group := range s.Problems {
 		for _, p := range group.Singles() {
-			isOfItsSite := p.Service != "" && isAbout(wholeOf(p), t)
+			isOfItsSite := t.Kind == fleet.KindService && p.Service == t.Name
 			if isOfItsSite {
 				p.Text = "site " + p.Subject.Name + ": " + p.Text
 			}
@@ -79,7 +79,7 @@ func (s *Snapshot) AnswerFor(t fleet.Target) Answer {
 // isAbout reports whether subject is the target, or a part of it.
 func isAbout(subject, t fleet.Target) bool {
 	if subject.Kind != t.Kind {
-		subject = wholeOf(problem.Problem{Subject: subject})
+		subject = wholeOf(subject)
 	}
 	return subject.Kind == t.Kind && subject.Name == t.Name && subject.Scope == t.Scope
 }

@@ -35,7 +35,10 @@ func (s *Snapshot) States() States {
 		for _, p := range group.Singles() {
 			p.Planned = group.Planned
 			add(p.Subject, &p)
-			add(wholeOf(p), &p)
+			add(wholeOf(p.Subject), &p)
+			if p.Service != "" {
+				add(fleet.Target{Kind: fleet.KindService, Name: p.Service}, &p)
+			}
 		}
 	}
 	return states
@@ -48,19 +51,17 @@ func rank(p problem.Problem) int {
 	return p.Urgency()
 }
 
-// wholeOf returns the host or the service that a problem's subject belongs to, or else that subject.
-func wholeOf(p problem.Problem) fleet.Target {
-	switch t := p.Subject; {
-	case p.Service != "":
-		return fleet.Target{Kind: fleet.KindService, Name: p.Service}
-	case t.Kind == fleet.KindProxy:
+// wholeOf returns the host or the service that a target is a part of, or else the target itself.
+func wholeOf(t fleet.Target) fleet.Target {
+	switch t.Kind {
+	case fleet.KindProxy:
 		return fleet.Target{Kind: fleet.KindService, Name: t.Scope}
-	case t.Kind == problem.KindHosts, t.Kind == fleet.KindNode:
+	case problem.KindHosts, fleet.KindNode:
 		return fleet.Target{Kind: fleet.KindHost, Name: t.Name}
-	case t.Kind == fleet.KindUnit:
+	case fleet.KindUnit:
 		return fleet.Target{Kind: fleet.KindHost, Name: t.Scope}
 	}
-	return p.Subject
+	return t
 }
 
 // SignOf returns the sign of a subject's worst problem, or Good if it has none.
