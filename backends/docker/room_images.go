@@ -42,7 +42,7 @@ func (r ImageRoom) margin() int64 {
 func (e *Engine) BuildWithinRoom(ctx context.Context, build func(context.Context) error) error {
 	room := e.findWatchableRoom(ctx)
 	if room.Free < room.margin() {
-		return DiskFullError{e.Name(), room.Free}
+		return DiskFullError{e.spec.Name, room.Free}
 	}
 	return e.watchImageRoom(ctx, room, func() bool { return true }, build)
 }
@@ -58,7 +58,7 @@ func (e *Engine) PullWithinRoom(ctx context.Context, ref, platform string, progr
 		if p.Status == "Pulling fs layer" || p.Status == "Downloading" {
 			fetchesLayers.Store(true)
 			if room.Free < room.margin() {
-				stop(DiskFullError{e.Name(), room.Free})
+				stop(DiskFullError{e.spec.Name, room.Free})
 			}
 		}
 		if progress != nil {
@@ -108,7 +108,7 @@ func (e *Engine) watchImageRoom(ctx context.Context, room ImageRoom, isWriting f
 			if !isWriting() {
 				return nil
 			}
-			return DiskFullError{e.Name(), free}
+			return DiskFullError{e.spec.Name, free}
 		},
 	}
 	err := watch.Run(ctx, work)
@@ -116,7 +116,7 @@ func (e *Engine) watchImageRoom(ctx context.Context, room ImageRoom, isWriting f
 	filledItFirst := IsDiskFull(err) && !errors.As(err, new(DiskFullError))
 	if filledItFirst {
 		if free, isKnown := watch.Measure(ctx); isKnown {
-			return fmt.Errorf("%w; %s has %s free now; %s", err, e.Name(), human.Size(free), HowToFreeRoom)
+			return fmt.Errorf("%w; %s has %s free now; %s", err, e.spec.Name, human.Size(free), HowToFreeRoom)
 		}
 	}
 	return err

@@ -159,7 +159,7 @@ func (srv server) checkImageRoom(ctx context.Context) (found services.Findings) 
 
 	room, _ := srv.engine.ReadImageRoom(ctx) // the plan's other readings report a silent engine
 	if room.IsKnown && room.Free < lowRoom {
-		found.Lead("disk/low", srv.engine.Name(), "has only %s free, so Ringside may have to stop a build or a pull; %s", human.Size(room.Free), docker.HowToFreeRoom)
+		found.Lead("disk/low", srv.service.Engines[0], "has only %s free, so Ringside may have to stop a build or a pull; %s", human.Size(room.Free), docker.HowToFreeRoom)
 	}
 	return found
 }

@@ -57,6 +57,9 @@ func (r *run) inheritChange(ctx context.Context, pr actions.Progress, now state)
 		if duplicate := h.Release(r.plan.Will.Run); duplicate != nil { // nobody is to swap to it
 			duplicate.Layout = nil
 		}
+		if live := h.Release(h.Change.To); live != nil && r.plan.Origin.Requested.After(live.Requested) { // older waiting deploys must not replace it
+			live.Requested = r.plan.Origin.Requested
+		}
 		now.Change = h.Change
 	})
 	if err != nil {
