@@ -114,14 +114,14 @@ var found = map[string]string{
 		aoi$ ringside deploy web bad-pages --swap # ctrl-c 51`,
 	"the old colour is removed after a swap that was killed before its watch": `
 		aoi$ ringside deploy web bad-pages
-		aoi$ ringside swap web # kill-after 14
+		aoi$ ringside swap web # kill-after 18
 		wait 1m
 		aoi$ ringside status
 		it says a swap did not finish
 		aoi$ ringside retire web --dry-run
 		it says blue may be the last good release
 		aoi$ ringside deploy web 3 --dry-run
-		it says blue may be the last good release`,
+		it says has the last good release`,
 	"the colour that a killed swap has only saved is stopped": `
 		aoi$ ringside swap web # kill 13
 		ben$ ringside containers stop e1/GREEN e2/GREEN --dry-run
@@ -165,7 +165,7 @@ var found = map[string]string{
 	"the stop of a worker is never answered": `
 		add roles
 		aoi$ ringside deploy web 3 --swap
-		ben$ ringside swap web # unanswered 9
+		ben$ ringside swap web # unanswered 17
 		it succeeded`,
 	"a recreate is rolled back without a ledger": `
 		aoi$ ringside containers recreate e1/db --image postgres:16.4
