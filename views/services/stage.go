@@ -212,6 +212,8 @@ func (d *detail) counted() (left, right string) {
 		return t.Dim.Paint("no data from the proxies yet"), ""
 	case failed > 0:
 		return t.Bad.Paint(t.Glyph.Bad + " " + human.Count(failed, "failed request")), right
+	case hasSilentProxy(d.it.svc):
+		return t.Unknown.Paint(t.Glyph.Unknown + " failed requests are not counted now"), ""
 	}
 	for _, p := range d.it.svc.Proxies {
 		if p.View != nil && p.View.Uncounted() != "" {

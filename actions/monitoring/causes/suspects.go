@@ -155,6 +155,9 @@ func listFailures(w deployed.Picture, problems []problem.Problem) (out []suspect
 
 			s := suspect{Problem: single, host: cmp.Or(single.Component().Host, w.Fleet.HostOf(single.Subject)), root: p.ID}
 			s.Since = watch.Earlier(cmp.Or(single.Since, p.Since), findUnitChange(w, single.Component()))
+			if single.ID.Has(problem.ProxySilent) {
+				s.Do = "check that the proxy is running"
+			}
 			if p.Planned != "" {
 				s.Planned = p.Planned
 				s.Do = "wait for that run, or ask whoever started it"
@@ -226,7 +229,7 @@ func canBreakSites(p problem.Problem) bool {
 		_, state := p.ID.Mount()
 		return state != problem.MountNearlyFull
 	}
-	return p.DarkHosts != nil || p.ID.Has(problem.HostOff, problem.EngineSilent) || p.IsServiceFailure()
+	return p.DarkHosts != nil || p.ID.Has(problem.HostOff, problem.EngineSilent, problem.ProxySilent) || p.IsServiceFailure()
 }
 
 // listCandidates returns the suspects that fit a site's place and time. Without a service, nothing says
