@@ -25,6 +25,12 @@ const (
 // ServeSystem is the Problem.System of what only one "ringside serve" can see.
 const ServeSystem = string(Serve)
 
+// Symptoms of "ringside serve".
+const (
+	ServeSilent Symptom = "serve/silent"
+	Undelivered Symptom = "serve/undelivered"
+)
+
 // Symptoms of containers and engines.
 const (
 	EngineSilent        Symptom = "docker/unreachable"

@@ -86,14 +86,23 @@ func (c *Client) Post(ctx context.Context, alerts []Alert) error {
 	return errors.Join(errs...)
 }
 
-// Check asks every member for its status, and returns the version of the last.
-func (c *Client) Check(ctx context.Context) (string, error) {
-	var status struct{ VersionInfo struct{ Version string } }
+// Status is what an Alertmanager says of itself.
+type Status struct {
+	Version string
+	config  string
+}
+
+// Check asks every member for its status, and returns that of the last.
+func (c *Client) Check(ctx context.Context) (Status, error) {
+	var status struct {
+		VersionInfo struct{ Version string }
+		Config      struct{ Original string }
+	}
 	var errs []error
 	for _, member := range c.Spec.URLs {
 		errs = append(errs, c.call(ctx, member, "read its status", http.MethodGet, "status", nil, &status))
 	}
-	return sanitize.Line(status.VersionInfo.Version), errors.Join(errs...)
+	return Status{sanitize.Line(status.VersionInfo.Version), status.Config.Original}, errors.Join(errs...)
 }
 
 // Silencer manages silences through one member, which passes them on to the others.

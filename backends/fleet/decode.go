@@ -120,6 +120,8 @@ func (d *decoder) decode(v *value) {
 	d.registries(v.get("registries"))
 	d.syncs(v.get("syncs"))
 	d.team(v.get("team"))
+	d.receivers(v.get("notify"))
+	d.heartbeat(v.get("heartbeat"))
 	for _, s := range sections {
 		s.decode(d, v.get(s.name))
 	}

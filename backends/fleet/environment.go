@@ -125,6 +125,14 @@ func EnvironmentNames(name string) []string {
 // SameEnvironment reports whether two names mean one environment, as "Production" and "prod" do.
 func SameEnvironment(a, b string) bool { return EnvironmentNames(a)[0] == EnvironmentNames(b)[0] }
 
+// isAmongEnvironments lets "production" stand for every environment of that risk level.
+func isAmongEnvironments(environment string, names []string) bool {
+	return slices.ContainsFunc(names, func(name string) bool {
+		bothAreProduction := SameEnvironment(name, "production") && IsProduction(environment)
+		return bothAreProduction || SameEnvironment(name, environment)
+	})
+}
+
 // Misplaced reports whether something made for one environment must be kept out of another:
 // production takes only what was made for production.
 func Misplaced(madeFor, in string) bool {
@@ -175,4 +183,14 @@ func (d *decoder) environment(v *value) string {
 		d.fleet.Notices = append(d.fleet.Notices, fmt.Sprintf("%s:%d:%d: %s", sanitize.Line(d.fileOf(e.at)), e.at.Line, e.at.Column, notice))
 	}
 	return e.text
+}
+
+// knownEnvironments decodes the names in a filter, in which a slip would match nothing.
+func (d *decoder) knownEnvironments(v *value) []string {
+	for _, name := range v.texts() {
+		if !IsEnvironment(name) {
+			d.add(v.at, `custom environments are defined under "environments:"`, "unknown environment %q", name)
+		}
+	}
+	return v.texts()
 }

@@ -65,7 +65,7 @@ var (
 	sshUser  = lazyregexp.New(`ssh://[\w.-]+@`)
 	// secretKeys are the keys under which people write a secret, by design or by mistake.
 	secretKeys = []string{"credential", "credentials", "password", "username", "auth", "tempauth", "kg", "key", "env", "value", "headers", "database",
-		"command", "args", "variables", "reload", "health", "notify", "tests", "local_tests", "read_only_commands"}
+		"command", "args", "variables", "reload", "health", "notify", "heartbeat", "tests", "local_tests", "read_only_commands"}
 )
 
 // classify reports whether a key is one of the file's or a typo of one, and whether secrets

@@ -36,6 +36,10 @@ type Fleet struct {
 	// StrictWarnings makes --yes stop at every warning that --accept does not name.
 	StrictWarnings bool
 
+	// Receivers and Heartbeat are whom "ringside serve" keeps informed. Both may be nil.
+	Receivers []Receiver   `json:"-"`
+	Heartbeat *Destination `json:"-"`
+
 	sightings Sightings // see WithSightings
 
 	includes []string       // patterns of the included files

@@ -72,6 +72,7 @@ func Starter(f *Fleet) []byte {
 	for _, s := range sections {
 		w.entries(s, f)
 	}
+	w.receivers(f)
 	w.team(f)
 	w.section("keys", len(f.Keys) > 0, "Custom key bindings, by binding ID.", `keys:
   help: [f1, "?"]

@@ -31,11 +31,7 @@ type ApprovalRule struct {
 
 // Matches reports whether the rule selects a plan.
 func (r ApprovalRule) Matches(kind string, targets []Target, overridden bool) bool {
-	within := func(t Target) bool {
-		return slices.ContainsFunc(r.Environments, func(name string) bool {
-			return SameEnvironment(name, t.Environment) || SameEnvironment(name, "production") && IsProduction(t.Environment)
-		})
-	}
+	within := func(t Target) bool { return isAmongEnvironments(t.Environment, r.Environments) }
 	named := func(pattern string) bool { ok, _ := path.Match(pattern, kind); return ok }
 	return (overridden || !r.Override) && (r.Actions == nil || slices.ContainsFunc(r.Actions, named)) &&
 		(r.Environments == nil || slices.ContainsFunc(targets, within))
@@ -79,14 +75,9 @@ func (d *decoder) team(v *value) {
 		if e == nil {
 			continue
 		}
-		r := ApprovalRule{Environments: e.get("environment").texts(), Actions: e.get("action").texts(), Override: e.true("override")}
+		r := ApprovalRule{Environments: d.knownEnvironments(e.get("environment")), Actions: e.get("action").texts(), Override: e.true("override")}
 		if r.Environments == nil && r.Actions == nil && !r.Override {
 			d.add(e.at, `for all plans, write {action: "*"}`, `a rule needs "environment", "action" or "override"`)
-		}
-		for _, name := range r.Environments { // a slip would turn the rule off
-			if _, known := knownCare(name); !known {
-				d.add(e.get("environment").at, `custom environments are defined under "environments:"`, "unknown environment %q", name)
-			}
 		}
 		t.Approvals = append(t.Approvals, r)
 	}

@@ -115,7 +115,7 @@ var turns = make(chan struct{}, 4)
 func (p program) command(ctx context.Context, home string, args ...string) *exec.Cmd {
 	c := exec.CommandContext(ctx, string(p), args...)
 	c.Dir = home
-	c.Env = []string{"HOME=" + home, "USERPROFILE=" + home, "RINGSIDE_SHARED=" + home, "PATH=" + os.Getenv("PATH"), "SystemRoot=" + os.Getenv("SystemRoot"),
+	c.Env = []string{"HOME=" + home, "USERPROFILE=" + home, "RINGSIDE_SHARED=" + home, "RINGSIDE_BOOT_WAIT=0s", "PATH=" + os.Getenv("PATH"), "SystemRoot=" + os.Getenv("SystemRoot"),
 		"RINGSIDE_CONFIG=" + filepath.Join(home, "ringside.yaml")} // so that it never discovers this machine's own engines
 	return c
 }

@@ -40,7 +40,8 @@ type checkRow struct {
 }
 
 func checkCommand(a *cli.App) *cobra.Command {
-	return &cobra.Command{Use: "check", Short: "Test the configuration and every target in it", Args: cobra.NoArgs,
+	var forServe bool
+	c := &cobra.Command{Use: "check", Short: "Test the configuration and every target in it", Args: cobra.NoArgs,
 		Long: `Test the configuration and every target in it, in parallel, each with its own timeout
 (--read-timeout, default 5s). Nothing is changed. The exit code is 3 if a target fails,
 and 2 if the file is invalid.
@@ -62,7 +63,14 @@ BMCs, units and the inventory's hosts. These changes never affect the exit code.
 			if n := len(a.Survey.Hosts) - len(a.Survey.Watched()); n > 0 && a.Flags.Output == "table" {
 				a.Complain("SSH was not tested on %s (no watch: true and no unit); %s tests all hosts", human.Count(n, "host"), advice.Command("hosts list"))
 			}
-			rows, drift := checkAll(ctx, a, f)
+
+			tests := listChecks(a, f)
+			if forServe {
+				tests = servecli.ChecksForServe(a, tests)
+			} else {
+				tests = servecli.ChecksForOperator(tests)
+			}
+			rows, drift := checkAll(ctx, a, tests)
 			if err := printChecks(a, rows, drift); err != nil {
 				return err
 			}
@@ -77,10 +85,11 @@ BMCs, units and the inventory's hosts. These changes never affect the exit code.
 			}
 			return nil
 		})}
+	c.Flags().BoolVar(&forServe, "serve", false, "test what serve needs: its receivers' secrets, but no Compose file or other source")
+	return c
 }
 
-// checkAll runs all checks in parallel. It looks for drift as soon as the logins are tested.
-func checkAll(ctx context.Context, a *cli.App, f *fleet.Fleet) (rows, drift []checkRow) {
+func listChecks(a *cli.App, f *fleet.Fleet) []screen.Check {
 	a.Env(f, func() *watch.State { return nil }, "command") // open the ledger once, before the checks share it
 	tests := []screen.Check{
 		{Kind: "file", Name: source(f), Do: func(context.Context) (string, error) {
@@ -108,6 +117,9 @@ func checkAll(ctx context.Context, a *cli.App, f *fleet.Fleet) (rows, drift []ch
 	tests = append(tests, teamcli.Checks(a)...)
 	tests = append(tests, servecli.Checks(a)...)
 	for _, name := range slices.Sorted(maps.Keys(f.Credentials)) {
+		if f.IsForMessages(name) { // the receiver's check reads it
+			continue
+		}
 		tests = append(tests, screen.Check{Kind: "credential", Name: name, Do: func(ctx context.Context) (string, error) {
 			_, err := f.Credentials[name].Secret(ctx)
 			return "secret readable", err
@@ -116,7 +128,11 @@ func checkAll(ctx context.Context, a *cli.App, f *fleet.Fleet) (rows, drift []ch
 	for _, y := range a.Systems() {
 		tests = append(tests, y.Checks...)
 	}
+	return tests
+}
 
+// checkAll runs all checks in parallel. It looks for drift as soon as the logins are tested.
+func checkAll(ctx context.Context, a *cli.App, tests []screen.Check) (rows, drift []checkRow) {
 	rows = make([]checkRow, len(tests))
 	turn := make(chan struct{}, powercli.SweepParallel) // querying a thousand BMCs at once could flood a switch
 	var logins, others safe.Group

@@ -41,6 +41,7 @@ var readers = map[string][]string{
 	"hosts check": {"sw021"}, "hosts list": {"sw001 sw017 sw021 sw089"}, "hosts show": {"sw021"}, "hosts run": {"sw001 sw017 -- uptime"}, "hosts inventory": nil,
 	"images list": {""}, "volumes list": {""}, "install list": {""}, "install show": {"sw121"},
 	"instances history": {"edge-1"}, "instances list": {"", "--metal"}, "instances logs": {"edge-1"}, "instances show": {"edge-1"}, "plugins list": {""},
+	"serve test":   nil, // its own test has receivers
 	"power forget": nil, // its own test has a part to forget
 	"power parts":  {"sw001"}, "power firmware": {"sw001"},
 	"power info": {"sw001"}, "power sel": {"sw133"}, "power sensors": {"sw001"}, "power status": {"sw004 sw017 sw133"}, "power watts": {"sw001", "sw001 --each"},

@@ -6,10 +6,12 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"os/exec"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -136,5 +138,47 @@ func TestRealAlerts(t *testing.T) {
 	s.until("the alert to resolve", 6*time.Minute, func() bool { return firing() == nil })
 	if beat := slices.ContainsFunc(am.Alerts(), func(a amtest.Alert) bool { return a.Labels["alertname"] == "RingsideHeartbeat" }); len(notified) != 1 || !notified["bmc/unasked/s1"] || !beat {
 		t.Errorf("notified of %v; heartbeat: %t", notified, beat)
+	}
+}
+
+func TestOnlyServeTestSendsAMessage(t *testing.T) {
+	t.Parallel()
+	var requests atomic.Int32
+	hook := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { requests.Add(1) }))
+	defer hook.Close()
+
+	b := newBench(t)
+	b.change = func(f *fleet.Fleet) {
+		f.Credentials = map[string]fleet.Credential{"far": {Name: "far", Password: fleet.Secret{Env: "ONLY_ON_THE_SERVER"}}}
+		f.Receivers = []fleet.Receiver{
+			{Name: "hook", Type: fleet.ReceiverWebhook, Destination: fleet.Destination{URL: hook.URL}},
+			{Name: "chat", Type: fleet.ReceiverSlack, Destination: fleet.Destination{URLFrom: "far"}},
+		}
+	}
+	for line, want := range map[string]int{"check": cli.ExitDone, "check --serve": cli.ExitFailed, "serve test --dry-run": cli.ExitPlanned} {
+		if r := b.run(t, strings.Fields(line+" --read-timeout 1m")...); r.code != want || requests.Load() != 0 {
+			t.Errorf("%s: got %+v and %d requests, want exit code %d and none", line, r, requests.Load(), want)
+		}
+	}
+
+	r := b.run(t, "serve", "test", "-o", "json")
+	rows := decode(t, r.out)
+	documented(t, "serve test", rows)
+	if got, want := fmt.Sprintln(r.code, requests.Load(), rows[0]["answer"], rows[1]["result"]), "3 1 200 OK failed\n"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestCheckForServeNeedsNoComposeFile(t *testing.T) {
+	t.Parallel()
+	b := newServices(t)
+	b.change = func(f *fleet.Fleet) {
+		f.Services = slices.Clone(f.Services)
+		f.Services[0].Compose.File = "missing.yaml"
+	}
+	for line, want := range map[string]int{"check": cli.ExitFailed, "check --serve": cli.ExitDone} {
+		if r := b.run(t, strings.Fields(line+" --read-timeout 1m")...); r.code != want {
+			t.Errorf("%s: got %+v, want exit code %d", line, r, want)
+		}
 	}
 }

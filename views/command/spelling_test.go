@@ -23,7 +23,7 @@ func listed() (out []*cobra.Command) {
 }
 
 // Groups that are not nouns with a plural.
-var uncountable = []string{"power", "swift"}
+var uncountable = []string{"power", "serve", "swift"}
 
 func TestHelpNounsAndVerbs(t *testing.T) {
 	for _, c := range listed() {

@@ -22,6 +22,9 @@ type Incident struct {
 	Members map[string]Member `json:"members,omitempty"` // by the IDs of its problems' Extents
 	Topics  []Topic           `json:"topics,omitempty"`  // all that it has covered; the first is that of its labels
 
+	Wording    Wording `json:"wording,omitzero"`
+	WasAudible bool    `json:"was_audible,omitempty"` // saved, since a restart forgets why it was silenced
+
 	described time.Time    // the last round that gave it Notes
 	caused    time.Time    // the last round in which its problems had effects
 	gone      *observation // of the end of all its problems; nil while one lasts
@@ -55,6 +58,7 @@ func (in *Incident) describe(r *round, p problem.Problem) {
 	if !in.described.Equal(r.Now) {
 		in.described = r.Now
 		in.Notes = notes(p)
+		in.Wording = wordProblem(p, r.effects[p.ID])
 		in.Sources, in.Dark = nil, nil
 	}
 

@@ -13,7 +13,8 @@ import (
 )
 
 // repeat is how often an Alertmanager hears everything again: it forgets alerts when it restarts.
-const repeat = time.Minute
+// That also shows whether it still answers.
+const repeat = 30 * time.Second
 
 // Batch is what an Alertmanager should hold now.
 type Batch struct {

@@ -20,6 +20,9 @@ const grownLabel = "grown"
 type Tracker struct {
 	Firing map[string]*Incident `json:"firing"` // by the ID of the first problem; saved, so that a restart resolves nothing
 
+	// NotBefore is when the first new incident may start. After a boot, serve is up before what it watches.
+	NotBefore time.Time `json:"-"`
+
 	began    time.Time
 	observed map[problem.Fault]*observation
 
@@ -57,7 +60,7 @@ func (t *Tracker) Update(m Moment, quiet []Quiet) (ended []*Incident, news bool)
 		t.shareAlert(r, p)
 	}
 	for _, p := range r.alerting {
-		if t.isNews(r, p) {
+		if !t.isWaiting(r.Now) && t.isNews(r, p) {
 			t.fire(r, p)
 			t.shareAlert(r, p)
 		}
@@ -68,9 +71,12 @@ func (t *Tracker) Update(m Moment, quiet []Quiet) (ended []*Incident, news bool)
 
 	for _, in := range t.Firing {
 		in.updateSilence(r)
+		t.markAudible(r, in)
 	}
 	return t.ended, t.changed || t.ended != nil
 }
+
+func (t *Tracker) isWaiting(now time.Time) bool { return now.Before(t.NotBefore) }
 
 // endIncidents removes the incidents that are over. Those that outlast their problem cover some
 // others, which then need no alert of their own.

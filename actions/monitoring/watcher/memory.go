@@ -29,6 +29,8 @@ type Memory struct {
 	power   map[string]powerState     // by key
 	watched bool
 
+	silentServes map[string]time.Time
+
 	forgotten   map[string]time.Time // when parts were, by key
 	faultyHosts map[string]bool      // those with a forgotten part or an open fault
 

@@ -44,7 +44,7 @@ func (w *Watcher) owns(e timeline.Event) bool {
 // or are only about this machine.
 func isHistory(p problem.Problem) bool {
 	ofTeam := p.System == "team" && !p.ID.Has(problem.TeamUnreachable)
-	return !ofTeam && !p.ID.Has(problem.UnexpectedlyOn, problem.OwnClock)
+	return !ofTeam && !p.ID.Has(problem.UnexpectedlyOn, problem.OwnClock, problem.ServeSilent)
 }
 
 // measure returns a problem's value, which sorts by how bad it is. That of no problem is "".

@@ -45,6 +45,7 @@ type Watcher struct {
 	host   string
 
 	stored map[string]timeline.Event // the latest observations, by key
+	serves map[string]timeline.Event // those of other copies of serve, by machine
 	cursor int64
 	memory *Memory // nil before the first Recall
 
@@ -64,7 +65,7 @@ type Watcher struct {
 // New returns a watcher. It reads nothing yet.
 func New(store timeline.Store, ledger actions.Ledger, role Role) *Watcher {
 	host, _ := os.Hostname()
-	return &Watcher{store: store, ledger: ledger, role: role, host: host,
+	return &Watcher{store: store, ledger: ledger, role: role, host: host, serves: map[string]timeline.Event{},
 		stored: map[string]timeline.Event{}, problems: map[string]*sighting{}, agreed: map[string]time.Time{}}
 }
 
@@ -96,6 +97,7 @@ func (w *Watcher) Recall(ctx context.Context, now time.Time) (*Memory, error) {
 	if changed {
 		w.indexObservations(&m, now)
 	}
+	w.findSilentServes(&m, news, now)
 	m.watched = timeline.IsWatched(w.stored[timeline.WatchingKey], now)
 	err = m.readChanges(ctx, w.store, now, changed)
 	w.cursor, w.memory = next, &m
@@ -132,7 +134,7 @@ func (w *Watcher) Observe(ctx context.Context, m alerts.Moment) error {
 
 func (w *Watcher) recordNews(ctx context.Context, m alerts.Moment) error {
 	changes := w.findChanges(m)
-	events := slices.Concat(w.beat(m.Now), changes, w.compareProblems(m, changes))
+	events := slices.Concat(w.beat(m.Now), w.beatAsServe(m.Now), changes, w.compareProblems(m, changes))
 	if len(events) == 0 {
 		return nil
 	}
@@ -173,10 +175,17 @@ func (w *Watcher) Stop(now time.Time) {
 	if w.beaten.IsZero() {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
-	defer cancel()
 
 	last := renewal(timeline.WatchingKey, now)
 	last.Verb, last.Value = timeline.Ended, timeline.Ended
-	_ = w.store.Record(ctx, last)
+	events := []timeline.Event{last}
+	limit := time.Second
+	if w.role == Serve {
+		events = append(events, timeline.Event{Key: servePrefix + w.host, At: now})
+		limit = 5 * time.Second // without this record, it counts as dead
+	}
+
+	ctx, cancel := context.WithTimeout(context.Background(), limit)
+	defer cancel()
+	_ = w.store.Record(ctx, events...)
 }

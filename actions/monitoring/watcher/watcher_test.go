@@ -318,6 +318,7 @@ func TestNewBastionSeesAUnitThatAnotherSawFail(t *testing.T) {
 	_, err := other.Recall(t.Context(), w.now)
 	w.must(err)
 	w.must(other.Observe(t.Context(), alerts.Moment{Fleet: w.fleet, State: w.read(), Problems: problems, Now: w.now}))
+	other.Stop(w.now)
 
 	w.units = []survey.Service{{Name: "queue", Active: "failed", FailedBefore: true}}
 	w.expectStatus(time.Minute, string(problems[0].Singles()[0].ID))
@@ -504,4 +505,18 @@ func TestAnOldProbeClearsNothing(t *testing.T) {
 		look(serve, w.now)
 	}
 	expectEvents(2)
+}
+
+func TestAServeThatWasNotStoppedIsAProblem(t *testing.T) {
+	w := newWorld(t, 1)
+	serve := watcher.New(w.ledger, w.ledger, watcher.Serve)
+	_, err := serve.Recall(t.Context(), w.now)
+	w.must(err)
+	w.must(serve.Observe(t.Context(), alerts.Moment{Fleet: w.fleet, State: w.read(), Now: w.now}))
+
+	host, _ := os.Hostname()
+	w.expectStatus(50 * time.Second)
+	w.expectStatus(10*time.Second, "serve/silent/"+host)
+	serve.Stop(w.now)
+	w.expectStatus(time.Hour)
 }

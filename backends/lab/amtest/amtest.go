@@ -45,7 +45,12 @@ func Address(t testing.TB) string {
 
 // Start starts an Alertmanager that notifies nobody.
 func Start(t testing.TB) *Server {
-	return start(t, "prometheus-alertmanager", "route: {receiver: none}\nreceivers: [{name: none}]\n", "--cluster.listen-address=", "--storage.path="+t.TempDir())
+	return StartWith(t, "route: {receiver: none}\nreceivers: [{name: none}]\n")
+}
+
+// StartWith starts an Alertmanager with a configuration, whose receivers must be the test's own.
+func StartWith(t testing.TB, config string) *Server {
+	return start(t, "prometheus-alertmanager", config, "--cluster.listen-address=", "--storage.path="+t.TempDir())
 }
 
 // StartNotifying starts an Alertmanager that posts each problem to a webhook, at once and on its own.
@@ -55,7 +60,7 @@ func StartNotifying(t testing.TB, webhook string) *Server {
   routes: [{receiver: pager, matchers: [alertname=RingsideProblem], group_by: ['...'], group_wait: 100ms, group_interval: 1s}]
 receivers: [{name: none}, {name: pager, webhook_configs: [{url: %q}]}]
 `
-	return start(t, "prometheus-alertmanager", fmt.Sprintf(config, webhook), "--cluster.listen-address=", "--storage.path="+t.TempDir())
+	return StartWith(t, fmt.Sprintf(config, webhook))
 }
 
 // Prometheus starts a Prometheus that scrapes an address.

@@ -3,6 +3,7 @@
 package labtest
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"os"
@@ -14,6 +15,9 @@ import (
 
 // An AWS profile without a login falls back on the instance metadata service, which no test may ask.
 func init() { os.Setenv("AWS_EC2_METADATA_DISABLED", "true") }
+
+// A CI machine may have booted a moment ago, and serve would then start no alert.
+func init() { os.Setenv("RINGSIDE_BOOT_WAIT", cmp.Or(os.Getenv("RINGSIDE_BOOT_WAIT"), "0s")) }
 
 // Run runs a package's tests from its TestMain and returns the exit code. Unless -parallel
 // is set, it runs more tests at a time than Go's default of one per core, which would

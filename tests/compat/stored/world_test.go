@@ -60,7 +60,7 @@ func newWorld(t *testing.T, shape func(*world)) *world {
 	w.must(os.Symlink(self, w.path("bin/packer")))
 	w.must(os.Symlink(self, w.path("bin/docker")))
 	w.env = []string{"HOME=" + dir, "XDG_STATE_HOME=" + w.path("state"), "RINGSIDE_CONFIG=" + w.path("ringside.yaml"),
-		"RINGSIDE_SHARED=" + w.path("shared"), "RINGSIDE_TEST_MAIN=1", "PATH=" + w.path("bin") + ":/usr/bin:/bin"}
+		"RINGSIDE_SHARED=" + w.path("shared"), "RINGSIDE_TEST_MAIN=1", "RINGSIDE_BOOT_WAIT=0s", "PATH=" + w.path("bin") + ":/usr/bin:/bin"}
 	shape(w)
 	for _, h := range w.fleet.Hosts {
 		if h.SSH != nil {

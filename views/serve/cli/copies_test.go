@@ -66,7 +66,7 @@ func TestANewCopyKeepsTheSilencesOfAcknowledgements(t *testing.T) {
 		keeps  bool
 	}{
 		"new":                  {now, acks, true},
-		"caught up":            {now.Add(-catchUp), acks, false},
+		"caught up":            {now.Add(-alerts.CatchUp), acks, false},
 		"nothing acknowledged": {now, nil, false},
 		"no team":              {time.Time{}, acks, false},
 	} {

@@ -13,6 +13,7 @@ import (
 	"ringside/actions/running/runner"
 	"ringside/actions/running/schedule"
 	"ringside/backends/base/safe"
+	"ringside/backends/fleet"
 	"ringside/views/cli"
 )
 
@@ -33,15 +34,25 @@ func (s *server) startJobs(ctx context.Context, a *cli.App, env *actions.Env, wo
 				turn.claim = a.Stores.TeamLedger.DB.Claim
 			}
 
+			var failure error
 			do := func(*schedule.Duty) error {
 				if mine, err := turn.take(ctx); !mine {
+					s.failures.noteJob(j.Name, nil) // it is another copy's now
 					return err
 				}
 
 				busy.Add(1)
 				defer busy.Add(-1)
 				unconcluded := s.concludeRuns(ctx, a, env, j)
-				return errors.Join(unconcluded, s.do(ctx, a, env, j))
+				rec, err := s.do(ctx, a, env, j)
+				err = errors.Join(unconcluded, err)
+
+				failure = judgeAttempt(failure, rec, err)
+				if rec.ID == "" && s.isKnownOutage(err) {
+					failure = nil
+				}
+				s.failures.noteJob(j.Name, failure)
+				return err
 			}
 			workers.Go("job "+j.Name, func() {
 				defer turn.giveBack(ctx)
@@ -52,6 +63,35 @@ func (s *server) startJobs(ctx context.Context, a *cli.App, env *actions.Env, wo
 			})
 		}
 	}
+}
+
+// judgeAttempt returns the failure that stands after an attempt at a job, or nil. An attempt that met a
+// hold or a lock changes nothing, and neither does one that only waits for the job's own retry.
+func judgeAttempt(earlier error, rec actions.RunRecord, err error) error {
+	isBlocked := errors.Is(err, actions.ErrBlocked) || errors.As(err, new(*actions.HeldError))
+	didNothing := err == nil && rec.ID == "" && rec.Findings == nil
+	awaitsRetry := didNothing && errors.As(earlier, new(schedule.Postponed))
+	if isBlocked || awaitsRetry {
+		return earlier
+	}
+	return err
+}
+
+// isKnownOutage reports whether an error comes from a system that cannot be read either. That has an alert
+// of its own, or a silence, as in a planned reboot.
+func (s *server) isKnownOutage(err error) bool {
+	failed, isRemote := errors.AsType[*fleet.Error](err)
+	snap := s.snap.Load()
+	if !isRemote || snap == nil {
+		return false
+	}
+
+	for e := range snap.State.All() {
+		if unread, ok := errors.AsType[*fleet.Error](e.Err); ok && unread.Where == failed.Where {
+			return true
+		}
+	}
+	return false
 }
 
 func (s *server) listRunners() (all cli.Runners) {
@@ -92,7 +132,7 @@ func (s *server) concludeRuns(ctx context.Context, a *cli.App, env *actions.Env,
 	return failures
 }
 
-func (s *server) do(ctx context.Context, a *cli.App, env *actions.Env, j schedule.Job) error {
+func (s *server) do(ctx context.Context, a *cli.App, env *actions.Env, j schedule.Job) (actions.RunRecord, error) {
 	var services []deployed.Service
 	if snap := s.snap.Load(); snap != nil {
 		services = snap.Services
@@ -111,7 +151,7 @@ func (s *server) do(ctx context.Context, a *cli.App, env *actions.Env, j schedul
 	} else if rec.ID != "" && ctx.Err() != nil {
 		s.say("%s: %v", j.Name, err)
 	}
-	return err
+	return rec, err
 }
 
 // listJobs prints the jobs that would be started.

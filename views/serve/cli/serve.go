@@ -39,18 +39,21 @@ const (
 
 // Command returns the command.
 func Command(a *cli.App) *cobra.Command {
-	c := &cobra.Command{Use: "serve", Annotations: cli.Uses("dry-run", "read-only", "log"), Short: "Keep running to send alerts, serve metrics and run scheduled jobs", Args: cobra.NoArgs,
+	c := &cobra.Command{Use: "serve [flags]", Annotations: cli.Uses("dry-run", "read-only", "log"), Short: "Keep running to send alerts, serve metrics and run scheduled jobs", Args: cobra.NoArgs,
 		Long: `Watch the fleet until stopped, and do the automatic jobs: run the syncs that have a
 schedule, stop or remove expired sandboxes, update containers in their update_window,
 switch proxies that missed a swap, and retire the old colour of services with auto_retire.
 With --read-only, it does none of these.
 --dry-run lists the jobs and exits. SIGHUP reloads the configuration.
 
-Problems go to the configured Alertmanagers. /metrics has the latest values for
-Prometheus, and /healthz answers while Ringside works. Nothing can be changed over HTTP.`,
+Problems go to the receivers under "notify:", and to the configured Alertmanagers.
+/metrics has the latest values for Prometheus, and /healthz answers while Ringside works.
+Nothing can be changed over HTTP.`,
 		Example: "  ringside serve\n  ringside serve --listen 10.0.0.5:9793 --read-only"}
 	listen := c.Flags().String("listen", "127.0.0.1:9793", "serve /metrics and /healthz on this `ADDRESS`")
 	_ = c.RegisterFlagCompletionFunc("listen", cobra.NoFileCompletions)
+
+	c.AddCommand(testCommand(a))
 
 	s := &server{log: a}
 	c.PreRun = func(*cobra.Command, []string) {
@@ -70,6 +73,11 @@ Prometheus, and /healthz answers while Ringside works. Nothing can be changed ov
 		if a.Flags.DryRun {
 			return listJobs(a)
 		}
+
+		var err error
+		if s.alertsFrom, err = endOfBootWait(); err != nil {
+			return err
+		}
 		ln, err := network.Listen("tcp", *listen)
 		if err != nil {
 			return cli.Usagef("cannot listen: %w; choose another address with --listen", err)
@@ -86,6 +94,9 @@ type server struct {
 	log     *cli.App
 	began   time.Time
 	runners sync.Map // the latest *runner.Runner of each job, by its name
+
+	alertsFrom time.Time // a while after the machine has booted
+	failures   *failures // of the current fleet's workers
 
 	next     *cli.App          // with the reloaded configuration, until it takes over
 	problems []problem.Problem // of the last reload
@@ -105,6 +116,10 @@ func (s *server) serve(ctx context.Context, a *cli.App, ln net.Listener, lasting
 	defer web.Close()
 	safe.Go("http", func() { _ = web.Serve(ln) }) // it returns after Close
 	s.say("serving /metrics and /healthz on %s", ln.Addr())
+	if s.began.Before(s.alertsFrom) {
+		s.say("this machine has just booted, so no alert starts before %s", s.alertsFrom.Local().Format(time.TimeOnly))
+	}
+
 	for now := a; ; lasting = 0 {
 		again := s.watch(ctx, now)
 		err := now.Shutdown.CloseFrom(lasting)
@@ -145,9 +160,15 @@ func (s *server) dropNext() error {
 	return s.next.Close()
 }
 
+// isFresh reports whether the readings were processed lately. A source that fails is a problem of its own.
+func (s *server) isFresh() bool {
+	snap := s.snap.Load()
+	return snap != nil && time.Since(snap.Now) <= time.Minute
+}
+
 // health fails if the rounds have stopped. It says nothing about the fleet.
 func (s *server) health(w http.ResponseWriter, _ *http.Request) {
-	if snap := s.snap.Load(); snap == nil || time.Since(snap.Now) > time.Minute {
+	if !s.isFresh() {
 		http.Error(w, "the fleet has not been checked recently", http.StatusServiceUnavailable)
 		return
 	}
@@ -169,6 +190,11 @@ func (s *server) watch(ctx context.Context, a *cli.App) (again bool) {
 		a.Stores.TeamLedger.KeepInSync()
 		workers.Go("publish power", func() { team.PublishPower(ctx, a.Stores.TeamLedger.DB, a.BMCs, store.State) })
 	}
+
+	s.failures = newFailures(a.Fleet, env.Actor.Host)
+	if a.Fleet.Heartbeat != nil {
+		workers.Go(kindHeartbeat, func() { s.keepBeating(ctx, a.Fleet) })
+	}
 	var busy atomic.Int32
 	if !a.Flags.ReadOnly {
 		s.startJobs(ctx, a, env, &workers, &busy)
@@ -187,7 +213,7 @@ func (s *server) watch(ctx context.Context, a *cli.App) (again bool) {
 		}
 		failing(err)
 
-		known.Own = s.problems
+		known.Own = append(s.failures.listProblems(time.Now()), s.problems...)
 		snap := painter.Paint(state, known, time.Now())
 		s.snap.Store(&snap)
 		moment := snap.Moment()

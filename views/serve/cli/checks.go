@@ -1,0 +1,81 @@
+package cli
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"ringside/actions/monitoring/alerts"
+	"ringside/actions/monitoring/messages"
+	"ringside/backends/alertmanager"
+	"ringside/backends/fleet"
+	"ringside/backends/notify"
+	"ringside/views/cli"
+	"ringside/views/screen"
+)
+
+// Checks returns the tests of the Alertmanagers, the receivers and the heartbeat, for "ringside check".
+// They send nothing.
+func Checks(a *cli.App) (out []screen.Check) {
+	const unsent = "settings readable; nothing was sent"
+
+	for _, c := range alertmanager.Clients(a.Fleet) {
+		out = append(out, screen.Check{Kind: kindAlertmanager, Name: c.Spec.Name, Do: func(ctx context.Context) (string, error) {
+			return checkAlertmanager(ctx, a.Fleet, c)
+		}})
+	}
+	for _, to := range a.Fleet.Receivers {
+		out = append(out, screen.Check{Kind: messages.KindReceiver, Name: to.Name, Do: func(ctx context.Context) (string, error) {
+			return unsent, notify.Check(ctx, a.Fleet, to)
+		}})
+	}
+	if a.Fleet.Heartbeat != nil {
+		out = append(out, screen.Check{Kind: kindHeartbeat, Do: func(ctx context.Context) (string, error) {
+			return unsent, notify.CheckHeartbeat(ctx, a.Fleet)
+		}})
+	}
+	return out
+}
+
+func checkAlertmanager(ctx context.Context, f *fleet.Fleet, c *alertmanager.Client) (string, error) {
+	status, err := c.Check(ctx)
+	if err != nil {
+		return "", err
+	}
+	delays := alerts.ListDelays(f, c.Spec, status)
+	return strings.Join(append([]string{"version " + status.Version}, delays...), "; "), screen.CaveatIf(delays != nil)
+}
+
+// kindsWithSources are the checks that read a project's files.
+var kindsWithSources = []string{fleet.KindService, fleet.KindBuild, fleet.KindChange, fleet.KindInstall, fleet.KindTemplate}
+
+// ChecksForServe adapts all checks to a machine that has only ringside.yaml. Of a service, serve reads the
+// engines and the proxies.
+func ChecksForServe(a *cli.App, all []screen.Check) []screen.Check {
+	all = slices.DeleteFunc(all, func(c screen.Check) bool { return slices.Contains(kindsWithSources, c.Kind) })
+	for _, service := range a.Fleet.Services {
+		for _, proxy := range a.Proxies(service.Name) {
+			all = append(all, screen.Check{Kind: fleet.KindProxy, Name: service.Name + "/" + proxy.Spec().Name, Do: func(ctx context.Context) (string, error) {
+				return "readable", proxy.Read(ctx).Err
+			}})
+		}
+	}
+	return all
+}
+
+// ChecksForOperator adapts all checks to a machine that need not have the secrets of receivers.
+func ChecksForOperator(all []screen.Check) []screen.Check {
+	for i, c := range all {
+		if c.Kind != messages.KindReceiver && c.Kind != kindHeartbeat {
+			continue
+		}
+		all[i].Do = func(ctx context.Context) (string, error) {
+			detail, err := c.Do(ctx)
+			if err != nil {
+				return "serve could not use it on this machine: " + err.Error(), screen.ErrCaveat
+			}
+			return detail, nil
+		}
+	}
+	return all
+}
