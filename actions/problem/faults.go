@@ -106,4 +106,7 @@ func (p Problem) IsUnanswered() bool {
 func (p Problem) IsSilence() bool { return p.IsUnanswered() || p.ID.Has(HostSilent) }
 
 // IsServiceFailure reports whether a service is down, or a part that it needs.
-func (p Problem) IsServiceFailure() bool { return p.ID.Has(serviceSymptoms...) || p.ID.Has(PartDown) }
+func (p Problem) IsServiceFailure() bool {
+	isLeftClosed := p.ID.Has(ReleaseUnfinished) && p.Severity == Critical
+	return isLeftClosed || p.ID.Has(serviceSymptoms...) || p.ID.Has(PartDown)
+}

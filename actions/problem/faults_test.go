@@ -27,3 +27,11 @@ func TestWhichFaultIncludesWhich(t *testing.T) {
 		}
 	}
 }
+
+func TestAReleaseThatLeftItsSiteClosedIsAFailureOfTheService(t *testing.T) {
+	for severity, want := range map[Severity]bool{Critical: true, Warning: false} {
+		if got := (Problem{ID: "service/in-place/shop", Severity: severity}).IsServiceFailure(); got != want {
+			t.Errorf("%s: got %t, want %t", severity, got, want)
+		}
+	}
+}

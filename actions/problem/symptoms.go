@@ -74,6 +74,7 @@ const (
 
 // Symptoms of services and sites.
 const (
+	ReleaseUnfinished   Symptom = "service/in-place"
 	ServiceDown         Symptom = "service/up"
 	ServiceUnserved     Symptom = "service/unserved"
 	ServiceWithoutPower Symptom = "service/dark"

@@ -22,7 +22,7 @@ func unfinishedChangeProblems(s *deployed.Service) []problem.Problem {
 	}
 
 	p := problem.Problem{
-		ID:       problem.Services.Symptom("in-place").Of(s.Name),
+		ID:       problem.ReleaseUnfinished.Of(s.Name),
 		Severity: problem.Critical,
 		System:   "services",
 		Subject:  s.Target(),
