@@ -10,6 +10,7 @@ import (
 	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/present"
 	"ringside/actions/reading/record"
+	"ringside/actions/running/leftovers"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
 )
@@ -148,10 +149,10 @@ func CheckUnproven(runs []actions.RunRecord, s deployed.Service, idle *deployed.
 // CanContinue reports whether "runs resume" and "runs rollback" are good advice: the run is in this ledger, and
 // nobody has overtaken it.
 func CanContinue(runs []actions.RunRecord, h record.History, run string) bool {
-	return IsAmong(runs, run) && !h.IsOvertaken(run)
+	return IsAtHand(runs, run) && !h.IsOvertaken(run)
 }
 
-// IsAmong reports whether one of the runs has an ID.
-func IsAmong(runs []actions.RunRecord, id string) bool {
-	return slices.ContainsFunc(runs, func(r actions.RunRecord) bool { return r.ID == id })
+// IsAtHand reports whether a run is among the runs, and needs no files of another machine.
+func IsAtHand(runs []actions.RunRecord, id string) bool {
+	return slices.ContainsFunc(runs, func(r actions.RunRecord) bool { return r.ID == id && !leftovers.IsBuiltElsewhere(r) })
 }

@@ -36,9 +36,23 @@ func namePausedRuns(ctx context.Context, env *actions.Env, p *actions.Plan) acti
 
 		note := actions.NewFinding("left/paused", actions.Note, shared[0].String(), fmt.Sprintf("run %s (%s) has not finished", run.ID, run.Title))
 		note.Leads = true
-		found = append(found, note.Advise("; to continue it: ", run.Continuation()))
+		if needsOtherMachine(env, run) {
+			note.Text += "; only " + run.Elsewhere + " can continue it"
+		} else {
+			note = note.Advise("; to continue it: ", run.Continuation())
+		}
+		found = append(found, note)
 	}
 	return actions.FoundIfAny(found)
+}
+
+// needsOtherMachine reports whether a run depends on files that this machine does not have.
+func needsOtherMachine(env *actions.Env, run actions.RunRecord) bool {
+	if run.Elsewhere == "" {
+		return false
+	}
+	action, _ := env.Actions.Get(run.Kind)
+	return action.Local || leftovers.IsBuiltElsewhere(run)
 }
 
 func isAdvised(p *actions.Plan, command *actions.Advice) bool {

@@ -177,6 +177,8 @@ func abandonedProblem(run actions.RunRecord) problem.Problem {
 	}
 
 	switch {
+	case IsBuiltElsewhere(run):
+		p.Advise("only its own machine can continue it; start it again from here, or close it: %s", advice.Command("runs dismiss", run.ID))
 	case run.Back:
 		p.Advise("finish the rollback: %s", run.Continuation())
 	case run.CanUndo():
@@ -185,6 +187,13 @@ func abandonedProblem(run actions.RunRecord) problem.Problem {
 		p.Advise("dismiss it, or continue: %s", run.Continuation())
 	}
 	return p
+}
+
+// IsBuiltElsewhere reports whether a run builds from another machine's files. Only that machine can resume it
+// or roll it back.
+func IsBuiltElsewhere(run actions.RunRecord) bool {
+	builds := func(s actions.StepRecord) bool { return s.Target.Kind == fleet.KindBuild }
+	return run.Elsewhere != "" && slices.ContainsFunc(run.Steps, builds)
 }
 
 // RunTarget returns a run as a subject. It is in production if any of its targets is.

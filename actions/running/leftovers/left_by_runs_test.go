@@ -1,6 +1,7 @@
 package leftovers
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -113,5 +114,14 @@ func TestAbandonedRuns(t *testing.T) {
 	repeated.Kind, repeated.Title = "rings.add", "add n6"
 	if got := AbandonedRuns([]actions.RunRecord{repeated, killed}); len(got) != 1 {
 		t.Errorf("after another node was added to the cluster: got %+v, want one problem", got)
+	}
+}
+
+func TestAnotherMachinesBuildIsNotOfferedForResume(t *testing.T) {
+	for elsewhere, want := range map[string]string{"": "runs resume", "ci on runner": "runs dismiss"} {
+		run := actions.RunRecord{ID: "1", Elsewhere: elsewhere, Steps: []actions.StepRecord{{Target: fleet.Target{Kind: fleet.KindBuild}}}}
+		if got := abandonedProblem(run).Do; !strings.Contains(got, want) {
+			t.Errorf("files at %q: got %q, want %q in it", elsewhere, got, want)
+		}
 	}
 }

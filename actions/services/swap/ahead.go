@@ -105,7 +105,7 @@ func forward(t *services.Findings, st services.Present, runs []actions.RunRecord
 		}
 
 		previous := version(deployed.ReleaseOf(p.Others[i]))
-		if services.IsAmong(runs, next.Run) { // its release is still there, so nobody has overtaken it
+		if services.IsAtHand(runs, next.Run) { // its release is still there, so nobody has overtaken it
 			text += fmt.Sprintf(". To get %s back into %s, run: %s; then roll back again", previous, to, advice.Command("runs rollback", next.Run))
 		} else {
 			text += fmt.Sprintf(". To go back to %s, deploy it again", previous)

@@ -64,7 +64,7 @@ func (m move) checkWayBack(ctx context.Context) actions.Answer {
 	var t services.Findings
 	if now, _ := st.Colour(m.From).Release(); now.Digest != "" && now.Digest != m.Was.Digest {
 		replaced := fmt.Sprintf("users would not get their old release back: %s now has %s, not %s", m.From, version(now), cmp.Or(version(m.Was), "nothing"))
-		if services.IsAmong(services.Runs(ctx, m.env, m.service), now.Run) {
+		if services.IsAtHand(services.Runs(ctx, m.env, m.service), now.Run) {
 			t.Add("back/replaced", actions.Block, m.Service, "%s. Roll back the later deploy first: %s", replaced, advice.Command("runs rollback", now.Run))
 		} else {
 			t.Add("back/replaced", actions.Block, m.Service, "%s. Deploy the old release again instead", replaced)

@@ -79,7 +79,7 @@ type Params struct {
 	Headless bool             `json:"headless,omitempty"` // there are no users to move
 
 	Rival      string                   `json:"rival,omitempty"`       // the run that a rollback takes over from
-	KnowsRival bool                     `json:"knows_rival,omitempty"` // that run is in the ledger
+	KnowsRival bool                     `json:"knows_rival,omitempty"` // this machine can roll that run back
 	Replaces   bool                     `json:"replaces,omitempty"`    // that run is about to replace the new colour
 	LostWeb    lostWeb                  `json:"lost_web,omitempty"`
 	Unrecorded map[string][]record.Part `json:"unrecorded,omitempty"` // see workers.FindUnrecorded
@@ -195,7 +195,7 @@ func (a *way) build(ctx context.Context, env *actions.Env, targets []fleet.Targe
 	p := Prepare(env, st, actions.NewID(env.Now()))
 	p.Will, _ = st.Colour(to).Release()
 	p.Rival, p.Replaces = rival.Run, rival.To == to
-	p.KnowsRival = services.IsAmong(runs, rival.Run)
+	p.KnowsRival = services.IsAtHand(runs, rival.Run)
 	p.Without, p.TakenOut = without, st.Colour(to).Record().TakenOut
 	p.LostWeb, p.Unrecorded = findLostWeb(st.Colour(to)), workers.FindUnrecorded(runs, st.Service, to)
 	p.Wakes = isAsleep(s, st.Colour(to))

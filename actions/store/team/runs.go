@@ -64,7 +64,11 @@ func (l *Ledger) Runs(ctx context.Context, q actions.RunQuery) ([]actions.RunRec
 		}
 		out = append(out, r)
 	}
-	out = slices.AppendSeq(out, maps.Values(theirs))
+	for _, r := range theirs {
+		r.Elsewhere = home(r)
+		out = append(out, r)
+	}
+
 	out = slices.DeleteFunc(out, func(r actions.RunRecord) bool { return q.Unfinished && !r.Unfinished() })
 	slices.SortFunc(out, func(a, b actions.RunRecord) int {
 		if c := b.Created.Compare(a.Created); c != 0 {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -66,6 +67,24 @@ func TestALeaseIsRenewedDuringALongStep(t *testing.T) {
 	})
 	wake()
 	aoi.wait(id, nil)
+}
+
+func TestAResumeIsAdvisedOnlyWhereItWorks(t *testing.T) {
+	for kind, want := range map[string]string{"test.act": "runs resume", "test.local": "can continue it"} {
+		t.Run(kind, func(t *testing.T) {
+			d, w, aoi, ren := pair(t)
+			id, wake := aoi.stall(w, kind, "b h1")
+			d.Must("UPDATE ringside.runs SET lease = now()")
+
+			findings := ren.plan(kind, host("h1")).Findings
+			isWanted := func(f actions.Finding) bool { return f.ID() == "left/paused" && strings.Contains(f.Line(), want) }
+			if !slices.ContainsFunc(findings, isWanted) {
+				t.Errorf("got %+v, want a note with %q", findings, want)
+			}
+			wake()
+			aoi.wait(id, nil)
+		})
+	}
 }
 
 func TestARunWithLocalFilesNamesItsBastion(t *testing.T) {
