@@ -79,6 +79,8 @@ type Change struct {
 	Since   time.Time    `json:"since"`         // when the site was closed
 	Job     string       `json:"job,omitempty"` // the last run of Compose on the server
 
+	FrontPageAt string `json:"front_page_at,omitempty"` // a proxy through which "/" worked before, and must work in the watch
+
 	Saved     string   `json:"saved,omitempty"`     // the copy of the data as From left it
 	Unsaved   []string `json:"unsaved,omitempty"`   // what that lacks
 	Private   bool     `json:"private,omitempty"`   // no user can have written since; cleared before one could

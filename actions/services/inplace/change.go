@@ -33,6 +33,9 @@ func (r *run) closeSite(ctx context.Context, pr actions.Progress) error {
 	}
 
 	begun := r.beginChange(now)
+	if !actions.IsOverridden(ctx) {
+		begun.FrontPageAt = r.plan.FrontAt
+	}
 	if begun.Unmigrated, err = r.data.keepUnmigratedCopy(ctx, pr, now.Change); err != nil {
 		return actions.NothingDone(fmt.Errorf("nothing was stopped: %w", err))
 	}

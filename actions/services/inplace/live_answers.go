@@ -58,6 +58,17 @@ func (p *planner) noteLiveAnswers(ctx context.Context) {
 	}
 }
 
+// inheritFrontPage compares "/" with the last release that has passed its watch. A page that an unfinished
+// change has broken or closed is no excuse for the next release.
+func (p *planner) inheritFrontPage() {
+	workedAt := p.now.Change.FrontPageAt
+	if p.plan.Unfinished == nil || workedAt == "" || p.env.Fleet.NoProbes {
+		return
+	}
+	p.plan.FrontAt = cmp.Or(p.plan.FrontAt, workedAt)
+	p.plan.AsksFront = p.canTestFrontPage()
+}
+
 // canTestFrontPage reports whether a server error at "/" would be the release's own, before the site is open.
 func (p *planner) canTestFrontPage() bool {
 	if p.service.Gate.Path == "/" || p.env.Fleet.NoProbes || p.plan.Ends {

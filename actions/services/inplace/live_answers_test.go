@@ -3,6 +3,7 @@ package inplace
 import (
 	"testing"
 
+	"ringside/actions"
 	"ringside/actions/services/gate"
 	"ringside/backends/fleet"
 	"ringside/backends/traffic"
@@ -41,6 +42,31 @@ func TestWhichLoginsFailARelease(t *testing.T) {
 		}
 		if v.service.Gate.ToleratesLogin && !c.plan.Logins.AtWeb {
 			t.Errorf("%s: the proxy's login excuses the web part too", name)
+		}
+	}
+}
+
+func TestAnUnwatchedReleaseExcusesNoBrokenHomePage(t *testing.T) {
+	for name, c := range map[string]struct {
+		ends     *unfinished
+		workedAt string
+		noProbes bool
+		mustWork bool
+	}{
+		"killed in its watch":    {ends: &unfinished{Accepts: true}, workedAt: "proxy", mustWork: true},
+		"killed while closed":    {ends: &unfinished{}, workedAt: "proxy", mustWork: true},
+		"broken before that":     {ends: &unfinished{Accepts: true}},
+		"broken after its watch": {workedAt: "proxy"},
+		"with no_probes":         {ends: &unfinished{Accepts: true}, workedAt: "proxy", noProbes: true},
+	} {
+		p := planner{env: &actions.Env{Fleet: &fleet.Fleet{}}}
+		p.env.Fleet.NoProbes = c.noProbes
+		p.now.Change.FrontPageAt = c.workedAt
+		p.plan.Unfinished = c.ends
+
+		p.inheritFrontPage()
+		if isWatched := p.plan.FrontAt != ""; isWatched != c.mustWork || p.plan.AsksFront != c.mustWork {
+			t.Errorf("%s: the page is tested: %t, and watched: %t; want %t", name, p.plan.AsksFront, isWatched, c.mustWork)
 		}
 	}
 }

@@ -3,6 +3,7 @@ package inplace
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -68,7 +69,8 @@ func (r *run) inheritChange(ctx context.Context, pr actions.Progress, now state)
 
 	r.followInheritedChange(now)
 	pr.Detail("not needed: this release is live already")
-	pr.Note(actions.Notes{actions.NoteVerdict: {"No downtime: run " + earlier.run + " had already opened this release, so nothing was stopped."}})
+	verdict := fmt.Sprintf("No downtime: run %s had already opened this release as %s, so nothing was stopped.", earlier.run, r.plan.newName())
+	pr.Note(actions.Notes{actions.NoteVerdict: {verdict}})
 	return nil
 }
 

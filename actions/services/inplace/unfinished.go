@@ -153,6 +153,7 @@ func (r *run) endUnfinished(ctx context.Context, pr actions.Progress) error {
 		return actions.NothingDone(actions.Stale(err))
 	}
 
+	pr.Note(actions.Notes{actions.NoteVerdict: {now.describeAbandoned(r.service)}}) // shown only if the step succeeds
 	wasClosed := !now.isReopened(r.service)
 	r.downSince, err = earlier.wayBack.abandon(ctx, pr, now)
 	if earlier.launcher.visitor.loginAdvice != "" { // the plan could not ask a closed site
@@ -162,6 +163,15 @@ func (r *run) endUnfinished(ctx context.Context, pr actions.Progress) error {
 		r.wayBack.earlierDowntime = time.Since(now.Change.Since)
 	}
 	return err
+}
+
+// describeAbandoned returns a line for the verdict, since a script's log does not show the plan.
+func (now state) describeAbandoned(s fleet.Service) string {
+	text := "Rolled the unfinished run " + now.Change.Run + " back first"
+	if now.findCopyToRestore(s) != "" {
+		return text + ", and restored the data from before it."
+	}
+	return text + ", without restoring data."
 }
 
 // standInFor returns the run of the server's change, as far as that is needed to end it.

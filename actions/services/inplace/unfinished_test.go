@@ -144,3 +144,11 @@ func TestAHaltedJobIsNeverSkippedInSilence(t *testing.T) {
 		}
 	}
 }
+
+func TestTheVerdictSaysWhetherAnEndingRestoredData(t *testing.T) {
+	for phase, want := range map[record.Phase]string{record.Closed: "without restoring", record.Started: "restored the data"} {
+		if got := killedIn(phase, docker.Exited).describeAbandoned(shop); !strings.Contains(got, want) {
+			t.Errorf("phase %v: got %q, want %q in it", phase, got, want)
+		}
+	}
+}
