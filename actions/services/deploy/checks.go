@@ -77,6 +77,7 @@ func (r *results) checkRelease(ctx context.Context, f *facts) error {
 
 	r.origin.Inputs = f.sumInputs()
 	r.ending = planEnding(ctx, f, r.origin, r.needs)
+	r.merge(checkSecondCopy(ctx, f, r.origin))
 	return nil
 }
 

@@ -45,6 +45,23 @@ func checkDifferences(ctx context.Context, f *facts, needs needPlan) (record.Ori
 	return origin, findings
 }
 
+// checkSecondCopy says when a copy of the live release replaces the previous one, as in a retried CI job.
+// It is no warning, since scripts deploy again to restart a service.
+func checkSecondCopy(ctx context.Context, f *facts, origin record.Origin) (findings services.Findings) {
+	live := f.liveColour().Record()
+	idle := f.idleColour().Record()
+	isWayBack := idle.Run != "" && idle.Run < live.Run && !f.hasImageOf(idle, origin)
+	if !isWayBack || !f.hasImageOf(live, origin) {
+		return nil
+	}
+
+	if live.Inputs == origin.Inputs && f.hasSettingsOf(ctx, live) {
+		previous, _ := f.idleColour().Release()
+		findings.Lead("rollback/same", f.service.Name, "a rollback will no longer lead to %s: a second copy of the live release replaces it", nameRelease(previous))
+	}
+	return findings
+}
+
 // checkSharedData finds the storage and the outside databases that the release would share with another service.
 func checkSharedData(ctx context.Context, f *facts) (findings services.Findings) {
 	var all []docker.Spec

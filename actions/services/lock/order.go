@@ -48,7 +48,7 @@ func CheckNewest(ctx context.Context, s fleet.Service, live *record.Release, req
 	if !waits || lead <= 0 || isInTheFuture {
 		return nil
 	}
-	return fmt.Errorf("%w: a deploy of %s that was started after this one has gone live (%s, run %s); nothing was started",
+	return fmt.Errorf("%w: a deploy of %s that was started after this one has gone live (%s, run %s)",
 		errSuperseded, s.Name, cmp.Or(live.Version, services.Short(live.Digest)), live.Run)
 }
 
