@@ -122,9 +122,10 @@ type Env struct {
 	// RecordedFaults returns what is known to be wrong with a host's hardware, without a request. It may be nil.
 	RecordedFaults func(host string) []string
 
-	Comparer Comparer  // nil compares nothing
-	Arbiter  Arbiter   // nil lets all runs go ahead
-	Actions  *Registry // set while a guard is asked
+	Comparer     Comparer     // nil compares nothing
+	Arbiter      Arbiter      // nil lets all runs go ahead
+	Declarations Declarations // nil with a team, and in the demo
+	Actions      *Registry    // set while a guard is asked
 
 	// EngineAddress resolves an engine's Docker context. If it is nil, only addresses count.
 	EngineAddress func(fleet.Engine) string

@@ -25,12 +25,13 @@ type Hold struct {
 	// Purpose lets a plan recognise the holds that it places; see KeptBy and Replacing.
 	Purpose string `json:"-"`
 
-	Account string `json:"account,omitempty"` // the owning account, if not ours
-	Keys    Keys   `json:"-"`                 // identifies the target regardless of its name; if nil, Target is used
-	On      Keys   `json:"-"`                 // identifies what the target runs on
-	Posted  bool   `json:"-"`                 // it is in another ledger on this machine
-	PostOf  string `json:"-"`                 // its ID there
-	Team    bool   `json:"-"`                 // it is from the team, whose bastions agree on names but not on addresses
+	Account    string `json:"account,omitempty"` // the owning account, if not ours
+	Keys       Keys   `json:"-"`                 // identifies the target regardless of its name; if nil, Target is used
+	On         Keys   `json:"-"`                 // identifies what the target runs on
+	Posted     bool   `json:"-"`                 // it is in another ledger on this machine
+	PostOf     string `json:"-"`                 // its ID there
+	IsDeclared bool   `json:"-"`                 // an engine has it, where only those who control that engine can write
+	Team       bool   `json:"-"`                 // it is from the team, whose bastions agree on names but not on addresses
 }
 
 // KeptBy is the Purpose of the holds that a swap puts on the old colour.
@@ -60,7 +61,8 @@ func (h Hold) TurnIn() string {
 // plans; package alerts knows how long the run's hosts stay quiet.
 func (h Hold) Silences(now time.Time) bool {
 	wantsQuiet := !h.Loud && !h.KeepsColour() && h.TurnIn() == ""
-	return wantsQuiet && h.Account == "" && h.Stands(now)
+	isTrusted := h.Account == "" || h.IsDeclared
+	return wantsQuiet && isTrusted && h.Stands(now)
 }
 
 // Key returns the hold's ID, or the one that it gets when it is stored. Earlier releases kept one

@@ -32,7 +32,7 @@ func (e *Engine) LocateVolumes(ctx context.Context) (VolumePlaces, []Record, err
 			places[v.Name] = append(places[v.Name], hostPath(v.Mountpoint)...)
 		}
 	}
-	return places, recordsIn(list), nil
+	return places, e.keepRecords(list), nil
 }
 
 // WrittenThrough returns the data that a container can change through its mounts.

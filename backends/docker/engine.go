@@ -32,6 +32,7 @@ type Engine struct {
 	looked    atomic.Pointer[[]string]
 	latest    atomic.Pointer[Facts] // from the running Watch; nil while unreachable
 	isPodman  atomic.Bool
+	records   atomic.Value              // the latest []Record
 	room      atomic.Pointer[ImageRoom] // the latest reading
 	stock     stock
 	logins    map[string]fleet.Credential // by registry host

@@ -16,6 +16,9 @@ import (
 // LabelRecord holds the record of a service's releases, on an empty volume and on its containers.
 const LabelRecord = "ringside.record"
 
+// DeclarationPrefix begins the names of the records that Watch reads as soon as they change.
+const DeclarationPrefix = "ringside-declared-"
+
 // recordsLimit is short, because a volume driver that hangs delays every list of volumes.
 const recordsLimit = 2 * time.Second
 
@@ -39,10 +42,17 @@ func (e *Engine) Records(ctx context.Context) (records []Record, err error) {
 	if err != nil {
 		return nil, e.fail("list the records of releases", err)
 	}
-	return recordsIn(list), nil
+	return e.keepRecords(list), nil
 }
 
-func recordsIn(list client.VolumeListResult) (records []Record) {
+// KnownRecords returns what the latest request for them has found, and whether there was one. It sends none.
+func (e *Engine) KnownRecords() (records []Record, isRead bool) {
+	records, isRead = e.records.Load().([]Record)
+	return records, isRead
+}
+
+// keepRecords returns the records among some volumes, and notes them for KnownRecords.
+func (e *Engine) keepRecords(list client.VolumeListResult) (records []Record) {
 	for _, v := range list.Items {
 		if text := v.Labels[LabelRecord]; text != "" {
 			created, _ := time.Parse(time.RFC3339, v.CreatedAt)
@@ -50,6 +60,7 @@ func recordsIn(list client.VolumeListResult) (records []Record) {
 		}
 	}
 	slices.SortFunc(records, func(a, b Record) int { return strings.Compare(b.Volume, a.Volume) })
+	e.records.Store(slices.Clone(records))
 	return records
 }
 
@@ -68,12 +79,8 @@ func mayHaveRecord(c *Container) bool {
 	return c != nil && c.Labels[fleet.LabelService]+c.Labels[fleet.LabelLock]+c.Project != ""
 }
 
-// readRecords refreshes the records if one of the containers may have one. It keeps the earlier
-// reading if they cannot be read.
-func (w *watcher) readRecords(ctx context.Context, containers []*Container) {
-	if !slices.ContainsFunc(containers, mayHaveRecord) {
-		return
-	}
+// readRecords keeps the earlier reading if the records cannot be read.
+func (w *watcher) readRecords(ctx context.Context) {
 	if records, err := w.Records(ctx); err == nil && !slices.Equal(records, w.engine.Records) {
 		w.engine.Records, w.facts = records, nil
 	}

@@ -98,7 +98,7 @@ func (w *watcher) list(ctx context.Context, began time.Time) error {
 	}
 	w.table.digests = digests
 	w.table.replace(all)
-	w.readRecords(limited, all)
+	w.readRecords(limited)
 	w.publish(at, time.Since(began))
 	return nil
 }
@@ -114,6 +114,9 @@ func (w *watcher) apply(ctx context.Context) error {
 	limited, done := context.WithTimeout(ctx, readLimit)
 	defer done()
 	at := time.Now()
+	if w.hasNewDeclaration.Swap(false) {
+		w.readRecords(limited)
+	}
 	if images {
 		digests, err := w.readDigests(limited, w.cl)
 		if err != nil {
@@ -126,7 +129,9 @@ func (w *watcher) apply(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		w.readRecords(limited, slices.Collect(maps.Values(w.table.pick(ids))))
+		if slices.ContainsFunc(slices.Collect(maps.Values(w.table.pick(ids))), mayHaveRecord) {
+			w.readRecords(limited)
+		}
 		w.table.update(ids, now)
 		ids = ids[:0]
 		for _, c := range now {

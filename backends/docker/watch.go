@@ -3,7 +3,9 @@ package docker
 import (
 	"context"
 	"errors"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/moby/moby/api/types/events"
@@ -130,6 +132,8 @@ type watcher struct {
 	alive     chan time.Time // times of successful heartbeats
 	changed   chan struct{}  // signalled when pending grows
 
+	hasNewDeclaration atomic.Bool
+
 	mu      sync.Mutex
 	pending map[string]bool // containers with events
 	images  bool            // images have changed
@@ -145,7 +149,7 @@ type inspected struct {
 // watched is a filter for the events that affect the list. It makes the engine omit exec
 // events, since each health check produces three of them.
 var watched = make(client.Filters).
-	Add("type", "container", "image", "network").
+	Add("type", "container", "image", "network", "volume").
 	Add("event", "create", "start", "restart", "stop", "kill", "die", "oom", "pause", "unpause", "rename", "update", "destroy", "health_status",
 		"pull", "tag", "untag", "import", "load", "delete", "connect", "disconnect")
 
@@ -179,6 +183,14 @@ func (w *watcher) gather(ctx context.Context, stream client.EventsResult, cancel
 
 func (w *watcher) note(m events.Message) {
 	id := m.Actor.ID
+	if m.Type == events.VolumeEventType {
+		if strings.HasPrefix(id, DeclarationPrefix) {
+			w.hasNewDeclaration.Store(true)
+			token(w.changed)
+		}
+		return
+	}
+
 	w.stock.changed()
 	w.mu.Lock()
 	switch m.Type {

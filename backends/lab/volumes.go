@@ -201,6 +201,7 @@ func (e *Engine) createVolume(a *answer, r *http.Request) {
 		e.serial++
 		req.Name = digestOf("volume", strconv.Itoa(e.serial))[7:]
 	}
+	e.publish(event{Type: "volume", Action: "create", Actor: actor{ID: req.Name}})
 	a.json(http.StatusCreated, e.volume(VolumeSpec{Name: req.Name, Labels: req.Labels}).wire())
 }
 
@@ -218,6 +219,7 @@ func (e *Engine) oneVolume(a *answer, r *http.Request) {
 		a.fail(http.StatusConflict, fmt.Sprintf("remove %s: volume is in use - [%s]", name, users[0].id))
 	default:
 		delete(e.volumes, name)
+		e.publish(event{Type: "volume", Action: "destroy", Actor: actor{ID: name}})
 		a.done()
 	}
 }

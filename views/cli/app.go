@@ -96,7 +96,7 @@ func (a *App) joinParts(o Options) {
 	a.Prompt = &Prompt{In: o.In, flags: flags, out: out}
 	a.Shutdown = &Shutdown{Signals: o.Signals, signalled: context.Background(), out: out}
 	a.Config = &Config{Getenv: o.Getenv, flags: flags, out: out, shutdown: a.Shutdown}
-	a.Stores = &Stores{LatestEnv: &actions.Env{Now: time.Now}, completing: completing, config: a.Config, flags: flags, out: out, shutdown: a.Shutdown}
+	a.Stores = &Stores{LatestEnv: &actions.Env{Now: time.Now}, completing: completing, clients: &a.Set, config: a.Config, flags: flags, out: out, shutdown: a.Shutdown}
 	a.Loader = &Loader{clients: &a.Set, config: a.Config, stores: a.Stores, flags: flags, out: out, shutdown: a.Shutdown}
 	a.Complete = &Completer{loader: a.Loader, stores: a.Stores, flags: flags, out: out}
 }
@@ -198,6 +198,9 @@ func (a *App) Env(f *fleet.Fleet, state func() *watch.State, face string) *actio
 
 	env := &actions.Env{Fleet: f, State: state, Ledger: a.Stores.Ledger(), Team: a.Stores.Team(), Actor: ledger.SelfAs(face, a.Flags.As), Now: time.Now}
 	env.ReadOnly = a.Flags.ReadOnly
+	if env.Team == nil && a.Stores.declaring != nil {
+		env.Declarations = a.Stores.declaring.Board
+	}
 	a.ProvideReadings(env, machines)
 	a.Stores.LatestEnv = env
 	return env

@@ -12,10 +12,13 @@ import (
 	"ringside/actions/reading/clients"
 	"ringside/actions/reading/present"
 	"ringside/actions/store/accounts"
+	"ringside/actions/store/declared"
 	"ringside/actions/store/ledger"
 	"ringside/actions/store/team"
 	"ringside/actions/store/timeline"
+	"ringside/backends/docker"
 	"ringside/backends/fleet"
+	"ringside/backends/watch"
 	"ringside/views/screen"
 )
 
@@ -27,10 +30,12 @@ type Stores struct {
 	LatestEnv    *actions.Env   // identifies the targets of locks and holds; never nil
 
 	opening       *clients.Ledger
-	completing    bool // the shell has asked for a completion
-	peeked        bool // the configuration was read to look for a team
-	fetchesOnLoad bool // a command is running, and not the console or a completion
+	declaring     *declared.Ledger // nil for an embedded fleet
+	completing    bool             // the shell has asked for a completion
+	peeked        bool             // the configuration was read to look for a team
+	fetchesOnLoad bool             // a command is running, and not the console or a completion
 
+	clients  *clients.Set
 	config   *Config
 	flags    *Flags
 	out      *Output
@@ -61,7 +66,37 @@ func (s *Stores) use(own *clients.Ledger) {
 	s.opening = own
 	s.SharedLedger = own
 	if s.config.Embedded == nil {
-		s.SharedLedger = accounts.Share(own, s.config.sharedPlace(), func() *actions.Env { return s.LatestEnv })
+		s.declaring = &declared.Ledger{
+			Ledger:   accounts.Share(own, s.config.sharedPlace(), func() *actions.Env { return s.LatestEnv }),
+			Board:    declared.NewBoard(func() *docker.Set { return s.clients.Docker }),
+			Timeline: own,
+			Fleet:    func() *fleet.Fleet { return s.config.Fleet },
+		}
+		s.SharedLedger = s.declaring
+	}
+}
+
+// FetchDeclaredHolds makes the ledger list the holds that other machines have left on the engines. Without
+// a usable configuration there are none.
+func (a *App) FetchDeclaredHolds(ctx context.Context) {
+	if a.Stores.Team() != nil || a.Stores.declaring == nil {
+		return
+	}
+	f, err := a.Load()
+	if err != nil {
+		return
+	}
+
+	var engines []fleet.Target
+	for _, e := range f.Engines {
+		engines = append(engines, e.Target())
+	}
+	env := &actions.Env{Fleet: f, State: watch.NewStore().State}
+	if err := a.Stores.declaring.Board.FetchHolds(ctx, env, engines); err != nil {
+		a.Complain("holds from other machines may be missing: %v", err)
+	}
+	if !a.Flags.ReadOnly && !a.Flags.DryRun {
+		a.Stores.declaring.RepeatRemovals(ctx)
 	}
 }
 
@@ -162,6 +197,7 @@ func (s *Stores) Timeline() timeline.Store {
 // borrowFrom uses the stores that a console has opened, and will close.
 func (s *Stores) borrowFrom(console *Stores) {
 	s.opening = console.opening
+	s.declaring = console.declaring
 	s.SharedLedger = console.SharedLedger
 	s.TeamLedger = console.TeamLedger
 }

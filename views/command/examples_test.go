@@ -39,7 +39,7 @@ var (
 	program    = regexp.MustCompile(`^(?:ringside|\./ringside|go run \.)(?: |$)`)
 	shellWord  = regexp.MustCompile(`(?:'[^']*'|"[^"]*"|[^\s'"])+`)
 	quoted     = regexp.MustCompile(`'([^']*)'|"([^"]*)"`)
-	link       = regexp.MustCompile(`\]\(([^):#]+)(?:#[^)]*)?\)`)
+	link       = regexp.MustCompile(`\]\(([^):#\s]+)(?:#[^)]*)?\)`)
 )
 
 // words splits a shell line, up to a comment, pipe or redirection.

@@ -3,6 +3,7 @@ package command
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -77,6 +78,7 @@ func holdCommand(a *cli.App) *cobra.Command {
 func holdList(a *cli.App) *cobra.Command {
 	return &cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List holds", Args: cobra.NoArgs,
 		RunE: a.Handle(func(ctx context.Context, _ []string) error {
+			a.FetchDeclaredHolds(ctx)
 			ctx, cancel := a.Flags.WithReadLimit(ctx, present.ReadLimit)
 			defer cancel()
 			ctx = actions.OneReading(ctx)
@@ -115,7 +117,7 @@ plugin:backup or image:tokyo-1/node:22.
 renew your hold, add it again with the same reason.
 
 A hold also silences the target's alerts. To keep the alerts, for example during a
-change freeze, add --loud. A web site pages unless its own endpoint is on hold.`,
+change freeze, add --loud. A web site pages unless it or its service is on hold.`,
 		ValidArgsFunction: a.Complete.Holdable}
 	for_ := c.Flags().Duration("for", 0, "how long to hold, such as 2h (default: until removed)")
 	loud := c.Flags().Bool("loud", false, "only block plans: silence no alerts, and hide no problems")
@@ -176,7 +178,10 @@ change freeze, add --loud. A web site pages unless its own endpoint is on hold.`
 // changeHolds writes or releases holds and prints them.
 func changeHolds(ctx context.Context, a *cli.App, list []actions.Hold, done string, change func(context.Context, actions.Hold) error) error {
 	named := func(ctx context.Context, h actions.Hold) error {
-		if err := change(ctx, h); err != nil {
+		err := change(ctx, h)
+		if errors.As(err, new(*actions.UndeclaredError)) {
+			a.Complain("%s: %v", h.Target, err)
+		} else if err != nil {
 			return fmt.Errorf("%s: %w", h.Target, err)
 		}
 		return nil
@@ -189,13 +194,17 @@ func changeRecords[T any](ctx context.Context, a *cli.App, list []T, noun, done 
 	if a.Flags.ReadOnly {
 		return actions.ErrReadOnly
 	}
-	ctx, cancel := a.Flags.WithReadLimit(ctx, present.ReadLimit)
-	defer cancel()
 	for i := 0; i < len(list) && !a.Flags.DryRun; i++ {
-		if err := change(ctx, list[i]); err != nil {
+		limited, cancel := a.Flags.WithReadLimit(ctx, present.ReadLimit)
+		err := change(limited, list[i])
+		cancel()
+		if err != nil {
 			return fmt.Errorf("%w; %d of %s were changed", err, i, human.Count(len(list), noun))
 		}
 	}
+
+	ctx, cancel := a.Flags.WithReadLimit(ctx, present.ReadLimit)
+	defer cancel()
 	a.Stores.WarnIfAlone(a.Stores.TeamState(ctx), "other workstations will not see this for now")
 	if a.Flags.DryRun {
 		a.Complain("dry run: nothing was changed")

@@ -11,6 +11,7 @@ import (
 	"ringside/actions/monitoring/alerts"
 	"ringside/actions/planning/identity"
 	"ringside/actions/reading/present"
+	"ringside/actions/store/declared"
 	"ringside/actions/store/team/database"
 	"ringside/actions/store/timeline"
 	"ringside/backends/base/human"
@@ -85,6 +86,20 @@ func describeNewHolds(a *cli.App, env *actions.Env, added, standing []actions.Ho
 	} else {
 		a.Complain("this hold also silences its target's alerts; to keep them, add --loud")
 		warnOfSitesLeftPaging(a, env, added, standing)
+		describeReach(a, env.Fleet, added)
+	}
+}
+
+// describeReach says what a "ringside serve" on another machine does about new holds.
+func describeReach(a *cli.App, f *fleet.Fleet, added []actions.Hold) {
+	if f.Team != nil || !declared.NotifiesAnybody(f) {
+		return
+	}
+
+	if slices.ContainsFunc(added, func(h actions.Hold) bool { return !declared.IsShared(f, h) }) {
+		a.Complain("a serve on another machine or account only learns of holds on services, engines and their hosts; add the others there too")
+	} else if added[0].Until.IsZero() {
+		a.Complain("a serve on another machine or account stays silent for %s; for longer, add --for", human.Span(declared.LongestSilence))
 	}
 }
 
@@ -96,7 +111,7 @@ func warnOfSitesLeftPaging(a *cli.App, env *actions.Env, added, standing []actio
 
 	sites := alerts.ListSitesLeftPaging(alerts.Moment{Fleet: env.Fleet, Holds: standing, Now: env.Now()}, held)
 	if sites != nil {
-		a.Complain("these sites still page if they fail: %s; to silence one, put it on hold too, as endpoint:%s", human.Few(sites, 10), sites[0])
+		a.Complain("these sites still page if they fail: %s; to silence one, hold its service, or endpoint:%s", human.Few(sites, 10), sites[0])
 	}
 }
 

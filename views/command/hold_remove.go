@@ -25,6 +25,7 @@ hold, it is removed even if it is not yours. To remove one of several, give its 
 ringside hold list --output json.`}
 	everyones := c.Flags().Bool("everyone", false, "also remove other people's holds on the targets")
 	c.RunE = a.Handle(func(ctx context.Context, args []string) error {
+		a.FetchDeclaredHolds(ctx)
 		all, role, err := readHoldsAndRole(ctx, a)
 		if err != nil {
 			return err

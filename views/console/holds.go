@@ -258,15 +258,18 @@ func record[T any](f *noteForms, done string, items []T, write func(context.Cont
 	}
 	return func() tea.Msg {
 		defer history.read(context.Background(), touch)
+		result := screen.Toast{Text: done}
 		for _, it := range items {
 			ctx, cancel := withDeadline()
 			err := write(ctx, ledger, it)
 			cancel()
-			if err != nil {
+			if errors.As(err, new(*actions.UndeclaredError)) {
+				result = screen.Toast{Bad: true, Text: done + ", but " + oneLine(err)}
+			} else if err != nil {
 				return screen.Toast{Bad: true, Text: oneLine(err)}
 			}
 		}
-		return screen.Toast{Text: done}
+		return result
 	}
 }
 

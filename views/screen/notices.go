@@ -56,7 +56,10 @@ func (s *Snapshot) listStopsWithHolds() []notices.Stop {
 // mentionHolds marks the problems that a hold silences, but does not hide.
 func (s *Snapshot) mentionHolds() {
 	for i, p := range s.Problems {
-		silencesIt := func(h actions.Hold) bool { return h.Silences(s.Now) && h.Target.Key() == p.Subject.Key() }
+		silencesIt := func(h actions.Hold) bool {
+			isOnItsService := h.Target.Kind == fleet.KindService && h.Target.Name == p.Service
+			return h.Silences(s.Now) && (isOnItsService || h.Target.Key() == p.Subject.Key())
+		}
 		if !slices.Contains(MonitoredKinds, p.Subject.Kind) {
 			continue
 		}

@@ -36,7 +36,7 @@ func TestOneWayToRemove(t *testing.T) {
 		t.Fatalf("%v: the test does not see Remove itself: %v", err, calls)
 	}
 	for path := range calls {
-		if path != "../../containers/remains/log.go" && path != "../../services/lock.go" {
+		if path != "../../containers/remains/log.go" && path != "../../services/lock/lock.go" {
 			t.Errorf("%s removes a container without saving its log: use remains.Remove", path)
 		}
 	}

@@ -36,25 +36,33 @@ const (
 func (p *Planner) findAbsences(m Moment) []absence {
 	all := slices.Concat(findSteps(m.Runs), findStoppedServices(m.Runs), findTurns(m.Holds, m.Runs), p.findBoots(m))
 	all = slices.DeleteFunc(all, func(a absence) bool { return !m.Now.Before(a.deadline) })
-	return append(all, findDowntimes(m, all)...)
+	declared := p.findDeclared(m)
+	return slices.Concat(all, declared, findDowntimes(m, all, declared))
 }
 
 // findDowntimes returns the services and sites that live runs have said they take down. They last as
 // long as the absences that cause them.
-func findDowntimes(m Moment, absences []absence) (out []absence) {
+func findDowntimes(m Moment, absences, declared []absence) (out []absence) {
 	services, hosts := map[string]absence{}, map[string]absence{}
-	for _, a := range absences {
-		i := slices.IndexFunc(m.Runs, func(r actions.RunRecord) bool { return r.ID == a.run && r.Alive && !r.Status.Final() })
-		if i < 0 {
-			continue
-		}
-
+	note := func(a absence) {
 		switch a.target.Kind {
 		case fleet.KindService:
 			services[a.target.Name] = a
 		case fleet.KindHost:
 			hosts[a.target.Name] = a
 		}
+	}
+	for _, a := range declared {
+		note(a)
+	}
+
+	for _, a := range absences {
+		i := slices.IndexFunc(m.Runs, func(r actions.RunRecord) bool { return r.ID == a.run && r.Alive && !r.Status.Final() })
+		if i < 0 {
+			continue
+		}
+
+		note(a)
 		for _, s := range m.Fleet.Services {
 			if _, isListed := services[s.Name]; !isListed && declaresOutage(m, m.Runs[i], a.target, s) {
 				services[s.Name] = a

@@ -48,13 +48,14 @@ func UnitsHeldSince(holds []actions.Hold, now time.Time) map[string]time.Time {
 	return out
 }
 
-// ListSitesLeftPaging names the sites that may depend on some held targets, and have no hold of their own.
+// ListSitesLeftPaging names the sites that may depend on some held targets, and that no hold silences.
 // Without a service, nothing says what is behind a site, so all of the same environment count.
 func ListSitesLeftPaging(m Moment, held []fleet.Target) (names []string) {
 	for _, site := range endpoint.Of(m.Fleet) {
-		isSite := func(t fleet.Target) bool { return t.Key() == site.Subject().Key() }
-		silencesIt := func(h actions.Hold) bool { return isSite(h.Target) && h.Silences(m.Now) }
-		hasHold := slices.ContainsFunc(held, isSite) || slices.ContainsFunc(m.Holds, silencesIt)
+		service, _ := endpointrules.ServiceBehind(m.Fleet, site)
+		coversIt := func(t fleet.Target) bool { return t.Key() == site.Subject().Key() || t.Key() == service.Target().Key() }
+		silencesIt := func(h actions.Hold) bool { return coversIt(h.Target) && h.Silences(m.Now) }
+		hasHold := slices.ContainsFunc(held, coversIt) || slices.ContainsFunc(m.Holds, silencesIt)
 
 		if !hasHold && slices.ContainsFunc(held, func(t fleet.Target) bool { return mayCarry(m.Fleet, t, site) }) {
 			names = append(names, site.Name)
@@ -65,11 +66,7 @@ func ListSitesLeftPaging(m Moment, held []fleet.Target) (names []string) {
 
 func mayCarry(f *fleet.Fleet, t fleet.Target, site endpoint.Target) bool {
 	service, hasService := endpointrules.ServiceBehind(f, site)
-	switch t.Kind {
-	case fleet.KindService:
-		return t.Name == service.Name
-	case fleet.KindEngine, fleet.KindHost, fleet.KindRack, fleet.KindSite, fleet.KindUnit:
-	default:
+	if !slices.Contains([]string{fleet.KindEngine, fleet.KindHost, fleet.KindRack, fleet.KindSite, fleet.KindUnit}, t.Kind) {
 		return false
 	}
 	if !hasService {

@@ -46,8 +46,9 @@ type shop struct {
 	tracker    alerts.Tracker
 	planner    alerts.Planner
 
-	hidesPool bool              // nothing shows which hosts are behind lb1
-	faults    map[string]string // by source: silent, the key of a unit's finding, or the kind of a site's
+	declared  map[string][]docker.Record // by engine
+	hidesPool bool                       // nothing shows which hosts are behind lb1
+	faults    map[string]string          // by source: silent, the key of a unit's finding, or the kind of a site's
 
 	notified map[string]bool // the labels of the alerts that people have open
 	pager    []string        // "critical ID", "resolved"
@@ -109,7 +110,7 @@ func (s *shop) read(source string) fleet.Reading {
 	case fault == silent:
 		r.Err = &fleet.Error{Trouble: ssh.Unreachable, Why: "no answer", Err: context.DeadlineExceeded}
 	case system == "docker":
-		r.Facts = &docker.Facts{Engine: name}
+		r.Facts = &docker.Facts{Engine: name, Records: s.declared[name]}
 	case system == "ssh":
 		facts := &survey.Facts{}
 		if name == "lb1" && !s.hidesPool {

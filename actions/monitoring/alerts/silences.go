@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"ringside/actions/monitoring/rules/endpointrules"
 	"ringside/actions/problem"
 	"ringside/backends/alertmanager"
 	"ringside/backends/fleet"
@@ -21,7 +22,8 @@ type Quiet struct {
 
 // Planner derives the silences. It is not safe for concurrent use.
 type Planner struct {
-	back map[string]string // by host: the run after which it was seen to be back
+	back   map[string]string // by host: the run after which it was seen to be back
+	leases map[string]lease  // by the volume of their declaration
 }
 
 // Silences returns what holds and runs keep quiet now. Tracker.Silences adds the acknowledgements.
@@ -36,6 +38,11 @@ func (p *Planner) Silences(m Moment) (out []Quiet) {
 		}
 		if h.Target.Kind == fleet.KindEngine { // its containers
 			out = append(out, Quiet{Why: why, Labels: map[string]string{"engine": h.Target.Name}})
+		}
+		if h.Target.Kind == fleet.KindService {
+			for _, site := range endpointrules.SitesOf(m.Fleet, h.Target.Name) {
+				out = append(out, about(site.Subject(), why))
+			}
 		}
 		if h.Target.Kind != fleet.KindHost {
 			out = append(out, about(h.Target, why))

@@ -41,6 +41,12 @@ func checkHolds(ctx context.Context, env *actions.Env, p *actions.Plan) actions.
 		return actions.DoesNotApply
 	}
 
+	var unreadEngine error
+	if env.Declarations != nil && !p.Underway() {
+		unreadEngine = env.Declarations.FetchHolds(ctx, env, p.TargetsAhead())
+		ctx = actions.OneReading(ctx) // an earlier one lacks those holds
+	}
+
 	holds, err := readHolds(ctx, env)
 	if p.TakesTurns() { // it passes over what is on hold, and waits while it cannot tell
 		return actions.Found(warnOfHeldUnits(env, holds, p.TargetsAhead())...).Or("hold/turns", "holds are checked before each wave", env.Now())
@@ -78,7 +84,7 @@ func checkHolds(ctx context.Context, env *actions.Env, p *actions.Plan) actions.
 	}
 
 	found := slices.Concat(blocks, warnOfHeldUnits(env, rest, p.TargetsAhead()), nameHeldStores(env, rest, effects))
-	if mayMissHolds(ctx, env, p) {
+	if unreadEngine != nil || mayMissHolds(ctx, env, p) {
 		return actions.FoundIfAny(found)
 	}
 	return actions.Found(found...).Or("hold/none", "no target is on hold", env.Now())

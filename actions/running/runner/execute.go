@@ -147,6 +147,7 @@ func (x *run) execute() {
 		x.takeBack()
 	}
 	turn.end()
+	x.endDowntime()
 	stopWatching()
 	x.finish(len(todo))
 }

@@ -102,6 +102,7 @@ func (x *run) act(ctx context.Context, i int, earlier actions.StepRecord) bool {
 		x.setPhase(i, actions.Behind)
 	}
 
+	x.declareDowntime(i, was.Effects)
 	p := &progress{run: x, index: i, written: was.Started}
 	if s.Detached && !x.undo {
 		return x.detached(ctx, s, p, earlier)

@@ -1,0 +1,156 @@
+package declared
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"ringside/actions"
+	"ringside/actions/monitoring/alerts"
+	"ringside/actions/reading/powerlog"
+	"ringside/actions/reading/record"
+	"ringside/backends/base/safe"
+	"ringside/backends/docker"
+	"ringside/backends/fleet"
+)
+
+// downtime keeps the declarations of one run up to date.
+type downtime struct {
+	board *Board
+	env   *actions.Env
+	run   string
+	warn  func(error)
+
+	ended    chan struct{}
+	renewing safe.Group
+
+	mu      sync.Mutex
+	written map[string]*docker.Engine // those with a declaration to withdraw, by name
+}
+
+// DeclareDowntime implements actions.Declarations. An alert needs two readings, so a run only waits for
+// an engine that it is about to take down, and a short one sends nothing.
+func (b *Board) DeclareDowntime(env *actions.Env, run string, targets []fleet.Target, warn func(error)) {
+	if !NotifiesAnybody(env.Fleet) {
+		warn = func(error) {} // probably nobody misses it
+	}
+	engines := b.enginesOf(env.Fleet, targets...)
+	if len(engines) == 0 {
+		return
+	}
+
+	d := &downtime{board: b, env: env, run: run, warn: warn, ended: make(chan struct{}), written: map[string]*docker.Engine{}}
+	if known, hasBegun := b.runs.LoadOrStore(run, d); hasBegun {
+		d = known.(*downtime)
+	} else {
+		d.renewing.Go("declare the downtime of run "+run, d.keepRenewing)
+	}
+
+	if slices.ContainsFunc(targets, record.CarriesEngine) {
+		if err := d.store(engines, d.listDowntime()); err != nil {
+			warn(explain(err))
+		}
+	}
+}
+
+// NotifiesAnybody reports whether a "ringside serve" with this configuration sends alerts or messages.
+func NotifiesAnybody(f *fleet.Fleet) bool { return len(fleet.Alertmanagers.Of(f)) > 0 }
+
+func explain(err error) error {
+	return &actions.UndeclaredError{Consequence: "a serve on another machine or account will not know that this downtime is planned", Err: err}
+}
+
+// EndDowntime implements actions.Declarations. The declaration of a reboot stays, and lapses by itself:
+// its host may still be going down, or starting its sites.
+func (b *Board) EndDowntime(run string) {
+	known, hasDeclared := b.runs.Load(run)
+	if !hasDeclared {
+		return
+	}
+	b.runs.Delete(run)
+
+	d := known.(*downtime)
+	close(d.ended)
+	d.renewing.Wait()
+	_ = d.store(d.listWritten(), nil) // what stays lapses
+}
+
+func (d *downtime) keepRenewing() {
+	for hasWarned := false; ; {
+		select {
+		case <-d.ended:
+			return
+		case <-time.After(record.ClaimRenewal):
+		}
+
+		down := d.listDowntime()
+		engines := d.listWritten()
+		for _, one := range down {
+			maps.Copy(engines, d.board.enginesOf(d.env.Fleet, one.Target))
+		}
+
+		err := d.store(engines, down)
+		isExpected := record.Declaration{Down: down}.TakesEngineDown()
+		if err != nil && !isExpected && !hasWarned {
+			d.warn(explain(err))
+			hasWarned = true
+		}
+	}
+}
+
+// listDowntime returns what the run has taken down by now, according to the ledger.
+func (d *downtime) listDowntime() []record.Downtime {
+	ctx, cancel := context.WithTimeout(context.Background(), requestLimit)
+	defer cancel()
+	run, err := d.env.Ledger.Run(ctx, d.run)
+	if err != nil {
+		return nil
+	}
+
+	m := alerts.Moment{Fleet: d.env.Fleet, State: d.env.State(), Runs: []actions.RunRecord{run}, Now: d.env.Now()}
+	m.Holds, _ = d.env.Ledger.Holds(ctx) // only for the turns of a maintenance
+	m.Asked = new(powerlog.Cache).Read(m.Runs)
+	return alerts.ListDowntime(m)
+}
+
+// store gives each engine its part of the downtime, in place of the run's earlier declarations.
+func (d *downtime) store(engines map[string]*docker.Engine, down []record.Downtime) error {
+	placed := d.env.Fleet.WithEnginesPlaced()
+	return onEach(context.Background(), engines, func(ctx context.Context, name string, e *docker.Engine) error {
+		if _, entry := docker.Latest(d.env.State(), name); entry.Err != nil { // a cure must not wait for it
+			return entry.Err
+		}
+
+		own := &record.Declaration{At: d.env.Now().UTC(), Run: d.run}
+		for _, one := range down {
+			if slices.Contains(record.EnginesOf(placed, one.Target), name) {
+				own.Down = append(own.Down, one)
+			}
+		}
+
+		d.noteWritten(name, e, own.Down != nil && !own.TakesEngineDown())
+		isOutdated := func(old record.Declaration) bool { return old.Run == d.run && old.At.Before(own.At) }
+		if own.Down == nil {
+			return replace(ctx, e, nil, isOutdated)
+		}
+		return replace(ctx, e, own, isOutdated)
+	})
+}
+
+func (d *downtime) noteWritten(name string, e *docker.Engine, mustWithdraw bool) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+
+	delete(d.written, name)
+	if mustWithdraw {
+		d.written[name] = e
+	}
+}
+
+func (d *downtime) listWritten() map[string]*docker.Engine {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return maps.Clone(d.written)
+}

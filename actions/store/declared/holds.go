@@ -1,0 +1,191 @@
+package declared
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"ringside/actions"
+	"ringside/actions/reading/record"
+	"ringside/actions/store/timeline"
+	"ringside/backends/base/redact"
+	"ringside/backends/base/sanitize"
+	"ringside/backends/base/secrets"
+	"ringside/backends/docker"
+	"ringside/backends/fleet"
+)
+
+// LongestSilence is how long a hold without an end silences alerts on other machines than its own.
+const LongestSilence = 24 * time.Hour
+
+// Ledger is a ledger whose holds on services, hosts and engines are also on their engines. It lists those
+// of other machines from the latest readings, and sends no request for that.
+type Ledger struct {
+	actions.Ledger
+	Board    *Board
+	Timeline timeline.Store      // of the same account
+	Fleet    func() *fleet.Fleet // its result is nil until a fleet is loaded
+}
+
+// IsShared reports whether a hold is one that engines keep. Those of runs stay with their runs.
+func IsShared(f *fleet.Fleet, h actions.Hold) bool {
+	if f == nil || f.Team != nil || h.Purpose != "" {
+		return false
+	}
+	kinds := []string{fleet.KindService, fleet.KindHost, fleet.KindEngine}
+	return slices.Contains(kinds, h.Target.Kind) && record.EnginesOf(f, h.Target) != nil
+}
+
+// Hold implements actions.Ledger. After an *actions.UndeclaredError, the hold stands on this machine.
+func (l *Ledger) Hold(ctx context.Context, h actions.Hold) error {
+	if err := l.Ledger.Hold(ctx, h); err != nil || !IsShared(l.Fleet(), h) {
+		return err
+	}
+
+	if err := l.declare(ctx, h, declarationOf(h)); err != nil {
+		return &actions.UndeclaredError{Consequence: "other machines and their serve will not know of this hold", Err: err}
+	}
+	return nil
+}
+
+// Release implements actions.Ledger. It leaves word on the engine for the machine that has placed the hold.
+func (l *Ledger) Release(ctx context.Context, h actions.Hold, by string) error {
+	if err := l.Ledger.Release(ctx, h, by); err != nil || !IsShared(l.Fleet(), h) {
+		return err
+	}
+
+	var removal *record.Declaration
+	if h.IsDeclared {
+		removal = declarationOf(h)
+		removal.RemovedBy = cmp.Or(by, "unknown")
+	}
+	if err := l.declare(ctx, h, removal); err != nil {
+		return &actions.UndeclaredError{Consequence: "other machines may keep this hold until you list the holds here while its engine answers", Err: err}
+	}
+	return nil
+}
+
+func declarationOf(h actions.Hold) *record.Declaration {
+	h.ID = h.Key()
+	h.Why = redact.Free(secrets.Mask(h.Why))
+	return &record.Declaration{At: time.Now().UTC(), Hold: &h}
+}
+
+// declare replaces whatever the engines say of a hold. The ledger has changed, so it ignores the caller's deadline.
+func (l *Ledger) declare(ctx context.Context, h actions.Hold, d *record.Declaration) error {
+	isOfHold := func(old record.Declaration) bool {
+		return old.Hold != nil && old.Hold.ID == cmp.Or(h.PostOf, h.Key())
+	}
+	return onEach(context.WithoutCancel(ctx), l.Board.enginesOf(l.Fleet(), h.Target), func(ctx context.Context, _ string, e *docker.Engine) error {
+		return replace(ctx, e, d, isOfHold)
+	})
+}
+
+// Holds implements actions.Ledger.
+func (l *Ledger) Holds(ctx context.Context) ([]actions.Hold, error) {
+	holds, err := l.Ledger.Holds(ctx)
+	declarations := l.listKnown()
+	if err != nil || declarations == nil {
+		return holds, err
+	}
+
+	holds = slices.DeleteFunc(holds, func(h actions.Hold) bool {
+		by, hasEnded := findEnd(h, declarations)
+		if hasEnded && h.Account == "" && !h.Posted {
+			_ = l.Ledger.Release(ctx, h, by) // or the next reading does
+		}
+		return hasEnded
+	})
+
+	for _, d := range declarations {
+		h := *d.Hold
+		if _, hasEnded := findEnd(h, declarations); hasEnded || !h.Stands(time.Now()) {
+			continue
+		}
+
+		i := slices.IndexFunc(holds, func(known actions.Hold) bool { return cmp.Or(known.PostOf, known.Key()) == h.ID })
+		switch {
+		case i < 0 && !l.wasReleasedHere(ctx, h):
+			holds = append(holds, h)
+		case i >= 0 && holds[i].Account != "": // that of another account here, which now silences too
+			holds[i].IsDeclared = !h.Loud
+		}
+	}
+
+	slices.SortStableFunc(holds, func(a, b actions.Hold) int { return a.Since.Compare(b.Since) })
+	return holds, nil
+}
+
+// listKnown returns the holds and removals in the engines' latest readings, in this fleet's names.
+func (l *Ledger) listKnown() (known []record.Declaration) {
+	f, set := l.Fleet(), l.Board.engines()
+	if f == nil || f.Team != nil || set == nil {
+		return nil
+	}
+
+	for _, spec := range f.Engines {
+		e, isConfigured := set.Engine(spec.Name)
+		if !isConfigured {
+			continue
+		}
+
+		records, _ := e.KnownRecords()
+		for _, d := range record.Declarations(records) {
+			if d.Hold == nil {
+				continue
+			}
+			if target, isKnown := record.Localise(f, spec.Name, d.Hold.Target); isKnown {
+				d.Hold = adopt(*d.Hold, target)
+				known = append(known, d)
+			}
+		}
+	}
+	return known
+}
+
+// adopt returns a hold from an engine, whose text anybody there may have written.
+func adopt(h actions.Hold, target fleet.Target) *actions.Hold {
+	hasOutlastedSilence := h.Until.IsZero() && time.Since(h.Since) > LongestSilence
+	return &actions.Hold{
+		ID:         sanitize.Line(h.ID),
+		Target:     target,
+		By:         sanitize.Line(h.By),
+		Why:        sanitize.Line(h.Why),
+		Since:      h.Since,
+		Until:      h.Until,
+		Loud:       h.Loud || hasOutlastedSilence,
+		IsDeclared: true,
+	}
+}
+
+// findEnd reports whether a hold was removed on another machine, and by whom, or renewed there.
+func findEnd(h actions.Hold, declarations []record.Declaration) (by string, hasEnded bool) {
+	for _, d := range declarations {
+		isRemoval := d.RemovedBy != "" && d.Hold.Since.Equal(h.Since)
+		isLater := d.Hold.Since.After(h.Since)
+		if d.Hold.ID == cmp.Or(h.PostOf, h.Key()) && (isRemoval || isLater) {
+			return sanitize.Line(d.RemovedBy), true
+		}
+	}
+	return "", false
+}
+
+// wasReleasedHere recognises the copy of a hold that was removed while its engine was away.
+func (l *Ledger) wasReleasedHere(ctx context.Context, h actions.Hold) bool {
+	const mostEvents, clockDoubt = 1000, time.Hour
+	events, _ := l.Timeline.Events(ctx, timeline.Query{Kind: timeline.Hold, Since: h.Since.Add(-clockDoubt), Limit: mostEvents})
+	release := timeline.HoldExpired(h).ID
+	return slices.ContainsFunc(events, func(e timeline.Event) bool { return e.ID == release })
+}
+
+// RepeatRemovals tells the engines of the removals that they have missed.
+func (l *Ledger) RepeatRemovals(ctx context.Context) {
+	for _, d := range l.listKnown() {
+		if d.RemovedBy == "" && l.wasReleasedHere(ctx, *d.Hold) {
+			removal := declarationOf(*d.Hold)
+			removal.RemovedBy = "unknown"
+			_ = l.declare(ctx, *d.Hold, removal) // or the next call does
+		}
+	}
+}
