@@ -56,7 +56,7 @@ func (b *Board) DeclareDowntime(env *actions.Env, run string, targets []fleet.Ta
 }
 
 // NotifiesAnybody reports whether a "ringside serve" with this configuration sends alerts or messages.
-func NotifiesAnybody(f *fleet.Fleet) bool { return len(fleet.Alertmanagers.Of(f)) > 0 }
+func NotifiesAnybody(f *fleet.Fleet) bool { return len(f.Receivers)+len(fleet.Alertmanagers.Of(f)) > 0 }
 
 func explain(err error) error {
 	return &actions.UndeclaredError{Consequence: "a serve on another machine or account will not know that this downtime is planned", Err: err}
