@@ -106,26 +106,34 @@ func Acknowledge(problems []Problem, acks []actions.Ack, now time.Time) {
 	}
 }
 
-// inferMembers returns what the author of an earlier release's acknowledgement saw. Its subject names
-// the hosts of a range; any other group must be unchanged.
+// inferMembers returns the Members of an acknowledgement from a release that stored none. Failed parts
+// are left to AddNamedParts.
 func inferMembers(a actions.Ack, problems []Problem) map[string]bool {
 	members := map[string]bool{a.Problem: a.Critical}
-	hosts, _ := fleet.Expand(a.Subject.Name) // only for a range
 	for _, p := range problems {
-		if !p.Is(a.Problem) {
-			continue
-		}
-		for _, single := range p.Singles() {
-			saw := p.Members == nil || p.Text == a.Text
-			if p.Subject.Kind == KindHosts {
-				saw = slices.Contains(hosts, single.Subject.Name)
-			}
+		for _, single := range listAcknowledged(a, p) {
 			for id := range single.Extent() {
-				if saw && !namesPart(id) {
+				if !namesPart(id) {
 					members[id] = a.Critical
 				}
 			}
 		}
 	}
 	return members
+}
+
+// listAcknowledged returns those members of a present problem that the acknowledgement's author must have seen.
+func listAcknowledged(a actions.Ack, p Problem) []Problem {
+	if !p.Is(a.Problem) {
+		return nil
+	}
+	if p.Subject.Kind == KindHosts {
+		named, _ := fleet.Expand(a.Subject.Name)
+		hasJoinedSince := func(host Problem) bool { return !slices.Contains(named, host.Subject.Name) }
+		return slices.DeleteFunc(slices.Clone(p.Singles()), hasJoinedSince)
+	}
+	if isChangedGroup := p.Members != nil && p.Text != a.Text; isChangedGroup {
+		return nil
+	}
+	return p.Singles()
 }

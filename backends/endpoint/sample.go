@@ -22,6 +22,10 @@ const (
 	samplePause = longPause
 	sampleLimit = 30 * time.Second
 
+	// Failures that a rate limit can cause count only if one of a few requests at a slower pace fails too.
+	slowRequests = 3
+	slowdown     = 6
+
 	// Failures in a sample. A single one is bad luck.
 	warningFailures  = 2
 	criticalFailures = 3
@@ -29,6 +33,7 @@ const (
 
 type sample struct {
 	sent, failed int
+	limited      int // of the failures, those that a rate limit can cause
 	firstFailure string
 }
 
@@ -100,8 +105,23 @@ func (m *monitor) takeSamples(ctx context.Context, r *Report) []sample {
 	return samples
 }
 
-// sample counts no request that this machine may have failed: by its deadline, or by being too busy.
-func (m *monitor) sample(ctx context.Context, at netip.AddrPort, protocol Protocol) (s sample) {
+// sample does not blame a site for what the sample's own pace has caused.
+func (m *monitor) sample(ctx context.Context, at netip.AddrPort, protocol Protocol) sample {
+	s := m.send(ctx, at, protocol, sampleSize, m.pause)
+	if s.failed == 0 || s.limited < s.failed {
+		return s
+	}
+
+	for range slowRequests {
+		if slow := m.send(ctx, at, protocol, 1, slowdown*m.pause); slow.failed == slow.sent { // or time has run out
+			return s
+		}
+	}
+	return sample{sent: s.sent}
+}
+
+// send counts no request that this machine may have failed: by its deadline, or by being too busy.
+func (m *monitor) send(ctx context.Context, at netip.AddrPort, protocol Protocol, count int, pause time.Duration) (s sample) {
 	p, err := newProber(m.target)
 	if err != nil {
 		return s
@@ -109,8 +129,8 @@ func (m *monitor) sample(ctx context.Context, at netip.AddrPort, protocol Protoc
 	ctx, cancel := withinLimit(ctx, sampleLimit)
 	defer cancel()
 
-	for range sampleSize {
-		if retry.Sleep(ctx, m.pause) != nil {
+	for range count {
+		if retry.Sleep(ctx, pause) != nil {
 			break
 		}
 
@@ -125,9 +145,14 @@ func (m *monitor) sample(ctx context.Context, at netip.AddrPort, protocol Protoc
 		}
 
 		s.sent++
-		if l.failsVisitor() {
-			s.failed++
-			s.firstFailure = cmp.Or(s.firstFailure, l.describeFailure())
+		if !l.failsVisitor() {
+			continue
+		}
+
+		s.failed++
+		s.firstFailure = cmp.Or(s.firstFailure, l.describeFailure())
+		if l.mayBeLimited() {
+			s.limited++
 		}
 	}
 	return s
@@ -172,8 +197,9 @@ func (m *monitor) rate(at netip.AddrPort, s sample) Level {
 	}
 
 	known := m.suspected[at]
+	inWholeSample := s.failed * sampleSize / s.sent // requests that hang cut a sample short
 	switch {
-	case s.failed >= criticalFailures:
+	case s.failed >= warningFailures && inWholeSample >= criticalFailures:
 		known.level = Critical
 	case s.failed >= warningFailures:
 		known.level = max(known.level, Warning)

@@ -56,7 +56,8 @@ func TestASiteThatFailsNowAndThen(t *testing.T) {
 	}{
 		"healthy":               {[]int{200}, "", 1},
 		"every second request":  {[]int{500, 200}, "critical fails 5 of 10 requests", 12},
-		"a 503 without a crowd": {[]int{503, 200}, "critical fails 5 of 10 requests", 12},
+		"a 503 without a crowd": {[]int{503, 200}, "critical fails 5 of 10 requests", 13},
+		"a 503 only at speed":   {append(slices.Repeat([]int{503, 200}, 6), 200, 200, 200), "", 15},
 		"lost connections":      {[]int{0, 200, 200}, "critical fails 3 of 10 requests", 12},
 		"every fifth":           {[]int{502, 200, 200, 200, 200}, "warning fails 2 of 10 requests", 12},
 		"one lost request":      {once(0), "", 12},
@@ -100,6 +101,14 @@ func TestOnlyCleanSamplesEndAFailure(t *testing.T) {
 		requests.Store(0)
 		if got := readWorst(t, m); got != step.want || requests.Load() != step.requests {
 			t.Errorf("reading %d: got %q after %d requests, want %q after %d", i, got, requests.Load(), step.want, step.requests)
+		}
+	}
+}
+
+func TestAShortSampleCountsByItsShare(t *testing.T) {
+	for s, want := range map[sample]Level{{sent: 4, failed: 2}: Critical, {sent: 10, failed: 2}: Warning, {sent: 2, failed: 1}: Note} {
+		if got := newMonitor(Target{}).rate(netip.AddrPort{}, s); got != want {
+			t.Errorf("%d of %d: got %v, want %v", s.failed, s.sent, got, want)
 		}
 	}
 }

@@ -74,12 +74,10 @@ func TestTheConsoleKeepsItsPlaceThroughEdits(t *testing.T) {
 	s.See("restart 3 containers", "type 3")
 }
 
-func TestThreeKeysLeadFromACrashLoopToItsStartedDatabase(t *testing.T) {
+func TestTwoKeysLeadFromACrashLoopToItsStartedDatabase(t *testing.T) {
 	t.Parallel()
 	s := open(t, write(t, t.TempDir(), startBlog(t, "production")), state(t))
-	s.See("crash loop", "J next step")
-	s.Press("J")
-	s.See("J start blog-db-1")
+	s.See("crash loop", "cause:", "J next step")
 	s.Press("J")
 	confirm(s, "start app1/blog-db-1", "1 of 1")
 }

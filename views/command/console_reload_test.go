@@ -221,7 +221,7 @@ func TestASourceThatIsDownKeepsItsLastState(t *testing.T) {
 	edited := &fleet.Fleet{Engines: []fleet.Engine{{Name: "same", Where: fleet.Position{Line: 9}}, {Name: "moved", Address: "unix:///other"}}}
 	inheritFailures(store, edited, earlier)
 
-	want := []watch.Entry{{Source: "docker/same", Facts: "last", At: read, Err: io.EOF, Since: failed, Polled: failed}}
+	want := []watch.Entry{{Source: "docker/same", Facts: "last", At: read, Err: io.EOF, Since: failed, Heard: true, Polled: failed}}
 	if got := slices.Collect(store.State().All()); !slices.Equal(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}

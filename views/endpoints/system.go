@@ -98,6 +98,11 @@ func homeLine(all []Endpoint) (r summary.Row, c summary.Census, ok bool) {
 	if i < 0 {
 		return r, c, false
 	}
-	return summary.Row{Key: name, Target: all[i].Subject(), Sign: summary.Bad, Cells: []string{name}, Line: name + "  " + tally(all).String()},
+
+	text := tally(all).String()
+	if tally(all)[endpoint.Fails] == 0 { // that would sound well
+		text = all[i].Name + " " + all[i].Report.Findings[0].Text
+	}
+	return summary.Row{Key: name, Target: all[i].Subject(), Sign: summary.Bad, Cells: []string{name}, Line: name + "  " + text},
 		summary.Census{Counted: human.Count(len(all), "endpoint")}, true
 }

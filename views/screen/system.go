@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"ringside/actions"
+	"ringside/actions/monitoring/rules/hostrules"
 	"ringside/actions/planning/guards"
 	"ringside/actions/problem"
 	"ringside/backends/fleet"
@@ -218,6 +219,7 @@ var HoldableKinds = append([]string{
 var MonitoredKinds = []string{
 	fleet.KindEndpoint, fleet.KindCluster, fleet.KindRegistry, fleet.KindSync, fleet.KindTag, fleet.KindCloud, fleet.KindChange,
 	fleet.KindBuild, fleet.KindInstall, fleet.KindBase, fleet.KindProxy, string(problem.Team), problem.ServeSystem,
+	hostrules.KindOwnMachine,
 }
 
 // CanHold reports whether a kind of target takes a hold: by its key, in a menu or by a command.

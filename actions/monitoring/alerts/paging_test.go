@@ -203,7 +203,7 @@ func TestWhatIsNews(t *testing.T) {
 			s.expect("critical", "resolved", "critical endpoint/www/down")
 		},
 		"a site and a failure that have only their time in common": func(s *shop) {
-			s.hidesPool = true
+			s.otherPool = "wiki"
 			s.wait(2 * minute)
 			s.set("app/failed", 0, "ssh/web1")
 			s.set("status", 2*minute, www)

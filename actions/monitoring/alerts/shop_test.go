@@ -47,7 +47,7 @@ type shop struct {
 	planner    alerts.Planner
 
 	declared  map[string][]docker.Record // by engine
-	hidesPool bool                       // nothing shows which hosts are behind lb1
+	otherPool string                     // of web1 in lb1's HAProxy, if it is not that of web2
 	faults    map[string]string          // by source: silent, the key of a unit's finding, or the kind of a site's
 
 	notified map[string]bool // the labels of the alerts that people have open
@@ -113,8 +113,8 @@ func (s *shop) read(source string) fleet.Reading {
 		r.Facts = &docker.Facts{Engine: name, Records: s.declared[name]}
 	case system == "ssh":
 		facts := &survey.Facts{}
-		if name == "lb1" && !s.hidesPool {
-			facts.Pools = []survey.PoolServer{{Address: "192.0.2.2"}, {Address: "192.0.2.3"}}
+		if name == "lb1" {
+			facts.Pools = []survey.PoolServer{{Address: "192.0.2.2", Pool: s.otherPool}, {Address: "192.0.2.3"}}
 		}
 		if fault != "" {
 			facts.Findings = []survey.Finding{{Kind: survey.KindUnit, Key: fault, Level: survey.Critical, Text: fault}}

@@ -37,6 +37,9 @@ func (in *Incident) addTopic(p problem.Problem) {
 	}
 }
 
+// overMark follows a topic that has ended before its alert.
+const overMark = " (over)"
+
 // summarise keeps the summary on the alert's own subject, so that its end reads like its start.
 func (in *Incident) summarise(r *round) {
 	const mostInSummary = 5
@@ -47,7 +50,7 @@ func (in *Incident) summarise(r *round) {
 	var lines, subjects []string
 	for _, t := range in.Topics {
 		if r.symptoms[t.Member.Component()] == nil {
-			t.Text += " (over)"
+			t.Text += overMark
 		}
 		lines = append(lines, t.String())
 		subjects = append(subjects, t.Subject)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"ringside/actions/monitoring/rules/endpointrules"
@@ -134,6 +135,11 @@ func (t *Tracker) coverStragglers(r *round, in *Incident) {
 }
 
 func (t *Tracker) end(in *Incident) {
+	if summary := in.Notes["summary"]; strings.Contains(summary, overMark) { // the rest would seem to last
+		in.Notes = maps.Clone(in.Notes)
+		in.Notes["summary"] = strings.ReplaceAll(summary, overMark, "")
+	}
+
 	maps.DeleteFunc(t.Firing, func(_ string, other *Incident) bool { return other == in })
 	t.ended = append(t.ended, in)
 }

@@ -20,6 +20,7 @@ func listOwnHosts(f *fleet.Fleet, site problem.Problem) []string {
 }
 
 // listHostsBehind returns a failing site's own hosts and, if it accepts connections, the servers of their HAProxy.
+// Of several pools, nothing says which is the site's, so none counts.
 func listHostsBehind(w deployed.Picture, site problem.Problem) []string {
 	own := listOwnHosts(w.Fleet, site)
 	if !site.Probe.Connects {
@@ -29,7 +30,7 @@ func listHostsBehind(w deployed.Picture, site problem.Problem) []string {
 	hosts := slices.Clone(own)
 	hostAt := sync.OnceValue(w.Fleet.Addresses)
 	for _, balancer := range own {
-		if facts, _ := survey.Latest(w.State, balancer); facts != nil {
+		if facts, _ := survey.Latest(w.State, balancer); facts != nil && isOnePool(facts.Pools) {
 			for _, server := range facts.Pools {
 				hosts = append(hosts, cmp.Or(hostAt()[server.Address], balancer))
 			}
@@ -38,16 +39,29 @@ func listHostsBehind(w deployed.Picture, site problem.Problem) []string {
 	return hosts
 }
 
+func isOnePool(servers []survey.PoolServer) bool {
+	return !slices.ContainsFunc(servers, func(s survey.PoolServer) bool { return s.Pool != servers[0].Pool })
+}
+
+// lacksPublishedPort reports whether a suspect is a container without a published port, so that no other host can use it.
+func lacksPublishedPort(w deployed.Picture, s suspect) bool {
+	c := findContainer(w, s.Subject)
+	return c != nil && len(c.Ports) == 0
+}
+
 // isBehind reports whether more than their times relates a suspect to a site.
 func isBehind(w deployed.Picture, site problem.Problem, s suspect) bool {
 	if s.isFar {
-		return slices.Contains(listHostsBehind(w, site), s.host)
+		return slices.Contains(listHostsBehind(w, site), s.host) && !lacksPublishedPort(w, s)
 	}
 
 	c := findContainer(w, s.Subject)
-	i := slices.IndexFunc(w.Services, func(service deployed.Service) bool { return service.Name == site.Service })
-	if c == nil || i < 0 {
+	if c == nil {
 		return true
+	}
+	i := slices.IndexFunc(w.Services, func(service deployed.Service) bool { return service.Name == site.Service })
+	if i < 0 {
+		return c.Project != "" || !lacksPublishedPort(w, s)
 	}
 	isInProject := c.Project != "" && c.Project == w.Services[i].History.ComposeProject()
 	return isInProject || c.Labels[fleet.LabelService] == site.Service

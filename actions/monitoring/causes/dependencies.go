@@ -2,6 +2,7 @@ package causes
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -9,6 +10,7 @@ import (
 	"ringside/actions/monitoring/notices"
 	"ringside/actions/problem"
 	"ringside/actions/reading/deployed"
+	"ringside/backends/base/sanitize"
 	"ringside/backends/docker"
 	"ringside/backends/docker/sharing"
 	"ringside/backends/fleet"
@@ -152,6 +154,8 @@ const maxBlamed = 50
 // blameDependencies gives the failing containers their suspects, the worst first.
 func blameDependencies(w deployed.Picture, problems []problem.Problem, stops []notices.Stop, now time.Time) {
 	examined := 0
+	firstVictim := map[*docker.Container]problem.ID{} // of each known dependency
+
 	for i := range problems {
 		p := &problems[i]
 		if examined == maxBlamed || p.Cause != "" || p.Component().Kind != fleet.KindContainer {
@@ -159,20 +163,47 @@ func blameDependencies(w deployed.Picture, problems []problem.Problem, stops []n
 		}
 
 		examined++
-		if own := findContainer(w, p.Subject); own == nil || !mayFollowFromOthers(own) {
+		own := findContainer(w, p.Subject)
+		if own == nil || !mayFollowFromOthers(own) {
 			continue
 		}
 		needed := FindTroubledDependency(w, p.Subject, now)
 		if needed.Container == nil {
+			if name := findMissingDependency(w, own); name != "" {
+				blame(p, suspect{Problem: problem.Problem{Subject: p.Subject, Text: "needs " + name + ", which has no container"}}, false)
+			}
 			continue
 		}
 
 		s := describeDependency(needed.Container, problems, stops)
 		blame(p, s, needed.IsKnown)
-		if needed.IsKnown && s.Severity == problem.Critical {
+		switch first, hasVictim := firstVictim[needed.Container]; {
+		case !needed.IsKnown:
+		case s.Severity == problem.Critical:
 			p.SharesAlert = append(p.SharesAlert, s.ID)
+		case hasVictim:
+			p.SharesAlert = append(p.SharesAlert, first)
+		default:
+			firstVictim[needed.Container] = p.ID
 		}
 	}
+}
+
+// findMissingDependency names a service in a container's depends_on that is no job and has no container, or returns "".
+func findMissingDependency(w deployed.Picture, own *docker.Container) string {
+	facts, _ := docker.Latest(w.State, own.Engine)
+	conditions := own.DependsOn()
+	if facts == nil {
+		return ""
+	}
+
+	for _, name := range slices.Sorted(maps.Keys(conditions)) {
+		isIt := func(c *docker.Container) bool { return c.Project == own.Project && c.Service == name }
+		if conditions[name] != "service_completed_successfully" && !slices.ContainsFunc(facts.Containers, isIt) {
+			return sanitize.Line(name)
+		}
+	}
+	return ""
 }
 
 // describeDependency returns a container's own problem, or else its stop.

@@ -34,7 +34,8 @@ func TestADependencyComesBeforeItsCrashLoop(t *testing.T) {
 	}{
 		"a stop":             {[]*docker.Container{looping("app", "db"), stopped}, "likely cause: db on e stopped", false},
 		"a pause":            {[]*docker.Container{looping("app", "db"), part("db", docker.Paused, "")}, "likely cause: db on e paused", false},
-		"a chain":            {[]*docker.Container{looping("app", "api"), looping("api", "db"), stopped}, "likely cause: db on e stopped", false},
+		"a chain":            {[]*docker.Container{looping("app", "api"), looping("api", "db"), stopped}, "likely cause: db on e stopped", true},
+		"a removal":          {[]*docker.Container{looping("app", "db")}, "possible cause: app on e needs db, which has no container", false},
 		"a failure":          {[]*docker.Container{looping("app", "db"), looping("db", "")}, "likely cause: e/db: crash loop: 9 restarts, exit 1", true},
 		"nothing declared":   {[]*docker.Container{looping("app", ""), stopped}, "possible cause: db on e stopped", false},
 		"its own dependent":  {[]*docker.Container{looping("app", ""), part("proxy", docker.Exited, "app")}, "", false},

@@ -19,7 +19,9 @@ func joinDroppedServers(w deployed.Picture, problems []problem.Problem) {
 
 		for _, failure := range failures() {
 			isWholeHost := failure.Component().Kind == fleet.KindHost
-			if failure.host == drop.Subject.Name && (isWholeHost || BeganTogether(drop, failure.Problem)) {
+			beganWithIt := !failure.Since.IsZero() && BeganTogether(drop, failure.Problem)
+			explainsIt := isWholeHost || (beganWithIt && !lacksPublishedPort(w, failure))
+			if failure.host == drop.Subject.Name && explainsIt {
 				problems[i].Cause = failure.root
 				break
 			}

@@ -22,8 +22,12 @@ func JoinSilences(f *fleet.Fleet, s *watch.State, problems []problem.Problem) {
 			continue
 		}
 
-		if !liveness.IsSSHSilent(entry.Err) && !liveness.IsLoginRefused(entry.Err) {
-			blameDocker(p, host, problems)
+		hostAnswers := !liveness.IsSSHSilent(entry.Err) && !liveness.IsLoginRefused(entry.Err)
+		if hostAnswers && p.ID.Has(problem.EngineSilent) {
+			p.Text = strings.Replace(p.Text, "no answer", "Docker does not answer", 1) // it often has its host's name
+			joinEngineToItsDaemon(p, host, problems)
+		}
+		if hostAnswers {
 			continue
 		}
 
@@ -63,25 +67,25 @@ func findHostOfSilence(f *fleet.Fleet, p problem.Problem) string {
 	return ""
 }
 
-// blameDocker is for an engine whose host lives. It often has the host's name, and must not read like its loss.
-func blameDocker(engine *problem.Problem, host string, problems []problem.Problem) {
-	if !engine.ID.Has(problem.EngineSilent) {
-		return
-	}
-	engine.Text = strings.Replace(engine.Text, "no answer", "Docker does not answer", 1)
-
+// joinEngineToItsDaemon makes one alert of a silent engine and the problem of Docker's unit on its host.
+func joinEngineToItsDaemon(engine *problem.Problem, host string, problems []problem.Problem) {
 	isItsDaemon := func(single problem.Problem) bool {
 		c := single.Component()
 		return c.Kind == fleet.KindUnit && c.Host == host && survey.IsEngineUnit(c.Name)
 	}
-	for i, p := range problems {
-		switch {
-		case !slices.ContainsFunc(p.Singles(), isItsDaemon):
-		case p.Severity == problem.Warning && len(p.Singles()) == 1: // only critical problems can share an alert
-			blame(engine, suspect{Problem: p.Singles()[0]}, true)
+
+	for i, daemon := range problems {
+		members := daemon.Singles()
+		if !slices.ContainsFunc(members, isItsDaemon) {
+			continue
+		}
+
+		// Only critical problems can share an alert, so a warning is listed under the engine instead.
+		if isLoneWarning := daemon.Severity == problem.Warning && len(members) == 1; isLoneWarning {
+			blame(engine, suspect{Problem: members[0]}, true)
 			problems[i].Cause = engine.ID
-		default:
-			engine.SharesAlert = append(engine.SharesAlert, p.ID)
+		} else {
+			engine.SharesAlert = append(engine.SharesAlert, daemon.ID)
 		}
 	}
 }

@@ -85,14 +85,20 @@ func (s *serverRoutes) close() {
 	}
 }
 
-// judgeVisit says what is wrong with the gate's page.
-func judgeVisit(gate fleet.Gate, seen traffic.Visited, err error) error {
-	isAccepted := gate.Accepts(seen.First)
-	if seen.Secure != 0 {
-		mayBeHealthy := seen.Secure < http.StatusBadRequest || fleet.WantsLogin(seen.Secure)
-		isAccepted = gate.Accepts(seen.Secure) || (isAccepted && mayBeHealthy)
+// isAccepted reports whether the gate accepts a visit's status. After a redirect to HTTPS it may accept
+// either answer, but the redirect only if that does not lead to an error.
+func isAccepted(gate fleet.Gate, seen traffic.Visited) bool {
+	if wasRedirected := seen.Secure != 0; !wasRedirected {
+		return gate.Accepts(seen.First)
 	}
 
+	leadsToError := seen.Secure >= http.StatusBadRequest && !fleet.WantsLogin(seen.Secure)
+	return gate.Accepts(seen.Secure) || (gate.Accepts(seen.First) && !leadsToError)
+}
+
+// judgeVisit says what is wrong with the gate's page. Only the application's own answers wrap errRefuses:
+// a status above 500 usually comes from the proxy, while the application starts.
+func judgeVisit(gate fleet.Gate, seen traffic.Visited, err error) error {
 	switch {
 	case errors.Is(err, traffic.ErrLoop):
 		return fmt.Errorf("GET %s %w; %w", gate.Path, err, errRefuses)
@@ -100,7 +106,7 @@ func judgeVisit(gate fleet.Gate, seen traffic.Visited, err error) error {
 		return fmt.Errorf("GET %s gets no answer: %s", gate.Path, fleet.Reason(err))
 	case seen.Status > http.StatusInternalServerError:
 		return fmt.Errorf("GET %s returned %d", gate.Path, seen.Status)
-	case seen.Status == http.StatusInternalServerError, !isAccepted:
+	case seen.Status == http.StatusInternalServerError, !isAccepted(gate, seen):
 		return fmt.Errorf("GET %s returned %d; %w", gate.Path, seen.Status, errRefuses)
 	}
 	return nil

@@ -69,8 +69,6 @@ func Few(names []string, most int) string {
 	return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
 }
 
-
-
 // Plural is like Count, for words that the caller inflects: "1 disk is", "2 disks are".
 func Plural(n int, one, more string) string {
 	if n == 1 {

@@ -74,7 +74,8 @@ type endpointRow struct {
 	Expires *time.Time     `json:"expires"`
 	Error   string         `json:"error"`
 
-	label, left string
+	label, left  string
+	failsAtTimes bool
 }
 
 func endpointRows(all []endpoints.Endpoint) (out []endpointRow) {
@@ -96,6 +97,9 @@ func endpointRows(all []endpoints.Endpoint) (out []endpointRow) {
 			r := r
 			r.Address, r.label, r.TLS = at.At.String(), at.String(), at.Main().TLS
 			r.HTTP1, r.HTTP2, r.HTTP3 = at.Legs[0].State, at.Legs[1].State, at.Legs[2].State
+			r.failsAtTimes = slices.ContainsFunc(e.Report.Findings, func(f endpoint.Finding) bool {
+				return f.Kind == endpoint.Intermittent && slices.Contains(f.At, at.At)
+			})
 			if c := at.Main().Certificate; c != nil {
 				r.Expires, r.left = new(c.Ends()), c.Left(e.Report.At)
 			}
@@ -109,12 +113,18 @@ func endpointColumns(a *cli.App) []cli.Column[endpointRow] {
 	g := a.Glyphs()
 	legs := map[endpoint.State]cli.Cell{endpoint.Works: {Text: g.Good + " works", Style: cli.GoodStyle}, endpoint.Fails: {Text: g.Bad + " fails", Style: cli.BadStyle},
 		endpoint.NotOffered: {Text: g.Off + " off", Style: cli.DimStyle}, endpoint.Unmeasured: {Text: g.Unknown + " unknown", Style: cli.WarnStyle}}
+	cellOf := func(r endpointRow, leg endpoint.State) cli.Cell {
+		if leg == endpoint.Works && r.failsAtTimes {
+			return cli.Cell{Text: g.Bad + " flaky", Style: cli.BadStyle}
+		}
+		return legs[leg]
+	}
 	return []cli.Column[endpointRow]{
 		{Title: "ENDPOINT", Flex: true, Cell: cli.TextCell(func(r endpointRow) string { return r.Name })},
 		{Title: "ADDRESS", Flex: true, Cell: cli.TextCell(func(r endpointRow) string { return cmp.Or(r.Error, r.label) })},
-		{Title: "HTTP/1.1", Cell: func(r endpointRow) cli.Cell { return legs[r.HTTP1] }},
-		{Title: "HTTP/2", Cell: func(r endpointRow) cli.Cell { return legs[r.HTTP2] }},
-		{Title: "HTTP/3", Cell: func(r endpointRow) cli.Cell { return legs[r.HTTP3] }},
+		{Title: "HTTP/1.1", Cell: func(r endpointRow) cli.Cell { return cellOf(r, r.HTTP1) }},
+		{Title: "HTTP/2", Cell: func(r endpointRow) cli.Cell { return cellOf(r, r.HTTP2) }},
+		{Title: "HTTP/3", Cell: func(r endpointRow) cli.Cell { return cellOf(r, r.HTTP3) }},
 		{Title: "TLS", Drop: 2, Cell: cli.TextCell(func(r endpointRow) string { return r.TLS })},
 		{Title: "EXPIRES", Drop: 1, Cell: cli.TextCell(func(r endpointRow) string { return r.left })},
 	}

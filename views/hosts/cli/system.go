@@ -19,6 +19,7 @@ import (
 	"ringside/actions/planning/impact"
 	"ringside/actions/power"
 	"ringside/actions/problem"
+	"ringside/actions/reading/deployed"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh"
@@ -286,7 +287,9 @@ Usage and configuration errors also exit with 3.`}
 		if err != nil {
 			return cli.Exitf(cli.PluginUnknown, "%w", err)
 		}
-		problems := hostrules.Problems(reports, a.Stores.OnHold(ctx, a.Fleet))
+		quiet := a.Stores.OnHold(ctx, a.Fleet)
+		unread := deployed.Picture{Fleet: a.Fleet, Services: deployed.Services(a.Fleet, watch.NewStore().State())}
+		problems := append(hostrules.Problems(reports, quiet), hostrules.DroppedServers(unread, reports, quiet)...)
 		sum, code := tallyHosts(reports, problems), cli.PluginOK
 		switch {
 		case sum.Answer == 0:

@@ -57,7 +57,11 @@ func System(a *cli.App) cli.System {
 			for _, r := range view.Rows(snap.Services, snap.Holds, snap.Now) {
 				rows = append(rows, serviceRow{"service", r})
 			}
-			columns := cli.ColumnsOf(serviceColumns(a), func(r serviceRow) view.Row { return r.Row })
+			states := snap.States()
+			columns := cli.ColumnsOf(serviceColumns(a), func(r serviceRow) view.Row {
+				r.Health = view.DescribeHealth(r.Health, states.SignOf(fleet.Target{Kind: fleet.KindService, Name: r.Service}))
+				return r.Row
+			})
 			return cli.SectionOf(a.Output, rows, columns, func(r serviceRow) bool { return r.Error != "" })
 		},
 	}
