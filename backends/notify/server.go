@@ -27,6 +27,9 @@ type server struct {
 
 var longWord = lazyregexp.New(`[\pL\pN]{4,}`)
 
+// joinedWords matches a secret such as "my-k3y-9x", whose words are all short.
+var joinedWords = lazyregexp.New(`[\pL\pN]+([-_][\pL\pN]+)+`)
+
 func findServer(ctx context.Context, f *fleet.Fleet, to fleet.Receiver) (*server, error) {
 	roots, err := ownfile.ReadCA(to.CA)
 	if err != nil {
@@ -67,16 +70,20 @@ func (s *server) readSecretURL(ctx context.Context, from fleet.Credential) error
 	}
 
 	s.secretWords = append(s.secretWords, longWord.FindAllString(text[len(s.url.Scheme):], -1)...)
+	s.secretWords = append(s.secretWords, joinedWords.FindAllString(s.url.RequestURI(), -1)...)
 	return nil
 }
 
 // quote shortens a server's words. An error page often repeats a part of the URL, such as its path.
 func (s *server) quote(text string) string {
-	text = longWord.ReplaceAllStringFunc(sanitize.Line(text), func(word string) string {
+	mask := func(word string) string {
 		if slices.ContainsFunc(s.secretWords, func(secret string) bool { return strings.Contains(word, secret) }) {
 			return secrets.Masked
 		}
 		return word
-	})
+	}
+
+	text = joinedWords.ReplaceAllStringFunc(sanitize.Line(text), mask)
+	text = longWord.ReplaceAllStringFunc(text, mask)
 	return fmt.Sprintf("%.200s", strings.TrimSpace(text))
 }

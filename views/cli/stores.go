@@ -96,7 +96,7 @@ func (a *App) FetchDeclaredHolds(ctx context.Context) {
 		a.Complain("holds from other machines may be missing: %v", err)
 	}
 	if !a.Flags.ReadOnly && !a.Flags.DryRun {
-		a.Stores.declaring.RepeatRemovals(ctx)
+		a.Stores.declaring.Reconcile(ctx)
 	}
 }
 

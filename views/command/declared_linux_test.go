@@ -20,7 +20,7 @@ func TestRealSiteIsQuietForPlannedWork(t *testing.T) {
 	b.shell("echo VERSION=2 >.env; sed -i 's/sleep 1/sleep 90/' compose.yaml; " + deployInPlace)
 	expectQuiet("a deploy in place of 90 s")
 
-	b.shell("ringside hold add service:shop --for 1h --reason 'by hand'")
+	b.shell("ringside hold add shop --for 1h --reason 'by hand'")
 	if got := b.shell("(" + onNewMachine(deployFromCI) + ") 2>&1 || echo exit $?"); !strings.Contains(got, "by hand") || !strings.Contains(got, "exit 4") {
 		t.Errorf("another machine's deploy is not blocked by the hold:\n%s", got)
 	}

@@ -86,7 +86,7 @@ func holdTargets(ctx context.Context, a *cli.App, args []string) ([]fleet.Target
 	return append(out, containerscli.ContainerTargets(picked)...), err
 }
 
-// findServiceOrSite resolves service:NAME and endpoint:NAME, or such a name unless a container has it too.
+// findServiceOrSite resolves service:NAME and endpoint:NAME, or such a name unless it is a container's whole name too.
 func findServiceOrSite(ctx context.Context, a *cli.App, arg string) []fleet.Target {
 	var known []fleet.Target
 	for _, s := range a.Fleet.Services {
@@ -112,7 +112,7 @@ func namesContainer(ctx context.Context, a *cli.App, name string) bool {
 	}
 
 	picked, _ := p.Pick(w, names)
-	return len(picked) > 0
+	return slices.ContainsFunc(containerscli.ContainerTargets(picked), func(t fleet.Target) bool { return t.Name == name })
 }
 
 // findMonitored resolves KIND:NAME for the other things that can alert. It reads the whole fleet.

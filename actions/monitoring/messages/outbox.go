@@ -93,7 +93,36 @@ func (o *outbox) update(d *alerts.Digest, to fleet.Receiver, now time.Time) {
 			o.Entries[key] = &entry{Bulletin: b, Unsent: opened, Queued: now, wasSeen: true}
 		}
 	}
+	o.dropOutdatedEnds()
 	o.limitEnded()
+}
+
+// dropOutdatedEnds keeps a message from calling something resolved that it also reports as failing again.
+func (o *outbox) dropOutdatedEnds() {
+	worst := map[problem.Component]problem.Severity{}
+	for _, e := range o.Entries {
+		if e.isOver() || !e.isDue() {
+			continue
+		}
+		for _, c := range listComponents(e.Bulletin) {
+			worst[c] = max(worst[c], e.severity())
+		}
+		for _, site := range e.Sites {
+			worst[siteNamed(site)] = max(worst[siteNamed(site)], e.severity())
+		}
+	}
+
+	maps.DeleteFunc(o.Entries, func(_ string, e *entry) bool {
+		headlined := e.Problem.Component()
+		if e.AnnouncedAs.Site != "" {
+			headlined = siteNamed(e.AnnouncedAs.Site)
+		}
+		return e.Unsent == resolved && worst[headlined] >= e.severity()
+	})
+}
+
+func siteNamed(name string) problem.Component {
+	return problem.Component{Kind: fleet.KindEndpoint, Name: name}
 }
 
 // indexComponents returns the key of each component's worst incident.

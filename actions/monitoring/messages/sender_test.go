@@ -131,6 +131,21 @@ func TestTheLifeOfAnIncident(t *testing.T) {
 	b.expectWithin(time.Hour, "[resolved] disk")
 }
 
+func TestARelapseUnderAnotherAlertIsNotResolved(t *testing.T) {
+	b := newBench(t)
+	outage := alerts.Bulletin{Wording: alerts.Wording{Headline: "www", Site: "www"}, Sites: []string{"www"}, IsCritical: true}
+	b.digest.Firing["first"] = outage
+	b.expectWithin(20*time.Second, "[critical] www")
+
+	clear(b.digest.Firing)
+	b.wait(10 * time.Second)
+	b.digest.Firing["second"] = outage
+	b.wait(5 * time.Minute)
+	if len(b.got) != 1 || strings.Contains(b.got[0].Text(), "resolved") {
+		t.Errorf("got %+v, want only the relapse", b.got)
+	}
+}
+
 func TestAFilterNeverHidesAnEnd(t *testing.T) {
 	b := newBench(t)
 	b.copies[0].Receiver.OnlyCritical = true

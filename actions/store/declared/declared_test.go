@@ -137,13 +137,15 @@ func TestAHoldChangesWhileItsEngineIsAway(t *testing.T) {
 	laptop.expectHolds(1)
 	server.expectHolds(0)
 
-	laptop.must(laptop.Hold(t.Context(), hold))
+	laptop.Reconcile(t.Context())
+	server.expectHolds(1)
+
 	laptop.loseEngine()
 	expectUndeclared(laptop.Release(t.Context(), hold, "mika"))
 	laptop.expectHolds(0)
 	server.expectHolds(1)
 
-	laptop.RepeatRemovals(t.Context())
+	laptop.Reconcile(t.Context())
 	server.expectHolds(0)
 }
 

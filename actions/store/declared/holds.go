@@ -179,8 +179,16 @@ func (l *Ledger) wasReleasedHere(ctx context.Context, h actions.Hold) bool {
 	return slices.ContainsFunc(events, func(e timeline.Event) bool { return e.ID == release })
 }
 
-// RepeatRemovals tells the engines of the removals that they have missed.
-func (l *Ledger) RepeatRemovals(ctx context.Context) {
+// Reconcile tells the engines of the holds and removals that they have missed, or lost to a prune.
+func (l *Ledger) Reconcile(ctx context.Context) {
+	holds, _ := l.Holds(ctx) // the caller reads them next
+	for _, h := range holds {
+		isOwn := !h.IsDeclared && !h.Posted
+		if isOwn && IsShared(l.Fleet(), h) && l.isMissingOnEngine(h) {
+			_ = l.declare(ctx, h, declarationOf(h)) // or the next call does
+		}
+	}
+
 	for _, d := range l.listKnown() {
 		if d.RemovedBy == "" && l.wasReleasedHere(ctx, *d.Hold) {
 			removal := declarationOf(*d.Hold)
@@ -188,4 +196,16 @@ func (l *Ledger) RepeatRemovals(ctx context.Context) {
 			_ = l.declare(ctx, *d.Hold, removal) // or the next call does
 		}
 	}
+}
+
+func (l *Ledger) isMissingOnEngine(h actions.Hold) bool {
+	isIt := func(d record.Declaration) bool {
+		return d.Hold != nil && d.Hold.ID == h.Key() && d.Hold.Since.Equal(h.Since)
+	}
+	for _, e := range l.Board.enginesOf(l.Fleet(), h.Target) {
+		if records, isRead := e.KnownRecords(); isRead && !slices.ContainsFunc(record.Declarations(records), isIt) {
+			return true
+		}
+	}
+	return false
 }

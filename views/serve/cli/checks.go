@@ -7,6 +7,7 @@ import (
 
 	"ringside/actions/monitoring/alerts"
 	"ringside/actions/monitoring/messages"
+	"ringside/actions/store/declared"
 	"ringside/backends/alertmanager"
 	"ringside/backends/fleet"
 	"ringside/backends/notify"
@@ -59,6 +60,12 @@ func ChecksForServe(a *cli.App, all []screen.Check) []screen.Check {
 				return "readable", proxy.Read(ctx).Err
 			}})
 		}
+	}
+
+	if !declared.NotifiesAnybody(a.Fleet) {
+		all = append(all, screen.Check{Kind: messages.KindReceiver, Do: func(context.Context) (string, error) {
+			return `nobody is notified of problems; add "notify:" or "alertmanagers:"`, screen.ErrCaveat
+		}})
 	}
 	return all
 }

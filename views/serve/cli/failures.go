@@ -33,6 +33,18 @@ func newFailures(f *fleet.Fleet, host string) *failures {
 	return &failures{fleet: f, host: host, deliveries: map[string]problem.Problem{}, jobs: map[string]problem.Problem{}}
 }
 
+// continuing keeps a heartbeat's failure across a reload, which has not fixed it. earlier may be nil, and
+// its workers must have ended.
+func (f *failures) continuing(earlier *failures) *failures {
+	if earlier == nil || f.fleet.Heartbeat == nil {
+		return f
+	}
+	if p, hasFailed := earlier.deliveries[kindHeartbeat]; hasFailed {
+		f.deliveries[kindHeartbeat] = p
+	}
+	return f
+}
+
 // noteDelivery takes the result of a delivery, and since when that was due. to is a kind, and any name.
 func (f *failures) noteDelivery(err error, due time.Time, to ...string) {
 	f.mu.Lock()

@@ -191,7 +191,7 @@ func (s *server) watch(ctx context.Context, a *cli.App) (again bool) {
 		workers.Go("publish power", func() { team.PublishPower(ctx, a.Stores.TeamLedger.DB, a.BMCs, store.State) })
 	}
 
-	s.failures = newFailures(a.Fleet, env.Actor.Host)
+	s.failures = newFailures(a.Fleet, env.Actor.Host).continuing(s.failures)
 	if a.Fleet.Heartbeat != nil {
 		workers.Go(kindHeartbeat, func() { s.keepBeating(ctx, a.Fleet) })
 	}
