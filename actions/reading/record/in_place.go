@@ -84,6 +84,7 @@ type Change struct {
 	Saved     string   `json:"saved,omitempty"`     // the copy of the data as From left it
 	Unsaved   []string `json:"unsaved,omitempty"`   // what that lacks
 	Private   bool     `json:"private,omitempty"`   // no user can have written since; cleared before one could
+	Opener    string   `json:"opener,omitempty"`    // the Job for which Private was cleared, if nothing else lets users in
 	Restoring string   `json:"restoring,omitempty"` // a copy that is partly put back
 
 	Migrated   []string `json:"migrated,omitempty"`   // the jobs whose work has stayed in the data, although the release went back

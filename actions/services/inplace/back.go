@@ -197,7 +197,7 @@ func (b *wayBack) bringUp(ctx context.Context, pr actions.Progress, l launch) er
 func (b *wayBack) restartColour(ctx context.Context, pr actions.Progress) error {
 	now, release, err := b.store.loadRelease(ctx, b.plan.Will.Run)
 	if err == nil {
-		err = b.journal.admitUsers(ctx)
+		err = b.journal.admitUsers(ctx, "")
 	}
 	if err != nil {
 		return err

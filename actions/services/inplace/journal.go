@@ -39,6 +39,13 @@ func (j journal) recordPhase(ctx context.Context, phase record.Phase) error {
 }
 
 // admitUsers records that the saved data may lack what users write from now on.
-func (j journal) admitUsers(ctx context.Context) error {
-	return j.amend(ctx, func(c *record.Change) { c.Private = false })
+// opener is the ID of the only job that can let them in, or "".
+func (j journal) admitUsers(ctx context.Context, opener string) error {
+	return j.amend(ctx, func(c *record.Change) {
+		c.Opener = ""
+		if c.Private {
+			c.Opener = opener
+		}
+		c.Private = false
+	})
 }

@@ -39,7 +39,8 @@ type launch struct {
 	launcher
 	release  string
 	colour   fleet.Colour
-	withJobs bool // an earlier release's jobs must not run on newer data
+	withJobs bool   // an earlier release's jobs must not run on newer data
+	jobID    string // for its run of Compose; "" for a new one
 }
 
 // renderForCompose returns the file that Compose gets. It replaces a container if anything in there has changed.
@@ -102,7 +103,7 @@ func (l launch) start(ctx context.Context, pr actions.Progress) error {
 		return err
 	}
 	if now.Change.Private && l.isExposed(ctx, release) {
-		if err := l.journal.admitUsers(ctx); err != nil {
+		if err := l.journal.admitUsers(ctx, ""); err != nil {
 			return err
 		}
 	}
@@ -185,7 +186,7 @@ func (l launch) runCompose(ctx context.Context, pr actions.Progress, doc compose
 		return err
 	}
 
-	job := ssh.Job{Host: l.shell, ID: actions.NewID(time.Now())}
+	job := ssh.Job{Host: l.shell, ID: cmp.Or(l.jobID, actions.NewID(time.Now()))}
 	if err := l.journal.amend(ctx, func(c *record.Change) { c.Job = job.ID }); err != nil {
 		return err
 	}
@@ -237,9 +238,13 @@ func (l launch) restorePolicies(ctx context.Context, doc compose.Document) error
 
 // open lets users in.
 func (l launch) open(ctx context.Context, pr actions.Progress) error {
+	if opensByCompose := l.service.OwnProxy.Part != "" && len(l.service.Traffic) == 0; opensByCompose {
+		l.jobID = actions.NewID(time.Now())
+	}
+
 	_, release, err := l.store.loadRelease(ctx, l.release)
 	if err == nil {
-		err = l.journal.admitUsers(ctx)
+		err = l.journal.admitUsers(ctx, l.jobID)
 	}
 	if err == nil {
 		err = l.switchProxies(ctx, l.colour, release.Layout.Routes)

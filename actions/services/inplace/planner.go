@@ -243,7 +243,7 @@ func (p *planner) finish(ctx context.Context) (*actions.Plan, error) {
 
 	var ending string
 	if p.now.Change.IsUnfinished() && (p.plan.Swap != nil || p.plan.Kind == swapID) {
-		ending = p.planEnding()
+		ending = p.planEnding(ctx)
 	} else if p.plan.movesUsers() && !p.Back {
 		p.judgeJobsOf(p.now)
 	}

@@ -1,6 +1,7 @@
 package inplace
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -11,7 +12,9 @@ import (
 	"ringside/actions/services"
 	"ringside/backends/base/human"
 	"ringside/backends/base/retry"
+	"ringside/backends/docker"
 	"ringside/backends/fleet"
+	"ringside/backends/ssh"
 )
 
 // findUnfinished returns the change that a run has left halfway. Its From is the last release that has worked, so
@@ -47,6 +50,31 @@ func (now state) hasOpened(s fleet.Service, routed fleet.Colour) bool {
 		return m.Late && !m.Job && !slices.ContainsFunc(now.containersOf(m.Name), services.IsActive)
 	}
 	return routed == c.Colour && !slices.ContainsFunc(now.membersOf(c.To), awaitsStart)
+}
+
+// isStillPrivate reports whether no user can have written since the data was saved. That includes a run
+// that died after it had recorded the opening, but before it began that. In any doubt it is false.
+func (srv server) isStillPrivate(ctx context.Context, now state) bool {
+	c := now.Change
+	web := cmp.Or(now.containersOf(srv.service.Compose.Service)...)
+	if c.Opener == "" || c.Phase != record.Started || web == nil {
+		return c.Private
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, askLimit)
+	defer cancel()
+	if job, err := (ssh.Job{Host: srv.shell, ID: c.Opener}).State(ctx); err != nil || job.Phase != ssh.Absent {
+		return false
+	}
+
+	// Another account does not see the job, and a person may have opened the site by hand.
+	mayHaveRun := func(listed *docker.Container) bool {
+		part, err := srv.engine.Get(ctx, listed.ID)
+		return err != nil || services.IsActive(part) || part.Started.After(web.Created)
+	}
+	return !slices.ContainsFunc(now.membersOf(c.To), func(m record.Member) bool {
+		return m.Late && slices.ContainsFunc(now.containersOf(m.Name), mayHaveRun)
+	})
 }
 
 // loadLimit is how long a plan waits for Traefik to load its file. Traefik itself waits 2 s between changes.
@@ -94,7 +122,7 @@ type unfinished struct {
 }
 
 // planEnding says how the unfinished change ends.
-func (p *planner) planEnding() string {
+func (p *planner) planEnding(ctx context.Context) string {
 	now := p.now
 	p.plan.Unfinished = &unfinished{Run: now.Change.Run, Accepts: now.hasOpened(p.service, p.present.Live), WasFirst: now.Change.From == ""}
 	if p.plan.Unfinished.Accepts {
@@ -106,6 +134,7 @@ func (p *planner) planEnding() string {
 		return text
 	}
 
+	now.Change.Private = p.isStillPrivate(ctx, now)
 	now.Change = now.findUnfinished()
 	p.judgeJobsOf(now)
 
@@ -141,6 +170,7 @@ func (r *run) endUnfinished(ctx context.Context, pr actions.Progress) error {
 		return r.standInFor(now).finisher.finish(ctx, pr)
 	}
 
+	now.Change.Private = r.isStillPrivate(ctx, now)
 	now.Change = now.findUnfinished()
 	earlier := r.standInFor(now)
 	if err := earlier.journal.amend(ctx, func(c *record.Change) { *c = now.Change }); err != nil {

@@ -62,7 +62,7 @@ func TestADeploySaysHowItEndsAnUnfinishedChange(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		says := p.planEnding()
+		says := p.planEnding(t.Context())
 		if blocked := actions.HasFinding(p.Findings, "job/unfinished"); !strings.Contains(says, c.says) || blocked != c.blocked {
 			t.Errorf("%s: got %q and %v; want %q, and a block: %t", name, says, p.Findings, c.says, c.blocked)
 		}
