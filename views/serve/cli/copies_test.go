@@ -9,6 +9,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/monitoring/alerts"
 	"ringside/actions/store/team/database"
+	"ringside/backends/fleet"
 )
 
 // oneLease follows the rule of the database's function "claim".
@@ -71,7 +72,7 @@ func TestANewCopyKeepsTheSilencesOfAcknowledgements(t *testing.T) {
 		"no team":              {time.Time{}, acks, false},
 	} {
 		x := &alerter{joined: c.joined, wake: []chan struct{}{nil}}
-		x.update(alerts.Moment{Now: now, Acks: c.acks})
+		x.update(alerts.Moment{Fleet: &fleet.Fleet{}, Now: now, Acks: c.acks})
 		if got := x.batch.Load().Keep; got != c.keeps {
 			t.Errorf("%s: keeps silences: %t, want %t", name, got, c.keeps)
 		}
