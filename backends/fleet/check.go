@@ -50,6 +50,13 @@ func (v *value) list() []*value {
 	return v.items
 }
 
+func (v *value) listKeys() []key {
+	if v == nil {
+		return nil
+	}
+	return v.keys
+}
+
 func (v *value) str(name string) string {
 	if w := v.get(name); w != nil {
 		return w.text
@@ -158,7 +165,7 @@ func (c *checker) wrong(n ast.Node, s *shape, name string, at Position) {
 	}
 	kind := s.kind.String()
 	if s.short != "" {
-		kind = "a string, or " + kind
+		kind = s.field(s.short).kind.String() + ", or " + kind
 	}
 	c.add(at, hint, "%s must be %s, not %s", name, kind, what(n))
 }
@@ -167,12 +174,9 @@ func (c *checker) checkKeys(n ast.Node, s *shape, name string, v *value) bool {
 	pairs, mapping := c.pairs(n)
 	if !mapping {
 		if _, text := scalar(n); text && s.short != "" {
-			one := *v
-			if ok := c.checkText(n, s.field(s.short), name, &one); !ok {
-				return false
-			}
-			v.keys, v.items = []key{{s.short, v.at}}, []*value{&one}
-			return true
+			one := c.check(n, s.field(s.short), name, v.at)
+			v.keys, v.items = []key{{s.short, v.at}}, []*value{one}
+			return one != nil
 		}
 		if s.inline == "" {
 			c.wrong(n, s, name, v.at)

@@ -67,15 +67,7 @@ var service = &shape{kind: kindObject, doc: "A service with two colours, one of 
 	{name: "assets", shape: &shape{kind: kindText, max: 4096, doc: "Directory of hashed assets in the image. Ringside copies them between the colours, so that pages of both releases can load theirs."}},
 	{name: "keep_images", shape: &shape{kind: kindNumber, min: 2, max: 50, doc: "A deploy removes the images of all but this many releases. The images of the last four releases are always kept, because they still have containers. Default: keep all."}},
 	{name: "log_limit_mb", shape: &shape{kind: kindNumber, min: 2, max: 1e6, doc: "Megabytes of log for each new container that has no logging: in the Compose file. It gets the driver json-file."}},
-	{name: "backups", shape: &shape{kind: kindObject, doc: "Backups of the service's databases and volumes.", fields: []field{
-		{name: "directory", shape: &shape{kind: kindText, max: 4096, doc: "Directory for backups on this machine. Default: ~/ringside-backups."}},
-		{name: "before_migration", shape: &shape{kind: kindBool, doc: "Whether a deploy makes a backup before it runs the release's jobs."}},
-		{name: "keep", shape: &shape{kind: kindNumber, min: 1, max: 100000, doc: "How many complete backups to keep in the directory. Backups made before migrations are counted separately. Default: keep all."}},
-		{name: "max_age", shape: span("The service has a problem once its last complete backup is older than this. Default: never.")},
-		{name: "except", shape: dataNames("Data to exclude from backups, by its name in \"services show\".")},
-		{name: "include", shape: dataNames("Directories of the host to save even if they hold more than 2 GB.")},
-		{name: "pause", shape: dataNames("Data for which a backup may pause the writing containers for longer, while it copies the database files.")},
-	}}},
+	{name: "backups", shape: backupsShape},
 	{name: "traffic", shape: traffic},
 }}
 

@@ -68,18 +68,6 @@ type Service struct {
 	inheritsEnvironment bool // from engines whose hosts an inventory may describe
 }
 
-// Backups says where a service's backups go, and when one is made unasked.
-type Backups struct {
-	Directory       string // "" for the default
-	BeforeMigration bool
-	Keep            int           // 0 for all
-	MaxAge          time.Duration // 0 for any
-
-	Except  []string // names of data that is disposable, or saved by other means
-	Include []string // directories of the host that are saved whatever their size
-	Pause   []string // data whose writers may be paused for as long as a copy takes
-}
-
 // EnginesOf returns the engines on which a colour runs.
 func (s Service) EnginesOf(c Colour) []string {
 	if own, ok := s.Colours[c]; ok {

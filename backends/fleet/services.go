@@ -70,6 +70,7 @@ func (d *decoder) service(v *value, t *taken) {
 	d.strategy(v, &s)
 	d.roles(v, &s)
 	d.canary(v.get("canary"), &s)
+	d.backups(v.get("backups"), &s)
 	d.fleet.Services = append(d.fleet.Services, s)
 }
 
@@ -403,7 +404,7 @@ func (d *decoder) httpURL(v *value) {
 	}
 }
 
-// upkeep decodes what a service keeps: assets, images, logs and backups.
+// upkeep decodes what a service keeps: assets, images and logs.
 func (d *decoder) upkeep(v *value, s *Service) {
 	s.KeepImages = v.number("keep_images")
 	s.LogLimit = v.number("log_limit_mb")
@@ -412,15 +413,5 @@ func (d *decoder) upkeep(v *value, s *Service) {
 		if s.Assets = path.Clean(dir); !path.IsAbs(dir) || s.Assets == "/" {
 			d.add(v.get("assets").at, "", "assets must be the full path of a directory in the image, such as /app/public/assets")
 		}
-	}
-
-	s.Backups.Except = v.get("backups").get("except").texts()
-	s.Backups.Include = v.get("backups").get("include").texts()
-	s.Backups.Pause = v.get("backups").get("pause").texts()
-	s.Backups.Keep = v.get("backups").number("keep")
-	s.Backups.MaxAge = d.span(v.get("backups"), "max_age", 0)
-	s.Backups.BeforeMigration = v.get("backups").true("before_migration")
-	if dir := v.get("backups").str("directory"); dir != "" {
-		s.Backups.Directory = d.path(dir)
 	}
 }

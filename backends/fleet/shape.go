@@ -31,7 +31,7 @@ type shape struct {
 	doc    string
 	fields []field  // object
 	one    []string // object: exactly one of these keys is set
-	short  string   // object: the key that is set when only a string is given
+	short  string   // object: the key that is set when only a string or a number is given
 	inline string   // object: error message for a bare string; the string is never shown
 	names  *syntax  // dict: syntax of the keys
 	of     *shape   // dict, list, many

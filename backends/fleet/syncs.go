@@ -5,7 +5,6 @@ import (
 	"strings"
 	"time"
 
-	"ringside/backends/base/cron"
 	"ringside/backends/base/match"
 )
 
@@ -90,13 +89,8 @@ func (d *decoder) syncs(v *value) {
 		out.Repositories = d.patterns(s.get("repositories"), "repository", match.ParseRepository)
 		out.Tags = d.patterns(s.get("tags"), "tag", match.ParseTag)
 		d.renames(s.get("rename"), &out)
-		if out.Schedule != "" {
-			switch _, err := cron.Parse(out.Schedule); {
-			case err != nil:
-				d.bad(s.get("schedule").at, `use five crontab fields: "15 1 * * *" is every night at 01:15`, "schedule", err)
-			case out.Every > 0:
-				d.add(s.get("schedule").at, "", "set either every or schedule, not both")
-			}
+		if out.Schedule != "" && d.checkSchedule(s.get("schedule")) && out.Every > 0 {
+			d.add(s.get("schedule").at, "", "set either every or schedule, not both")
 		}
 		if i := slices.IndexFunc(d.fleet.Registries, func(r Registry) bool { return r.Name == out.To }); i >= 0 {
 			out.Environment = d.fleet.Registries[i].Environment

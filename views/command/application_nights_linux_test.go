@@ -44,6 +44,7 @@ func (b bareServers) shrinkServerDisk() {
 }
 
 func startNights(t *testing.T) nights {
+	needsStorage(t)
 	n := nights{startBareServers(t, 1)}
 	n.shrinkServerDisk()
 	n.shell("mkdir ../backups && mount -t tmpfs -o size=250m small ../backups")
@@ -53,7 +54,9 @@ func startNights(t *testing.T) nights {
 	n.withData(`printf 'FROM postgres:15\nVOLUME /var/lib/postgresql/data\n' | docker build -q -t postgres:15 -`)
 	n.shell(nightlyApplication)
 	n.shell(`ringside init --host ops@server --domain shop.example --yes &&
-printf '    %s\n' 'verify: 1s' 'drain: 1s' 'backups: {directory: ../backups, keep: 3, max_age: 26h}' >>ringside.yaml`)
+printf '    %s\n' 'verify: 1s' 'drain: 1s' 'backups: {directory: ../backups, keep: 3, max_age: 26h, ` + nightlyOffsite + `}' >>ringside.yaml &&
+echo 'credentials: {restic: {password: {command: echo horse-battery}}}' >>ringside.yaml`)
+	n.startRepository("")
 	n.shell("ringside deploy shop --swap --start-missing --yes")
 
 	n.withData(`pg 'CREATE TABLE orders (v text); CREATE TABLE nights (n int, v text)'
@@ -68,12 +71,13 @@ func TestRealApplicationOverThirtyNights(t *testing.T) {
 	n.expect("ringside status -o json | cat", "service/backup-late/shop")
 
 	verify := func() {
-		n.expect(nightlyBackup+" --verify", "Only copied as files, and not started: volume shop_storage")
+		n.expect(nightlyBackup+" --verify --init-repository", "Only copied as files, and not started: volume shop_storage")
 	}
 	events := map[int]func(){
 		1: verify, 4: n.killInPause, 7: n.killInVerification, 10: n.suspendInPause,
 		13: n.loseSecondServer, 14: n.loseSecondServer, 17: n.fillOwnDisk,
 		19: n.crowdServer, 20: n.crowdServer, 21: n.crowdServer, 23: n.crowdServerInVerification, 29: verify,
+		8: n.killInCopy, 15: n.refuseDeletions, 24: n.loseRepository, 25: n.failToCopy, 26: n.reportLateCopy, 27: n.catchUp,
 	}
 	for night := 1; night <= 30; night++ {
 		t.Log("night", night)
@@ -87,6 +91,7 @@ func TestRealApplicationOverThirtyNights(t *testing.T) {
 	}
 
 	n.expect("echo $(ls ../backups | wc -l) backups", "3 backups")
+	n.expect("echo $(ls ../repository/snapshots | wc -l) copies", "6 copies")
 	if status := n.shell("ringside status -o json | cat"); strings.Contains(status, "backup-late") {
 		t.Errorf("after a complete backup, status says %s", status)
 	}
@@ -169,7 +174,7 @@ func (n nights) fillOwnDisk() {
 func (n nights) crowdServer() {
 	n.withData(leaveFree(serverDisk, 40))
 	n.expect(nightlyBackup+" --verify; [ $? = 3 ]", "deleted the old backup")
-	n.expect("ringside services show shop", "not verified: no room")
+	n.expect("ringside services show shop", "not verified: no room, copied")
 	n.withData("rm " + serverDisk + "/ballast")
 }
 

@@ -102,6 +102,9 @@ func (n schemaNode) value() (text, under string, inner schemaNode) {
 			text, under, inner = form.Items.value()
 			return "list: " + text, "[]" + under, inner
 		case form.Properties != nil && n.OneOf != nil && n.OneOf[0].Properties == nil:
+			if n.OneOf[0].Type == "integer" {
+				return "number or mapping", "", form
+			}
 			return "text or mapping", "", form
 		}
 	}

@@ -85,11 +85,9 @@ func (s *unattendedServer) followGuide() {
 		"check --serve", "check --serve --read-timeout 1m",
 		"notify:\n", "notify:\n  - {name: mail, type: email, url: 'smtp://10.51.0.1', ca: /etc/mail.pem, from: a@web1.test, to: b@desk.test}\n",
 	).Replace(string(page))
+	guide, _, _ = strings.Cut(guide, backupsHeading)
 
-	var blocks []string
-	for _, m := range regexp.MustCompile("(?s)```\\w+\n(.*?)```").FindAllStringSubmatch(guide, -1) {
-		blocks = append(blocks, m[1])
-	}
+	blocks := listCodeBlocks(guide)
 	s.atDesk(`cat >ringside.yaml <<'END'
 hosts: [{name: web1, ssh: {address: web1, user: ops, watch: true}}]
 engines: [{name: web1, host: web1, address: "ssh://ops@web1"}]
@@ -97,6 +95,13 @@ endpoints: [{name: shop, url: "http://10.51.0.11/"}]
 builds: [{name: shop, compose: shop/compose.yaml, service: web, engine: web1, repository: localhost/shop}]
 ` + strings.ReplaceAll(blocks[0], "type:", "only_critical: true, type:") + "END\n" + blocks[1]) // the test machine's load may be a warning
 	s.Log(s.asRoot(strings.Join(blocks[2:], "")))
+}
+
+func listCodeBlocks(page string) (blocks []string) {
+	for _, m := range regexp.MustCompile("(?s)```\\w+\n(.*?)```").FindAllStringSubmatch(page, -1) {
+		blocks = append(blocks, m[1])
+	}
+	return blocks
 }
 
 func (s *unattendedServer) poll(topic string) (messages []string) {

@@ -296,5 +296,14 @@ func DescribeLastBackup(s deployed.Service, now time.Time) string {
 	case s.EngineErr(s.Engines[0]) != nil:
 		return "unknown"
 	}
-	return data.DescribeBackup(s.History.LastBackup(), now)
+
+	last := s.History.LastBackup()
+	text := data.DescribeBackup(last, now)
+	switch {
+	case s.Backups.Offsite == nil, last.Began.IsZero(), last.BeforeMigration:
+		return text
+	case last.Began.After(s.History.Copied):
+		return text + ", not copied"
+	}
+	return text + ", copied"
 }

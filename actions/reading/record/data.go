@@ -16,6 +16,8 @@ type Backup struct {
 	Excepted     []string     `json:"excepted,omitempty"` // likewise, the data of which the configuration excepts a database
 	Incomplete   bool         `json:"incomplete,omitempty"`
 	Verification Verification `json:"verification,omitempty"`
+
+	BeforeMigration bool `json:"before_migration,omitempty"`
 }
 
 // Verification is the result of restoring a backup on trial. It is "" if nobody has asked for that.
@@ -52,9 +54,35 @@ func (h History) LastBackup() Backup {
 	return h.Backup
 }
 
+// LastRegularBackup returns when the latest good backup began that no deploy has made. A deploy's backup
+// may be gone with its CI runner.
+func (h History) LastRegularBackup() time.Time {
+	if good := h.LastGoodBackup(); !good.BeforeMigration {
+		return later(good.Began, h.RegularBackup)
+	}
+	return h.RegularBackup
+}
+
+func later(a, b time.Time) time.Time {
+	if b.After(a) {
+		return b
+	}
+	return a
+}
+
+// SetCopied records that the backup which began at a time is off-site.
+func (h *History) SetCopied(began time.Time) { h.Copied = later(h.Copied, began) }
+
 // SetBackup records a backup, unless there is a later one.
 func (h *History) SetBackup(b Backup) {
+	isGood := !b.Incomplete && !b.IsDoubtful()
+	if b.BeforeMigration {
+		h.RegularBackup = h.LastRegularBackup()
+	}
 	if h.LastBackup().Began.After(b.Began) {
+		if isGood && !b.BeforeMigration {
+			h.RegularBackup = later(h.RegularBackup, b.Began)
+		}
 		return
 	}
 
@@ -64,7 +92,7 @@ func (h *History) SetBackup(b Backup) {
 	}
 
 	h.Backup = b
-	if !b.Incomplete && !b.IsDoubtful() {
+	if isGood {
 		h.BackedUp = b.Began
 		h.Unsaved = nil
 	} else if h.BackedUp.Equal(b.Began) { // a second verification has failed
@@ -140,6 +168,8 @@ func (h *History) mergeData(other History) {
 	if other.EarlierBackup.Began.After(h.EarlierBackup.Began) {
 		h.EarlierBackup = other.EarlierBackup
 	}
+	h.RegularBackup = later(h.RegularBackup, other.RegularBackup)
+	h.SetCopied(other.Copied)
 	h.Paused = slices.Concat(h.Paused, other.Paused)
 
 	for _, u := range other.Upgrades {

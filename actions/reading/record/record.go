@@ -36,6 +36,9 @@ type History struct {
 
 	EarlierBackup Backup `json:"earlier_backup,omitzero"` // the last good one before Backup
 
+	RegularBackup time.Time `json:"regular_backup,omitzero"` // see LastRegularBackup
+	Copied        time.Time `json:"copied,omitzero"`         // when the latest backup began that is off-site
+
 	// Stopping holds the start times, by ID, of the containers that were last asked to stop.
 	Stopping map[string]time.Time `json:"stopping,omitempty"`
 }
@@ -120,6 +123,16 @@ func (p Part) Called() string { return cmp.Or(p.Role, "web") }
 // Release returns the release that a run deployed, or nil.
 func (h History) Release(run string) *Release {
 	return h.find(func(r Release) bool { return r.Run == run })
+}
+
+// FirstDeploy returns the time of the oldest release on record, or zero.
+func (h History) FirstDeploy() time.Time {
+	for _, r := range slices.Backward(h.Releases) {
+		if !r.At.IsZero() {
+			return r.At
+		}
+	}
+	return time.Time{}
 }
 
 // KeptIn returns the newest release of a colour that has not been retired, or nil.

@@ -20,7 +20,7 @@ func TestOnlyLastingGapsMayBeExcepted(t *testing.T) {
 	s.addGap(db, "hidden", limitError{"no password", byExcept})
 
 	want := []string{"To save it, free some space, and back up again.", "To save it, fix that, and back up again.", `To do without it, set under backups:  except: ["db/hidden"]`}
-	if got := describeCures(fleet.Service{Backups: fleet.Backups{Keep: 3}}, s.gaps); !slices.Equal(got, want) {
+	if got := describeCures(fleet.Service{Backups: fleet.Backups{Keep: fleet.Keep{Last: 3}}}, s.gaps); !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

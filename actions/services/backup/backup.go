@@ -16,7 +16,6 @@ import (
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
 	"ringside/actions/services/data"
-	"ringside/backends/base/human"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
 )
@@ -42,6 +41,12 @@ type saving struct {
 
 	Uses    []fleet.Target `json:"uses,omitempty"`    // the containers and volumes with its data
 	Expired []string       `json:"expired,omitempty"` // the backups that are deleted after it
+
+	// The off-site copy. Earlier releases had none.
+	Copies   bool `json:"copies,omitempty"`
+	Forgets  bool `json:"forgets,omitempty"`   // older copies are deleted after it
+	Inits    bool `json:"inits,omitempty"`     // a missing repository is created
+	CopyOnly bool `json:"copy_only,omitempty"` // Dir is an earlier run's backup
 }
 
 // ProjectFinder returns the Compose project of a service whose record names none, as before its adoption.
@@ -56,6 +61,8 @@ func Actions(w services.World, findProject ProjectFinder) []actions.Action {
 		Args: []actions.Arg{
 			{Name: "to", Help: "the directory in which backups are kept (default: backups.directory, or ~/ringside-backups)"},
 			{Name: "verify", Flag: true, Default: "false", Help: "then restore it into temporary containers without a network"},
+			{Name: argCopyOnly, Flag: true, Default: "false", Help: "make no backup; only copy those that are not off-site yet"},
+			{Name: argInit, Flag: true, Default: "false", Help: "create the off-site repository if there is none"},
 		},
 		Why: services.Always, Build: services.Building(w, findProject.buildBackup), Rebuild: services.Rebuilding(w, saving.plan),
 	}, {
@@ -63,8 +70,9 @@ func Actions(w services.World, findProject ProjectFinder) []actions.Action {
 		Menu: actions.Menu{Group: actions.GroupData},
 		Help: "Replace a service's data with a backup. Its current data is saved first.",
 		Args: []actions.Arg{
-			{Name: "backup", Required: true, More: listBackups, NoChoices: "No backup of this service was found here. Type the path of one.", Help: "the backup's directory"},
-			{Name: "from", Help: "accept a backup of this other service, or of another environment"},
+			{Name: argBackup, Required: true, More: offerBackups, NoChoices: "No backup of this service was found here. Type the path of one.", Help: "the backup's name or directory, or latest"},
+			{Name: argFrom, Help: "fill a copy from a backup of this other service, or of another site or environment"},
+			{Name: argMovedFrom, Help: "the site's earlier address, whose backups are restored whole"},
 			{Name: "without-saving", Flag: true, Default: "false", Help: "do not save the current data; needs --override"},
 			{Name: "without-verifying", Flag: true, Default: "false", Help: "do not test the backup's databases in temporary containers first"},
 		},
@@ -91,18 +99,6 @@ func NewDir(s fleet.Service, run string, now time.Time) (string, error) {
 	return filepath.Abs(filepath.Join(home, fmt.Sprintf("%s-%s-%s", s.Name, now.UTC().Format("20060102-150405"), run[len(run)-4:])))
 }
 
-func listBackups(_ context.Context, env *actions.Env, targets []fleet.Target) (choices []actions.Choice) {
-	s, _ := env.Fleet.Service(targets[0].Name)
-	home, _ := findHome(s)
-	entries, _ := os.ReadDir(home) // the user can still type a path
-	for _, e := range slices.Backward(entries) {
-		if f, err := openFolder(filepath.Join(home, e.Name())); err == nil && f.Service == s.Name {
-			choices = append(choices, actions.Choice{Value: f.dir, Note: human.Relative(f.Began, env.Now())})
-		}
-	}
-	return choices
-}
-
 // dataOf is the target of a backup, whose lock keeps two of them apart. With the service's own, it would hold up a rollback.
 func dataOf(s fleet.Service) fleet.Target {
 	return fleet.Target{Kind: "data", Name: s.Name, Environment: s.Environment}
@@ -110,6 +106,21 @@ func dataOf(s fleet.Service) fleet.Target {
 
 func (find ProjectFinder) buildBackup(ctx context.Context, env *actions.Env, w services.World, s fleet.Service, args actions.Args) (*actions.Plan, error) {
 	p := saving{Run: actions.NewID(env.Now()), Service: s.Name, Verify: args["verify"] == "true", Judged: true}
+	to := s
+	to.Backups.Directory = cmp.Or(args["to"], s.Backups.Directory)
+	var err error
+	if p.Dir, err = NewDir(to, p.Run, env.Now()); err != nil {
+		return nil, err
+	}
+
+	var t services.Findings
+	if err := p.planCopy(&t, s, args); err != nil {
+		return nil, err
+	}
+	if args[argCopyOnly] == "true" {
+		return p.buildCopy(&t, env, w, s, filepath.Dir(p.Dir))
+	}
+
 	found, err := data.ReadReachable(ctx, w, s)
 	if errors.Is(err, data.ErrNotDeployed) {
 		if p.Project, err = find(ctx, env.Fleet, w, s); err == nil {
@@ -128,13 +139,6 @@ func (find ProjectFinder) buildBackup(ctx context.Context, env *actions.Env, w s
 		return nil, fmt.Errorf("backup: %w", cmp.Or(found.CheckWhole(), checkPartsExist(found), nothing))
 	}
 
-	to := s
-	to.Backups.Directory = cmp.Or(args["to"], s.Backups.Directory)
-	if p.Dir, err = NewDir(to, p.Run, env.Now()); err != nil {
-		return nil, err
-	}
-
-	var t services.Findings
 	t.Include(services.CheckRestore(s, found.History))
 	if found.History.Restore.Unfinished {
 		p.Despite = found.History.Restore.Run
@@ -155,7 +159,9 @@ func (find ProjectFinder) buildBackup(ctx context.Context, env *actions.Env, w s
 		t.Add("backup/room", actions.Note, s.Name, "verifies a database only if its server has room for a second copy")
 	}
 	if found.Silent == nil {
-		p.Expired = planRetention(&t, s, &folder{Manifest: newManifest(found, env.Now()), dir: p.Dir}, hoped)
+		planned := &folder{Manifest: newManifest(found, env.Now()), dir: p.Dir}
+		planned.ForOffsite = p.Copies
+		p.Expired = planRetention(&t, s, found.History, planned, hoped)
 	}
 	return t.Into(p.plan(env, w, s))
 }

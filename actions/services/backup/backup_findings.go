@@ -24,14 +24,14 @@ const momentTables = 50e6
 // PlanBeforeMigration describes the backup of Step in a deploy's plan, and returns those that it replaces.
 func PlanBeforeMigration(ctx context.Context, t *services.Findings, env *actions.Env, w services.World, found *data.List, dir string) (expired []string) {
 	judgeStalls(ctx, t, found)
-	if found.Backups.Keep == 0 {
+	if found.Backups.Keep.IsAll() {
 		return nil
 	}
 
 	planned := &folder{Manifest: newManifest(found, env.Now()), dir: dir}
 	planned.BeforeMigration = true
 	_, planned.LiveRun = readLiveRelease(ctx, w, found.Service)
-	return planRetention(t, found.Service, planned, "")
+	return planRetention(t, found.Service, found.History, planned, "")
 }
 
 // judgeStalls says in a plan what a backup's users will notice.

@@ -23,6 +23,41 @@ func (p saving) plan(env *actions.Env, w services.World, s fleet.Service) (*acti
 	s.Compose.Project = cmp.Or(p.Project, s.Compose.Project)
 	c := copier{w, env, s}
 
+	raw, err := json.Marshal(p)
+	plan := &actions.Plan{
+		ID:       p.Run,
+		Kind:     BackupID,
+		Title:    "back up " + s.Name,
+		Outcome:  "Ringside copies the data of " + s.Name + ", which keeps running.",
+		Params:   raw,
+		Targets:  []fleet.Target{dataOf(s)},
+		Steps:    uploader{p, c}.listSteps(),
+		Parallel: 1,
+		Harmless: true,
+	}
+	if p.CopyOnly {
+		plan.Title = "copy the backups of " + s.Name + " off-site"
+		plan.Outcome = "Ringside copies the backups on this machine. Users of " + s.Name + " notice nothing."
+		return plan, err
+	}
+
+	plan.Steps = append(p.listLocalSteps(c), plan.Steps...)
+	if p.Copies {
+		// A backup that lacked the room for its test is good all the same.
+		plan.Unaffected = func(failed, later int) bool {
+			leavesBackup := slices.Contains([]string{keyVerify, keyExpire}, plan.Steps[failed].Key)
+			return leavesBackup && slices.Contains([]string{keyCopy, keyForget}, plan.Steps[later].Key)
+		}
+	}
+	return plan, err
+}
+
+const (
+	keyVerify = "verify"
+	keyExpire = "expire"
+)
+
+func (p saving) listLocalSteps(c copier) []actions.Step {
 	steps := []actions.Step{p.saveStep(c, p.saveOnRequest)}
 	if p.Verify {
 		steps = append(steps, p.verifyStep(c))
@@ -31,25 +66,14 @@ func (p saving) plan(env *actions.Env, w services.World, s fleet.Service) (*acti
 		steps = append(steps, p.completeStep())
 	}
 	if p.Expired != nil {
-		steps = append(steps, p.expireStep(s))
-	}
-	for i := range steps {
-		steps[i].Target = dataOf(s)
-		steps[i].Effects = actions.Uses.On(p.Uses...)
+		steps = append(steps, p.expireStep(c.service))
 	}
 
-	raw, err := json.Marshal(p)
-	return &actions.Plan{
-		ID:       p.Run,
-		Kind:     BackupID,
-		Title:    "back up " + s.Name,
-		Outcome:  "Ringside copies the data of " + s.Name + ", which keeps running.",
-		Params:   raw,
-		Targets:  []fleet.Target{dataOf(s)},
-		Steps:    steps,
-		Parallel: 1,
-		Harmless: true,
-	}, err
+	for i := range steps {
+		steps[i].Target = dataOf(c.service)
+		steps[i].Effects = actions.Uses.On(p.Uses...)
+	}
+	return steps
 }
 
 // Step returns the step that saves a service's data before a migration. A rollback keeps the backup.
@@ -80,6 +104,7 @@ func (p saving) saveStep(c copier, save func(context.Context, *saver) error) act
 
 func (p saving) saveOnRequest(ctx context.Context, s *saver) error {
 	s.isFatal = func(Gap) bool { return false }
+	s.isForOffsite = p.Copies
 	m, err := p.saveAndRecord(ctx, s)
 	if errors.Is(err, errNothingSaved) && m.Missing != nil {
 		return describeGaps(s.pr, s.service, m.Missing)
@@ -107,7 +132,7 @@ func (p saving) saveBeforeMigration(ctx context.Context, s *saver) error {
 }
 
 func (p saving) expireStep(s fleet.Service) actions.Step {
-	return services.Repeatable(s, "expire", "delete "+human.Count(len(p.Expired), "old backup"), func(_ context.Context, pr actions.Progress) error {
+	return services.Repeatable(s, keyExpire, "delete "+human.Count(len(p.Expired), "old backup"), func(_ context.Context, pr actions.Progress) error {
 		return p.expire(pr, s)
 	})
 }
@@ -140,6 +165,13 @@ func (p saving) saveAndRecord(ctx context.Context, s *saver) (m Manifest, err er
 
 	if last := s.found.History.Backup; filepath.Dir(last.Dir) == filepath.Dir(p.Dir) && exists(last.Dir) {
 		_ = markVerification(last.Dir, last.Verification) // earlier releases have it only in the record
+	}
+
+	markInherited(&folder{Manifest: newManifest(s.found, s.env.Now()), dir: p.Dir}, s.found.History)
+
+	for _, on := range s.found.Engines {
+		isHere, _ := on.Engine.IsOnThisMachine(ctx) // if it is silent, saving its data fails too
+		s.isBesideLiveData = s.isBesideLiveData || isHere
 	}
 
 	s.addUnreachable(ctx)
@@ -180,6 +212,7 @@ func (c copier) amendReachable(ctx context.Context, m Manifest, change func(*rec
 // summarise returns what the service's record keeps of a backup.
 func (p saving) summarise(m Manifest, machine string) record.Backup {
 	b := record.Backup{Began: m.Began, Machine: sanitize.Line(machine), Dir: sanitize.Line(p.Dir), Incomplete: m.Missing != nil, Excepted: m.Excepted}
+	b.BeforeMigration = m.BeforeMigration
 	if p.Verify {
 		b.Verification = record.Verifying
 	}
@@ -192,14 +225,17 @@ func (p saving) summarise(m Manifest, machine string) record.Backup {
 }
 
 func (p saving) verifyStep(c copier) actions.Step {
-	step := actions.Step{Key: "verify", Name: "restore it into throwaway containers", Timeout: copyLimit}
+	step := actions.Step{Key: keyVerify, Name: "restore it into throwaway containers", Timeout: copyLimit}
 	return services.Check(step, func(ctx context.Context, pr actions.Progress) error {
 		from, err := openFolder(p.Dir)
 		if err != nil {
 			return err
 		}
 
-		failure := c.verify(ctx, pr, from)
+		var failure error
+		if onlyCopyIsLeft := p.Copies && from.has(passedFile); !onlyCopyIsLeft {
+			failure = c.verify(ctx, pr, from)
+		}
 		p.recordVerification(ctx, pr, c, from, judgeVerification(ctx, failure))
 
 		if lacksRoom(failure) { // the run ends here, and this disk must not fill up as well

@@ -19,6 +19,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/services/data"
 	"ringside/backends/base/bound"
+	"ringside/backends/base/human"
 	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/ownfile"
 	"ringside/backends/base/sanitize"
@@ -32,6 +33,7 @@ type Manifest struct {
 	Service     string    `json:"service"`
 	Environment string    `json:"environment,omitempty"`
 	Project     string    `json:"project,omitempty"`
+	Site        string    `json:"site,omitempty"` // the service's URL, if it has one; earlier releases left it out
 	Engines     []string  `json:"engines"`
 	Began       time.Time `json:"began"`
 	Items       []Item    `json:"items"`
@@ -43,7 +45,8 @@ type Manifest struct {
 	Jobs    map[string]string `json:"jobs,omitempty"`   // see record.History.JobsOnData
 
 	BeforeMigration bool   `json:"before_migration,omitempty"`
-	LiveRun         string `json:"live_run,omitempty"` // the run that has deployed Release
+	LiveRun         string `json:"live_run,omitempty"`    // the run that has deployed Release
+	ForOffsite      bool   `json:"for_offsite,omitempty"` // it is to be copied, until it has the mark of that
 }
 
 // Item is a source as it was saved.
@@ -90,6 +93,8 @@ type draft struct {
 
 	reserve int64 // of the disk, which stays free for the manifest and for other programs
 	room    int64 // what may be written before the disk is asked again
+
+	isBesideLiveData bool // which then needs room to grow
 }
 
 func draftOf(dir string) string {
@@ -138,11 +143,20 @@ func findRoom(dir string) (free int64, isKnown bool) {
 }
 
 func (d *draft) checkRoom(size int64) error {
-	free, isKnown := findRoom(d.dir)
-	if isKnown && size > free-d.reserve {
-		return noRoomError{fmt.Errorf("no space left for it in %s", filepath.Dir(d.dir))}
+	reserve := d.reserve
+	if d.isBesideLiveData {
+		reserve = max(reserve, data.Margin(d.meter.done+max(size, syncEvery)))
 	}
-	d.room = min(free-d.reserve, syncEvery)
+
+	free, isKnown := findRoom(d.dir)
+	if isKnown && size > free-reserve {
+		why := fmt.Errorf("no space left for it in %s", filepath.Dir(d.dir))
+		if d.isBesideLiveData {
+			why = fmt.Errorf("%w, since %s must stay free for the live data", why, human.Size(reserve))
+		}
+		return noRoomError{why}
+	}
+	d.room = min(free-reserve, syncEvery)
 	return nil
 }
 
@@ -230,6 +244,7 @@ func (d *draft) finish(m Manifest, dir string) error {
 	}
 
 	d.reserve = 0
+	d.isBesideLiveData = false
 	err := d.write(manifestFile, func(w io.Writer) error {
 		e := json.NewEncoder(w)
 		e.SetIndent("", "  ")
@@ -286,17 +301,27 @@ func openFolder(dir string) (*folder, error) {
 	}
 
 	text, err := bound.File(filepath.Join(dir, manifestFile), bound.Small)
-	switch {
-	case err != nil:
+	if err != nil {
 		return nil, err
-	case fmt.Sprintf("%x", sha256.Sum256(text)) != f.sums[manifestFile], json.Unmarshal(text, &f.Manifest) != nil:
-		return nil, f.damaged(manifestFile)
-	case f.Format < 1, f.Format > newestFormat:
-		return nil, fmt.Errorf("%s has format %d, which needs a newer Ringside", dir, f.Format)
-	case slices.ContainsFunc(f.Items, Item.isMalformed):
-		return nil, f.damaged(manifestFile)
+	}
+	if err := f.parseManifest(text); err != nil {
+		return nil, err
 	}
 	return f, nil
+}
+
+func sumOf(text []byte) string { return fmt.Sprintf("%x", sha256.Sum256(text)) }
+
+func (f *folder) parseManifest(text []byte) error {
+	switch {
+	case sumOf(text) != f.sums[manifestFile], json.Unmarshal(text, &f.Manifest) != nil:
+		return f.damaged(manifestFile)
+	case f.Format < 1, f.Format > newestFormat:
+		return fmt.Errorf("%s has format %d, which needs a newer Ringside", f.dir, f.Format)
+	case slices.ContainsFunc(f.Items, Item.isMalformed):
+		return f.damaged(manifestFile)
+	}
+	return nil
 }
 
 func (it Item) isMalformed() bool {

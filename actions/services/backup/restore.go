@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -32,7 +31,9 @@ type restoring struct {
 	Safety   string         `json:"safety,omitempty"` // where the present data is saved; "" if it is not
 	Takeover []string       `json:"takeover,omitempty"`
 	Verify   bool           `json:"verify,omitempty"`
-	Earlier  record.Restore `json:"earlier,omitzero"` // the restore before this one
+	Earlier  record.Restore `json:"earlier,omitzero"`   // the restore before this one
+	Snapshot string         `json:"snapshot,omitempty"` // which is fetched into Dir first
+	Passed   []string       `json:"passed,omitempty"`   // the newer backups that "latest" has passed over, and why
 	downtime
 
 	IsCopy bool              `json:"copy,omitempty"` // the backup is another service's or environment's
@@ -58,10 +59,12 @@ func (p restoring) places() (sources []data.Source) {
 }
 
 func buildRestore(ctx context.Context, env *actions.Env, w services.World, s fleet.Service, args actions.Args) (*actions.Plan, error) {
-	from, err := findBackup(s, args["backup"])
+	chosen, err := findSource(ctx, env.Fleet, s, args)
 	if err != nil {
 		return nil, &actions.ArgumentError{Err: fmt.Errorf("restore: %w", err)}
 	}
+	from := chosen.folder
+
 	found, err := data.Read(ctx, w, s)
 	if err == nil {
 		err = cmp.Or(checkDeployed(found), checkPartsExist(found))
@@ -79,7 +82,10 @@ func buildRestore(ctx context.Context, env *actions.Env, w services.World, s fle
 	if from.Missing == nil {
 		p.Jobs = from.Jobs
 	}
-	p.judgeOrigin(&t, from, s, args["from"])
+	p.Snapshot = chosen.snapshot
+	p.Passed = chosen.passedOver
+	chosen.judgeChoice(&t, s, found.History, env.Now())
+	p.judgeOrigin(&t, from, s, args)
 	if err := p.matchItems(ctx, &t, from, found); err != nil {
 		return nil, fmt.Errorf("restore: %w", err)
 	}
@@ -120,36 +126,39 @@ func buildRestore(ctx context.Context, env *actions.Env, w services.World, s fle
 		return nil, err
 	}
 
-	// Scripts rely on this refusal. For the backup of another machine, the run waits.
-	if l, isLocked := guards.LockOn(ctx, env, plan, dataOf(s)); isLocked {
+	// Scripts rely on this refusal. For the backup of another machine, the run waits. So it does where the
+	// lock may be that of an off-site copy, which needs no data.
+	if l, isLocked := guards.LockOn(ctx, env, plan, dataOf(s)); isLocked && s.Backups.Offsite == nil {
 		t.Refuse("restore/backing-up", s.Name, "is being backed up by run %s; wait for it, or cancel it", l.Run)
 	}
 	return t.Into(plan, nil)
 }
 
-// findBackup takes a path, or the name of a backup in the service's directory.
-func findBackup(s fleet.Service, dir string) (*folder, error) {
-	if home, _ := findHome(s); !exists(dir) && exists(filepath.Join(home, dir)) {
-		dir = filepath.Join(home, dir)
-	}
-	dir, err := filepath.Abs(dir)
-	if err != nil {
-		return nil, err
-	}
-	return openFolder(dir)
-}
-
-func (p *restoring) judgeOrigin(t *services.Findings, from *folder, s fleet.Service, accepted string) {
-	origin := sanitize.Line(from.Service + " in " + cmp.Or(from.Environment, "no environment"))
-	sameEnvironment := from.Environment == s.Environment || fleet.SameEnvironment(from.Environment, s.Environment)
-	if p.IsCopy = from.Service != s.Name || !sameEnvironment; !p.IsCopy {
+// judgeOrigin decides whether the backup is restored whole, fills a copy, or is refused.
+func (p *restoring) judgeOrigin(t *services.Findings, from *folder, s fleet.Service, args actions.Args) {
+	site := sanitize.Line(fleet.SiteKey(from.Site))
+	sameEnvironment := isSameEnvironment(from.Environment, s.Environment)
+	mayBeSameSite := site == "" || site == fleet.SiteKey(s.SiteURL())
+	if from.Service == s.Name && sameEnvironment && mayBeSameSite {
 		return
 	}
 
+	mayHaveMoved := site != "" && sameEnvironment
+	if mayHaveMoved && site == fleet.SiteKey(args[argMovedFrom]) {
+		t.Lead("restore/moved", s.Name, "gets all the data of %s, also its passwords and queues", site)
+		return
+	}
+
+	p.IsCopy = true
 	t.Lead("restore/copy", s.Name, "keeps its own passwords and queues. Pending jobs in the application's tables are copied, and will run")
-	switch {
-	case accepted != from.Service:
-		t.Refuse("restore/other", s.Name, "this is a backup of %s; to restore it into this service, add %s", origin, advice.Flag("from").To(sanitize.Line(from.Service)))
+
+	origin := sanitize.Line(from.Service + " in " + cmp.Or(from.Environment, "no environment"))
+	asCopy := advice.Flag(argFrom).To(sanitize.Line(from.Service))
+	switch isRequested := args[argFrom] == from.Service; {
+	case !isRequested && mayHaveMoved && !mayBeSameSite:
+		t.Refuse("restore/other", s.Name, "this is a backup of another site, %s. If your site has moved from there, add %s; to fill a copy of that site, add %s", site, advice.Flag(argMovedFrom).To(site), asCopy)
+	case !isRequested:
+		t.Refuse("restore/other", s.Name, "this is a backup of %s; to restore it into this service, add %s", origin, asCopy)
 	case fleet.IsProduction(s.Environment) && !sameEnvironment:
 		t.Add("restore/into-production", actions.Block, s.Name, "is in production, and would get the data of %s", origin)
 	}

@@ -70,7 +70,11 @@ func (p restoring) plan(env *actions.Env, w services.World, s fleet.Service) (*a
 		skipIf(&group[i], func() bool { return hasSucceeded(plan, "start") })
 	}
 
-	checks := []actions.Step{r.checkStep()}
+	var checks []actions.Step
+	if p.Snapshot != "" {
+		checks = append(checks, r.fetchStep())
+	}
+	checks = append(checks, r.checkStep())
 	if p.Verify {
 		checks = append(checks, r.verifyStep())
 	}
@@ -398,6 +402,9 @@ func (r *restorer) healthStep() actions.Step {
 
 func (r *restorer) describeResult() []string {
 	lines := []string{"Restored: " + data.Describe(r.places()) + "."}
+	if r.Passed != nil {
+		lines = append(lines, "Passed over for "+filepath.Base(r.Dir)+": "+human.Few(r.Passed, 3)+".")
+	}
 	if r.Safety != "" {
 		lines = append(lines, "The data from before is in "+r.Safety)
 	}

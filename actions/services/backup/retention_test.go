@@ -22,13 +22,20 @@ type drawnBackup struct {
 	folder
 	result    record.Verification
 	isForeign bool
+	isOld     bool // of a release that recorded no site
 	size      int
 }
 
 func (b drawnBackup) isSound() bool { return b.Missing == nil && b.result != record.Unloadable }
 
+const oldNights = 8
+
+func newShop(b fleet.Backups) fleet.Service {
+	return fleet.Service{Name: "shop", Environment: "production", OwnProxy: fleet.OwnProxy{URL: "https://shop.example"}, Backups: b}
+}
+
 func drawBackup(r *rand.Rand, s fleet.Service, night int) (b drawnBackup) {
-	b.Manifest = Manifest{Service: s.Name, Environment: "production", Project: "shop", Began: time.Unix(1e9, 0).AddDate(0, 0, night)}
+	b.Manifest = Manifest{Service: s.Name, Environment: "production", Project: "shop", Site: s.SiteURL(), Began: time.Unix(1e9, 0).AddDate(0, 0, night)}
 	b.dir, _ = NewDir(s, "7k2p", b.Began)
 	b.LiveRun = fmt.Sprint(night / 6)
 	if b.BeforeMigration = r.IntN(4) == 0; !b.BeforeMigration {
@@ -39,7 +46,14 @@ func drawBackup(r *rand.Rand, s fleet.Service, night int) (b drawnBackup) {
 	}
 
 	if b.isForeign = r.IntN(4) == 0; b.isForeign {
-		*[]*string{&b.Service, &b.Environment, &b.Project, &b.dir}[r.IntN(4)] += "-other"
+		*[]*string{&b.Service, &b.Environment, &b.Project, &b.dir, &b.Site, &b.Site}[r.IntN(6)] += "-other"
+	}
+
+	if b.isOld = night < oldNights; b.isOld {
+		if b.Site != s.SiteURL() { // only the other server's record has its release
+			b.LiveRun = "other"
+		}
+		b.Site = ""
 	}
 	return b
 }
@@ -71,15 +85,18 @@ func TestRetentionOverDrawnNights(t *testing.T) {
 
 func playRetention(t *testing.T, r *rand.Rand) {
 	home := t.TempDir()
-	s := fleet.Service{Name: "shop", Backups: fleet.Backups{Directory: home, Keep: r.IntN(4)}}
+	s := newShop(fleet.Backups{Directory: home, Keep: fleet.Keep{Last: r.IntN(4)}})
+	history := record.History{Releases: []record.Release{{Run: "1"}, {Run: "0"}}}
 	var present []drawnBackup // newest first
 	var strangers []string
 
 	for night := range 30 {
 		b := drawBackup(r, s, night)
 		var planned []string
-		if !b.isForeign {
-			planned = planRetention(new(services.Findings), s, &b.folder, record.Verified)
+		if !b.isForeign && !b.isOld {
+			planned = planRetention(new(services.Findings), s, history, &b.folder, record.Verified)
+			markInherited(&b.folder, history)
+			history = record.History{} // which must not make them strangers again
 		}
 		b.write(t)
 
@@ -92,7 +109,7 @@ func playRetention(t *testing.T, r *rand.Rand) {
 
 		present = slices.Insert(present, 0, b)
 		for i, old := range present {
-			why := findReasonToStay(present, i, s.Backups.Keep)
+			why := findReasonToStay(present, i, s.Backups.Keep.Last)
 			stays := old.has("uploads.tar")
 			if stays != (why != "") || !stays && !slices.Contains(planned, filepath.Base(old.dir)) {
 				t.Fatalf("night %d: %s stays: %t; reason to stay: %q; planned: %v", night, old.dir, stays, why, planned)
@@ -116,7 +133,7 @@ func findReasonToStay(present []drawnBackup, i, keep int) string {
 	newer := slices.DeleteFunc(slices.Clone(present[:i]), func(b drawnBackup) bool { return !isInSeries(b) || !b.isSound() })
 
 	switch {
-	case keep == 0, fresh.isForeign, !fresh.isSound():
+	case keep == 0, fresh.isForeign, fresh.isOld, !fresh.isSound():
 		return "nothing may be deleted"
 	case !isInSeries(old):
 		return "it is of another series"
@@ -131,7 +148,7 @@ func findReasonToStay(present []drawnBackup, i, keep int) string {
 }
 
 func TestBackupsOfAnEmptyServerLeaveTheLastWithData(t *testing.T) {
-	s := fleet.Service{Name: "shop", Backups: fleet.Backups{Directory: t.TempDir(), Keep: 1}}
+	s := fleet.Service{Name: "shop", Backups: fleet.Backups{Directory: t.TempDir(), Keep: fleet.Keep{Last: 1}}}
 	var dirs []string
 
 	for night, c := range []struct {
@@ -143,7 +160,7 @@ func TestBackupsOfAnEmptyServerLeaveTheLastWithData(t *testing.T) {
 		b.dir, _ = NewDir(s, "7k2p", b.Began)
 		dirs = append(dirs, b.dir)
 
-		planned := planRetention(new(services.Findings), s, &b.folder, record.Verified)
+		planned := planRetention(new(services.Findings), s, record.History{}, &b.folder, record.Verified)
 		b.write(t)
 		if _, err := deleteExpired(b.dir, s.Backups.Keep, planned); err != nil {
 			t.Fatal(err)
@@ -152,6 +169,37 @@ func TestBackupsOfAnEmptyServerLeaveTheLastWithData(t *testing.T) {
 		for i, dir := range dirs {
 			if exists(dir) != slices.Contains(c.want, i) {
 				t.Errorf("night %d: backup %d exists: %t; want %v", night, i, exists(dir), c.want)
+			}
+		}
+	}
+}
+
+func TestTheNewestUncopiedBackupStays(t *testing.T) {
+	s := newShop(fleet.Backups{Directory: t.TempDir(), Keep: fleet.Keep{Last: 1}})
+	var dirs []string
+
+	for night, c := range []struct {
+		copies []int // the nights whose backups reach the repository afterwards
+		want   []int // those that are left
+	}{{[]int{0}, []int{0}}, {nil, []int{1}}, {nil, []int{1, 2}}, {[]int{2, 3}, []int{2, 3}}, {[]int{4}, []int{4}}} {
+		var b drawnBackup
+		b.Manifest = Manifest{Service: s.Name, Site: s.SiteURL(), ForOffsite: true, Began: time.Unix(1e9, 0).AddDate(0, 0, night)}
+		b.dir, _ = NewDir(s, "7k2p", b.Began)
+		dirs = append(dirs, b.dir)
+
+		planned := planRetention(new(services.Findings), s, record.History{}, &b.folder, "")
+		b.write(t)
+		_, err := deleteExpired(b.dir, s.Backups.Keep, planned)
+		for _, copied := range c.copies {
+			err = errors.Join(err, addMark(dirs[copied], copiedFile, ""))
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		for i, dir := range dirs {
+			if _, err := os.Stat(dir); (err == nil) != slices.Contains(c.want, i) {
+				t.Errorf("night %d: backup %d: %v; want only %v", night, i, err, c.want)
 			}
 		}
 	}

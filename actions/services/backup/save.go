@@ -59,10 +59,6 @@ func describeCures(s fleet.Service, gaps []Gap) (lines []string) {
 	}
 
 	b := s.Backups
-	hasRetention := b.Keep > 0 || b.MaxAge > 0
-	hasLists := len(b.Except)+len(b.Include)+len(b.Pause) > 0
-	hasSection := b.Directory != "" || b.BeforeMigration || hasRetention || hasLists
-
 	for _, cure := range []struct {
 		key, purpose string
 		names        []string
@@ -79,7 +75,7 @@ func describeCures(s fleet.Service, gaps []Gap) (lines []string) {
 		}
 
 		list, _ := json.Marshal(names) // which is YAML too
-		if hasSection {
+		if b.IsConfigured() {
 			lines = append(lines, fmt.Sprintf("To %s, set under backups:  %s: %s", cure.purpose, cure.key, list))
 		} else {
 			lines = append(lines, fmt.Sprintf("To %s, add to the service:  backups: {%s: %s}", cure.purpose, cure.key, list))
@@ -97,6 +93,8 @@ type saver struct {
 	isFatal           func(Gap) bool // such a gap leaves no backup at all
 	isAnySize         bool           // directories need not be included
 	isBeforeMigration bool
+	isForOffsite      bool
+	isBesideLiveData  bool
 
 	draft    *draft
 	gaps     []Gap
@@ -118,6 +116,7 @@ func (s *saver) save(ctx context.Context, items []Item, dir string) (m Manifest,
 		return m, err
 	}
 	defer os.RemoveAll(s.draft.dir)
+	s.draft.isBesideLiveData = s.isBesideLiveData
 
 	slices.SortStableFunc(items, func(a, b Item) int { return cmp.Or(cmp.Compare(b.Kind, a.Kind), cmp.Compare(a.Directory, b.Directory)) })
 	for _, phase := range []func(context.Context, *Item){s.saveDatabases, s.saveFiles} {
@@ -152,7 +151,7 @@ var errNothingSaved = errors.New("nothing could be saved")
 
 // newManifest returns one that says only whose backup it is.
 func newManifest(found *data.List, now time.Time) Manifest {
-	return Manifest{Service: found.Name, Environment: found.Environment, Project: found.Project, Began: now.UTC()}
+	return Manifest{Service: found.Name, Environment: found.Environment, Project: found.Project, Site: found.SiteURL(), Began: now.UTC()}
 }
 
 func (s *saver) beginManifest(ctx context.Context) Manifest {
@@ -162,6 +161,7 @@ func (s *saver) beginManifest(ctx context.Context) Manifest {
 	m.Jobs = s.found.History.JobsOnData()
 	m.LeftOut = listLeftOut(ctx, s.found)
 	m.BeforeMigration = s.isBeforeMigration
+	m.ForOffsite = s.isForOffsite
 
 	for _, source := range s.found.Sources {
 		if source.ExceptsDatabase() {

@@ -59,3 +59,26 @@ func TestTheLastGoodBackupOutlastsFailures(t *testing.T) {
 		t.Errorf("got %+v, want the first backup", got)
 	}
 }
+
+func TestBackupsBeforeMigrationsAreNotRegular(t *testing.T) {
+	var h record.History
+	for i, c := range []struct {
+		backup record.Backup
+		want   int64
+	}{
+		{record.Backup{Began: time.Unix(1, 0)}, 1},
+		{record.Backup{Began: time.Unix(2, 0), BeforeMigration: true}, 1},
+		{record.Backup{Began: time.Unix(3, 0), BeforeMigration: true}, 1},
+		{record.Backup{Began: time.Unix(4, 0), Incomplete: true}, 1},
+		{record.Backup{Began: time.Unix(5, 0), Verification: record.Verifying}, 1},
+		{record.Backup{Began: time.Unix(6, 0), BeforeMigration: true}, 1},
+		{record.Backup{Began: time.Unix(5, 0), Verification: record.Verified}, 5},
+		{record.Backup{Began: time.Unix(7, 0)}, 7},
+		{record.Backup{Began: time.Unix(7, 0), Verification: record.Unloadable}, 5},
+	} {
+		h.SetBackup(c.backup)
+		if got := record.Merge(h).LastRegularBackup().Unix(); got != c.want {
+			t.Errorf("after backup %d: got the one of second %d, want %d", i, got, c.want)
+		}
+	}
+}

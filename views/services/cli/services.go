@@ -324,9 +324,13 @@ func perSecond(f *float64) string {
 }
 
 func servicesShow(a *cli.App) *cobra.Command {
-	var onlyData bool
+	var onlyData, onlyBackups bool
 	c := &cobra.Command{Use: "show SERVICE", Short: "Show a service's containers, proxies and data", Args: cobra.ExactArgs(1), ValidArgsFunction: a.Completion(completeServices),
 		RunE: a.Handle(func(ctx context.Context, args []string) error {
+			if onlyBackups {
+				return emitBackups(ctx, a, args)
+			}
+
 			list, holds, err := readServices(ctx, a, args, false)
 			if err != nil {
 				return err
@@ -351,6 +355,8 @@ func servicesShow(a *cli.App) *cobra.Command {
 			return incomplete(a, view.Rows(list, holds, now))
 		})}
 	c.Flags().BoolVar(&onlyData, "data", false, "list only its data, with the state of each one's backup")
+	c.Flags().BoolVar(&onlyBackups, "backups", false, "list only its backups, on this machine and off-site")
+	c.MarkFlagsMutuallyExclusive("data", "backups")
 	return c
 }
 

@@ -47,9 +47,10 @@ func System(a *cli.App) cli.System {
 	s.Guards = append(deploy.Guards(a), swap.Guards(a)...)
 	s.Guards = append(s.Guards, backup.RestoreGuard(a), backup.UpgradeGuard(), inplace.ResumeGuard(), lock.OvertakenGuard(a))
 	s.Checks = serviceChecks(a)
+	configured := cmp.Or(a.Fleet, &fleet.Fleet{})
 	return cli.System{
 		System:   s,
-		Jobs:     swap.Jobs(cmp.Or(a.Fleet, &fleet.Fleet{})),
+		Jobs:     append(swap.Jobs(configured), backup.Jobs(a, configured)...),
 		Commands: func() []*cobra.Command { return append(releases(a), servicesCommand(a)) },
 		Choosers: cli.Choosers{fleet.KindService: newChooser},
 		Status: func(snap *screen.Snapshot) cli.Section {
@@ -88,6 +89,9 @@ func serviceChecks(a *cli.App) (out []screen.Check) {
 	}
 	for _, s := range a.Fleet.Services {
 		out = append(out, screen.Check{Kind: "service", Name: s.Name, Do: func(ctx context.Context) (string, error) { return checkService(ctx, a, s) }})
+		if s.Backups.IsConfigured() {
+			out = append(out, screen.Check{Kind: "backups", Name: s.Name, Do: func(ctx context.Context) (string, error) { return checkBackups(ctx, a, s) }})
+		}
 	}
 	return out
 }

@@ -11,13 +11,19 @@ import (
 	"ringside/backends/fleet/advice"
 )
 
-// LateBackups reports the services whose last good backup is older than their max_age.
+// LateBackups reports the services whose last good backup, or else its copy, is older than their max_age.
 func LateBackups(services []deployed.Service, now time.Time) (problems []problem.Problem) {
 	for i := range services {
 		s := &services[i]
-		due := s.History.BackedUp.Add(s.Backups.MaxAge)
-		if s.Backups.MaxAge > 0 && now.After(due) && isOnReadEngine(s) {
-			problems = append(problems, lateBackupProblem(s, due, now))
+		if s.Backups.MaxAge == 0 || !isOnReadEngine(s) {
+			continue
+		}
+
+		isLate := func(began time.Time) bool { return now.After(began.Add(s.Backups.MaxAge)) }
+		if isLate(s.History.LastRegularBackup()) {
+			problems = append(problems, lateBackupProblem(s, now))
+		} else if s.Backups.Offsite != nil && isLate(s.History.Copied) {
+			problems = append(problems, lateCopyProblem(s, now))
 		}
 	}
 	return problems
@@ -31,22 +37,44 @@ func isOnReadEngine(s *deployed.Service) bool {
 	})
 }
 
-func lateBackupProblem(s *deployed.Service, due, now time.Time) problem.Problem {
-	p := problem.Problem{
+// newLateProblem has one ID for the backup and its copy, so that a backup which is made resolves no alert
+// before it is copied.
+func newLateProblem(s *deployed.Service, text string) problem.Problem {
+	return problem.Problem{
 		ID:       problem.Services.Symptom("backup-late").Of(s.Name),
 		Severity: problem.Warning,
 		System:   "services",
 		Subject:  s.Target(),
-		Text:     "has no complete backup",
+		Text:     text,
 		Why:      "backups.max_age is " + human.Span(s.Backups.MaxAge),
 	}
+}
 
-	if good := s.History.BackedUp; !good.IsZero() {
+func lateCopyProblem(s *deployed.Service, now time.Time) problem.Problem {
+	p := newLateProblem(s, "has no off-site copy of a backup")
+	if copied := s.History.Copied; !copied.IsZero() {
+		p.Text = "its off-site copy is late: the last copied backup began " + human.Relative(copied, now)
+		p.Since = copied.Add(s.Backups.MaxAge)
+	}
+
+	machine := "the machine that makes its backups"
+	if last := s.History.LastGoodBackup(); last.Machine != "" && !last.BeforeMigration {
+		machine = last.Machine
+	}
+	p.Advise("on %s, run %s", machine, advice.Action("service.backup", s.Target()).WithFlag("copy-only"))
+	return p
+}
+
+func lateBackupProblem(s *deployed.Service, now time.Time) problem.Problem {
+	p := newLateProblem(s, "has no complete backup")
+	if good := s.History.LastRegularBackup(); !good.IsZero() {
 		p.Text = "its backup is late: the last complete one began " + human.Relative(good, now)
-		p.Since = due
+		p.Since = good.Add(s.Backups.MaxAge)
 	}
 
 	switch last := s.History.LastBackup(); {
+	case last.BeforeMigration:
+		p.Why += "; backups before migrations do not count"
 	case last.Incomplete:
 		p.Why += "; the latest backup is incomplete"
 	case last.IsDoubtful():

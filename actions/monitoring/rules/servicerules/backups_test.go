@@ -7,21 +7,36 @@ import (
 
 	"ringside/actions/monitoring/rules/servicerules"
 	"ringside/actions/reading/deployed"
+	"ringside/actions/reading/record"
 	"ringside/backends/docker"
+	"ringside/backends/fleet"
 )
 
 func TestABackupIsLateOnlyByARecordThatWasRead(t *testing.T) {
 	now := time.Unix(1e9, 0)
+	withCopy := func(copied time.Time) func(*deployed.Service) {
+		return func(s *deployed.Service) {
+			s.Backups.Offsite = &fleet.Offsite{}
+			s.History.BackedUp = now
+			s.History.SetCopied(copied)
+		}
+	}
+
 	for name, c := range map[string]struct {
 		change func(*deployed.Service)
 		want   int
 	}{
-		"late":          {func(*deployed.Service) {}, 1},
-		"never made":    {func(s *deployed.Service) { s.History.BackedUp = time.Time{} }, 1},
-		"in time":       {func(s *deployed.Service) { s.History.BackedUp = now.Add(-time.Minute) }, 0},
-		"no limit":      {func(s *deployed.Service) { s.Backups.MaxAge = 0 }, 0},
-		"not deployed":  {func(s *deployed.Service) { s.Blue.Engines[0].Container = nil }, 0},
-		"silent engine": {func(s *deployed.Service) { s.Blue.Engines[0].Err = io.EOF }, 0},
+		"late":                       {func(*deployed.Service) {}, 1},
+		"never made":                 {func(s *deployed.Service) { s.History.BackedUp = time.Time{} }, 1},
+		"in time":                    {func(s *deployed.Service) { s.History.BackedUp = now.Add(-time.Minute) }, 0},
+		"only a deploy's is in time": {func(s *deployed.Service) { s.History.SetBackup(record.Backup{Began: now, BeforeMigration: true}) }, 1},
+		"never copied":               {withCopy(time.Time{}), 1},
+		"copied late":                {withCopy(now.Add(-2 * time.Hour)), 1},
+		"copied":                     {withCopy(now), 0},
+		"both late":                  {func(s *deployed.Service) { s.Backups.Offsite = &fleet.Offsite{} }, 1},
+		"no limit":                   {func(s *deployed.Service) { s.Backups.MaxAge = 0 }, 0},
+		"not deployed":               {func(s *deployed.Service) { s.Blue.Engines[0].Container = nil }, 0},
+		"silent engine":              {func(s *deployed.Service) { s.Blue.Engines[0].Err = io.EOF }, 0},
 	} {
 		var s deployed.Service
 		s.Backups.MaxAge = time.Hour

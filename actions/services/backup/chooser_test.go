@@ -1,0 +1,212 @@
+package backup
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"ringside/actions"
+	"ringside/actions/reading/record"
+	"ringside/actions/services"
+	"ringside/backends/fleet"
+	"ringside/backends/restic"
+)
+
+var firstNight = time.Date(2026, 1, 1, 3, 30, 0, 0, time.UTC)
+
+func newEntry(began time.Time, size int64) Entry {
+	return Entry{
+		Name:   "shop-" + began.Format("20060102-150405") + "-7k2p",
+		Began:  began,
+		Origin: Origin{Service: "shop", Environment: "production", Site: "shop.example"},
+		sizes:  map[string]int64{"db, the first": size},
+	}
+}
+
+// drawSnapshot returns one of the shop's own, or one that differs from those in a single way.
+func drawSnapshot(r *rand.Rand, began time.Time) (_ restic.Snapshot, isOwn bool) {
+	e := newEntry(began, 1e6)
+	e.Release = "1.9,beta"
+	kind := r.IntN(12)
+	switch kind {
+	case 0:
+		e.Site += ".de"
+	case 1:
+		e.Environment = "staging"
+	case 2:
+		e.Alias = "other"
+	case 3:
+		e.Service, e.Name = "shop-2", "shop-2"+strings.TrimPrefix(e.Name, "shop")
+	}
+
+	tags := strings.Split(strings.Join(e.listTags(), ","), ",") // as restic does
+	if kind == 4 {
+		tags = []string{ownTag, "site=shop.example"}
+	}
+	return restic.Snapshot{ID: e.Name, Time: began, Tags: tags}, kind > 4
+}
+
+// Promise (data): Off-site retention deletes only the site's own snapshots, and a backup made by hand replaces no nightly one.
+func TestOffsiteRetentionOverADrawnYear(t *testing.T) {
+	for seed := range uint64(5) {
+		r := rand.New(rand.NewPCG(seed, 0))
+		keep := fleet.Keep{Last: r.IntN(3), Days: 1 + r.IntN(7), Weeks: r.IntN(5), Months: r.IntN(7)}
+		s := newShop(fleet.Backups{Offsite: &fleet.Offsite{Keep: keep}})
+
+		var stored []Entry
+		var made []time.Time // the site's own, oldest first
+		isOwn := map[string]bool{}
+		for hour := range 365 * 24 {
+			if isNightly := hour%24 == 0; !isNightly && (hour%24 > 20 || r.IntN(30) > 0) {
+				continue
+			}
+			snapshot, own := drawSnapshot(r, firstNight.Add(time.Duration(hour)*time.Hour))
+			if isOwn[snapshot.ID] = own; own {
+				made = append(made, snapshot.Time)
+			}
+			if e, isBackup := describeSnapshot(snapshot); isBackup && e.IsOf(s) {
+				stored = slices.Insert(stored, 0, e)
+			}
+
+			for _, e := range chooseExpired(stored, keep) {
+				stored = slices.DeleteFunc(stored, func(other Entry) bool { return other.Name == e.Name })
+			}
+			if len(stored) > 0 && !isOwn[stored[0].Snapshot] {
+				t.Fatalf("seed %d: %q counts as the site's own", seed, snapshot.Tags)
+			}
+		}
+
+		var got []time.Time
+		for _, e := range slices.Backward(stored) {
+			got = append(got, e.Began)
+		}
+		if want := listWanted(made, keep); !slices.Equal(got, want) {
+			t.Errorf("seed %d, keeping %s: got %v, want %v", seed, keep, got, want)
+		}
+	}
+}
+
+// listWanted applies the manual's rules once, to all backups that were ever made.
+func listWanted(made []time.Time, keep fleet.Keep) (wanted []time.Time) {
+	day := func(t time.Time) int { return t.YearDay() }
+	week := func(t time.Time) int { return (t.YearDay() + 2) / 7 } // 2026 begins on a Thursday
+	month := func(t time.Time) int { return int(t.Month()) }
+
+	for i, at := range made {
+		isRecent := func(period func(time.Time) int, count int) bool {
+			periods := map[int]bool{}
+			for _, later := range made[i:] {
+				periods[period(later)] = true
+			}
+			return len(periods) <= count
+		}
+		isFirst := func(period func(time.Time) int) bool { return i == 0 || period(made[i-1]) != period(at) }
+		endsDay := i == len(made)-1 || day(made[i+1]) != day(at)
+
+		reasons := []bool{
+			len(made)-i <= keep.Last,
+			(isFirst(day) || endsDay) && isRecent(day, keep.Days),
+			isFirst(week) && isRecent(week, keep.Weeks),
+			isFirst(month) && isRecent(month, keep.Months),
+		}
+		if slices.Contains(reasons, true) {
+			wanted = append(wanted, at)
+		}
+	}
+	return wanted
+}
+
+func TestASnapshotsNameStaysInTheDirectory(t *testing.T) {
+	for _, origin := range []string{"../shop", "/etc/shop", "a/shop"} {
+		e := newEntry(firstNight, 1)
+		e.Service, e.Name = origin, origin+strings.TrimPrefix(e.Name, "shop")
+		if _, isBackup := describeSnapshot(restic.Snapshot{Tags: e.listTags()}); isBackup {
+			t.Errorf("%s is taken for a backup's name", e.Name)
+		}
+	}
+}
+
+func TestLatest(t *testing.T) {
+	night := func(n int, size int64, changes ...func(*Entry)) Entry {
+		e := newEntry(firstNight.AddDate(0, 0, n), size)
+		for _, change := range changes {
+			change(&e)
+		}
+		return e
+	}
+	incomplete := func(e *Entry) { e.Flaw = "incomplete" }
+	beforeRestore := func(e *Entry) { e.Name += "-before-restore" }
+
+	for name, c := range map[string]struct {
+		entries []Entry
+		want    string // the night and the number passed over, or a part of the error
+	}{
+		"plain":              {[]Entry{night(1, 1e6), night(0, 2e6)}, "night 1, 0 passed"},
+		"flawed":             {[]Entry{night(2, 1e6, beforeRestore), night(1, 1e6, incomplete), night(0, 1e6)}, "night 0, 2 passed"},
+		"empty server":       {[]Entry{night(3, 900), night(2, 900), night(1, 1e6), night(0, 1e6)}, "night 1, 2 passed"},
+		"restored since":     {[]Entry{night(2, 1e6), night(1, 900), night(0, 1e6)}, "night 2, 0 passed"},
+		"tiny":               {[]Entry{night(1, 10), night(0, 1000)}, "night 1, 0 passed"},
+		"shrunk long ago":    {[]Entry{night(90, 900), night(0, 1e6)}, "perhaps on purpose"},
+		"old, but not small": {[]Entry{night(90, 1e6, incomplete), night(0, 1e6)}, "night 0, 1 passed"},
+		"none":               {[]Entry{night(0, 1e6, incomplete)}, "no complete backup"},
+		"two sites":          {[]Entry{night(1, 1e6), night(0, 1e6, func(e *Entry) { e.Site += ".de" })}, "name the one"},
+		"of release 0.7":     {[]Entry{night(1, 1e6), night(0, 1e6, func(e *Entry) { e.Site = "" })}, "night 1, 0 passed"},
+	} {
+		chosen, passed, err := chooseLatest(c.entries)
+		got := fmt.Sprintf("night %d, %d passed", chosen.Began.Sub(firstNight)/(24*time.Hour), len(passed))
+		if err != nil {
+			got = err.Error()
+		}
+		if !strings.Contains(got, c.want) {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestLatestWarnsOfABackupOfAServerThatAwaitsItsRestore(t *testing.T) {
+	old, built, empty := newEntry(firstNight, 900), firstNight.Add(time.Hour), newEntry(firstNight.AddDate(0, 0, 1), 800)
+	from := source{folder: &folder{Manifest: Manifest{Began: empty.Began}}, isLatest: true, candidates: []Entry{empty, old}}
+
+	for restore, wantsWarning := range map[string]bool{"": true, "run": false} {
+		var found services.Findings
+		from.judgeChoice(&found, newShop(fleet.Backups{}), record.History{Releases: []record.Release{{At: built}}, Restore: record.Restore{Run: restore}}, empty.Began)
+		if warns := len(found) == 1 && found[0].Level == actions.Warn && strings.Contains(found[0].Text, old.Name); warns != wantsWarning {
+			t.Errorf("after the restore %q: got %+v, want a warning: %t", restore, found, wantsWarning)
+		}
+	}
+}
+
+// Promise (data): Another site's backup is restored only on request.
+func TestWhoseBackupIsRestored(t *testing.T) {
+	for _, c := range []struct {
+		service, site, environment string
+		args                       actions.Args
+		want                       string
+	}{
+		{"shop", "http://Shop.example:80/", "production", nil, "whole"},
+		{"shop", "", "prod", nil, "whole"},
+		{"shop", "https://shop.example.de", "production", nil, "refused"},
+		{"shop", "https://shop.example.de", "production", actions.Args{argFrom: "shop"}, "copy"},
+		{"shop", "https://shop.example.de", "production", actions.Args{argMovedFrom: "shop.example.de"}, "whole"},
+		{"store", "https://store.example", "production", actions.Args{argMovedFrom: "https://store.example"}, "whole"},
+		{"shop", "https://shop.example.de", "production", actions.Args{argMovedFrom: "shop.example.fr"}, "refused"},
+		{"shop", "https://stage.example", "staging", actions.Args{argMovedFrom: "stage.example"}, "refused"},
+	} {
+		var p restoring
+		var found services.Findings
+		p.judgeOrigin(&found, &folder{Manifest: Manifest{Service: c.service, Site: c.site, Environment: c.environment}}, newShop(fleet.Backups{}), c.args)
+
+		got := "whole"
+		if slices.ContainsFunc(found, func(f actions.Finding) bool { return f.Firm }) {
+			got = "refused"
+		} else if p.IsCopy {
+			got = "copy"
+		}
+		if got != c.want {
+			t.Errorf("%+v: got %s: %+v", c, got, found)
+		}
+	}
+}

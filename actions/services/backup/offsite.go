@@ -1,0 +1,208 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+
+	"ringside/actions"
+	"ringside/actions/reading/record"
+	"ringside/actions/services"
+	"ringside/backends/base/human"
+	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
+	"ringside/backends/restic"
+)
+
+// Keys of the steps that use only the repository. They hold no claim on the data, so nothing waits for them.
+const (
+	keyCopy   = "copy"
+	keyForget = "forget"
+)
+
+// Arguments of a backup.
+const (
+	argCopyOnly = "copy-only"
+	argInit     = "init-repository"
+)
+
+// planCopy adds the off-site copy to a backup's parameters.
+func (p *saving) planCopy(t *services.Findings, s fleet.Service, args actions.Args) error {
+	offsite := s.Backups.Offsite
+	for _, name := range []string{argCopyOnly, argInit} {
+		if offsite == nil && args[name] == "true" {
+			return &actions.ArgumentError{Err: fmt.Errorf("backup: --%s needs backups.offsite in the entry of %s", name, s.Name)}
+		}
+	}
+	if offsite == nil {
+		return nil
+	}
+
+	p.Copies = true
+	p.Forgets = !offsite.Keep.IsAll()
+	p.Inits = args[argInit] == "true"
+	if p.Inits {
+		t.Lead("backup/init", s.Name, "creates the repository %s, unless it exists. Keep its password elsewhere too: without it, every copy is lost", offsite.Repository)
+	}
+	if p.Forgets {
+		t.Lead("backup/offsite", s.Name, "copies to %s, and keeps %s there", offsite.Repository, offsite.Keep)
+	} else {
+		t.Add("backup/offsite", actions.Note, s.Name, "copies to %s, and deletes nothing there", offsite.Repository)
+	}
+	return nil
+}
+
+// buildCopy plans only the copy of what is on this machine.
+func (p saving) buildCopy(t *services.Findings, env *actions.Env, w services.World, s fleet.Service, home string) (*actions.Plan, error) {
+	if p.Verify {
+		return nil, &actions.ArgumentError{Err: errors.New("backup: --copy-only makes no backup, so it cannot --verify one")}
+	}
+	own := listCopyable(s, home)
+	if own == nil {
+		return nil, advice.Errorf("backup: %s has no complete backup of %s to copy; make one with: %s", home, s.Name, advice.Action(BackupID, s.Target()))
+	}
+
+	p.CopyOnly = true
+	p.Dir = own[0].Dir
+	return t.Into(p.plan(env, w, s))
+}
+
+// listCopyable returns the good backups in a directory that are certainly the service's, newest first.
+func listCopyable(s fleet.Service, home string) (own []Entry) {
+	for _, f := range listFolders(home) {
+		if f.Service != s.Name || f.BeforeMigration {
+			continue
+		}
+		e := f.describe()
+		isCertainlyOwn := e.IsOf(s) && e.Site == fleet.SiteKey(s.SiteURL())
+		if isCertainlyOwn && e.isUsable() {
+			own = append(own, e)
+		}
+	}
+	return own
+}
+
+// uploader is one execution of the steps that use the repository.
+type uploader struct {
+	saving
+	copier
+}
+
+func (u uploader) listSteps() (steps []actions.Step) {
+	if u.Copies {
+		steps = append(steps, services.Repeatable(u.service, keyCopy, "copy it off-site", u.copyWaiting))
+	}
+	if u.Forgets {
+		steps = append(steps, services.Repeatable(u.service, keyForget, "delete old off-site copies", u.forgetExpired))
+	}
+
+	for i := range steps {
+		steps[i].Target = dataOf(u.service)
+		steps[i].Timeout = copyLimit
+	}
+	return steps
+}
+
+func (c copier) openRepository(ctx context.Context) (*restic.Repository, error) {
+	if c.service.Backups.Offsite == nil {
+		return nil, actions.Stale(fmt.Errorf("%s no longer has backups.offsite", c.service.Name))
+	}
+	return restic.Open(ctx, c.env.Fleet, c.service.Backups.Offsite)
+}
+
+func adviseCopy(s fleet.Service) *advice.Advice {
+	return advice.Action(BackupID, s.Target()).WithFlag(argCopyOnly)
+}
+
+// copyWaiting copies the run's backup, and then those whose copy has failed before.
+func (u uploader) copyWaiting(ctx context.Context, pr actions.Progress) error {
+	waiting := slices.DeleteFunc(listCopyable(u.service, filepath.Dir(u.Dir)), func(e Entry) bool { return e.Dir != u.Dir && !e.awaitsCopy })
+	if len(waiting) == 0 {
+		return nil
+	}
+
+	err := u.copyAll(ctx, pr, waiting)
+	switch {
+	case err == nil:
+		return nil
+	case errors.Is(err, restic.ErrNoRepository) && !u.Inits:
+		return advice.Errorf("the backup is in %s, but was not copied: %w. If the repository is new, create it: %s", u.Dir, err, adviseCopy(u.service).WithFlag(argInit))
+	}
+	return advice.Errorf("the backup is in %s, but the copy failed: %w. To repeat only the copy: %s", u.Dir, err, adviseCopy(u.service))
+}
+
+func (u uploader) copyAll(ctx context.Context, pr actions.Progress, waiting []Entry) error {
+	repository, err := u.openRepository(ctx)
+	if err != nil {
+		return err
+	}
+
+	stored, err := listSnapshots(ctx, repository)
+	if errors.Is(err, restic.ErrNoRepository) && u.Inits {
+		err = repository.Init(ctx)
+	}
+	if err != nil {
+		return err
+	}
+
+	var names []string
+	for _, e := range waiting {
+		e.Alias = u.service.Backups.Offsite.Name
+		if isThere := slices.ContainsFunc(stored, func(other Entry) bool { return other.Name == e.Name }); !isThere {
+			progress := func(done, total int64) { pr.Amount(done, total, "bytes") }
+			if err := repository.Store(ctx, e.Dir, e.Began, e.listTags(), progress); err != nil {
+				return err
+			}
+		}
+
+		// The mark comes last, so that the next attempt finishes what a killed one has left.
+		if err := u.amendRecord(ctx, func(h *record.History) { h.SetCopied(e.Began) }); err != nil {
+			return fmt.Errorf("%s is in the repository, but the service's record does not show that: %w", e.Name, err)
+		}
+		if err := addMark(e.Dir, copiedFile, ""); err != nil {
+			return err
+		}
+		names = append(names, e.Name)
+	}
+
+	pr.Note(actions.Notes{actions.NoteVerdict: {"Copied to " + u.service.Backups.Offsite.Repository + ": " + human.Few(names, 2)}})
+	return nil
+}
+
+// forgetExpired deletes only snapshots with the tags of this very service and site.
+func (u uploader) forgetExpired(ctx context.Context, pr actions.Progress) error {
+	repository, err := u.openRepository(ctx)
+	if err != nil {
+		return err
+	}
+	stored, err := listSnapshots(ctx, repository)
+	if err != nil {
+		return err
+	}
+
+	var names, ids []string
+	own := slices.DeleteFunc(stored, func(e Entry) bool { return !e.IsOf(u.service) })
+	for _, e := range chooseExpired(own, u.service.Backups.Offsite.Keep) {
+		names = append(names, e.Name)
+		ids = append(ids, e.Snapshot)
+	}
+	if ids == nil {
+		return nil
+	}
+
+	err = repository.Forget(ctx, ownTag, ids)
+	if errors.Is(err, restic.ErrAppendOnly) {
+		pr.Log("%v", err)
+		return fmt.Errorf("the backup is copied, but the repository refuses to delete %s. If it is append-only, remove backups.offsite.keep", human.Few(names, 2))
+	} else if err != nil {
+		return fmt.Errorf("the backup is copied, but older copies were not deleted: %w", err)
+	}
+
+	for _, name := range names {
+		pr.Detail("deleted the off-site copy of %s", name)
+	}
+	pr.Note(actions.Notes{actions.NoteVerdict: {"Deleted off-site: " + human.Few(names, 2) + `. "restic prune" frees the space.`}})
+	return nil
+}

@@ -1,0 +1,314 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"ringside/actions"
+	"ringside/actions/reading/record"
+	"ringside/actions/services"
+	"ringside/actions/services/data"
+	"ringside/backends/base/human"
+	"ringside/backends/base/ownfile"
+	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
+	"ringside/backends/restic"
+)
+
+// Arguments of a restore.
+const (
+	argBackup    = "backup"
+	argFrom      = "from"
+	argMovedFrom = "moved-from"
+
+	latest = "latest" // as the value of argBackup
+)
+
+// listLimit is how long a restore waits for the repository, if this machine may have the backup too.
+const listLimit = 30 * time.Second
+
+// source is the backup that a restore takes.
+type source struct {
+	*folder         // only its manifest, until it is fetched
+	snapshot string // "" if it is on this machine
+	size     int64
+
+	isLatest   bool
+	candidates []Entry  // newest first
+	passedOver []string // the newer ones, each with the reason
+	unread     error    // of the repository, which may have a newer one
+}
+
+// findSource takes a path, the name of a backup, or "latest". A whole backup on this machine needs no repository.
+func findSource(ctx context.Context, f *fleet.Fleet, s fleet.Service, args actions.Args) (source, error) {
+	wanted := args[argBackup]
+	local, notHere := findLocal(s, wanted)
+	if wanted == latest && notHere != nil {
+		return findLatest(ctx, f, s, args)
+	}
+
+	isWhole := notHere == nil && local.findFlaw() != lacksFiles
+	if isWhole || s.Backups.Offsite == nil {
+		return source{folder: local}, notHere
+	}
+
+	entries, unread := listEverywhere(ctx, f, s)
+	if unread != nil {
+		return source{}, fmt.Errorf("%s is not on this machine, and the off-site copies cannot be listed: %w", wanted, unread)
+	}
+	i := slices.IndexFunc(entries, func(e Entry) bool { return e.Name == filepath.Base(wanted) && e.Snapshot != "" })
+	if i < 0 {
+		return source{}, advice.Errorf("%s is neither on this machine nor off-site; to list the backups: %s", wanted, adviseList(s))
+	}
+	return openSnapshot(ctx, f, s, entries[i])
+}
+
+func adviseList(s fleet.Service) *advice.Advice {
+	return advice.Command("services show", s.Name).WithFlag("backups")
+}
+
+func findLocal(s fleet.Service, dir string) (*folder, error) {
+	if home, _ := findHome(s); !exists(dir) && exists(filepath.Join(home, dir)) {
+		dir = filepath.Join(home, dir)
+	}
+	dir, err := filepath.Abs(dir)
+	if err != nil {
+		return nil, err
+	}
+	return openFolder(dir)
+}
+
+func findLatest(ctx context.Context, f *fleet.Fleet, s fleet.Service, args actions.Args) (source, error) {
+	limit := restic.ReadLimit
+	if home, _ := findHome(s); listFolders(home) != nil {
+		limit = listLimit
+	}
+	listing, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	entries, unread := listEverywhere(listing, f, s)
+
+	candidates := keepRequested(entries, s, args)
+	chosen, passedOver, err := chooseLatest(candidates)
+	if err != nil && unread != nil {
+		return source{}, fmt.Errorf("%w on this machine, and the off-site copies cannot be listed: %w", err, unread)
+	} else if err != nil {
+		return source{}, advice.Errorf("%w; to list the backups: %s", err, adviseList(s))
+	}
+
+	var found source
+	if chosen.Dir != "" {
+		found.folder, err = openFolder(chosen.Dir)
+	} else {
+		found, err = openSnapshot(ctx, f, s, chosen)
+	}
+	found.isLatest = true
+	found.candidates = candidates
+	found.passedOver = passedOver
+	found.unread = unread
+	return found, err
+}
+
+// keepRequested leaves the service's own backups, unless an argument asks for another's.
+func keepRequested(entries []Entry, s fleet.Service, args actions.Args) []Entry {
+	return slices.DeleteFunc(entries, func(e Entry) bool {
+		switch {
+		case args[argMovedFrom] != "":
+			return e.Site != fleet.SiteKey(args[argMovedFrom])
+		case args[argFrom] != "":
+			return e.Service != args[argFrom] || e.IsOf(s)
+		}
+		return !e.IsOf(s)
+	})
+}
+
+// longestLoss is how far "latest" goes back behind a shrinking. Data that stays small may be meant to.
+const longestLoss = 7 * 24 * time.Hour
+
+var errNoGoodBackup = errors.New("there is no complete backup")
+
+// chooseLatest takes entries that are sorted newest first.
+func chooseLatest(entries []Entry) (_ Entry, passedOver []string, _ error) {
+	if origins := listOrigins(entries); len(origins) > 1 {
+		return Entry{}, nil, fmt.Errorf("there are backups of %s, so name the one to restore", human.Few(origins, 3))
+	}
+
+	usable := slices.DeleteFunc(slices.Clone(entries), func(e Entry) bool { return !e.isUsable() })
+
+	nth := 0
+	for _, e := range entries {
+		if !e.isUsable() {
+			passedOver = append(passedOver, e.Name+" ("+cmp.Or(e.Flaw, e.Occasion())+")")
+			continue
+		}
+		if nth++; findLastBeforeLoss(e, usable[nth:]) != nil {
+			passedOver = append(passedOver, e.Name+" (its data has shrunk to a tenth)")
+			continue
+		}
+
+		if newest := usable[0]; newest.Began.Sub(e.Began) > longestLoss {
+			return Entry{}, nil, fmt.Errorf("the data shrank to a tenth long ago, perhaps on purpose, so name the backup to restore: %s is the newest, and %s the last before that", newest.Name, e.Name)
+		}
+		return e, passedOver, nil
+	}
+	return Entry{}, nil, errNoGoodBackup
+}
+
+// listOrigins leaves out the backups that do not name their site, unless all are such.
+func listOrigins(entries []Entry) (origins []string) {
+	someNameSite := slices.ContainsFunc(entries, func(e Entry) bool { return e.Site != "" })
+	for _, e := range entries {
+		origin := e.Service + " in " + cmp.Or(fleet.EnvironmentNames(e.Environment)[0], "no environment")
+		if e.Site != "" {
+			origin += " at " + e.Site
+		}
+		if someNameSite == (e.Site != "") && !slices.Contains(origins, origin) {
+			origins = append(origins, origin)
+		}
+	}
+	return origins
+}
+
+// openSnapshot reads only the manifest, which is all that a plan needs.
+func openSnapshot(ctx context.Context, f *fleet.Fleet, s fleet.Service, e Entry) (source, error) {
+	repository, err := restic.Open(ctx, f, s.Backups.Offsite)
+	if err != nil {
+		return source{}, err
+	}
+	manifest, err := repository.ReadFile(ctx, e.Snapshot, manifestFile)
+	if err != nil {
+		return source{}, err
+	}
+
+	home, err := findHome(s)
+	if err != nil {
+		return source{}, err
+	}
+	dir, err := filepath.Abs(filepath.Join(home, e.Name))
+	if err != nil {
+		return source{}, err
+	}
+	if _, err := os.Lstat(dir); err == nil { // what is left of it
+		dir += "-fetched"
+	}
+
+	from := &folder{dir: dir, sums: map[string]string{manifestFile: sumOf(manifest)}}
+	return source{folder: from, snapshot: e.Snapshot, size: e.Size()}, from.parseManifest(manifest)
+}
+
+// judgeChoice says where the backup comes from, and which newer ones it is not.
+func (from source) judgeChoice(t *services.Findings, s fleet.Service, h record.History, now time.Time) {
+	if from.snapshot != "" {
+		t.Lead("restore/fetches", s.Name, "first fetches %s from %s, while it keeps running", human.Size(from.size), s.Backups.Offsite.Repository)
+		if free, isKnown := findRoom(from.dir); isKnown && from.size > free {
+			t.Add("restore/no-room", actions.Block, s.Name, "its backup does not fit into %s, which has %s free", filepath.Dir(from.dir), human.Size(free))
+		}
+	}
+	if !from.isLatest {
+		return
+	}
+
+	if from.passedOver != nil {
+		t.Lead("restore/passes-over", s.Name, "passes over newer backups: %s", human.Few(from.passedOver, 3))
+	}
+	if newer := h.LastGoodBackup(); from.passedOver == nil && newer.Began.After(from.Began) {
+		t.Lead("restore/newer", s.Name, "has a newer backup that this machine cannot reach: %s%s", human.Relative(newer.Began, now), data.DescribePlace(newer))
+	}
+	if old, isFound := from.findLastOfOldServer(h); isFound {
+		t.Add("restore/new-server", actions.Warn, s.Name, "may get no old data: this backup was made after its server was rebuilt. The last one from before that is %s", old.Name)
+	}
+
+	if from.unread != nil {
+		level := actions.Warn
+		if isKnownNewest := !h.Copied.IsZero() && !h.Copied.After(from.Began); isKnownNewest {
+			level = actions.Note
+		}
+		t.Unseen("restore/offsite-unread", level, s.Name, "not checked: whether a newer backup is off-site: %v", from.unread)
+	}
+}
+
+// findLastOfOldServer matters if the chosen backup is of a new server that still awaits its restore. Little
+// data does not shrink to a tenth.
+func (from source) findLastOfOldServer(h record.History) (_ Entry, isFound bool) {
+	built := h.FirstDeploy()
+	hasOldData := h.Restore.Run != "" || h.Adoption != nil
+	if hasOldData || !from.Began.After(built) || from.Began.Sub(built) > longestLoss {
+		return Entry{}, false
+	}
+
+	for _, e := range from.candidates {
+		if e.isUsable() && e.Began.Before(built) {
+			return e, true
+		}
+	}
+	return Entry{}, false
+}
+
+func (r *restorer) fetchStep() actions.Step {
+	return services.Stays(actions.Step{
+		Key:  "fetch",
+		Name: "fetch the off-site copy",
+		Done: func(context.Context) (bool, error) { return exists(r.Dir), nil },
+		Do: func(ctx context.Context, pr actions.Progress) error {
+			return actions.NothingDone(r.fetch(ctx, pr))
+		},
+	})
+}
+
+// fetch leaves the checksums to the next step.
+func (r *restorer) fetch(ctx context.Context, pr actions.Progress) error {
+	repository, err := r.openRepository(ctx)
+	if err != nil {
+		return err
+	}
+	if err := repository.Check(ctx); err != nil { // which has a short deadline
+		return err
+	}
+
+	private, err := beginDraft(r.Dir, pr)
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(private.dir)
+
+	if err := repository.Fetch(ctx, r.Snapshot, private.dir); err != nil {
+		return err
+	}
+	if err := addMark(private.dir, copiedFile, ""); err != nil {
+		return err
+	}
+	return ownfile.Publish(private.dir, r.Dir)
+}
+
+// offerBackups is the list in the console.
+func offerBackups(ctx context.Context, env *actions.Env, targets []fleet.Target) (choices []actions.Choice) {
+	s, _ := env.Fleet.Service(targets[0].Name)
+	entries, unread := List(ctx, env.Fleet, s)
+	if unread != nil {
+		choices = append(choices, actions.Choice{Value: latest, Note: "the off-site copies are not listed: " + unread.Error()})
+	} else if chosen, _, err := chooseLatest(keepRequested(slices.Clone(entries), s, nil)); err == nil {
+		choices = append(choices, actions.Choice{Value: latest, Note: "the newest good one, from " + human.Relative(chosen.Began, env.Now())})
+	}
+
+	for _, e := range entries {
+		facts := []string{human.Relative(e.Began, env.Now()), e.Remarks(s), human.Size(e.Size())}
+		if e.IsVerified {
+			facts = append(facts, "verified")
+		}
+		if e.Dir == "" {
+			facts = append(facts, "off-site")
+		} else if e.Snapshot != "" {
+			facts = append(facts, "copied")
+		}
+
+		facts = slices.DeleteFunc(append(facts, e.Release), func(text string) bool { return text == "" })
+		choices = append(choices, actions.Choice{Value: cmp.Or(e.Dir, e.Name), Note: strings.Join(facts, ", ")})
+	}
+	return choices
+}

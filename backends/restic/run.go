@@ -1,0 +1,186 @@
+package restic
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"ringside/backends/base/bound"
+	"ringside/backends/base/human"
+	"ringside/backends/base/proc"
+	"ringside/backends/base/retry"
+	"ringside/backends/base/sanitize"
+	"ringside/backends/fleet"
+)
+
+// Errors that have a remedy of their own.
+var (
+	ErrNotInstalled = errors.New("restic is not installed on this machine; install it, on Debian with: sudo apt install restic")
+	ErrNoRepository = errors.New("restic finds no repository")
+
+	errLocked = errors.New("another restic has locked the repository")
+)
+
+// Repository is one whose secrets have been read.
+type Repository struct {
+	program string
+	env     []string
+}
+
+// overriding are the variables that would take the place of the configured repository or password.
+var overriding = []string{"RESTIC_REPOSITORY_FILE", "RESTIC_PASSWORD_FILE", "RESTIC_PASSWORD_COMMAND"}
+
+// Open makes no request. The secrets go into restic's environment, since any account can read arguments.
+func Open(ctx context.Context, f *fleet.Fleet, o *fleet.Offsite) (*Repository, error) {
+	program, err := exec.LookPath("restic")
+	if err != nil {
+		return nil, ErrNotInstalled
+	}
+
+	env := slices.DeleteFunc(os.Environ(), func(entry string) bool {
+		name, _, _ := strings.Cut(entry, "=")
+		return slices.Contains(overriding, name)
+	})
+	for name, value := range o.Env {
+		env = append(env, name+"="+value)
+	}
+	for name, credential := range o.EnvFrom {
+		secret, err := f.Credentials[credential].Secret(ctx)
+		if err != nil {
+			return nil, err
+		}
+		env = append(env, name+"="+trimAsRestic(secret))
+	}
+
+	password, err := f.Credentials[o.PasswordFrom].Secret(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if f.Credentials[o.PasswordFrom].Password.Env == "" {
+		password = trimAsRestic(password)
+	}
+
+	// restic reads --time in its own zone, where an hour may occur twice.
+	env = append(env, "RESTIC_REPOSITORY="+o.Repository, "RESTIC_PASSWORD="+password, "RESTIC_PROGRESS_FPS=1", "TZ=UTC")
+	return &Repository{program, env}, nil
+}
+
+// trimAsRestic makes a password's file open the repository with restic alone too.
+func trimAsRestic(secret string) string {
+	return strings.TrimSpace(strings.TrimPrefix(secret, "\ufeff"))
+}
+
+// call is one start of restic.
+type call struct {
+	args  []string
+	dir   string
+	limit time.Duration // 0 leaves the deadline to the context
+	out   io.Writer
+}
+
+func (r *Repository) run(ctx context.Context, c call) error {
+	if c.limit > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeoutCause(ctx, c.limit, fmt.Errorf("the repository did not answer within %s", human.Span(c.limit)))
+		defer cancel()
+	}
+
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+
+	var said complaints
+	follow := func(line string) {
+		said.add(line)
+		if said.lacksRepository {
+			stop() // new versions ask for a missing bucket again and again
+		}
+	}
+
+	cmd := proc.Command(ctx, r.program, c.args...)
+	cmd.Dir = c.dir
+	cmd.Env = r.env
+	cmd.Stdout = c.out
+	cmd.Stderr = &bound.LineWriter{Line: follow}
+	proc.OwnSession(cmd) // so that ssh cannot wait for a password
+	proc.Leash(cmd)
+	cmd.Cancel = func() error { return proc.SignalGroup(cmd.Process.Pid, syscall.SIGINT) } // it then removes its lock
+
+	err := proc.Run(cmd)
+	switch {
+	case err == nil:
+		return nil
+	case said.lacksRepository:
+		return fmt.Errorf("%w: %s", ErrNoRepository, said.reason())
+	case ctx.Err() != nil:
+		return said.explainStop(context.Cause(ctx))
+	case said.isLocked:
+		return errLocked
+	}
+	return fmt.Errorf("restic %s failed: %s", c.args[0], cmp.Or(said.reason(), err.Error()))
+}
+
+// lockLimit is how long a change waits for another restic, such as that of a second site.
+const lockLimit = 10 * time.Minute
+
+// runWhenUnlocked removes the locks of dead processes, and waits for those of live ones.
+func (r *Repository) runWhenUnlocked(ctx context.Context, c call) error {
+	pause := retry.Backoff{Min: time.Second, Max: 30 * time.Second}
+	for giveUp := time.Now().Add(lockLimit); ; {
+		err := r.run(ctx, c)
+		if !errors.Is(err, errLocked) || time.Now().After(giveUp) {
+			return err
+		}
+
+		_ = r.run(ctx, call{args: []string{"unlock"}, limit: ReadLimit}) // the next attempt shows whether it has worked
+		if retry.Sleep(ctx, pause.Next()) != nil {
+			return err
+		}
+	}
+}
+
+// complaints reads restic's standard error. Only new versions tell their failures apart by exit codes.
+type complaints struct {
+	fatal, first, retried     string
+	isLocked, lacksRepository bool
+}
+
+func (c *complaints) add(text string) {
+	var event struct{ Message string }
+	if json.Unmarshal([]byte(text), &event) == nil && event.Message != "" {
+		text = event.Message
+	}
+	c.isLocked = c.isLocked || strings.Contains(text, "repository is already locked")
+	lacksBucket := strings.HasPrefix(text, "Stat(<config/") && strings.Contains(text, "bucket does not exist")
+	c.lacksRepository = c.lacksRepository || lacksBucket || strings.Contains(text, "Is there a repository at the following location?")
+
+	line, _, _ := strings.Cut(strings.TrimSpace(text), "\n")
+	line = fmt.Sprintf("%.400s", sanitize.Line(line))
+	if reason, isFatal := strings.CutPrefix(line, "Fatal: "); isFatal {
+		c.fatal = cmp.Or(c.fatal, reason)
+	}
+	c.first = cmp.Or(c.first, line)
+	if _, retry, isRetried := strings.Cut(line, "returned error, retrying after "); isRetried {
+		_, c.retried, _ = strings.Cut(retry, ": ")
+	}
+}
+
+func (c *complaints) reason() string { return cmp.Or(c.fatal, c.retried, c.first) }
+
+func (c *complaints) explainStop(cause error) error {
+	if errors.Is(cause, context.DeadlineExceeded) {
+		cause = errors.New("the repository did not answer in time")
+	}
+	if c.retried == "" {
+		return fmt.Errorf("restic was stopped: %w", cause)
+	}
+	return fmt.Errorf("restic was stopped: %w: %s", cause, c.retried)
+}
