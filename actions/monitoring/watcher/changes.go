@@ -13,6 +13,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/monitoring/alerts"
 	"ringside/actions/monitoring/rules/containerrules"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/store/timeline"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/secrets"
@@ -250,10 +251,21 @@ func (c *comparison) compareProxies() {
 				if c.wasWorkedOn(service, unchanged, c.Now) {
 					return e
 				}
-				return asChange(e, "switch", service, fmt.Sprintf("proxy %s switched from %s to %s, not by Ringside", p.Name, was.Value, e.Value))
+				return asChange(e, "switch", service, describeSwitch(s, p, was.Value, unchanged))
 			})
 		}
 	}
+}
+
+// describeSwitch is for one that no run in this ledger has made. The engines know the runs of other machines.
+func describeSwitch(s deployed.Service, p deployed.ProxyState, from string, since time.Time) string {
+	if !s.Moving && !s.History.HasRunSince(since.Add(-skew)) {
+		return fmt.Sprintf("proxy %s switched from %s to %s, not by Ringside", p.Name, from, p.View.Live)
+	}
+
+	release, _ := s.Colour(p.View.Live).Release()
+	to := strings.TrimSpace(string(p.View.Live) + " " + release.Version)
+	return fmt.Sprintf("a run on another machine switched proxy %s from %s to %s", p.Name, from, to)
 }
 
 // maxConfiguration bounds what is read of one file.

@@ -21,6 +21,7 @@ import (
 	"ringside/actions/monitoring/watcher"
 	"ringside/actions/problem"
 	"ringside/actions/reading/deployed"
+	"ringside/actions/reading/record"
 	"ringside/actions/store/ledger"
 	"ringside/actions/store/timeline"
 	"ringside/backends/bmc/bmcstate"
@@ -354,6 +355,47 @@ func TestProxySwitchedByHandIsAChange(t *testing.T) {
 	look(fleet.Green, swap)
 	look(fleet.Blue, swap)
 	w.expectHistory(timeline.Query{Kind: timeline.Change}, "change web proxy edge switched from green to blue, not by Ringside")
+}
+
+func TestADeployFromAnotherMachineIsNoSwitchByHand(t *testing.T) {
+	const byRun = "change web a run on another machine switched proxy edge from blue to green"
+	const byHand = "change web proxy edge switched from blue to green, not by Ringside"
+
+	for name, c := range map[string]struct {
+		leave func(s *deployed.Service, at time.Time)
+		want  string
+	}{
+		"still running": {func(s *deployed.Service, _ time.Time) { s.Moving = true }, byRun},
+		"killed in its watch": {func(s *deployed.Service, at time.Time) {
+			s.History.Releases = []record.Release{{SwappedBy: actions.NewID(at)}}
+		}, byRun},
+		"a rollback": {func(s *deployed.Service, at time.Time) {
+			s.History.Outcomes = []record.Outcome{{Trial: record.Rollback, At: at.UnixMilli()}}
+		}, byRun},
+		"in place": {func(s *deployed.Service, at time.Time) { s.History.Change.Since = at }, byRun},
+		"only yesterday": {func(s *deployed.Service, at time.Time) {
+			yesterday := at.AddDate(0, 0, -1)
+			s.History.Releases = []record.Release{{Run: actions.NewID(yesterday)}}
+			s.History.Outcomes = []record.Outcome{{At: yesterday.UnixMilli()}}
+		}, byHand},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t, 0)
+			own := watcher.New(w.ledger, w.ledger, watcher.Serve)
+			service := deployed.Service{Service: fleet.Service{Name: "web"}}
+
+			for _, live := range []fleet.Colour{fleet.Blue, fleet.Green} {
+				_, err := own.Recall(t.Context(), w.now)
+				w.must(err)
+				service.Proxies = []deployed.ProxyState{{Name: "edge", View: &traffic.View{Live: live}, At: w.now}}
+				w.must(own.Observe(t.Context(), alerts.Moment{Fleet: w.fleet, Services: []deployed.Service{service}, Now: w.now}))
+
+				c.leave(&service, w.now.Add(time.Second))
+				w.now = w.now.Add(5 * time.Second)
+			}
+			w.expectHistory(timeline.Query{Kind: timeline.Change}, c.want)
+		})
+	}
 }
 
 func TestEditedConfigurationIsAChange(t *testing.T) {

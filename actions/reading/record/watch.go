@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"time"
+
+	"ringside/actions"
 )
 
 // WatchState says how far a release has come in its latest blue-green swap.
@@ -51,6 +53,14 @@ func (r *Release) BeginSwap(run string, watch time.Duration) {
 
 // PassWatch notes that the release has passed the watch of its latest swap.
 func (r *Release) PassWatch() { r.WatchedBy = r.SwappedBy }
+
+// HasRunSince reports whether a run of any machine has deployed, tested or switched a release since a time.
+func (h History) HasRunSince(t time.Time) bool {
+	earliestRun := actions.NewID(t)
+	hasBegun := func(r Release) bool { return max(r.Run, r.SwappedBy) > earliestRun }
+	hasTested := func(o Outcome) bool { return o.At > t.UnixMilli() }
+	return h.Change.Since.After(t) || slices.ContainsFunc(h.Releases, hasBegun) || slices.ContainsFunc(h.Outcomes, hasTested)
+}
 
 // IsOvertaken reports whether a later run has deployed or tested a release, or has taken over from a run.
 func (h History) IsOvertaken(run string) bool {
