@@ -80,6 +80,8 @@ func (s *unattendedServer) followGuide() {
 	guide := strings.NewReplacer(
 		"https://ntfy.example/YOUR-TOPIC", ntfyTopic,
 		"https://heartbeat.example/YOUR-CHECK", deskNtfy+"/beats/trigger",
+		"https://shop.example/", "http://10.51.0.11/",
+		"shop-home", "shop",
 		"ops@server", "ops@web1",
 		"/usr/bin/ringside", "/opt/ringside",
 		"check --serve", "check --serve --read-timeout 1m",
@@ -91,7 +93,6 @@ func (s *unattendedServer) followGuide() {
 	s.atDesk(`cat >ringside.yaml <<'END'
 hosts: [{name: web1, ssh: {address: web1, user: ops, watch: true}}]
 engines: [{name: web1, host: web1, address: "ssh://ops@web1"}]
-endpoints: [{name: shop, url: "http://10.51.0.11/"}]
 builds: [{name: shop, compose: shop/compose.yaml, service: web, engine: web1, repository: localhost/shop}]
 ` + strings.ReplaceAll(blocks[0], "type:", "only_critical: true, type:") + "END\n" + blocks[1]) // the test machine's load may be a warning
 	s.Log(s.asRoot(strings.Join(blocks[2:], "")))

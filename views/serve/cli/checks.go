@@ -2,13 +2,16 @@ package cli
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 
 	"ringside/actions/monitoring/alerts"
 	"ringside/actions/monitoring/messages"
+	"ringside/actions/monitoring/rules/endpointrules"
 	"ringside/actions/store/declared"
 	"ringside/backends/alertmanager"
+	"ringside/backends/endpoint"
 	"ringside/backends/fleet"
 	"ringside/backends/notify"
 	"ringside/views/cli"
@@ -60,6 +63,11 @@ func ChecksForServe(a *cli.App, all []screen.Check) []screen.Check {
 				return "readable", proxy.Read(ctx).Err
 			}})
 		}
+		if note := describeUnwatchedHomePage(a.Fleet, service); note != "" {
+			all = append(all, screen.Check{Kind: fleet.KindService, Name: service.Name, Do: func(context.Context) (string, error) {
+				return note, screen.ErrCaveat
+			}})
+		}
 	}
 
 	if !declared.NotifiesAnybody(a.Fleet) {
@@ -68,6 +76,20 @@ func ChecksForServe(a *cli.App, all []screen.Check) []screen.Check {
 		}})
 	}
 	return all
+}
+
+// describeUnwatchedHomePage returns "" unless a service is monitored only at its gate's page. Such a page
+// often works while all others fail.
+func describeUnwatchedHomePage(f *fleet.Fleet, s fleet.Service) string {
+	sites := endpointrules.SitesOf(f, s.Name)
+	isOtherPage := func(site endpoint.Target) bool { return !strings.HasSuffix(site.URL, s.Gate.Path) }
+	if len(sites) == 0 || s.Gate.Path == "/" || slices.ContainsFunc(sites, isOtherPage) {
+		return ""
+	}
+
+	home := sites[0]
+	home.URL = strings.TrimSuffix(home.URL, s.Gate.Path) + "/"
+	return fmt.Sprintf(`only %s is monitored, so a failing home page raises no alert; add %s under "endpoints:"`, s.Gate.Path, home.ShownURL())
 }
 
 // ChecksForOperator adapts all checks to a machine that need not have the secrets of receivers.
