@@ -140,7 +140,7 @@ func findStoppedServices(runs []actions.RunRecord) (out []absence) {
 
 		for _, s := range r.Steps {
 			stopped := actions.TargetsOf(s.Effects, func(e actions.Effect) bool { return e.Manner == actions.WithService })
-			hasBegun := s.Acted && s.Undoing == r.Back
+			hasBegun := s.Acted && (s.Undoing || !r.Back) // an automatic rollback is part of the downtime
 			if stopped == nil || !hasBegun {
 				continue
 			}

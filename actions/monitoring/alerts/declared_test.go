@@ -39,6 +39,27 @@ func TestDowntimeThatAnotherMachineDeclares(t *testing.T) {
 			s.wait(2 * minute)
 			s.expect("critical endpoint/api")
 		},
+		"the next deploy closes the site briefly": func(s *shop) {
+			s.set("status", 0, api)
+			for range 12 {
+				s.declare(service)
+			}
+			s.declared = nil
+			s.set("", 30*time.Second, api)
+			s.set("status", 30*time.Second, api) // for one reading
+			s.mend()
+			s.expect()
+		},
+		"a release that works only at first": func(s *shop) {
+			s.set("status", 0, api)
+			for range 12 {
+				s.declare(service)
+			}
+			s.declared = nil
+			s.set("", 30*time.Second, api)
+			s.set("status", 90*time.Second, api)
+			s.expect("critical endpoint/api")
+		},
 		"a reboot is quiet, but not the next outage": func(s *shop) {
 			reboot(s, 3*minute)
 			s.set("", minute, "ssh/web2", "docker/web2")

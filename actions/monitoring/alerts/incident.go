@@ -29,7 +29,8 @@ type Incident struct {
 	caused    time.Time    // the last round in which its problems had effects
 	gone      *observation // of the end of all its problems; nil while one lasts
 	silence   string       // why it is silenced, or ""
-	exposed   *observation // of the end of that reason
+	excused   time.Time    // the last round with such a reason
+	exposed   *observation // of the fault after that
 }
 
 // Member is one of the faults that an incident has reported.
@@ -209,9 +210,11 @@ func (in *Incident) updateSilence(r *round) {
 	switch {
 	case why != "" || in.silence == "":
 		in.silence, in.exposed = why, nil
+		in.excused = r.Now
+	case in.gone != nil && r.Now.Sub(in.excused) < relapse: // it is about to resolve, and a relapse needs two readings
+		in.exposed = nil
 	case in.exposed == nil:
 		in.exposed = newObservation(r.Moment, in.Sources)
-	case in.gone != nil && r.Now.Sub(in.exposed.first) < relapse: // it is about to resolve
 	case in.exposed.isConfirmed(r.Moment):
 		in.silence, in.exposed = "", nil
 	}

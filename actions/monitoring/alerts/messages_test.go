@@ -11,6 +11,8 @@ import (
 	"ringside/actions"
 	"ringside/actions/monitoring/alerts"
 	"ringside/actions/monitoring/messages"
+	"ringside/actions/problem"
+	"ringside/backends/fleet"
 	"ringside/backends/notify"
 )
 
@@ -76,4 +78,33 @@ func TestNoAlertStartsRightAfterABoot(t *testing.T) {
 	s.expect()
 	s.wait(10 * time.Second)
 	s.expect("critical endpoint")
+}
+
+func TestADeadProxyIsOneMessageAboutItsSites(t *testing.T) {
+	for seed := range uint64(4) {
+		s := newShop(t, seed+2)
+		expect := s.addPhone()
+		s.fleet.Services[0].Traffic = []fleet.Traffic{{Host: "127.0.0.1"}} // so www is a site of api too
+		proxy := problem.Problem{
+			ID:       problem.ProxySilent.Of("api", "edge"),
+			Severity: problem.Warning,
+			System:   "services",
+			Subject:  s.fleet.Services[0].Target(),
+			Text:     "proxy edge does not answer",
+		}
+
+		s.given = []problem.Problem{proxy}
+		s.set("down", 5*time.Minute, api, www)
+		expect("[critical] ")
+		s.expect("critical endpoint")
+
+		s.given = nil
+		s.mend()
+		expect("[resolved] ")
+		s.expect("resolved")
+
+		s.given = []problem.Problem{proxy} // while its sites work
+		s.wait(3 * time.Minute)
+		expect("[warning] api: proxy")
+	}
 }

@@ -126,6 +126,13 @@ func TestWhatPagesNobody(t *testing.T) {
 			s.set("status", 5*minute, api)
 			run.Status = actions.Succeeded
 		},
+		"its automatic rollback": func(s *shop) {
+			run := s.begin(actions.WithService)
+			s.set("status", minute, api)
+			run.Steps[0].Undoing = true
+			s.wait(3 * minute)
+			run.Status = actions.Failed
+		},
 		"an accepted outage": func(s *shop) {
 			run := s.begin(actions.ByRestart)
 			run.Consent.Accepted = []actions.Acceptance{{ID: "services/outage", Subjects: []string{"api"}}}

@@ -100,10 +100,16 @@ func (r *round) chooseAlerts() {
 
 	for _, p := range causes.ListRoots(r.Problems) {
 		endsOutage := p.ID.Has(problem.UnexpectedlyOn) // usually
-		if !endsOutage && !p.IsFalseStart {
+		if !endsOutage && !p.IsFalseStart && !r.isProxyOfFailingSite(p) {
 			choose(p)
 		}
 	}
+}
+
+// isProxyOfFailingSite recognises a warning that says less than its site's alert, and would arrive before it.
+func (r *round) isProxyOfFailingSite(p problem.Problem) bool {
+	isItsSite := func(site problem.Problem) bool { return site.IsFailingSite() && site.Service == p.Subject.Name }
+	return p.ID.Has(problem.ProxySilent) && p.Severity < problem.Critical && slices.ContainsFunc(r.Problems, isItsSite)
 }
 
 // findPartners pairs the critical problems that share an alert. They must reach the same people.

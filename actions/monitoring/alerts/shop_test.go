@@ -50,6 +50,8 @@ type shop struct {
 	otherPool string                     // of web1 in lb1's HAProxy, if it is not that of web2
 	faults    map[string]string          // by source: silent, the key of a unit's finding, or the kind of a site's
 
+	given []problem.Problem // beside those that the readings show
+
 	notified map[string]bool // the labels of the alerts that people have open
 	pager    []string        // "critical ID", "resolved"
 	deliver  func(alerts.Batch)
@@ -94,7 +96,7 @@ func newShop(t *testing.T, seed uint64) *shop {
 		},
 		Problems: func(snap *screen.Snapshot) []problem.Problem {
 			reports := hostrules.Reports(hosts, snap.State, snap.Quiet, s.now)
-			return slices.Concat(hostrules.Problems(reports, snap.Quiet), containerrules.Problems(s.fleet, snap.State, s.now), endpointrules.Problems(s.fleet, sites, snap.State))
+			return slices.Concat(hostrules.Problems(reports, snap.Quiet), containerrules.Problems(s.fleet, snap.State, s.now), endpointrules.Problems(s.fleet, sites, snap.State), s.given)
 		},
 	}})
 	if seed == 1 { // it is slow

@@ -8,6 +8,7 @@ import (
 	"ringside/actions/monitoring/rules/endpointrules"
 	"ringside/actions/problem"
 	"ringside/actions/reading/deployed"
+	"ringside/backends/docker/sharing"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh/survey"
 )
@@ -65,4 +66,16 @@ func isBehind(w deployed.Picture, site problem.Problem, s suspect) bool {
 	}
 	isInProject := c.Project != "" && c.Project == w.Services[i].History.ComposeProject()
 	return isInProject || c.Labels[fleet.LabelService] == site.Service
+}
+
+// isOfAnotherApplication reports whether a suspect is a container that only shares a host with a site's service.
+func isOfAnotherApplication(w deployed.Picture, site problem.Problem, s suspect) bool {
+	c := findContainer(w, s.Subject)
+	if c == nil || site.Service == "" {
+		return false
+	}
+
+	runs := func(program string) bool { return sharing.Runs(c, program) }
+	mayBeItsProxy := slices.ContainsFunc([]string{"caddy", "haproxy", "nginx", "traefik"}, runs)
+	return !mayBeItsProxy && !isBehind(w, site, s)
 }

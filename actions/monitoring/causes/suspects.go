@@ -77,7 +77,8 @@ func NameSuspects(w deployed.Picture, problems []problem.Problem, stops []notice
 		service, hasService := w.Fleet.Service(site.Service)
 		for _, p := range problems {
 			isOwnFailure := hasService && p.IsServiceFailure() && p.Subject.Name == service.Name
-			if isOwnFailure && BeganTogether(*site, p) {
+			isOtherPage := hasService && p.IsFailingSite() && p.Service == service.Name && p.Subject != site.Subject
+			if (isOwnFailure || isOtherPage) && BeganTogether(*site, p) {
 				site.SharesAlert = append(site.SharesAlert, cmp.Or(p.Cause, p.ID))
 			}
 		}
@@ -284,7 +285,7 @@ func preferOwnHosts(candidates []suspect, site problem.Problem, now time.Time) [
 	return candidates
 }
 
-// chooseSuspect returns the newest candidate. That a service is down counts last: it is a symptom too. So
+// chooseSuspect returns the newest candidate. That a service or its proxy is down counts last: it is a symptom too. So
 // does a mount's warning, which is dated only by when it was noticed.
 func chooseSuspect(candidates []suspect) suspect {
 	compare := func(a, b suspect) int { return cmp.Or(a.Since.Compare(b.Since), cmp.Compare(a.Severity, b.Severity)) }
@@ -292,7 +293,8 @@ func chooseSuspect(candidates []suspect) suspect {
 
 	deeper := slices.DeleteFunc(candidates, func(s suspect) bool {
 		kind := s.Component().Kind
-		countsLast := kind == fleet.KindService || (kind == problem.KindMount && s.Severity < problem.Critical)
+		isSymptom := kind == fleet.KindService || s.ID.Has(problem.ProxySilent)
+		countsLast := isSymptom || (kind == problem.KindMount && s.Severity < problem.Critical)
 		return countsLast || s.Since.IsZero() || !BeganTogether(s.Problem, newest.Problem)
 	})
 	if len(deeper) == 0 {
@@ -308,10 +310,11 @@ func blameForSite(w deployed.Picture, site *problem.Problem, s suspect, now time
 		site.SharesAlert = append(site.SharesAlert, s.root)
 	}
 
+	isNear := !s.isFar && !isOfAnotherApplication(w, *site, s)
 	if s.Suspect != nil {
 		s.Problem = *s.Suspect
 	}
-	isLikely := !s.isFar && !s.Since.IsZero() && s.beganWithin(*site, now, likelyWithin, 0)
+	isLikely := isNear && !s.Since.IsZero() && s.beganWithin(*site, now, likelyWithin, 0)
 	blame(site, s, isLikely)
 }
 

@@ -7,7 +7,9 @@ import (
 
 	"ringside/actions/monitoring/notices"
 	"ringside/actions/monitoring/rules/endpointrules"
+	"ringside/actions/problem"
 	"ringside/actions/reading/deployed"
+	"ringside/backends/docker"
 	"ringside/backends/endpoint"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
@@ -50,5 +52,38 @@ func TestTheNewestStopIsTheSuspect(t *testing.T) {
 		if got := problems[0]; got.Before != c.want || got.SharesAlert != nil {
 			t.Errorf("%s: got %q, shared with %q; want %q, not shared", name, got.Before, got.SharesAlert, c.want)
 		}
+	}
+}
+
+func TestAnotherApplicationIsOnlyAPossibleCause(t *testing.T) {
+	now := time.Now()
+	wiki := deployed.Service{Service: fleet.Service{Name: "wiki", Engines: []string{"e"}}}
+
+	for want, c := range map[string]*docker.Container{
+		"possible cause: shop-db-1 on e stopped": {Name: "shop-db-1", Project: "shop", Image: "postgres"},
+		"likely cause: proxy on e stopped":       {Name: "proxy", Project: "edge", Image: "traefik"},
+		"likely cause: wiki-blue on e stopped":   {Name: "wiki-blue", Labels: map[string]string{fleet.LabelService: "wiki"}},
+	} {
+		c.Engine = "e"
+		c.ID = "1"
+		store := watch.NewStore()
+		store.Put(fleet.Reading{Source: "docker/e", At: now, Facts: &docker.Facts{Containers: []*docker.Container{c}}})
+		w := deployed.Picture{Fleet: &fleet.Fleet{}, State: store.State(), Services: []deployed.Service{wiki}}
+
+		site := problem.Problem{Service: "wiki", Since: now}
+		blameForSite(w, &site, suspectStop(notices.Stop{Target: c.Target(), State: "stopped", Since: now}), now)
+		if site.Before != want {
+			t.Errorf("got %q, want %q", site.Before, want)
+		}
+	}
+}
+
+func TestAStoppedProxyComesBeforeItsSilence(t *testing.T) {
+	now := time.Now()
+	stop := suspectStop(notices.Stop{Target: fleet.Target{Kind: fleet.KindContainer, Name: "traefik"}, Since: now})
+	silence := suspect{Problem: problem.Problem{ID: problem.ProxySilent.Of("shop", "traefik"), Since: now.Add(5 * time.Second)}}
+
+	if got := chooseSuspect([]suspect{silence, stop}); got.Subject != stop.Subject {
+		t.Errorf("got %s, want the stopped container", got.ID)
 	}
 }
