@@ -185,7 +185,10 @@ func (m *monitor) judgeSamples(r *Report, samples []sample) {
 	}
 
 	f.Text = fmt.Sprintf("fails %d of %d requests%s", total.failed, total.sent, r.on(f.At))
-	r.Findings = slices.DeleteFunc(r.Findings, func(note Finding) bool { return note.Kind == "works-alone" })
+	r.Findings = slices.DeleteFunc(r.Findings, func(other Finding) bool {
+		isBadLuck := other.Kind == "status" && other.Level == f.Level && slices.Equal(other.At, f.At) // it would blame one protocol
+		return isBadLuck || other.Kind == "works-alone"
+	})
 	r.Findings = append(r.Findings, f)
 }
 

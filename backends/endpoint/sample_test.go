@@ -105,6 +105,20 @@ func TestOnlyCleanSamplesEndAFailure(t *testing.T) {
 	}
 }
 
+func TestASampleReplacesTheErrorOfOneProtocol(t *testing.T) {
+	at := netip.MustParseAddrPort("192.0.2.1:443")
+	for failed, want := range map[int]string{5: Intermittent, 2: "status", 0: "status"} {
+		r := &Report{
+			Addresses: []*Address{{At: at}},
+			Findings:  []Finding{{Kind: "status", Level: Critical, At: []netip.AddrPort{at}}},
+		}
+		newMonitor(Target{}).judgeSamples(r, []sample{{sent: 10, failed: failed}})
+		if got := r.Findings[0].Kind; got != want {
+			t.Errorf("%d failures: the first finding is %q, want %q", failed, got, want)
+		}
+	}
+}
+
 func TestAShortSampleCountsByItsShare(t *testing.T) {
 	for s, want := range map[sample]Level{{sent: 4, failed: 2}: Critical, {sent: 10, failed: 2}: Warning, {sent: 2, failed: 1}: Note} {
 		if got := newMonitor(Target{}).rate(netip.AddrPort{}, s); got != want {
