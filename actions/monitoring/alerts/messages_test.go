@@ -11,6 +11,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/monitoring/alerts"
 	"ringside/actions/monitoring/messages"
+	"ringside/actions/monitoring/rules/teamrules"
 	"ringside/actions/problem"
 	"ringside/backends/fleet"
 	"ringside/backends/notify"
@@ -106,5 +107,22 @@ func TestADeadProxyIsOneMessageAboutItsSites(t *testing.T) {
 		s.given = []problem.Problem{proxy} // while its sites work
 		s.wait(3 * time.Minute)
 		expect("[warning] api: proxy")
+	}
+}
+
+func TestARequestForApprovalIsAMessage(t *testing.T) {
+	s := newShop(t, 2)
+	var got []string
+	sender := &messages.Sender{File: filepath.Join(t.TempDir(), "phone"), Send: func(_ context.Context, m notify.Message) error {
+		got = append(got, m.Text())
+		return nil
+	}}
+	s.deliver = func(alerts.Batch) { sender.Update(t.Context(), s.tracker.Digest(s.snap.Moment()), s.now) }
+
+	request := actions.Request{ID: "q1", Requester: "mika", State: actions.Waiting}
+	s.given = teamrules.Problems(actions.TeamState{Requests: []actions.Request{request}}, s.now)
+	s.wait(time.Minute)
+	if len(got) != 1 || !strings.Contains(got[0], "asks for approval") || !strings.HasSuffix(got[0], "ringside runs approve q1") {
+		t.Errorf("the phone got %q, want the request and the command that approves it", got)
 	}
 }
