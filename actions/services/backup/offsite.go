@@ -101,6 +101,7 @@ func (u uploader) listSteps() (steps []actions.Step) {
 	for i := range steps {
 		steps[i].Target = dataOf(u.service)
 		steps[i].Timeout = copyLimit
+		steps[i].Stage = 1 // the claim on the data ends with stage 0
 	}
 	return steps
 }
@@ -128,9 +129,11 @@ func (u uploader) copyWaiting(ctx context.Context, pr actions.Progress) error {
 	case err == nil:
 		return nil
 	case errors.Is(err, restic.ErrNoRepository) && !u.Inits:
-		return advice.Errorf("the backup is in %s, but was not copied: %w. If the repository is new, create it: %s", u.Dir, err, adviseCopy(u.service).WithFlag(argInit))
+		err = advice.Errorf("the backup is kept, but not copied: %w. If the repository is new, create it: %s", err, adviseCopy(u.service).WithFlag(argInit))
+	default:
+		err = advice.Errorf("the backup is kept, but not copied: %w. To repeat only the copy: %s", err, adviseCopy(u.service))
 	}
-	return advice.Errorf("the backup is in %s, but the copy failed: %w. To repeat only the copy: %s", u.Dir, err, adviseCopy(u.service))
+	return actions.NothingDone(err)
 }
 
 func (u uploader) copyAll(ctx context.Context, pr actions.Progress, waiting []Entry) error {
@@ -195,9 +198,9 @@ func (u uploader) forgetExpired(ctx context.Context, pr actions.Progress) error 
 	err = repository.Forget(ctx, ownTag, ids)
 	if errors.Is(err, restic.ErrAppendOnly) {
 		pr.Log("%v", err)
-		return fmt.Errorf("the backup is copied, but the repository refuses to delete %s. If it is append-only, remove backups.offsite.keep", human.Few(names, 2))
+		return actions.NothingDone(fmt.Errorf("the backup is copied, but the repository refuses to delete %s. If it is append-only, remove backups.offsite.keep", human.Few(names, 2)))
 	} else if err != nil {
-		return fmt.Errorf("the backup is copied, but older copies were not deleted: %w", err)
+		return actions.NothingDone(fmt.Errorf("the backup is copied, but older copies were not deleted: %w", err))
 	}
 
 	for _, name := range names {
