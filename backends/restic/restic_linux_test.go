@@ -21,7 +21,7 @@ func open(t *testing.T, dir, password string) *Repository {
 	}
 
 	f := &fleet.Fleet{Credentials: map[string]fleet.Credential{"restic": {Password: fleet.Secret{File: file}}}}
-	offsite := &fleet.Offsite{Repository: filepath.Join(dir, "repository"), PasswordFrom: "restic", Env: map[string]string{"RESTIC_CACHE_DIR": filepath.Join(dir, "cache")}}
+	offsite := &fleet.Offsite{Repository: "repository", PasswordFrom: "restic", Env: map[string]string{"RESTIC_CACHE_DIR": filepath.Join(dir, "cache")}}
 	r, err := Open(t.Context(), f, offsite)
 	if errors.Is(err, ErrNotInstalled) && os.Getenv("RINGSIDE_REQUIRE_RESTIC") == "" {
 		t.Skip("needs restic")
@@ -34,6 +34,7 @@ func open(t *testing.T, dir, password string) *Repository {
 func TestRealRestic(t *testing.T) {
 	t.Setenv("RESTIC_PASSWORD_FILE", "/somebody/else's")
 	ctx, dir, source := t.Context(), t.TempDir(), t.TempDir()
+	t.Chdir(dir)
 	r := open(t, dir, "\ufeffhorse battery \r\n")
 	if err := r.Check(ctx); !errors.Is(err, ErrNoRepository) {
 		t.Fatalf("before init: got %v, want %v", err, ErrNoRepository)

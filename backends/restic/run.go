@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -69,8 +70,15 @@ func Open(ctx context.Context, f *fleet.Fleet, o *fleet.Offsite) (*Repository, e
 		password = trimAsRestic(password)
 	}
 
+	location := o.Repository
+	if isDirectory := !strings.Contains(location, ":"); isDirectory {
+		if location, err = filepath.Abs(location); err != nil { // Store runs in another one
+			return nil, err
+		}
+	}
+
 	// restic reads --time in its own zone, where an hour may occur twice.
-	env = append(env, "RESTIC_REPOSITORY="+o.Repository, "RESTIC_PASSWORD="+password, "RESTIC_PROGRESS_FPS=1", "TZ=UTC")
+	env = append(env, "RESTIC_REPOSITORY="+location, "RESTIC_PASSWORD="+password, "RESTIC_PROGRESS_FPS=1", "TZ=UTC")
 	return &Repository{program, env}, nil
 }
 

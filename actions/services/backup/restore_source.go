@@ -297,7 +297,7 @@ func offerBackups(ctx context.Context, env *actions.Env, targets []fleet.Target)
 	}
 
 	for _, e := range entries {
-		facts := []string{human.Relative(e.Began, env.Now()), e.Remarks(s), human.Size(e.Size())}
+		facts := []string{human.Relative(e.Began, env.Now()), e.Remarks(s)}
 		if e.IsVerified {
 			facts = append(facts, "verified")
 		}
@@ -307,7 +307,7 @@ func offerBackups(ctx context.Context, env *actions.Env, targets []fleet.Target)
 			facts = append(facts, "copied")
 		}
 
-		facts = slices.DeleteFunc(append(facts, e.Release), func(text string) bool { return text == "" })
+		facts = slices.DeleteFunc(append(facts, human.Size(e.Size()), e.Release), func(text string) bool { return text == "" })
 		choices = append(choices, actions.Choice{Value: cmp.Or(e.Dir, e.Name), Note: strings.Join(facts, ", ")})
 	}
 	return choices

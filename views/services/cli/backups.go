@@ -46,9 +46,9 @@ func backupColumns(now time.Time) []cli.Column[backupRow] {
 	return []cli.Column[backupRow]{
 		{Title: "BACKUP", Cell: cli.TextCell(func(r backupRow) string { return r.Name })},
 		{Title: "AGE", Right: true, Cell: cli.TextCell(func(r backupRow) string { return kit.Age(now.Sub(r.Began)) })},
-		{Title: "RELEASE", Drop: 1, Cell: cli.TextCell(func(r backupRow) string { return r.Release })},
-		{Title: "SIZE", Right: true, Cell: cli.TextCell(func(r backupRow) string { return human.Size(r.Size) })},
-		{Title: "HERE", Cell: cli.TextCell(func(r backupRow) string { return yesIf(r.Dir != "") })},
+		{Title: "RELEASE", Drop: 3, Cell: cli.TextCell(func(r backupRow) string { return r.Release })},
+		{Title: "SIZE", Right: true, Drop: 2, Cell: cli.TextCell(func(r backupRow) string { return human.Size(r.Size) })},
+		{Title: "HERE", Drop: 1, Cell: cli.TextCell(func(r backupRow) string { return yesIf(r.Dir != "") })},
 		{Title: "OFF-SITE", Cell: cli.TextCell(describeCopy)},
 		{Title: "TESTED", Cell: cli.TextCell(func(r backupRow) string { return yesIf(r.Verified) })},
 		{Title: "NOTE", Flex: true, Cell: cli.TextCell(func(r backupRow) string { return r.Note })},
