@@ -39,7 +39,7 @@ func (n nights) killInCopy() {
 timeout 300 sh -c 'until ls ../repository/locks/*; do sleep 0.2; done' >/dev/null 2>&1 && echo $!`)
 
 	n.expectOnServer("docker volume ls -q | grep -vxFf ../volumes | grep -c claim || true", "0")
-	n.shell("ringside services restore shop latest --dry-run")
+	n.shell("ringside services restore shop latest --dry-run; [ $? = 1 ]") // a warning, and no block
 	n.shell("kill -9 " + pid + " && ls ../repository/locks/*")
 }
 
