@@ -66,6 +66,11 @@ const (
 	StepEndUnfinished   = "end-unfinished"
 	StepBackup          = "backup"
 	StepExec            = "exec"
+
+	StepProxyDirectory   = "proxy-directory"
+	StepShip             = "ship"    // the user's middlewares and certificates
+	StepRouters          = "routers" // names and middlewares
+	StepNameCertificates = "name-certificates"
 )
 
 // IsShare reports whether a key is that of a step that gives a canary its share.

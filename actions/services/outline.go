@@ -18,6 +18,7 @@ var phases = map[string]string{
 	StepSwitch: "switch", StepSwitchAgain: "switch", StepFollow: "switch",
 	StepLegsAfter: "watch", StepWatch: "watch", StepDrain: "drain", StepKeep: "keep",
 	StepRoutes: "proxy", StepProxyUp: "proxy", StepCertificate: "proxy",
+	StepProxyDirectory: "proxy", StepShip: "proxy", StepRouters: "proxy", StepNameCertificates: "proxy",
 	StepJob: "job", StepStopSingletons: "workers", StepStartSingletons: "workers", StepStartWorkers: "workers", StepStopWorkers: "drain",
 	StepStop: "remove", StepRemove: "remove",
 	StepEndUnfinished: "end unfinished", StepBackup: "backup", StepFrontPage: "gate",

@@ -56,6 +56,7 @@ func Probe(ctx context.Context, t Target) (*Report, error) {
 		r.excuse()
 	}
 	r.gate = t.gate
+	r.isGuarded = t.isGuarded
 	r.wasServed = t.hasServed(r)
 	r.doubt()
 	r.judge()

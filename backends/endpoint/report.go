@@ -112,6 +112,7 @@ type Report struct {
 	Stalled   bool       `json:"stalled"`  // this machine was too busy to measure some legs
 
 	gate      *fleet.Gate  // see Target
+	isGuarded bool         // see Target
 	wasServed bool         // see Target.hasServed
 	wasBusy   bool         // this machine was, so times may be too long
 	plain     bool         // the URL has no TLS

@@ -49,7 +49,7 @@ func asksLikeGate(g fleet.Gate) bool {
 
 // isTurnedAway reports whether a leg has the status of a broken route or permission, where a page should be.
 func (r *Report) isTurnedAway(l Leg) bool {
-	isRefusal := l.Status == http.StatusForbidden || l.Status == http.StatusNotFound
+	isRefusal := (l.Status == http.StatusForbidden && !r.isGuarded) || l.Status == http.StatusNotFound
 	if r.gate != nil {
 		return isRefusal && !r.gate.Accepts(l.Status)
 	}

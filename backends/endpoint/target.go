@@ -40,9 +40,13 @@ type Target struct {
 	// Skip, if set, selects the legs that should not be measured.
 	Skip func(netip.AddrPort, Protocol) bool
 
-	proxied bool        // HTTPS_PROXY applies to it
-	memory  string      // the file for hasServed, or ""
-	gate    *fleet.Gate // whose statuses it must have, or nil
+	// IsFurther marks another host name of a service than its own. A swap does not compare those.
+	IsFurther bool
+
+	isGuarded bool        // a middleware may keep this machine out
+	proxied   bool        // HTTPS_PROXY applies to it
+	memory    string      // the file for hasServed, or ""
+	gate      *fleet.Gate // whose statuses it must have, or nil
 }
 
 // usualLimit keeps a whole probe under 4 s when packets are dropped.
@@ -61,7 +65,7 @@ func proxied(text string) bool {
 }
 
 // Of returns a fleet's endpoints: first those in its configuration, then the https URL of
-// each proxy whose service has no endpoint of its own.
+// each proxy whose service has no endpoint of its own, and then the services' further host names.
 func Of(f *fleet.Fleet) (out []Target) {
 	if f == nil {
 		return nil
@@ -95,7 +99,7 @@ func Of(f *fleet.Fleet) (out []Target) {
 			if err != nil || u.Scheme != "https" {
 				continue
 			}
-			t := Target{Endpoint: fleet.Endpoint{Name: s.Name, Environment: s.Environment, Service: s.Name, CA: x.CA}, Server: kindOf(x)}
+			t := Target{Endpoint: fleet.Endpoint{Name: s.Name, Environment: s.Environment, Service: s.Name, CA: x.CA}, Server: kindOf(x), isGuarded: s.Routing.Middlewares != nil}
 			if asksLikeGate(s.Gate) {
 				t.gate = &s.Gate
 			}
@@ -113,7 +117,42 @@ func Of(f *fleet.Fleet) (out []Target) {
 			out = append(out, t)
 		}
 	}
+	for _, s := range f.Services {
+		out = append(out, listFurtherHosts(s, out)...)
+	}
 	return out
+}
+
+// listFurtherHosts returns an endpoint for each name, redirect and route's host that has none yet.
+func listFurtherHosts(s fleet.Service, known []Target) (further []Target) {
+	at := slices.IndexFunc(s.Traffic, func(x fleet.Traffic) bool { return x.Traefik != nil && x.Traefik.Create })
+	if at < 0 {
+		return nil
+	}
+	site, _, err := fleet.ParseEndpointURL(s.Traffic[at].URL)
+	if err != nil || site.Scheme != "https" {
+		return nil
+	}
+
+	for _, host := range s.FurtherHosts() {
+		isKnown := func(t Target) bool { u, err := url.Parse(t.URL); return err == nil && u.Hostname() == host }
+		if slices.ContainsFunc(known, isKnown) {
+			continue
+		}
+
+		page := s.Gate.Path
+		isGuarded := s.Routing.Middlewares != nil
+		route := slices.IndexFunc(s.Routes, func(r fleet.FurtherRoute) bool { return r.Host == host })
+		if route >= 0 && !slices.Contains(s.Routing.Names, host) {
+			page = cmp.Or(s.Routes[route].Path, "/")
+			isGuarded = isGuarded || len(s.Routing.OfRoutes[s.Routes[route].String()]) > 0
+		}
+
+		address := "https://" + strings.TrimSuffix(net.JoinHostPort(host, site.Port()), ":") + page
+		e := fleet.Endpoint{Name: s.Name + "/" + host, Environment: s.Environment, Service: s.Name, URL: address, CA: s.Traffic[at].CA}
+		further = append(further, Target{Endpoint: e, IsFurther: true, isGuarded: isGuarded, proxied: proxied(address)})
+	}
+	return further
 }
 
 func kindOf(x fleet.Traffic) string {

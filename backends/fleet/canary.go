@@ -62,7 +62,7 @@ var canary = &shape{kind: kindObject, doc: "Moving users to a new release in sta
 	{name: "timeout", shape: span("Time limit for a stage to get these responses. After that, Ringside rolls back. Default: 10m.")},
 }}
 
-var weighted = &shape{kind: kindObject, doc: "Weighted service that splits users for a canary.", fields: []field{
+var weighted = &shape{kind: kindObject, doc: "Weighted service that splits users for a canary. The Traefik that Ringside sets up needs none.", fields: []field{
 	{name: "file", required: true, shape: fileAt("File that defines it. A canary rewrites its weights.")},
 	{name: "service", required: true, shape: word("Name of the weighted service.")},
 	{name: "blue", required: true, shape: word("Its member that always has the servers of blue.")},

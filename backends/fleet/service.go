@@ -48,6 +48,7 @@ type Service struct {
 	InPlace     bool     // Compose replaces its containers, so only one colour exists at a time
 	OwnProxy    OwnProxy
 	Routes      []FurtherRoute
+	Routing     Routing
 	StopOld     bool // the old colour stops after the watch
 	Ports       Ports
 	Gate        Gate
@@ -217,6 +218,7 @@ type Traefik struct {
 	Canary      *Weighted // optional
 	Create      bool      // the first deploy writes File
 	Compose     string    // optional Compose file on this machine, from which a deploy starts Traefik
+	Dynamic     string    // optional file on this machine, with middlewares and certificates that a deploy ships
 	Blue, Green []string
 }
 

@@ -68,6 +68,7 @@ func (d *decoder) service(v *value, t *taken) {
 	}
 	d.gate(v.get("gate"), &s)
 	d.strategy(v, &s)
+	d.routing(v, &s)
 	d.roles(v, &s)
 	d.canary(v.get("canary"), &s)
 	d.backups(v.get("backups"), &s)
@@ -347,6 +348,12 @@ func (d *decoder) traefik(v *value, path func(*value) string) (*Traefik, string)
 		t.Compose = d.path(file)
 	}
 	t.Create = v.true("create")
+	if file := v.str("dynamic"); file != "" {
+		t.Dynamic = d.path(file)
+		if !t.Create {
+			d.add(v.get("dynamic").at, "with your own Traefik, put that file in its directory yourself", `"dynamic" needs "create: true"`)
+		}
+	}
 	d.httpURL(v.get("api"))
 	d.httpURL(v.get("metrics"))
 	d.weighted(v.get("canary"), t, path)

@@ -66,6 +66,7 @@ var furtherRoutes = &shape{kind: kindMany, min: 1, doc: "For a service deployed 
 		{name: "part", required: true, shape: word("The part's name in the Compose file.")},
 		{name: "port", required: true, shape: &shape{kind: kindNumber, min: 1, max: 65535, doc: "Its port inside the container."}},
 		{name: "publish", required: true, shape: &shape{kind: kindNumber, min: 1, max: 65535, doc: "The server's port at which the proxy reaches it."}},
+		{name: "middlewares", shape: middlewareNames("Traefik middlewares for this route, instead of the site's. [] means none.")},
 	}}}
 
 // composePaths decodes the files and directories under compose:.
@@ -129,4 +130,5 @@ func (d *decoder) furtherRoute(v *value, s *Service) {
 		d.add(v.at, "each route needs its own port", "port %d is already used by this service", r.Publish)
 	}
 	s.Routes = append(s.Routes, r)
+	d.routeMiddlewares(v, r, s)
 }

@@ -144,13 +144,17 @@ func At(dial func(context.Context) (net.Conn, error), host string, header http.H
 	}
 }
 
-func askAs(ctx context.Context, dial func(context.Context) (net.Conn, error), speech, host, path string, header http.Header) (Answer, error) {
+func questionAs(dial func(context.Context) (net.Conn, error), speech, host, path string, header http.Header) question {
 	q := question{url: "http://" + host + path, header: header, dial: dial, h2c: speech == "h2c"}
 	if speech == "https" {
 		name, _, _ := strings.Cut(host, ":")
 		q.url, q.tls = "https://"+host+path, &tls.Config{MinVersion: tls.VersionTLS12, ServerName: name, InsecureSkipVerify: true}
 	}
-	a, err := q.ask(ctx)
+	return q
+}
+
+func askAs(ctx context.Context, dial func(context.Context) (net.Conn, error), speech, host, path string, header http.Header) (Answer, error) {
+	a, err := questionAs(dial, speech, host, path, header).ask(ctx)
 	if err != nil {
 		why, _ := explain(err)
 		err = &reason{why: why, err: err}
@@ -166,6 +170,7 @@ type question struct {
 	dial      func(context.Context) (net.Conn, error) // nil means dial the URL's address
 	h2c       bool
 	itself    bool // ask about the server instead of the URL's path
+	skipsBody bool
 }
 
 // cacheSigns maps each header that can indicate a cache hit to the substring that its value
@@ -210,6 +215,9 @@ func (q question) ask(ctx context.Context) (Answer, error) {
 		for _, v := range res.Header.Values(name) {
 			a.Cached = a.Cached || strings.Contains(strings.ToLower(v), word)
 		}
+	}
+	if q.skipsBody {
+		return a, nil
 	}
 	body := io.LimitReader(res.Body, 1<<20)
 	if strings.HasPrefix(res.Header.Get("Content-Type"), "text/html") {

@@ -26,7 +26,7 @@ func (p *Proxy) Locate(ctx context.Context) (l Location) {
 	ctx, cancel := context.WithTimeout(ctx, AskLimit)
 	defer cancel()
 
-	if l.Elsewhere = p.findElsewhere(ctx); l.Elsewhere == "" {
+	if l.Elsewhere = p.FindElsewhere(ctx, hostName(hostOf(p.spec.URL))); l.Elsewhere == "" {
 		return l
 	}
 	conf, err := p.tlsConfig()
@@ -46,14 +46,13 @@ func (p *Proxy) Locate(ctx context.Context) (l Location) {
 	return l
 }
 
-// findElsewhere returns an address of the domain, if none of them is known as the host's.
-func (p *Proxy) findElsewhere(ctx context.Context) string {
-	site, err := url.Parse(p.spec.URL)
-	if err != nil || !p.fromInit || p.host == nil {
+// FindElsewhere returns an address of a domain, if none of them is known as the host's.
+func (p *Proxy) FindElsewhere(ctx context.Context, domain string) string {
+	if !p.fromInit || p.host == nil {
 		return ""
 	}
 
-	public, _ := here{}.resolve(ctx, site.Hostname()) // LacksDNS reports that
+	public, _ := here{}.resolve(ctx, domain) // LacksDNS reports that
 	own, _ := here{}.resolve(ctx, p.host.Resolved(ctx))
 	isOwn := func(ip netip.Addr) bool {
 		return ip.IsLoopback() || slices.ContainsFunc(own, func(o netip.Addr) bool { return o.Unmap() == ip.Unmap() })

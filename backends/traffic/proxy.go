@@ -98,6 +98,8 @@ func New(s fleet.Service, t fleet.Traffic, hosts ...*ssh.Host) *Proxy {
 	default:
 		drv := newTraefik(*t.Traefik, on)
 		drv.service = s
+		drv.site = p.describeSite(s)
+		drv.provideCanary()
 		p.drv = drv
 	}
 	return p

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"ringside/backends/base/bound"
@@ -15,6 +16,7 @@ import (
 	"ringside/backends/base/retry"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
+	"ringside/backends/traffic/dynamic"
 )
 
 // applyLimit is how long Traefik may take to pick up a changed file. By default it waits
@@ -33,6 +35,10 @@ type traefik struct {
 	http    *http.Client
 	tally   tally
 	service fleet.Service
+	site    dynamic.Site
+
+	writesCanary bool        // Ringside writes the whole file of the canary
+	hadCanary    atomic.Bool // that file has been seen
 }
 
 func newTraefik(spec fleet.Traefik, on machine) *traefik {
@@ -50,12 +56,17 @@ func (t *traefik) look(ctx context.Context) (*View, error) {
 
 	var kept routes
 	var fileErr, apiErr error
-	var isStale bool
+	var isStale, isCanaryNew bool
+	hadCanary := t.hadCanary.Load()
 	together(t.file.on,
 		func() { kept, fileErr = t.readKept(ctx) },
 		func() { isStale = t.file.isStale(ctx) },
 		func() { apiErr = t.readLive(ctx, v) },
+		func() { isCanaryNew = !hadCanary && t.findCanaryFile(ctx) },
 	)
+	if isCanaryNew && apiErr == nil {
+		apiErr = t.readLive(ctx, v)
+	}
 	if err := cmp.Or(fileErr, apiErr); err != nil {
 		return nil, err
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"net/url"
 	"regexp"
 	"strconv"
@@ -42,6 +43,10 @@ func (t *traefik) share(ctx context.Context, v *View) error {
 		v.NoCanary = `"canary" is not set to a weighted service`
 		return nil
 	}
+	if t.writesCanary && !t.hadCanary.Load() {
+		return nil
+	}
+
 	var s struct {
 		Weighted struct {
 			Services []struct {
@@ -59,11 +64,14 @@ func (t *traefik) share(ctx context.Context, v *View) error {
 		weights[qualified(m.Name)] = m.Weight
 	}
 	v.Canary = t.weighed(func(member string) int { return weights[qualified(member)] })
-	if len(weights) != 3 {
+	if len(weights) != 3 && !t.writesCanary {
 		v.NoCanary = "Traefik has no weighted service " + t.Canary.Service + " with three members"
 		return nil
 	}
 	b, err := t.weights.read(ctx)
+	if t.writesCanary && errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
 	if err == nil {
 		_, err = t.shared(string(b), Share{})
 	}
@@ -95,6 +103,10 @@ func (t *traefik) shared(text string, s Share) (string, error) {
 }
 
 func (t *traefik) keepShare(ctx context.Context, s Share) error {
+	if t.writesCanary {
+		return t.writeCanary(ctx, s)
+	}
+
 	before, err := t.weights.read(ctx)
 	if err != nil {
 		return err
@@ -125,4 +137,49 @@ func (t *traefik) split(ctx context.Context, _ fleet.Colour, to Share) error {
 		return ctx.Err()
 	}
 	return &reason{why: fmt.Sprintf("%s was written, but Traefik did not pick it up within %s", t.Canary.File, human.Span(applyLimit)), hint: "check Traefik's log"}
+}
+
+// provideCanary gives the Traefik that Ringside has set up a canary that needs no setting.
+func (t *traefik) provideCanary() {
+	if !t.Create || t.Canary != nil || t.API == "" || t.service.InPlace {
+		return
+	}
+	own := t.site.Weighted()
+	t.Canary = &own
+	t.weights = savedIn(t.file.on, own.File, "traefik")
+	t.writesCanary = true
+}
+
+// findCanaryFile spares a site that has never had a canary the requests for its share.
+func (t *traefik) findCanaryFile(ctx context.Context) bool {
+	if !t.writesCanary {
+		return false
+	}
+	if _, err := t.weights.read(ctx); errors.Is(err, fs.ErrNotExist) {
+		return false
+	}
+	t.hadCanary.Store(true)
+	return true
+}
+
+// writeCanary copies the site's routers and servers as they are now.
+func (t *traefik) writeCanary(ctx context.Context, s Share) error {
+	dir, err := t.readDirectory(ctx)
+	if err != nil {
+		return err
+	}
+	if _, exists := dir[t.Canary.File]; !exists && s.Percent == 0 {
+		return nil
+	}
+
+	servers := map[fleet.Colour][]string{fleet.Blue: t.Blue, fleet.Green: t.Green}
+	if kept, err := t.parseRoutes(dir[t.File]); err == nil {
+		servers = map[fleet.Colour][]string{kept.colour: kept.live, kept.colour.Other(): kept.idle}
+	}
+	text, err := t.site.Canary(dir, servers, s.To, s.Percent)
+	if err != nil {
+		return err
+	}
+	t.hadCanary.Store(true)
+	return t.putFile(ctx, t.Canary.File, text)
 }

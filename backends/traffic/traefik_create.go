@@ -1,17 +1,15 @@
 package traffic
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
-	"net"
-	"strconv"
 	"strings"
 
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
+	"ringside/backends/traffic/dynamic"
 )
 
 // Presume returns how a Traefik will look once it runs and has its file. A file that is still to be
@@ -34,6 +32,9 @@ func (p *Proxy) Presume(ctx context.Context) (v *View, lacksFile bool, err error
 
 	v = &View{Live: kept.colour, LiveName: joined(kept.live), Keeps: true,
 		Blue: nothing(joined(t.Blue)), Green: nothing(joined(t.Green)), NoCanary: "it does not serve the site yet"}
+	if t.writesCanary {
+		v.NoCanary = "" // a first release has no users to split, and its plan says so
+	}
 	t.describe(kept, v)
 	return v, lacksFile, nil
 }
@@ -42,10 +43,16 @@ func (p *Proxy) Presume(ctx context.Context) (v *View, lacksFile bool, err error
 // of the draft.
 const createScript = `mkdir -p "${1%/*}" && printf %s "$2" >"$1.new" && ln "$1.new" "$1" && rm "$1.new"`
 
-// CreateFile writes Traefik's file for the service. It fails if there is one.
-func (p *Proxy) CreateFile(ctx context.Context) error {
-	text := TraefikRoutes(*p.spec.Traefik, p.Domain(), p.gate)
-	return p.fail("write "+p.spec.Traefik.File, p.changeFiles(ctx, createScript, p.spec.Traefik.File, text))
+// CreateFile writes Traefik's file for the service. It fails if there is one. The site has its middlewares
+// from the start, since an adopted application runs already.
+func (p *Proxy) CreateFile(ctx context.Context, middlewares []string) error {
+	file := p.spec.Traefik.File
+	dir := p.PresumeFile(nil)
+	change, err := p.Site().ApplySettings(dir, dynamic.Settings{Routing: fleet.Routing{Middlewares: middlewares}})
+	if err == nil {
+		err = p.changeFiles(ctx, createScript, file, dir.With(change.Files)[file])
+	}
+	return p.fail("write "+file, err)
 }
 
 func (p *Proxy) changeFiles(ctx context.Context, script string, args ...string) error {
@@ -60,7 +67,10 @@ func (p *Proxy) changeFiles(ctx context.Context, script string, args ...string) 
 func TraefikRoutes(t fleet.Traefik, domain string, gate fleet.Gate) string {
 	var b strings.Builder
 	name := strings.TrimSuffix(t.Service, "@file")
-	fmt.Fprintf(&b, "http:\n  routers:\n    %q:\n      rule: %q\n      service: %[1]q\n", name, "Host(`"+domain+"`)")
+	fmt.Fprintf(&b, "http:\n  routers:\n    %q:\n      rule: %q\n      service: %[1]q\n", name, dynamic.HostRule(domain))
+	if t.Create {
+		fmt.Fprintf(&b, "      priority: %d # as Traefik would rank this rule; routes have more\n", len(dynamic.HostRule(domain)))
+	}
 	fmt.Fprintf(&b, "  services:\n    %q:\n      loadBalancer:\n", name)
 	b.WriteString(healthCheck(t, domain, gate) + serversLine)
 	for _, server := range t.Blue {
@@ -88,12 +98,7 @@ func (p *Proxy) Domain() string {
 // LacksDNS reports whether DNS says that the host in the proxy's URL does not exist.
 func (p *Proxy) LacksDNS(ctx context.Context) bool {
 	name, _, _ := strings.Cut(hostOf(p.spec.URL), ":")
-	if name != p.Domain() {
-		return false
-	}
-	_, err := here{}.resolve(ctx, name)
-	dns, ok := errors.AsType[*net.DNSError](err)
-	return ok && dns.IsNotFound
+	return name == p.Domain() && HostLacksDNS(ctx, name)
 }
 
 // Listens reports whether something accepts connections at an address, from the proxy's machine.
@@ -108,36 +113,26 @@ func (p *Proxy) Listens(ctx context.Context, address string) bool {
 // OwnsFile reports whether a deploy has written the proxy's file, which then holds only this service.
 func (p *Proxy) OwnsFile() bool { return p.spec.Traefik != nil && p.spec.Traefik.Create }
 
-// RemoveFile undoes CreateFile. The file is kept under a name that Traefik ignores, with any edits.
+// RemoveFile undoes CreateFile. The files are kept under names that Traefik ignores, with any edits. Only
+// the canary's is deleted. The shipped one stays if another site uses its middlewares.
 func (p *Proxy) RemoveFile(ctx context.Context) error {
-	file := p.spec.Traefik.File
-	return p.fail("remove "+file, p.changeFiles(ctx, `[ ! -e "$2" ] || mv -f "$2" "$2.removed"; mv -f "$1" "$1.removed"`, file, p.furtherFile()))
+	dir, err := p.ReadDirectory(ctx)
+	if err != nil {
+		return err
+	}
+
+	site := p.Site()
+	files := []string{site.FurtherFile(), site.File}
+	if !site.SharesShipped(dir) {
+		files = append(files, site.ShippedFile())
+	}
+	const script = `rm -f "$1"; shift; for f; do [ ! -e "$f" ] || mv -f "$f" "$f.removed" || exit; done`
+	return p.fail("remove "+site.File, p.changeFiles(ctx, script, append([]string{site.CanaryFile()}, files...)...))
 }
 
 // RestoreFile undoes RemoveFile.
 func (p *Proxy) RestoreFile(ctx context.Context) error {
-	file := p.spec.Traefik.File
-	return p.fail("restore "+file, p.changeFiles(ctx, `[ ! -e "$2.removed" ] || mv "$2.removed" "$2"; ln "$1.removed" "$1" && rm "$1.removed"`, file, p.furtherFile()))
-}
-
-func (p *Proxy) furtherFile() string {
-	return strings.TrimSuffix(p.spec.Traefik.File, ".yaml") + ".further.yaml"
-}
-
-// SetFurtherRoutes replaces the service's further routes in a Traefik whose file it owns. Their rules are
-// longer than the site's, so they go first. ip is where their ports are published.
-func (p *Proxy) SetFurtherRoutes(ctx context.Context, ip string, routes []fleet.FurtherRoute) error {
-	if routes == nil {
-		return p.fail("remove "+p.furtherFile(), p.changeFiles(ctx, `rm -f "$1"`, p.furtherFile()))
-	}
-
-	var routers, services string
-	for _, r := range routes {
-		name := fmt.Sprint(p.service, "-port-", r.Publish)
-		rule := fmt.Sprintf("Host(`%s`) && PathPrefix(`%s`)", cmp.Or(r.Host, p.Domain()), cmp.Or(r.Path, "/"))
-		routers += fmt.Sprintf("    %q: {rule: %q, service: %[1]q}\n", name, rule)
-		services += fmt.Sprintf("    %q: {loadBalancer: {servers: [{url: %q}]}}\n", name, "http://"+net.JoinHostPort(ip, strconv.Itoa(r.Publish)))
-	}
-	text := "http:\n  routers:\n" + routers + "  services:\n" + services
-	return p.fail("write "+p.furtherFile(), p.changeFiles(ctx, `printf %s "$2" >"$1.new" && mv "$1.new" "$1"`, p.furtherFile(), text))
+	site := p.Site()
+	const script = `for f in "$2" "$3"; do [ ! -e "$f.removed" ] || [ -e "$f" ] || mv "$f.removed" "$f"; done; ln "$1.removed" "$1" && rm "$1.removed"`
+	return p.fail("restore "+site.File, p.changeFiles(ctx, script, site.File, site.ShippedFile(), site.FurtherFile()))
 }

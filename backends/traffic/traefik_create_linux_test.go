@@ -21,7 +21,7 @@ func TestCreatedTraefikFile(t *testing.T) {
 	if v, lacksFile, err := p.Presume(ctx); err != nil || !lacksFile || v.Live != fleet.Blue {
 		t.Fatalf("without a file: got %+v, %v, %v; want blue", v, lacksFile, err)
 	}
-	if err := p.CreateFile(ctx); err != nil {
+	if err := p.CreateFile(ctx, nil); err != nil {
 		t.Fatal(err)
 	}
 
@@ -37,7 +37,7 @@ func TestCreatedTraefikFile(t *testing.T) {
 	if err := p.Leave(fleet.Green); err != nil {
 		t.Fatal(err)
 	}
-	if p.CreateFile(ctx) == nil {
+	if p.CreateFile(ctx, nil) == nil {
 		t.Error("the file was replaced")
 	}
 	if v, lacksFile, err := p.Presume(ctx); err != nil || lacksFile || v.Live != fleet.Green {

@@ -61,6 +61,7 @@ var runElsewhere = []string{
 	"leave-it-running.md",    // unattended_linux_test.go
 	"install.md",             // .ci/downloads
 	"first-deploy.md",        // first_site_linux_test.go
+	"domains.md",             // domains_linux_test.go
 	"ci.md",                  // ci_guide_linux_test.go
 	"deploy-with-haproxy.md", // first_unix_test.go
 }

@@ -8,11 +8,15 @@ import (
 
 const deployFromCI = "ringside deploy shop --swap --yes --accept none --reason push --wait 10m"
 
+func (b bareServers) addCompose() {
+	b.onServer(`mkdir -p ~ops/.docker/cli-plugins; ln -s "$(command -v docker-compose)" ~ops/.docker/cli-plugins; chown -R ops ~ops/.docker`)
+}
+
 // startMigratingShop deploys release 1 of a site whose job adds its version to the page /applied.
 // $HOME_STATUS is the status of its home page.
 func startMigratingShop(t *testing.T) bareServers {
 	b := startBareServers(t, 1)
-	b.onServer(`mkdir -p ~ops/.docker/cli-plugins; ln -s "$(command -v docker-compose)" ~ops/.docker/cli-plugins; chown -R ops ~ops/.docker`)
+	b.addCompose()
 	b.shell(`cat >compose.yaml <<'END'
 services:
   web:

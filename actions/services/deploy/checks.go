@@ -26,6 +26,7 @@ type results struct {
 	volumes   volumePlan // has all containers of the release
 	servers   serverPlan
 	upkeep    upkeepPlan
+	setups    ProxySetups
 	origin    record.Origin
 	unapplied []string
 
@@ -59,6 +60,7 @@ func (r *results) checkRelease(ctx context.Context, f *facts) error {
 	r.merge(findings)
 
 	f.setups.Judge(ctx, &r.Findings, f.World, f.service, f.run, f.hasFlag("start-missing"))
+	r.setups = f.setups.PlanRouting(ctx, &r.Findings, f.World, f.service, nil)
 	r.merge(checkSiblings(f))
 
 	r.unapplied, findings = checkUnapplied(ctx, f, r.needs.unreadEngines)

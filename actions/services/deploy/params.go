@@ -128,7 +128,7 @@ func newParams(f *facts, r results) params {
 		Stores:    slices.Concat(r.roles.migrated, r.needs.migrated),
 		Carries:   f.carriesCopies(),
 
-		Setups:  f.setups,
+		Setups:  r.setups,
 		Silent:  f.present.Silent,
 		Behind:  f.present.Behind,
 		Without: f.without,

@@ -41,6 +41,8 @@ type proxySetup struct {
 	Start       *dependency `json:"start,omitempty"`
 	Certificate bool        `json:"certificate,omitempty"` // the site is new, so it may have none yet
 
+	Routing *routingSetup `json:"routing,omitempty"`
+
 	client  *traffic.Proxy
 	defined compose.Container // set with Start
 	exists  bool              // it has a stopped container
@@ -49,9 +51,10 @@ type proxySetup struct {
 // isPending reports whether the proxy cannot answer for the service yet.
 func (x proxySetup) isPending() bool { return x.Routes || x.Start != nil }
 
-// CheckProxies is for a service that was never deployed. It changes now as the first deploy will change
-// the proxies, and adds findings for what is in the way.
+// CheckProxies adds findings for what is in the way of a deploy. For a service that was never deployed, it
+// changes now as the first deploy will change the proxies.
 func CheckProxies(ctx context.Context, t *services.Findings, w services.World, now *services.Present) error {
+	checkLocalFiles(t, w, now.Name)
 	if !now.Blue.Empty() || !now.Green.Empty() {
 		return nil
 	}
@@ -204,14 +207,20 @@ func (setups ProxySetups) Steps(w services.World, s fleet.Service, run string) (
 	proxies := d.Proxies(s.Name)
 	for _, x := range setups {
 		i := slices.IndexFunc(proxies, func(y *traffic.Proxy) bool {
-			return y.Spec().Name == x.Proxy && (y.Spec().Traefik != nil || !x.isPending())
+			canStart := y.Spec().Traefik != nil || !x.isPending()
+			canRoute := y.OwnsFile() || x.Routing == nil
+			return y.Spec().Name == x.Proxy && canStart && canRoute
 		})
 		if i < 0 {
 			return nil, fmt.Errorf("proxy %s is no longer in the configuration", x.Proxy)
 		}
 		x.client = proxies[i]
 
-		if x.Routes { // first, or the engine would create the directory as root
+		// The directory comes first, or the engine would create it as root. The site's router follows the user's
+		// certificates, or Traefik would order one of its own.
+		if x.Routes && x.ships() {
+			steps = append(steps, x.makeDirectory(s))
+		} else if x.Routes {
 			steps = append(steps, x.writeRoutes(s))
 		}
 		if x.Start != nil {
@@ -221,14 +230,32 @@ func (setups ProxySetups) Steps(w services.World, s fleet.Service, run string) (
 			}
 			steps = append(steps, start)
 		}
-		if x.isPending() {
-			steps = append(steps, x.awaitRoutes(s))
-		}
-		if x.Certificate {
-			steps = append(steps, x.awaitCertificate(s))
-		}
+		steps = append(steps, x.listStepsOnceStarted(s)...)
 	}
 	return steps, nil
+}
+
+func (x proxySetup) listStepsOnceStarted(s fleet.Service) (steps []actions.Step) {
+	if x.ships() {
+		steps = append(steps, x.shipFile(s))
+	}
+	if x.ships() && x.Routes {
+		steps = append(steps, x.writeRoutes(s))
+	}
+	if x.isPending() {
+		steps = append(steps, x.awaitRoutes(s))
+	}
+	if x.Routing != nil && x.Routing.Applies {
+		steps = append(steps, x.setRouters(s))
+	}
+
+	if x.Certificate {
+		steps = append(steps, x.awaitCertificate(s))
+	}
+	if x.Routing != nil && x.Routing.NewHosts != nil {
+		steps = append(steps, x.awaitFurtherCertificates(s))
+	}
+	return steps
 }
 
 func (x proxySetup) writeRoutes(s fleet.Service) actions.Step {
@@ -238,7 +265,9 @@ func (x proxySetup) writeRoutes(s fleet.Service) actions.Step {
 			_, lacksFile, err := x.client.Presume(ctx)
 			return err == nil && !lacksFile, err
 		},
-		Do: func(ctx context.Context, _ actions.Progress) error { return x.client.CreateFile(ctx) }})
+		Do: func(ctx context.Context, _ actions.Progress) error {
+			return x.client.CreateFile(ctx, x.listMiddlewares())
+		}})
 }
 
 func (x proxySetup) awaitRoutes(s fleet.Service) actions.Step {

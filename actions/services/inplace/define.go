@@ -131,9 +131,26 @@ func familiarName(image string) (repository, tag string) {
 	return name.Repository, name.Tag
 }
 
-// nameImages gives the user's tag to every part with the web part's repository.
-func (d *definition) nameImages(s fleet.Service, image string) error {
+// findNamesake returns the part after which a release is named. That is the web part, unless it is a pulled
+// proxy, and the service's image is that of another part.
+func (d *definition) findNamesake(s fleet.Service) compose.RenderedPart {
 	web := d.part(s.Compose.Service)
+	if own, _ := familiarName(web.Image); web.Built || !compose.IsProxyImage(web.Base) || own == s.Image {
+		return web
+	}
+
+	for _, part := range d.Parts {
+		repository, _ := familiarName(part.Image)
+		if repository == s.Image || (part.Built && strings.HasPrefix(s.Image, fleet.EngineOnly)) {
+			return part
+		}
+	}
+	return web
+}
+
+// nameImages gives the user's tag to every part with the repository of the release's namesake.
+func (d *definition) nameImages(s fleet.Service, image string) error {
+	web := d.findNamesake(s)
 	repository, oldTag := familiarName(web.Image)
 	if image != "" && repository == "" {
 		return refuseArgument("%s sets no image for %s, so a tag cannot be used: deploy without a tag", s.Compose.File, web.Name)
@@ -169,6 +186,7 @@ func (d *definition) addMember(s fleet.Service, part compose.RenderedPart) {
 
 	if isWeb && s.Traffic != nil {
 		service.Unpublish(s.Ports.Container)
+		leaveHTTPSToProxy(s, service)
 	}
 	for _, route := range s.Routes {
 		if route.Part == part.Name {
@@ -193,6 +211,22 @@ func (d *definition) addMember(s fleet.Service, part compose.RenderedPart) {
 	delete(service, "image")
 	m.Sum = fmt.Sprintf("%.8s", actions.Hash(d.Document.Describe(part.Name), fmt.Sprint(d.manifest.filesIn(part.Shipped))))
 	d.layout.Members = append(d.layout.Members, m)
+}
+
+// leaveHTTPSToProxy drops the web part's port 443 if a proxy on the same server has it.
+func leaveHTTPSToProxy(s fleet.Service, web compose.Object) {
+	hasThatPort := func(t fleet.Traffic) bool {
+		u, port, err := fleet.ParseEndpointURL(t.URL)
+		return err == nil && u.Scheme == "https" && port == 443 && t.SSH == s.Engines[0]
+	}
+	if !slices.ContainsFunc(s.Traffic, hasThatPort) {
+		return
+	}
+
+	isTaken := func(port compose.Object) bool {
+		return port.Text("published") == "443" && port.Text("protocol") != "udp" && port.Text("host_ip") == ""
+	}
+	web.SetList("ports", slices.DeleteFunc(web.List("ports"), isTaken))
 }
 
 // isReachable reports whether users may get to a part by its own ports, or through a proxy on a shared network.

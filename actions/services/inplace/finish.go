@@ -37,6 +37,7 @@ func (f *finisher) finish(ctx context.Context, pr actions.Progress) error {
 	now, _ := f.read(ctx) // conclude reports a failure
 	verdict := describeRestarting(f.service, now.members)
 	verdict = append(verdict, f.describeFrontPage(ctx)...)
+	verdict = append(verdict, f.describeBrokenRoutes(ctx)...)
 	if f.visitor.loginAdvice != "" {
 		verdict = append(verdict, f.visitor.loginAdvice)
 	}

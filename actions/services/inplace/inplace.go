@@ -136,6 +136,8 @@ type params struct {
 	AsksFront  bool        `json:"asks_front,omitempty"` // "/" must not fail before the site opens
 	Logins     logins      `json:"logins,omitzero"`
 
+	Routes []fleet.FurtherRoute `json:"routes,omitempty"` // those that must answer
+
 	Hooks     []fleet.Hook       `json:"hooks,omitempty"`
 	Setups    deploy.ProxySetups `json:"setups,omitempty"`
 	Takeover  []string           `json:"takeover,omitempty"`

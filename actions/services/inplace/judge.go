@@ -164,6 +164,10 @@ func (l launch) watch(ctx context.Context, pr actions.Progress) (err error) {
 		}
 	}
 
+	if err := l.watchRoutes(ctx); err != nil {
+		return err
+	}
+
 	if l.service.Traffic != nil {
 		watched := swap.Params{From: l.plan.From, To: l.plan.To, Will: l.plan.Will, Verify: l.service.Verify, Back: l.plan.isRollback()}
 		if !actions.IsOverridden(ctx) { // failing now would leave the old release on migrated data
@@ -172,6 +176,9 @@ func (l launch) watch(ctx context.Context, pr actions.Progress) (err error) {
 		err = swap.Watch(ctx, pr, l.world, l.service, watched)
 	} else {
 		err = l.watchOwnProxy(ctx, pr)
+	}
+	if err == nil {
+		err = l.watchRoutes(ctx)
 	}
 	if err != nil {
 		return err

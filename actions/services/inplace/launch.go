@@ -246,11 +246,25 @@ func (l launch) open(ctx context.Context, pr actions.Progress) error {
 	if err == nil {
 		err = l.journal.admitUsers(ctx, l.jobID)
 	}
-	if err == nil {
-		err = l.switchProxies(ctx, l.colour, release.Layout.Routes)
+	if err != nil {
+		return err
 	}
+
+	// The parts behind routes start last, since users reach them at once. The site stays closed until they answer.
+	isLate := func(m record.Member) bool { return m.Late }
+	if routes := l.requiredRoutes(ctx); routes != nil {
+		if err := l.composeUp(ctx, pr, isLate); err != nil {
+			return err
+		}
+		if err := l.awaitRoutes(ctx, routes); err != nil {
+			return err
+		}
+		return l.switchProxies(ctx, l.colour, release.Layout.Routes)
+	}
+
+	err = l.switchProxies(ctx, l.colour, release.Layout.Routes)
 	if err == nil {
-		err = l.composeUp(ctx, pr, func(m record.Member) bool { return m.Late })
+		err = l.composeUp(ctx, pr, isLate)
 	}
 	if err == nil && l.service.OwnProxy.Part != "" {
 		err = l.awaitAnswer(ctx, l.visitor.askOwnProxy)
@@ -262,7 +276,7 @@ func (srv server) switchProxies(ctx context.Context, to fleet.Colour, routes []f
 	for _, proxy := range srv.world.Proxies(srv.service.Name) {
 		err = errors.Join(err, proxy.Switch(ctx, to.Other(), to))
 		if proxy.OwnsFile() {
-			err = errors.Join(err, proxy.SetFurtherRoutes(ctx, srv.service.Ports.On(srv.service.Engines[0]).IP, routes))
+			err = errors.Join(err, proxy.SetRoutes(ctx, routes))
 		}
 	}
 	return err

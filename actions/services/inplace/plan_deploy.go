@@ -80,13 +80,14 @@ func (p *planner) planDeploy(ctx context.Context) error {
 	p.judgeExposure(ctx, d)
 	p.Include(p.checkImageRoom(ctx))
 	p.plan.Setups.Judge(ctx, &p.Findings, p.world, p.service, p.plan.Run, p.args["start-missing"] == "true")
+	p.plan.Setups = p.plan.Setups.PlanRouting(ctx, &p.Findings, p.world, p.service, live.Routes)
 	return p.planOptions(ctx)
 }
 
 func (p *planner) describeRelease(ctx context.Context, d *definition) {
-	web := d.part(p.service.Compose.Service)
-	repository, tag := familiarName(web.Image)
-	if web.Build != nil {
+	namesake := d.findNamesake(p.service)
+	repository, tag := familiarName(namesake.Image)
+	if namesake.Build != nil {
 		repository = cmp.Or(repository, p.service.Image)
 		tag = p.env.Now().UTC().Format("20060102-150405")
 	}

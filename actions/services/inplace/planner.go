@@ -253,6 +253,7 @@ func (p *planner) finish(ctx context.Context) (*actions.Plan, error) {
 		p.planGate(ctx)
 		p.noteLiveAnswers(ctx)
 		p.inheritFrontPage()
+		p.planRouteTests(ctx)
 		p.Include(services.CheckRestore(p.service, record.History{Restore: p.now.Restore})) // it completes that of a change itself
 	}
 	p.plan.Takeover = lock.Lock{World: p.world, Service: p.service, Back: p.Back, Deploys: p.plan.Kind == deployID, Rival: p.plan.Rival}.Check(ctx, &p.Findings, p.env)

@@ -35,6 +35,7 @@ type Answers struct {
 	Roles  map[string]string
 
 	Strategy    string
+	OwnProxy    string            // the part that takes HTTPS itself, whatever its image
 	Routes      []string          // as in /cable=cable:28080
 	Directories map[string]string // Data or Ship, by path
 
@@ -69,18 +70,20 @@ type App struct {
 	Web        compose.Part
 	Port       int
 	BuiltFrom  string // the part whose build section makes the image, or ""
+	Image      string // that names a release, if it is not built
 	Repository string // of an image that is not built
 	Health     string
 	Within     time.Duration // how long the slowest part may take to turn healthy
 	Roles      []Role
 
-	InPlace   bool
-	Reason    string // for the strategy
-	Obstacle  string // why it is not in place, though it should be
-	OwnProxy  compose.Part
-	Routes    []fleet.FurtherRoute
-	Data      []string // directories of this machine
-	Untracked []string // those of them that have files
+	InPlace    bool
+	Reason     string // for the strategy
+	Obstacle   string // why it is not in place, though it should be
+	OwnProxy   compose.Part
+	LosesHTTPS bool // the web part publishes port 443, but the server's proxy gets that
+	Routes     []fleet.FurtherRoute
+	Data       []string // directories of this machine
+	Untracked  []string // those of them that have files
 }
 
 // Role is a part besides the one that gets the users.
@@ -92,6 +95,9 @@ type Role struct {
 // ChooseApp decides what each part of a Compose file is, and asks where the file leaves that open.
 func ChooseApp(file compose.Outline, given Answers, ask Asker) (app App, err error) {
 	if err := given.check(file.Parts); err != nil {
+		return app, err
+	}
+	if file.Parts, err = app.leaveHTTPSToProxy(file.Parts, given); err != nil {
 		return app, err
 	}
 	if err := app.chooseStrategy(file.Parts, given, ask); err != nil {
@@ -130,7 +136,7 @@ func ChooseApp(file compose.Outline, given Answers, ask Asker) (app App, err err
 }
 
 func (a Answers) check(parts []compose.Part) error {
-	for _, name := range append(slices.Sorted(maps.Keys(a.Roles)), a.Web) {
+	for _, name := range append(slices.Sorted(maps.Keys(a.Roles)), a.Web, a.OwnProxy) {
 		if name != "" && !slices.Contains(namesOf(parts), name) {
 			return fmt.Errorf("the Compose file has no active service named %q; it has %s", name, strings.Join(namesOf(parts), ", "))
 		}
@@ -286,6 +292,18 @@ func isTemplate(part compose.Part) bool {
 	return part.Command == "" && !part.Restarts && slices.Contains([]string{"base", "common", "defaults"}, part.Name)
 }
 
+var (
+	oneOffName    = regexp.MustCompile(`(?i)(^|[-_.])(init|initdb|initiali[sz]er?|seed(er|s)?|setup|create[a-z]*|install(er)?|bootstrap|configurator|provision|migrat[a-z]*|fixtures|permissions|chown)($|[-_.])`)
+	oneOffCommand = regexp.MustCompile(`(?i)db:(seed|migrate|prepare|setup)|\bmigrate\b|collectstatic|\bchown\b|\bnew-site\b`)
+)
+
+// isOneOff reports whether a part is likely to end by itself. A restart policy would repeat it for ever.
+func isOneOff(part compose.Part) bool {
+	goesOn := strings.Contains(part.Command, "&&") || strings.Contains(part.Command, ";")
+	hasSign := part.NeverRestarts || oneOffName.MatchString(part.Name) || (oneOffCommand.MatchString(part.Command) && !goesOn)
+	return part.Awaited || (hasSign && !part.Restarts && part.Published == nil)
+}
+
 func isBacking(p compose.Part) bool {
 	return databases.IsImage(p.Base) || toolImage.MatchString(p.Base)
 }
@@ -298,10 +316,21 @@ func (app *App) findImage(parts []compose.Part) error {
 		}
 	}
 
-	named, err := reference.ParseNormalizedNamed(app.Web.Image)
-	if err != nil {
-		return fmt.Errorf("the image of %s, %q, is not a valid name; set the variables in it", app.Web.Name, app.Web.Image)
+	// A release is named after the application, and not after the nginx in front of it.
+	namesake := app.Web
+	if behind := findApplication(parts, app.Web); app.InPlace && compose.IsProxyImage(app.Web.Base) && behind.Name != "" {
+		namesake = behind
 	}
+	if namesake.Built {
+		app.BuiltFrom = namesake.Name
+		return nil
+	}
+
+	named, err := reference.ParseNormalizedNamed(namesake.Image)
+	if err != nil {
+		return fmt.Errorf("the image of %s, %q, is not a valid name; set the variables in it", namesake.Name, namesake.Image)
+	}
+	app.Image = namesake.Image
 	app.Repository = reference.FamiliarName(named)
 	return nil
 }
@@ -313,7 +342,7 @@ func (app App) Remarks() (remarks []string) {
 		stayDown = append(stayDown, app.Web.Name)
 	}
 	for _, r := range app.Roles {
-		if !r.Restarts && r.Kind != fleet.Job && r.Kind != NoRole && !r.Awaited && !isTemplate(r.Part) {
+		if !r.Restarts && r.Kind != fleet.Job && r.Kind != NoRole && !isOneOff(r.Part) && !isTemplate(r.Part) {
 			stayDown = append(stayDown, r.Name)
 		}
 		if r.Kind != fleet.LongLived {
@@ -331,6 +360,9 @@ func (app App) Remarks() (remarks []string) {
 	}
 
 	remarks = slices.Concat(remarks, app.describeUntracked(), app.describeUnrouted())
+	if app.LosesHTTPS {
+		remarks = append(remarks, fmt.Sprintf("%s does not get port 443, because the server's proxy serves HTTPS; if it has its own certificate, run init again with --own-proxy %[1]s", app.Web.Name))
+	}
 	if app.Obstacle != "" {
 		remarks = append(remarks, app.Obstacle)
 	}

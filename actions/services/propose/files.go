@@ -60,6 +60,7 @@ func (s *Site) Config() string {
 
 	t.line("services:\n  - name: %s\n    engines: %s\n    image: %s", quote(s.Name), quoteAll(engines), quote(image))
 	s.writeCompose(&t)
+	s.writeNames(&t)
 	s.writeStrategy(&t)
 	t.line("    keep_images: 5\n    log_limit_mb: 50   # for each container")
 	s.writeRoles(&t)

@@ -46,7 +46,7 @@ const serverScript = `printf 'ringside:%s\n' "$HOME"
 uname -m
 echo "$SSH_CONNECTION" | cut -d' ' -f3
 echo $(cat /proc/[0-9]*/comm 2>/dev/null | grep -xE 'haproxy|nginx|caddy|traefik' | sort -u)
-cat "$HOME/$1"/*.yaml 2>/dev/null; true`
+for f in "$HOME/$1"/*.yaml; do case $f in *.shipped.yaml | *.trial.yaml) ;; *) cat "$f" ;; esac; done 2>/dev/null; true`
 
 // EngineAddress returns the address of the server's engine.
 func (s Server) EngineAddress() string {

@@ -31,7 +31,8 @@ const labelRoutes = "ringside.routes"
 type Site struct {
 	App
 	Name, Domain, Environment string
-	File                      string // the Compose file, relative to the configuration
+	Names, Redirects          []string // see fleet.Routing
+	File                      string   // the Compose file, relative to the configuration
 	Servers                   []Server
 	Proxy                     string // its kind; Place finds it if it is ""
 	Existing                  string // Adopt, Copy, or "" if nobody has decided
@@ -67,6 +68,8 @@ func (s *Site) Place() error {
 	if err := s.findProxy(); err != nil {
 		return err
 	}
+	s.leaveNamesToProxy()
+	s.noteWildcards()
 	if err := s.checkLongLivedPorts(); err != nil {
 		return err
 	}
@@ -95,10 +98,12 @@ func (s *Site) note(format string, args ...any) {
 func (s *Site) checkServers() error {
 	first := s.Servers[0]
 	const taken = "%s already has a route for %s, in ~/%s: use the configuration that created the route, or choose another %s"
-	switch {
-	case strings.Contains(first.Routes, "`"+s.Domain+"`"):
-		return fmt.Errorf(taken, first.Name, s.Domain, routesDir, "--domain")
-	case strings.Contains(first.Routes, strconv.Quote(s.Name)+":"):
+	for _, domain := range s.ListDomains() {
+		if strings.Contains(first.Routes, "`"+domain+"`") {
+			return fmt.Errorf(taken, first.Name, domain, routesDir, "--domain")
+		}
+	}
+	if strings.Contains(first.Routes, strconv.Quote(s.Name)+":") {
 		return fmt.Errorf(taken, first.Name, s.Name, routesDir, "--name")
 	}
 

@@ -19,7 +19,7 @@ import (
 var Strategies = []string{fleet.BlueGreen, fleet.InPlace}
 
 func (app *App) chooseStrategy(parts []compose.Part, given Answers, ask Asker) (err error) {
-	likelyWeb, err := chooseWeb(parts, given, func(q Question) (string, error) { return q.Proposal, nil })
+	likelyWeb, err := chooseWeb(parts, given, acceptProposal)
 	if err != nil {
 		return err
 	}
@@ -67,7 +67,7 @@ func (a Answers) findObstacle() string {
 
 // findReasonForInPlace returns what blue-green would get wrong, or "".
 func findReasonForInPlace(parts []compose.Part, web compose.Part, given Answers) string {
-	if own := findOwnProxy(parts); own.Name != "" {
+	if own := findOwnProxy(parts, given); own.Name != "" {
 		return own.Name + " is its own proxy"
 	}
 
@@ -84,7 +84,7 @@ func findReasonForInPlace(parts []compose.Part, web compose.Part, given Answers)
 		case slices.Contains(p.Calls, web.Name):
 			return fmt.Sprintf("%s calls %s by name", p.Name, web.Name)
 		case compose.IsProxyImage(web.Base) && !isTwin:
-			return fmt.Sprintf("%s is only a proxy for %s", web.Name, p.Name)
+			return fmt.Sprintf("%s is only a proxy for %s", web.Name, cmp.Or(findApplication(parts, web).Name, p.Name))
 		case p.Published != nil:
 			return fmt.Sprintf("%s has a port besides that of %s", p.Name, web.Name)
 		}
@@ -99,25 +99,12 @@ func findReasonForInPlace(parts []compose.Part, web compose.Part, given Answers)
 	return ""
 }
 
-func publishes(p compose.Part, port int) bool {
-	return slices.ContainsFunc(p.Published, func(h compose.HostPort) bool { return h.Number == port })
-}
-
-// findOwnProxy returns the part that takes HTTPS or discovers the others, or a zero one. Port 80 alone says nothing.
-func findOwnProxy(parts []compose.Part) compose.Part {
-	for _, p := range parts {
-		takesHostsPorts := p.HostNetwork && compose.IsProxyImage(p.Base)
-		if publishes(p, 443) || takesHostsPorts || edgeImage.MatchString(p.Base) && publishes(p, 80) {
-			return p
-		}
-	}
-	return compose.Part{}
-}
-
 // chooseEntrance finds the web part and its port.
 func (app *App) chooseEntrance(parts []compose.Part, given Answers, ask Asker) (err error) {
 	if app.InPlace {
-		app.OwnProxy = findOwnProxy(parts)
+		app.OwnProxy = findOwnProxy(parts, given)
+	} else if given.OwnProxy != "" {
+		return fmt.Errorf("--own-proxy %s: %s", given.OwnProxy, cmp.Or(app.Obstacle, "only a service that is deployed in place can have its own proxy"))
 	}
 	if app.OwnProxy.Name == "" {
 		if app.Web, err = chooseWeb(parts, given, ask); err == nil {

@@ -27,7 +27,7 @@ const (
 
 // endpointsOf returns the endpoints of a service.
 func endpointsOf(env *actions.Env, name string) []endpoint.Target {
-	return slices.DeleteFunc(endpoint.Of(env.Fleet), func(t endpoint.Target) bool { return t.Service != name })
+	return slices.DeleteFunc(endpoint.Of(env.Fleet), func(t endpoint.Target) bool { return t.Service != name || t.IsFurther })
 }
 
 // Survey records the legs currently available to users, which adds a leg comparison to the

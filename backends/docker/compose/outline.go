@@ -46,6 +46,8 @@ type Part struct {
 	Restarts    bool // the engine starts it after a reboot
 	Awaited     bool // another part waits for it to complete
 
+	NeverRestarts bool // its file says so
+
 	Twins, Needs []string // the parts with the same image; those in depends_on
 
 	Ports     []int // TCP ports in the container, the likeliest for HTTP first
@@ -113,8 +115,10 @@ func outlinePart(p *types.Project, s types.ServiceConfig) Part {
 	part := Part{Name: s.Name, Image: s.Image, Built: isBuilt(s), Scale: s.GetScale(),
 		Command: strings.Join(slices.Concat(s.Entrypoint, s.Command), " "), Needs: slices.Sorted(maps.Keys(s.DependsOn))}
 	part.Restarts = s.Restart == types.RestartPolicyAlways || s.Restart == types.RestartPolicyUnlessStopped
+	part.NeverRestarts = s.Restart == types.RestartPolicyNo
 	if s.Deploy != nil && s.Deploy.RestartPolicy != nil {
 		part.Restarts = s.Deploy.RestartPolicy.Condition == "any"
+		part.NeverRestarts = s.Deploy.RestartPolicy.Condition == "none"
 	}
 
 	for _, name := range p.ServiceNames() {

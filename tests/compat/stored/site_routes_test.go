@@ -46,13 +46,9 @@ func deployAndEditRoutes(w *world) {
 	w.onServer("hash=" + base64.StdEncoding.EncodeToString(hash[:]) + "; " + editRoutes)
 }
 
-// keepsRoutes checks that routes and edits outlast a deploy and its rollback. The password is the
-// exception: a deploy writes the file of the further routes anew.
+// keepsRoutes checks that routes and edits outlast a deploy and its rollback.
 func keepsRoutes(w *world) {
 	w.checkRoutes("1")
-	if got := w.rig("server", "desk", "curl", "-ks", "https://admin.shop.example/"); got != "401 Unauthorized" {
-		w.t.Errorf("without the password, the admin's host gives %q, want 401", got)
-	}
 
 	w.writeRoutedVersion("2")
 	w.succeed("", "deploy shop --swap")
@@ -76,6 +72,9 @@ func (w *world) checkRoutes(version string) {
 		}
 	}
 
+	if got := w.rig("server", "desk", "curl", "-ks", "https://admin.shop.example/"); got != "401 Unauthorized" {
+		w.t.Errorf("without the password, the admin's host gives %q, want 401", got)
+	}
 	if got := w.curl("--head", "https://shop.example/"); !strings.Contains(got, "by-hand") {
 		w.t.Errorf("the site's headers are %q, want also X-Edited", got)
 	}

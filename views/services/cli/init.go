@@ -30,17 +30,17 @@ const serverLimit = time.Minute
 
 // InitFlags holds the flags of init for a Compose file.
 type InitFlags struct {
-	domain, file, name, proxy string
-	existing                  string
-	files                     []string
-	answers                   propose.Answers
-	set                       *pflag.FlagSet
+	file, name, proxy string
+	existing          string
+	domains, files    []string
+	answers           propose.Answers
+	set               *pflag.FlagSet
 }
 
 // Register adds the flags to the command.
 func (o *InitFlags) Register(c *cobra.Command) {
 	o.set = pflag.NewFlagSet("", pflag.ContinueOnError)
-	o.set.StringVar(&o.domain, "domain", "", "set up the Compose file here as a site with this host name")
+	o.set.StringArrayVar(&o.domains, "domain", nil, "set up the Compose file here as a site with this host `NAME`; repeat it for more names, of which www redirects")
 	o.set.StringArrayVar(&o.files, "compose", nil, "with --domain: another Compose `FILE`, or a directory to merge its override file; repeat it to merge several")
 	o.set.StringVar(&o.answers.Strategy, "strategy", "", "with --domain: blue-green or in-place (default: chosen from the Compose file)")
 	o.set.StringArrayVar(&o.answers.Routes, "route", nil, "with --domain: send a path or host name to a part, as `/PATH=PART:PORT`")
@@ -53,10 +53,11 @@ func (o *InitFlags) Register(c *cobra.Command) {
 	o.set.StringToStringVar(&o.answers.Roles, "role", nil, "with --domain: how a part runs, as `PART=KIND`: "+strings.Join(propose.Kinds, ", "))
 	o.set.Lookup("role").DefValue = ""
 	o.set.StringVar(&o.proxy, "proxy", "", "with --domain: the proxy that the server already has: "+strings.Join(propose.Proxies, ", "))
+	o.set.StringVar(&o.answers.OwnProxy, "own-proxy", "", "with --domain: the `PART` that serves HTTPS itself, with no proxy in front")
 	o.set.StringVar(&o.existing, "existing", "", "with --domain: adopt (take over the running Compose project and its data) or copy (run separately)")
 
 	c.Flags().AddFlagSet(o.set)
-	for _, name := range []string{"domain", "name", "web", "port", "health-path", "role", "route", "dir"} {
+	for _, name := range []string{"domain", "name", "web", "port", "health-path", "role", "route", "dir", "own-proxy"} {
 		_ = c.RegisterFlagCompletionFunc(name, cobra.NoFileCompletions)
 	}
 	_ = c.RegisterFlagCompletionFunc("existing", cobra.FixedCompletions([]string{propose.Adopt, propose.Copy}, cobra.ShellCompDirectiveNoFileComp))
@@ -76,16 +77,24 @@ var (
 	healthSyntax = regexp.MustCompile(`^(/[!-~]*)?$`)
 )
 
+func isDomain(text string) bool {
+	_, notAddress := netip.ParseAddr(text)
+	return domainSyntax.MatchString(text) && notAddress != nil
+}
+
 // complete fills in the defaults, and checks the values.
 func (o *InitFlags) complete() error {
-	o.domain = strings.ToLower(strings.TrimSuffix(o.domain, "."))
-	firstWord, _, _ := strings.Cut(strings.TrimPrefix(o.domain, "www."), ".")
+	for i, domain := range o.domains {
+		o.domains[i] = strings.ToLower(strings.TrimSuffix(domain, "."))
+	}
+	own := cmp.Or(o.domains...)
+	firstWord, _, _ := strings.Cut(strings.TrimPrefix(own, "www."), ".")
 	o.name = cmp.Or(o.name, firstWord)
 	o.file = cmp.Or(fleet.JoinFiles(o.files), fleet.JoinFiles(compose.FindListed()), compose.Find("."))
 
-	_, notAddress := netip.ParseAddr(o.domain)
+	isInvalid := func(domain string) bool { return !isDomain(strings.TrimPrefix(domain, "*.")) }
 	switch {
-	case !domainSyntax.MatchString(o.domain) || notAddress == nil:
+	case !isDomain(own) || slices.ContainsFunc(o.domains, isInvalid):
 		return cli.Usagef("--domain needs the site's host name, such as shop.example, without https:// or a port")
 	case !nameSyntax.MatchString(o.name):
 		return cli.Usagef("--name %q: use lowercase letters, digits and hyphens", o.name)
@@ -134,7 +143,8 @@ func Init(ctx context.Context, a *cli.App, config string, logins []string, envir
 		return cli.Usagef("%w", err)
 	}
 
-	site := &propose.Site{Name: o.name, Domain: o.domain, Environment: environment, Proxy: o.proxy, File: relativeTo(config, o.file)}
+	site := &propose.Site{Name: o.name, Environment: environment, Proxy: o.proxy, File: relativeTo(config, o.file)}
+	site.SetDomains(o.domains)
 	for _, n := range outline.Notes {
 		site.Notes = append(site.Notes, n.Text)
 	}

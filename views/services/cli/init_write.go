@@ -64,7 +64,11 @@ func writeSite(ctx context.Context, a *cli.App, config string, site *propose.Sit
 	if config != fleet.FileName {
 		flag = " --config " + config
 	}
-	a.Printf("\nOnce %s points to %s, run:\n  ringside check%s\n  %s%[3]s\n", site.Domain, site.Servers[0].Name, flag, firstDeploy("ringside", site.Name))
+	names := site.Domain + " points"
+	if all := site.ListDomains(); len(all) > 1 {
+		names = strings.Join(all, " and ") + " point"
+	}
+	a.Printf("\nOnce %s to %s, run:\n  ringside check%s\n  %s%[3]s\n", names, site.Servers[0].Name, flag, firstDeploy("ringside", site.Name))
 	return nil
 }
 
@@ -109,10 +113,16 @@ func describeSite(ctx context.Context, a *cli.App, w io.Writer, site *propose.Si
 	if site.BuiltFrom != "" {
 		row("Image", "built on %s, with no registry", first)
 	} else {
-		row("Image", "%s", site.Web.Image)
+		row("Image", "%s", site.Image)
 	}
 	if site.Port != 0 {
 		row("Ports", "%d for blue, %d for green", site.Blue, site.Green)
+	}
+	if site.Names != nil {
+		row("Names", "also serves %s", strings.Join(site.Names, ", "))
+	}
+	if site.Redirects != nil {
+		row("Redirects", "from %s to %s", strings.Join(site.Redirects, ", "), site.Domain)
 	}
 	for _, r := range site.Routes {
 		row("Route", "%s leads to %s, through port %d", r, r.Part, r.Publish)
