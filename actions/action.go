@@ -113,6 +113,8 @@ type Env struct {
 	SharedDir string // where the machine's accounts post to each other; "" for none
 	ReadOnly  bool   // planning may not even create something temporary
 
+	AcceptedKeys []string // the warnings in --accept
+
 	// Read reads what runs on the targets and depends on them, except the sources that are in known.
 	// If it is nil, State is all that there is.
 	Read func(ctx context.Context, targets []fleet.Target, known *watch.State) *watch.State

@@ -3,6 +3,7 @@ package actions
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"ringside/backends/fleet"
 )
@@ -36,6 +37,8 @@ type Conductor interface {
 	StillOwned() error
 	ReportWait(answer string)
 	IsOverridden() bool
+	IsAccepted(id string) bool
+	Env() *Env
 }
 
 type conductorKey struct{}
@@ -85,3 +88,21 @@ func IsOverridden(ctx context.Context) bool {
 	c, isInStep := ctx.Value(conductorKey{}).(Conductor)
 	return isInStep && c.IsOverridden()
 }
+
+// IsAccepted reports whether a step's run may go past a warning that only the step can be sure of: its
+// plan has shown that warning, or the command names its key.
+func IsAccepted(ctx context.Context, id string) bool {
+	c, isInStep := ctx.Value(conductorKey{}).(Conductor)
+	return isInStep && (c.IsAccepted(id) || c.Env().NamesWarning(id))
+}
+
+// EnvIn returns the environment of a step's run. Outside a step it has only an empty fleet.
+func EnvIn(ctx context.Context) *Env {
+	if c, isInStep := ctx.Value(conductorKey{}).(Conductor); isInStep && c.Env().Fleet != nil {
+		return c.Env()
+	}
+	return &Env{Fleet: &fleet.Fleet{}}
+}
+
+// NamesWarning reports whether the command accepts a warning by its key.
+func (e *Env) NamesWarning(id string) bool { return slices.Contains(e.AcceptedKeys, SpellKey(id)) }

@@ -12,7 +12,6 @@ import (
 	"strings"
 
 	"ringside/actions"
-	"ringside/actions/planning/impact/trace"
 	"ringside/actions/services"
 	"ringside/actions/services/deploy"
 	"ringside/backends/base/human"
@@ -34,6 +33,9 @@ const (
 type Set struct {
 	deploy.Ahead
 	Store func() *build.Store
+
+	// Deploy returns the action that also deploys in place.
+	Deploy func() actions.Action
 }
 
 // Actions returns the build actions.
@@ -57,7 +59,7 @@ func (x Set) Actions() []actions.Action {
 		Args: []actions.Arg{tag},
 		Why: func(env *actions.Env, targets []fleet.Target) string {
 			for _, t := range targets {
-				if _, _, err := Of(env.Fleet, t.Name); err != nil {
+				if _, _, err := Of(env.Fleet, t.Name); err != nil && !isInPlace(env.Fleet, t.Name) {
 					return err.Error()
 				}
 			}
@@ -134,6 +136,10 @@ func (x Set) build(ctx context.Context, env *actions.Env, targets []fleet.Target
 func (x Set) renew(ctx context.Context, env *actions.Env, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
 	var orders []order
 	for _, t := range targets {
+		if s, _ := env.Fleet.Service(t.Name); isBuiltInPlace(ctx, s) {
+			return x.renewInPlace(ctx, env, s, targets, args)
+		}
+
 		s, b, err := Of(env.Fleet, t.Name)
 		if err != nil {
 			return nil, &actions.ArgumentError{Err: err}
@@ -252,22 +258,7 @@ func (x Set) judge(ctx context.Context, env *actions.Env, t *services.Findings, 
 		}
 		t.Add("tag/replaced", level, b.Name, "replaces %s:%s (sha256 %s) in the registry; a rollback does not restore it", b.Repository, tag, services.Short(was))
 	}
-	if flaws := fleet.FlawedBases.Of(env.Fleet); len(flaws) > 0 && sources.Base != "" && sources.Base != "scratch" {
-		digest, err := e.Resolve(ctx, sources.Base)
-		for _, flaw := range flaws {
-			level := actions.Warn
-			if _, pinned, ok := strings.Cut(flaw.Image, "@"); ok && pinned == digest || flaw.Image == digest {
-				if kind == RebuildID {
-					level = actions.Block
-				}
-			} else if err != nil && strings.Contains(flaw.Image, "sha256:") && flaw.Image != sources.Base {
-				t.Add("flawed base/unknown", level, b.Name, "cannot tell whether %s is the flawed base %s: %v", sources.Base, flaw.Name, err)
-				continue
-			} else if !trace.SameName(flaw.Image, sources.Base) {
-				continue
-			}
-			t.Add("flawed base/used", level, b.Name, "is built on %s, the flawed base %s; build on a fixed base, or the new image keeps the flaw", sources.Base, flaw.Name)
-		}
-	}
+
+	services.BaseCheck{Fleet: env.Fleet, Engine: e, Subject: b.Name, IsRebuild: kind == RebuildID}.Judge(ctx, t, sources)
 	return nil
 }

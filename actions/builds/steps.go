@@ -121,7 +121,7 @@ func (j *job) sweep(ctx context.Context, pr actions.Progress, run string) {
 var errOtherBase = errors.New("the image does not have the layers of its base")
 
 func (j *job) build(ctx context.Context, pr actions.Progress) error {
-	j.builder = services.NewBuilder(j.engine, pr)
+	j.builder = services.NewBuilder(ctx, j.engine, pr)
 	j.builder.MustPull = j.mustPull
 	if err := j.attempt(ctx, pr, true); err != nil || j.engine == nil {
 		return err

@@ -66,7 +66,7 @@ func (n neighbourhood) judge(how interruption, c *docker.Container) (found []act
 		switch {
 		case replicas > 0:
 			tell("dependents", actions.Note, fmt.Sprintf("%s; still running after this: %d", who, replicas), users)
-		case how.alone:
+		case how.alone, how.isUpdate:
 			tell("dependents", actions.Note, fmt.Sprintf("%s, which may fail while this container %s", who, what), users)
 		default:
 			tell("dependents", actions.Warn, fmt.Sprintf("%s, which stays up while this container %s: include it, or expect errors", who, what), users)

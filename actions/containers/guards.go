@@ -91,6 +91,8 @@ type interruption struct {
 	manner actions.Manner
 	undo   bool
 	alone  bool // the plan replaces a part of a service, and can include nothing else
+
+	isUpdate bool // it includes all dependents that must stop
 }
 
 // dependents reports the containers and sites that need a target, and are not part of the plan.
@@ -120,7 +122,7 @@ func dependents(_ context.Context, env *actions.Env, p *actions.Plan) actions.An
 		on := neighbourhood{Picture: sharing.Of(facts), fleet: cmp.Or(env.Fleet, &fleet.Fleet{}), planned: planned}
 		told := map[string]bool{} // once for all replicas
 		for _, c := range on.Where(func(c *docker.Container) bool { return planned[c.ID] }) {
-			how := interruption{manner: manners[c.ID], undo: p.Undo, alone: isForService}
+			how := interruption{manner: manners[c.ID], undo: p.Undo, alone: isForService, isUpdate: p.Kind == RecreateID || p.Kind == rollbackID}
 			out = slices.Concat(out, guests(how, facts, c, planned), linkers(how, facts, c, planned))
 			if !told[serviceOf(c)] {
 				out = append(out, on.judge(how, c)...)

@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -253,63 +254,45 @@ func TestFilesThatBothSidesChange(t *testing.T) {
 		return
 	}
 	const update = "ringside containers recreate --all --verify 1s --yes --reason test"
-	const publish = `for c in fixed edited own; do echo $1 >root/$c/etc/conf; publish $c $1 "[ $c = own ] && echo started >>/etc/conf"; done`
+	const publish = `for c in fixed edited own; do echo $1 >root/$c/etc/conf; publish $c $1; done`
 	s.must("for c in fixed edited own; do install_into $c; done; set 1; " + publish)
 	s.must(`for c in fixed edited own; do docker run -d --name $c --network none $registry/$c; done
-echo fix >conf; touch -d 2001-01-01 conf; docker cp conf fixed:/etc/conf; docker cp conf own:/etc/group
+echo fix >conf; docker cp conf fixed:/etc/conf; docker cp conf own:/etc/group
 docker exec edited sh -c 'echo edit >/etc/conf'
-docker exec own sh -c 'busybox mkdir -p /tmp/rows; echo row >/tmp/rows/0.log; busybox chown -R 7 /tmp/rows /www; : >/closed; busybox touch -d 2040-01-01 /closed /tmp/rows/0.log'`) // long after its start
+docker exec own sh -c 'busybox mkdir /data; echo row >/data/0.log; busybox chown -R 7 /data /www /etc/conf'`)
 
 	const confs = "for c in fixed edited own; do docker exec $c cat /etc/conf; done | xargs"
 	s.says(3, "set 2; "+publish+"; "+update, "would lose its own /etc/conf")
-	s.prints(confs, "fix edit 2 started")
-	s.prints("docker exec own sh -c 'cat /www/release /etc/group /tmp/rows/0.log /closed; busybox stat -c %u /tmp/rows' | xargs", "own 2 fix row 7")
+	s.prints(confs, "fix edit 2")
+	s.prints("docker exec own sh -c 'cat /www/release /etc/group /data/0.log; busybox stat -c %u /data' | xargs", "own 2 fix row 7")
 	s.prints("ringside status | grep -c 'not updated'", 2)
-
 	s.says(4, update, "data/conflict")
-	s.must(update + " --accept data/conflict")
-	s.prints(confs+"; ringside status | grep -c 'not updated'", "2 2 2 started\n0")
+
+	// No run has seen these images.
+	s.must("set 3; " + publish + "; ringside containers recreate fixed --verify 1s --yes --reason test --accept data/conflict")
+	s.says(0, update+" --accept data/conflict", "the old container keeps /etc/conf")
+	s.prints(confs+"; ringside status | grep -c 'not updated'", "3 3 3\n0")
 }
 
-func TestWhatAStartWroteStaysBehind(t *testing.T) {
+func TestTheOnlyCopyOfDataNeverExpires(t *testing.T) {
 	s := newServer(t)
 	if s == nil {
 		return
 	}
-	const yes = " --yes --reason test"
+	const yes = " --yes --accept none --reason test"
 	const update = "ringside containers recreate --all --verify 1s --keep 1s" + yes
-	s.must(`install_into mail; publish_mail 1
-		echo "services: {server: {image: $registry/mail, network_mode: none, volumes: [/data]}}" >mail.yaml; compose mail up -d`)
-	hostname := s.must("docker exec mail-server-1 cat /etc/hostname")
+	s.must(`install_into app; publish app 1; docker run -d --name app --network none $registry/app
+		docker exec app sh -c 'echo rows >/www/app.db; echo key >/identity'
+		sed -i 's|name: e,|& update_carry: [/identity], update_leave: [/www],|' ringside.yaml`)
 
-	s.says(1, "publish_mail 2; ringside projects recreate mail --dry-run", "/SET_UP (0 B)")
-	s.must(update + "; ringside projects rollback mail" + yes)
-	s.prints("docker exec mail-server-1 cat /www/release /data/schema /etc/hostname", "mail 1\nmail 2\n"+hostname)
+	s.says(0, "publish app 2; "+update, "Data left behind in e/app")
+	s.prints("docker exec app cat /identity", "key")
+	s.says(0, "sleep 1; "+update, "no other container has its /www/app.db")
 
-	// The run is done in part: it removes the image that was rolled back.
-	s.says(3, "sleep 1; docker exec mail-server-1 sh -c 'echo 1234 >/secret.key'; publish_mail 3; "+update+" --accept none", "data/key")
-	s.must(update + " --accept data/key")
-	s.prints("docker exec mail-server-1 cat /data/schema", "mail 3")
-	s.says(0, "sleep 1; "+update, "no other container has its /secret.key")
-}
-
-func TestEarlyDataIsNotLost(t *testing.T) {
-	s := newServer(t)
-	if s == nil {
-		return
-	}
-	const update = "ringside containers recreate --all --verify 1s --keep 1s --yes --accept none --reason test"
-	const publish = `publish app $1 'echo started >>/www/list.json'; `
-	s.must("install_into app; set 1; " + publish + "docker run -d --name app --network none $registry/app")
-	s.prints("docker exec app cat /www/list.json", "started")
-	s.must(`echo row >list.json; docker cp list.json app:/www/
-		docker exec app sh -c 'echo photo >/www/a.jpg; echo mine >/www/config.php'`)
-
-	s.must("set 2; " + publish + update)
-	s.must("set 3; " + publish + update)
-	s.prints("docker exec app cat /www/a.jpg /www/list.json | xargs", "photo row started started")
-	s.must("sleep 1; " + update)
-	s.prints("for c in $(docker ps -aq); do docker cp $c:/www/config.php . 2>/dev/null || :; done; cat config.php", "mine")
+	advice := s.must(`ringside status --output json | grep -A9 'has the only copy of /www/app.db'`)
+	s.prints(regexp.MustCompile(`docker cp \S+ \.`).FindString(advice)+" 2>/dev/null >&2; cat app.db", "rows")
+	s.must(regexp.MustCompile(`ringside containers remove e/[\w-]+`).FindString(advice) + yes)
+	s.must("ringside status")
 }
 
 func TestAProxyIsTestedAsItWouldStart(t *testing.T) {

@@ -83,6 +83,29 @@ func (g graph) below(c *docker.Container) []*docker.Container {
 	return found[1:]
 }
 
+// stoppedBy returns the containers whose replacement c cannot run through: it asks to restart with them, is
+// tied to them, or would meet their migration.
+func (g graph) stoppedBy(c *docker.Container) (found []*docker.Container) {
+	for stopping := []*docker.Container{c}; len(stopping) > 0; stopping = stopping[1:] {
+		dependent := stopping[0]
+		for _, need := range g.needs[dependent] {
+			if need == c || slices.Contains(found, need) {
+				continue
+			}
+
+			when, isDeclared := sharing.Dependency(dependent, need)
+			followsRestart := sharing.IsTiedTo(dependent, need) || (isDeclared && dependent.RestartsWith(need.Service))
+			if followsRestart || when == docker.WhenCompleted {
+				found = append(found, need)
+			}
+			if followsRestart && need.State == docker.Running {
+				stopping = append(stopping, need)
+			}
+		}
+	}
+	return found
+}
+
 // positions orders the planned containers. They wait only for those that are chosen, since nothing
 // would start the others.
 func (g graph) positions(planned, chosen []*docker.Container) map[*docker.Container]position {

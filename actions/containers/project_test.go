@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -21,7 +22,9 @@ import (
 // addService adds a container of the project "shop", with the labels that Compose sets.
 func (r *rig) addService(engine, dependsOn string, spec lab.ContainerSpec) fleet.Target {
 	spec.Project, spec.Service, spec.Image = "shop", spec.Name, cmp.Or(spec.Image, "busybox:1.36")
+	own := spec.Labels
 	spec.Labels = map[string]string{"com.docker.compose.depends_on": dependsOn, docker.LabelComposeImage: "sha256:0"}
+	maps.Copy(spec.Labels, own)
 	if spec.Name == "migrate" {
 		spec.Labels[fleet.LabelRoleKind] = string(fleet.Job) // the lab lets it exit with 0
 	}

@@ -60,8 +60,10 @@ type recreation struct {
 	HandsOver bool     `json:"hands_over,omitempty"` // the new container gets the old one's files
 	HasFiles  bool     `json:"has_files,omitempty"`  // there were some when the plan was made
 	Yields    []string `json:"yields,omitempty"`     // those that it gives up for the new image's
+	YieldsAll bool     `json:"yields_all,omitempty"` // or any, since the command has accepted that
 
-	StartFiles remains.StartFiles `json:"start_files,omitzero"` // those that stay in the old container
+	FileRule remains.Rule `json:"start_files,omitzero"`
+	Staying  []string     `json:"staying,omitempty"` // the places of the files that it does not get
 
 	Gated       bool          `json:"gated,omitempty"` // its group has a groupGate
 	WasHealthy  bool          `json:"was_healthy,omitempty"`
@@ -82,8 +84,8 @@ type teller func(id string, level actions.Level, text string, options ...advice.
 // Labels on the container created by a recreate.
 const (
 	labelRecreated = "ringside.recreated" // identifies it, regardless of its name
-	labelReplaces  = "ringside.replaces"  // the short IDs of its predecessors, newest first
-	labelJoins     = "ringside.joins."    // with the kind of a namespace: the name of its owner
+	labelReplaces  = docker.LabelReplaces
+	labelJoins     = "ringside.joins." // with the kind of a namespace: the name of its owner
 )
 
 // recreate replaces an ordinary container with one created from a newer image.

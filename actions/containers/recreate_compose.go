@@ -13,6 +13,7 @@ import (
 	"ringside/actions/containers/remains"
 	"ringside/backends/base/human"
 	"ringside/backends/docker"
+	"ringside/backends/docker/layer"
 	"ringside/backends/docker/sharing"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
@@ -282,7 +283,7 @@ func (x recreating) copyOld(ctx context.Context, old *docker.Container) error {
 	if err := x.e.Attach(ctx, made, spec); err != nil {
 		return err
 	}
-	return remains.CopyWhole(ctx, x.e, old, id, x.StartFiles)
+	return remains.CopyWhole(ctx, x.e, old, id)
 }
 
 // namesID reports whether ref is an image's ID, or the beginning of it.
@@ -298,7 +299,7 @@ func (x recreating) carrySettings() actions.Step {
 		Do: x.with(x.fresh, func(ctx context.Context, _ actions.Progress, c *docker.Container) error {
 			old, err := x.old(ctx)
 			if err == nil {
-				err = remains.CopyNamed(ctx, x.e, old.ID, c.ID, x.Settings)
+				err = layer.Named(x.Settings).Copy(ctx, x.e, old.ID, c.ID)
 			}
 			carried = err == nil
 			return err

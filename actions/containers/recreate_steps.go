@@ -105,9 +105,10 @@ func (x recreating) phases(group string) (s phases) {
 		add(&s.create, x.carrySettings())
 	}
 	if x.HasFiles {
-		before, after := x.fileChecks()
-		add(&s.create, before)
-		add(&s.prove, after)
+		add(&s.create, checkStep("compare-files", "compare its files with the new image", x.refuseConflicts))
+	}
+	if x.HasFiles && !x.FileRule.ByPlace {
+		add(&s.prove, checkStep(keyRegenerated, "check that the new container lacks none of its files", x.reportOnlyCopies))
 	}
 
 	// With other policies, restarting the engine could start the old container again.

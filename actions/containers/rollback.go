@@ -10,7 +10,6 @@ import (
 	"slices"
 
 	"ringside/actions"
-	"ringside/actions/containers/remains"
 	"ringside/actions/containers/updates"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/human"
@@ -165,7 +164,7 @@ func findReturning(group []member, chosen []attempt) (returning []member) {
 	return returning
 }
 
-// addToReversal adds what goes back of an attempt's group, and the running members that depend on that.
+// addToReversal adds what goes back of an attempt's group, and the running members that must stop for that.
 func (b *recreateBuilder) addToReversal(ctx context.Context, r *reversal, a attempt, chosen []attempt) error {
 	returning := findReturning(a.group, chosen)
 	now := map[member]*docker.Container{}
@@ -188,7 +187,7 @@ func (b *recreateBuilder) addToReversal(ctx context.Context, r *reversal, a atte
 	var members []member
 	for _, m := range a.group {
 		c := now[m]
-		isDependent := slices.ContainsFunc(returning, func(o member) bool { return slices.Contains(g.below(c), now[o]) })
+		mustStop := c != nil && slices.ContainsFunc(returning, func(o member) bool { return slices.Contains(g.stoppedBy(c), now[o]) })
 		switch {
 		case slices.Contains(returning, m):
 			old, err := b.findWayBack(ctx, m.Recreates, c)
@@ -198,7 +197,7 @@ func (b *recreateBuilder) addToReversal(ctx context.Context, r *reversal, a atte
 			r.Kept[m.target().ID] = old.Target()
 			m.Recreates.reach = reaches[c.ID]
 			m.Recreates.Running = m.Recreates.Running || (lives(c) && !m.Recreates.Job)
-		case isDependent && c.State == docker.Running:
+		case mustStop && c.State == docker.Running && optOutOf(c) == "":
 			m = member{turn: m.turn, Restarts: &seen{Target: c.Target(), position: g.positions(present, present)[c], reach: reaches[c.ID], State: c.State, Started: c.Started, Grace: c.Grace}}
 		default:
 			continue
@@ -229,10 +228,9 @@ func (b *recreateBuilder) findWayBack(ctx context.Context, r *recreation, c *doc
 	b.tellerFor(r.Old)("digest/image", actions.Note, fmt.Sprintf("goes back to %s (%s); later updates skip the image that it runs now", docker.ShortImage(r.OldRef), which))
 
 	const loses = "loses what it has written outside volumes since the update: "
-	switch files, isData, err := remains.FindWrittenSince(ctx, e, old, c); {
+	switch files, isData, err := r.FileRule.FindWrittenSince(ctx, e, old, c); {
 	case err != nil:
-		places, _ := remains.OwnPlaces(ctx, e, c.ID) // or they are unknown
-		b.tellerFor(r.Old)("data/layer", actions.Warn, loses+cmp.Or(human.Few(places, 3), "unknown files")+" (not compared: "+fleet.Reason(err)+")")
+		b.tellerFor(r.Old)("data/layer", actions.Warn, loses+cmp.Or(human.Few(files, 3), "unknown files")+" (not compared: "+fleet.Reason(err)+")")
 	case isData:
 		b.tellerFor(r.Old)("data/layer", actions.Warn, loses+human.Few(files, 3)+"; save what you need with docker cp")
 	case files != nil:

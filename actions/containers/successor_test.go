@@ -27,11 +27,11 @@ func TestRecreateNamesTheFilesThatItCarriesOver(t *testing.T) {
 	}
 	l.Engine("tokyo-1").Write("db", "/var/cache/pages", 0)
 	r.writeAt(t, old, time.Now().AddDate(-1, 0, 0), map[string]int{"/usr/lib/plugin": 2000})
-	if got := data(); !strings.HasPrefix(got, "note data: ") || !strings.HasSuffix(got, "outside volumes: /usr/lib/plugin") {
+	if got := data(); !strings.HasPrefix(got, "note data: ") || !strings.Contains(got, "the old container keeps /usr/lib/plugin") {
 		t.Errorf("a package's file: %s", got)
 	}
 	r.writeAt(t, old, time.Now(), map[string]int{"/etc/db.conf": 20, "/run/secrets/key": 20})
-	if got := data(); !strings.HasSuffix(got, ": /etc/db.conf, /run/secrets, /usr/lib/plugin") {
+	if got := data(); !strings.Contains(got, "outside volumes: /etc/db.conf, /run/secrets/key\n") {
 		t.Errorf("a config and a secret: %s", got)
 	}
 	l.Engine("tokyo-1").Refuse("GET /containers/*/changes", http.StatusInternalServerError, "no", -1)

@@ -53,7 +53,7 @@ func (b *recreateBuilder) buildUpdate(ctx context.Context, targets []fleet.Targe
 // draftGroups stops at the first container that cannot be replaced safely, with an *obstacle.
 func (s *sweep) draftGroups(ctx context.Context) (groups [][]member, _ error) {
 	outdated := maps.Clone(s.outdated)
-	planned := withDependents(s.graph, s.chosen, outdated)
+	planned := s.withDependents(outdated, s.stoppedBy)
 	s.replaced = slices.Collect(maps.Keys(outdated))
 	positions := s.positions(planned, s.chosen)
 
@@ -209,22 +209,22 @@ func repositoryOf(ref string) string {
 	return ref
 }
 
-// withDependents returns the outdated containers and the running ones that depend on them. It adds
-// to outdated those that a replacement would cut off.
-func withDependents(g graph, chosen []*docker.Container, outdated map[*docker.Container]updates.Result) (planned []*docker.Container) {
+// withDependents returns the outdated containers and the running ones that have one of them among
+// their needs. It adds to outdated those that a replacement would cut off.
+func (s *sweep) withDependents(outdated map[*docker.Container]updates.Result, needsOf func(*docker.Container) []*docker.Container) (planned []*docker.Container) {
 	replaced := func(c *docker.Container) bool { _, ok := outdated[c]; return ok }
 	for before := 0; before != len(outdated); {
 		before = len(outdated)
-		for _, c := range chosen {
-			cutOff := slices.ContainsFunc(g.needs[c], func(need *docker.Container) bool { return replaced(need) && sharing.IsTiedTo(c, need) })
+		for _, c := range s.chosen {
+			cutOff := slices.ContainsFunc(s.needs[c], func(need *docker.Container) bool { return replaced(need) && sharing.IsTiedTo(c, need) })
 			if cutOff && !replaced(c) {
 				outdated[c] = updates.Result{Status: updates.Current}
 			}
 		}
 	}
 
-	for _, c := range chosen {
-		if replaced(c) || (c.State == docker.Running && slices.ContainsFunc(g.below(c), replaced)) {
+	for _, c := range s.chosen {
+		if replaced(c) || (c.State == docker.Running && slices.ContainsFunc(needsOf(c), replaced)) {
 			planned = append(planned, c)
 		}
 	}

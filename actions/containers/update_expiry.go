@@ -40,7 +40,7 @@ type expired struct {
 	Serves     bool   `json:"serves,omitempty"`      // that one must be working
 	Image      string `json:"image,omitempty"`       // the ID of an image
 
-	StartFiles remains.StartFiles `json:"start_files,omitzero"`
+	FileRule remains.Rule `json:"start_files,omitzero"`
 }
 
 // findExpired returns what can go of the chosen containers' predecessors. Only a run that has stated a
@@ -122,8 +122,9 @@ func (b *recreateBuilder) isDisposable(ctx context.Context, e *docker.Engine, c 
 	}
 
 	a := due[i]
-	x = expired{Target: t, Successor: a.Old.Name, Serves: a.Running && !a.Job, StartFiles: a.StartFiles}
-	x.HandedOver = a.HandsOver && a.Yields == nil && c.Started.Before(a.ended)
+	x = expired{Target: t, Successor: a.Old.Name, Serves: a.Running && !a.Job, FileRule: a.FileRule}
+	hasCarriedAll := !a.leftData && (a.Yields == nil || a.FileRule.ByPlace)
+	x.HandedOver = a.HandsOver && hasCarriedAll && c.Started.Before(a.ended)
 	err := x.checkUnneeded(ctx, e, c)
 	if err != nil {
 		f := leadingNote("expired/data", t.String(), "has expired, but is not removed: "+err.Error())
@@ -141,10 +142,8 @@ func (x expired) checkUnneeded(ctx context.Context, e *docker.Engine, c *docker.
 		return err
 	case x.Serves && !works(successor):
 		return errors.New(x.Successor + " does not work")
-	case x.HandedOver && isHeir:
-		return remains.CheckLeftFiles(ctx, e, c.ID, successor.ID, x.StartFiles)
 	}
-	return remains.CheckNothingLost(ctx, e, c, successor.ID, x.StartFiles)
+	return x.FileRule.CheckNothingLost(ctx, e, c, successor.ID, x.HandedOver && isHeir)
 }
 
 // hasOwnTag reports whether somebody other than Ringside has given an image a name.

@@ -202,3 +202,42 @@ func TestTheJobEndsItsUnfinishedGroup(t *testing.T) {
 		}
 	}
 }
+
+func TestAnUpdateStopsOnlyWhatMustStop(t *testing.T) {
+	t.Parallel()
+	excluded := map[string]string{"ringside.update": "false"}
+	for _, c := range []struct {
+		needs             string
+		labels            map[string]string
+		updates, restarts bool
+	}{
+		{needs: "db:service_started:false", updates: true},
+		{needs: "db:service_started:false", labels: excluded, updates: true},
+		{needs: "db:service_started:true", updates: true, restarts: true},
+		{needs: "db:service_started:true", labels: excluded},
+	} {
+		_, r := newLab(t)
+		db := r.addService("tokyo-1", "", lab.ContainerSpec{Name: "db", Image: "team/db:1"})
+		app := r.addService("tokyo-1", c.needs, lab.ContainerSpec{Name: "app", Image: "team/app:1", Labels: c.labels})
+		r.addService("tokyo-1", "app:service_started:false", lab.ContainerSpec{Name: "proxy"})
+		started := r.get(t, app).Started
+		r.lab.Push("team/db:1")
+		r.look(t)
+
+		p, err := r.reg.Build(t.Context(), r.env, containers.RecreateID, []fleet.Target{db, app}, sweeping)
+		if !c.updates {
+			if err == nil || !strings.Contains(err.Error(), "would stop app") {
+				t.Errorf("%+v: got %v, want the update skipped for app", c, err)
+			}
+			continue
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		run := r.carryOut(t, p, actions.Succeeded)
+		if restarted := !r.get(t, app).Started.Equal(started); restarted != c.restarts || strings.Contains(said(run.Findings), "warn") {
+			t.Errorf("%+v: got a restart: %t, and %s; want no warning", c, restarted, said(run.Findings))
+		}
+	}
+}

@@ -68,6 +68,7 @@ type attempt struct {
 
 	group      []member
 	conflicts  []string // see noteConflicts
+	leftData   bool     // see noteOnlyCopy
 	wasDropped bool     // from an update of several that has failed
 }
 
@@ -144,6 +145,7 @@ func attemptOf(run actions.RunRecord, m member, group []member, isOneOfSeveral b
 	for _, s := range run.Steps {
 		if s.Target.ID == a.Old.ID {
 			a.conflicts = append(a.conflicts, s.Notes[noteConflicts]...)
+			a.leftData = a.leftData || s.Notes[noteOnlyCopy] != nil
 		}
 	}
 	return a

@@ -12,9 +12,9 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/containers"
-	"ringside/actions/containers/remains"
 	"ringside/actions/running/schedule"
 	"ringside/backends/docker"
+	"ringside/backends/docker/layer"
 	"ringside/backends/fleet"
 	"ringside/backends/lab"
 )
@@ -37,7 +37,7 @@ func (c picky) Compare(ctx context.Context, env *actions.Env, p *actions.Plan, p
 func (r *rig) addStack(t *testing.T) (stack []fleet.Target, updated func() string) {
 	stack = []fleet.Target{
 		r.addService("tokyo-1", "", lab.ContainerSpec{Name: "db", Image: "team/db:1"}),
-		r.addService("tokyo-1", "db:service_started:false", lab.ContainerSpec{Name: "app", Image: "team/app:1"}),
+		r.addService("tokyo-1", "db:service_started:true", lab.ContainerSpec{Name: "app", Image: "team/app:1"}),
 		r.add(lab.ContainerSpec{Name: "wiki", Image: "team/wiki:1"}),
 	}
 	old := map[string]string{}
@@ -144,13 +144,14 @@ func TestFilesOutsideVolumesSurvive(t *testing.T) {
 	l, r := newLab(t)
 	stack, _ := r.addStack(t)
 	l.Engine("tokyo-1").Write("app", "/tmp/kafka-logs/0.log", 2<<20)
+	l.Engine("tokyo-1").Write("app", "/tmp/kafka-logs/meta.properties", 100)
 	l.Engine("tokyo-1").Write("app", "/var/cache/pages", 2<<20)
 
 	e, _ := r.set.Engine("tokyo-1")
 	for _, order := range []actions.Order{{Action: containers.RecreateID, Args: atOnce}, {Action: "container.rollback"}} {
 		run := r.carryOut(t, r.build(t, order.Action, order.Args, stack[1]), actions.Succeeded)
-		if got, err := remains.OwnPlaces(t.Context(), e, "app"); !slices.Equal(got, []string{"/tmp/kafka-logs"}) || strings.Contains(said(run.Findings), "warn") {
-			t.Errorf("%s: got %v (%v) and %s, want the data and no warning", order.Action, got, err, said(run.Findings))
+		if got, err := layer.Read(t.Context(), e, "app", func(string) bool { return true }); !slices.Equal(got.Roots, []string{"/tmp/kafka-logs"}) || strings.Contains(said(run.Findings), "warn") {
+			t.Errorf("%s: got %v (%v) and %s, want the data and no warning", order.Action, got.Roots, err, said(run.Findings))
 		}
 	}
 }
@@ -159,9 +160,9 @@ func TestARollbackWarnsOfFilesSinceTheUpdate(t *testing.T) {
 	t.Parallel()
 	l, r := newLab(t)
 	stack, _ := r.addStack(t)
-	l.Engine("tokyo-1").Write("app", "/srv/before.png", 100)
+	l.Engine("tokyo-1").Write("app", "/srv/uploads/before.png", 100)
 	r.carryOut(t, r.build(t, containers.RecreateID, atOnce, stack[1]), actions.Succeeded)
-	l.Engine("tokyo-1").Write("app", "/srv/after.png", 100)
+	l.Engine("tokyo-1").Write("app", "/srv/uploads/after.png", 100)
 
 	got := said(r.build(t, "container.rollback", nil, stack[1]).Findings)
 	if !strings.Contains(got, "warn") || !strings.Contains(got, "after.png") || strings.Contains(got, "before.png") {
@@ -172,7 +173,7 @@ func TestARollbackWarnsOfFilesSinceTheUpdate(t *testing.T) {
 // scatterFiles gives a container more files than can be carried over.
 func (r *rig) scatterFiles(name string) {
 	for i := range 201 {
-		r.lab.Engine("tokyo-1").Write(name, fmt.Sprint("/photo-", i), 1)
+		r.lab.Engine("tokyo-1").Write(name, fmt.Sprint("/photos-", i, ".db"), 1)
 	}
 }
 
@@ -185,9 +186,8 @@ func TestUnattendedUpdatesSkipAndReport(t *testing.T) {
 	r.env.StateDir = t.TempDir()
 	skipped := schedule.Skipped{Dir: r.env.StateDir, Kind: fleet.KindContainer}
 
-	// A guard warns of db, since app is not chosen.
 	order := actions.Order{Action: containers.RecreateID, Targets: []fleet.Target{stack[0], stack[2]}, Args: sweeping}
-	for _, tt := range []struct{ accept, want string }{{"", "db wiki"}, {"data/layer", "db"}, {"dependents", "wiki"}, {"dependents data/layer", ""}} {
+	for _, tt := range []struct{ accept, want string }{{"", "wiki"}, {"dependents", "wiki"}, {"data/layer", ""}} {
 		rule := &actions.Unattended{Accepted: map[string][]string{"tokyo-1": strings.Fields(tt.accept)}}
 		p, err := schedule.PlanAndRemember(t.Context(), r.env, r.reg, order, rule)
 

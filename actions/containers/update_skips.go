@@ -50,7 +50,7 @@ func (s *sweep) planGroups(ctx context.Context) (_ [][]member, err error) {
 	if s.graph, err = readGraph(ctx, s.engines, s.chosen); err != nil {
 		return nil, err
 	}
-	affected := withDependents(s.graph, s.chosen, maps.Clone(s.outdated))
+	affected := s.withDependents(maps.Clone(s.outdated), s.below)
 	if s.reaches, err = readReach(ctx, s.env, s.engines, affected); err != nil {
 		return nil, err
 	}
@@ -96,7 +96,7 @@ func (s *sweep) skipFor(ctx context.Context, o *obstacle) {
 
 	mustStayUp := !wasOutdated || o.finding.ID() == findingUnloadable || o.finding.ID() == findingGateway
 	for _, c := range s.chosen {
-		wouldDisturb := slices.Contains(s.below(o.c), c) && (mustStayUp || sharing.IsTiedTo(o.c, c))
+		wouldDisturb := sharing.IsTiedTo(o.c, c) || (mustStayUp && slices.Contains(s.stoppedBy(o.c), c))
 		if _, isOutdated := s.outdated[c]; isOutdated && (isSameRelease(c, o.c) || wouldDisturb) {
 			s.leaveOut(ctx, c.Target(), leadingNote("update/tied", c.Engine+"/"+c.Name, "can only be updated with "+o.c.Name))
 			delete(s.outdated, c)
@@ -150,11 +150,26 @@ func (s *sweep) skipOwnersOf(c *docker.Container) {
 	}
 }
 
+// keepRunning skips the updates for which an excluded container would have to stop.
+func (s *sweep) keepRunning(ctx context.Context, excluded *docker.Container, label string) {
+	if excluded.State != docker.Running {
+		return
+	}
+	for _, c := range s.stoppedBy(excluded) {
+		if _, isOutdated := s.outdated[c]; isOutdated {
+			s.leaveOut(ctx, c.Target(), leadingNote("update/tied", c.Engine+"/"+c.Name, "would stop "+excluded.Name+", which has the label "+label))
+			delete(s.outdated, c)
+		}
+		s.skipOwnersOf(c)
+	}
+}
+
 func (s *sweep) skipUnwanted(ctx context.Context, affected []*docker.Container) {
 	for _, c := range affected {
 		if label := optOutOf(c); label != "" {
 			s.skip(c, "update/opted-out", "has the label "+label)
 			s.skipOwnersOf(c)
+			s.keepRunning(ctx, c, label)
 		}
 		image := s.outdated[c]
 		bad, found, _ := s.findRejection(ctx, c.Engine, cmp.Or(image.Digest, image.ImageID)) // its draft reports an error

@@ -43,6 +43,7 @@ const (
 	ContainerRestarted  Symptom = "docker/restarts"
 	ContainerExited     Symptom = "docker/exited"
 	UpdateSkipped       Symptom = "docker/update-skipped"
+	OnlyCopyKept        Symptom = "docker/only-copy"
 	ImageRejected       Symptom = "docker/rejected-image"
 )
 

@@ -48,7 +48,7 @@ func TestCopyIsInterrupted(t *testing.T) {
 		contains(t, story(b.start(b.planned(plans.UpID))()), "failed create", "no space left")
 		if end(); completed {
 			b.do(plans.UpID)
-			if s := b.only(); len(s.Parts) != 3 || !s.Running() || s.Missing() != nil || s.Shares != nil {
+			if s := b.only(); len(s.Parts) != 4 || !s.Running() || s.Missing() != nil || s.Shares != nil {
 				t.Errorf("%+v", s)
 			}
 		}

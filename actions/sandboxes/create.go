@@ -70,6 +70,9 @@ func (o order) assemble(set *sandbox.Set) (*actions.Plan, error) {
 	if o.Exists {
 		steps = steps[1:]
 	}
+	if o.Revision != nil {
+		steps[0] = c.updateStep()
+	}
 	if o.Wait {
 		steps = append(steps, actions.Step{Key: "healthy", Name: "wait until " + t.String() + " is healthy", Looks: true, Do: await,
 			Done: func(context.Context) (bool, error) { return ready(), nil }, Undo: func(context.Context, actions.Progress) error { return nil },
@@ -81,6 +84,10 @@ func (o order) assemble(set *sandbox.Set) (*actions.Plan, error) {
 		p.Steps = append(p.Steps, refreshing(set, s))
 	}
 	p.Title, p.Targets = "create sandbox "+t.Name+" on "+t.Scope, append(p.Targets, t)
+	if o.Revision != nil {
+		p.Title = "update sandbox " + t.Name + " on " + t.Scope
+		p.Outcome = "The containers that have changed are down while they are replaced. The sandbox keeps its volumes and its address."
+	}
 	return p, nil
 }
 
@@ -181,7 +188,7 @@ func (c creation) build(ctx context.Context, p actions.Progress) error {
 	}
 
 	e, _ := c.Set.Engine(s.RunsOn.Name)
-	r.Builder = services.NewBuilder(e, p)
+	r.Builder = services.NewBuilder(ctx, e, p)
 	defer services.NoteUnpulled(p, r.Builder)
 
 	failed, dropped := c.Provider.Build(ctx, r, s, p.Log), false

@@ -203,7 +203,7 @@ var wake = verb{
 			b.shares(s, s.Shares)
 		}
 		b.judgeBuilt(s)
-		b.noteCompleted(s)
+		b.noteCompleted(s, nil)
 		if missing := s.Missing(); missing != nil {
 			b.say("parts-missing", actions.Warn, s, "someone has removed its %s", strings.Join(missing, ", "))
 		}

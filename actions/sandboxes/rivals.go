@@ -100,6 +100,9 @@ func (b *planner) reroute(s *sandbox.Sandbox, recipe sandbox.Recipe) []routes.Ro
 	rivals, _ := sandbox.Handle{Set: b.set, Provider: place, ID: s.ID}.Rivals(b.ctx, s.Name, recipe)
 
 	var claimed []routes.Route
+	if recipe.Revision != nil {
+		claimed = slices.Clone(recipe.Revision.Renamed)
+	}
 	for _, r := range rivals {
 		claimed = append(claimed, r.Routes...)
 	}

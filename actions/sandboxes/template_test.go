@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -27,7 +28,7 @@ func TestUpNamesVariablesWithAMovedPort(t *testing.T) {
 	}
 }
 
-func TestASecondUpSaysThatTheTemplateHasChanged(t *testing.T) {
+func TestASecondUpNoticesNewSettings(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
 	w.writeTemplate("environment: {A: 1, B: 2}")
@@ -36,9 +37,33 @@ func TestASecondUpSaysThatTheTemplateHasChanged(t *testing.T) {
 
 	for settings, want := range map[string]bool{"environment: [B=2, A=1]": false, "environment: {A: 1, B: 3}": true} {
 		w.writeTemplate(settings)
-		if got := b.planned(plans.UpID).Findings; actions.HasFinding(got, "template/changed") != want {
+		if got := b.planned(plans.UpID).Findings; actions.HasFinding(got, "sandbox/updated") != want {
 			t.Errorf("%s: want a note: %t, got:\n%s", settings, want, said(got))
 		}
+	}
+}
+
+// An update that fails between the old container and the new one is completed by the next up.
+func TestAnUpdateIsInterrupted(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.writeTemplate("ports: ['80'], environment: {A: '${A:-1}'}, volumes: [/data]")
+	b := w.bastion()
+	b.do(plans.UpID, "name", "one", "engine", "a")
+	before := b.only()
+
+	end := w.Engine("a").Refuse("POST /volumes/create", 500, "no space left on device", -1)
+	update := []string{"name", "one", "set", "A=2", "keep", "5d"}
+	contains(t, story(b.start(b.planned(plans.UpID, update...))()), "failed get the new images", "no space left")
+	end()
+	b.do(plans.UpID, update...)
+
+	after := b.only()
+	if !slices.Equal(after.Addresses(), before.Addresses()) || !after.Ends.After(before.Ends) || after.Set != "A=2" || after.Missing() != nil {
+		t.Errorf("got %+v, want the address of %+v, a later end and the new value", after, before)
+	}
+	if got := b.planned(plans.UpID, update...).Findings; actions.HasFinding(got, "sandbox/updated") {
+		t.Errorf("a third time: got %s, want no change", said(got))
 	}
 }
 

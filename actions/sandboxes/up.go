@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"ringside/actions"
@@ -33,7 +34,7 @@ func checkText(text string) error {
 }
 
 func upAction(set func() *sandbox.Set) actions.Action {
-	return actions.Action{ID: UpID, Verb: "up", Title: "Create a sandbox", Help: "Create a sandbox from a template.", Takes: fleet.KindTemplate,
+	return actions.Action{ID: UpID, Verb: "up", Title: "Create a sandbox", Help: "Create a sandbox from a template, or update it.", Takes: fleet.KindTemplate,
 		Args: []actions.Arg{
 			{Name: "owner", Help: "who owns it; default: you, or ci if job is set", Check: checkText,
 				Suggest: func(env *actions.Env, _ []fleet.Target) string { return env.Actor.User }},
@@ -71,6 +72,8 @@ type order struct {
 	Shared []string          `json:"shared,omitempty"`  // paths that the plan showed another sandbox to write to
 	Taken  []routes.Route    `json:"taken,omitempty"`   // routes that it gets its own names for
 	Empty  []string          `json:"empty,omitempty"`   // directories that are not copied
+
+	Revision *sandbox.Revision `json:"revision,omitempty"` // nil unless it updates the sandbox
 
 	recipe *sandbox.Recipe // as shown in the plan; nil in a resumed run
 }
@@ -123,7 +126,20 @@ func (b *planner) up(template string) (*actions.Plan, error) {
 		if err := b.join(earlier, s); err != nil {
 			return nil, err
 		}
-		if s, o.Exists = earlier, true; s.NeverRan() {
+		if o.Revision, err = b.findRevision(earlier, s, recipe); err != nil {
+			return nil, err
+		}
+		asked := s
+		s, o.Exists = earlier, true
+		recipe.Revision = o.Revision
+
+		if o.Revision != nil {
+			b.planUpdate(s, asked, *o.Revision)
+			o.Shared = b.sharesAfterUpdate(s, recipe)
+		} else {
+			b.say("exists", actions.Note, s, "it already exists, and still ends at %s", stamp(s.Ends))
+		}
+		if o.Revision == nil && s.NeverRan() {
 			o.Shared = b.shares(s, s.Sharing(recipe.Outlets(), b.Sandboxes))
 		}
 	} else {
@@ -143,8 +159,10 @@ func (b *planner) up(template string) (*actions.Plan, error) {
 		}
 	}
 	if s.Built {
+		b.noteCompleted(s, o.Revision)
+	}
+	if s.Built && o.Revision == nil {
 		b.judgeBuilt(s)
-		b.noteCompleted(s)
 	} else {
 		b.judgeDatabases(s, findOutside(recipe))
 		b.noteExposure(s, recipe)
@@ -163,6 +181,9 @@ func (b *planner) up(template string) (*actions.Plan, error) {
 	}
 	b.uncounted(s)
 	o.Lease, o.Items = s.Labels(), []item{{Target: s.Target(), ID: s.ID, Touches: []fleet.Target{s.RunsOn}}}
+	if o.Revision != nil {
+		o.Items[0].Touches = touches(s)
+	}
 	plan, err := o.assemble(b.set)
 	if err == nil {
 		plan.Findings = b.findings
@@ -235,22 +256,32 @@ func namesake(all []*sandbox.Sandbox, s *sandbox.Sandbox) (found *sandbox.Sandbo
 	return found
 }
 
-// join checks that the existing sandbox with this name matches the requested one.
+// describeMismatch says why an existing sandbox is not the requested one, or returns "".
+func describeMismatch(earlier, asked *sandbox.Sandbox) string {
+	switch {
+	case earlier.Owner != asked.Owner:
+		return "it belongs to " + earlier.Owner
+	case earlier.Job != asked.Job:
+		return "it belongs to " + earlier.Owner + " and was made for " + cmp.Or(earlier.Job, "no job")
+	case earlier.Template != asked.Template:
+		return "it uses the template " + earlier.Template
+	case earlier.Set != asked.Set && earlier.RunsOn.Kind != fleet.KindEngine:
+		return "it has the values " + strconv.Quote(earlier.Set) + ", and an instance cannot be updated"
+	}
+	return ""
+}
+
+// join checks that the existing sandbox with this name is the requested one.
 func (b *planner) join(earlier, asked *sandbox.Sandbox) error {
 	err := earlier.Usable(b.set.Now())
-	if err == nil && (earlier.Owner != asked.Owner || earlier.Template != asked.Template || earlier.Job != asked.Job || earlier.Set != asked.Set) {
-		err = advice.Errorf("it belongs to %s and uses template %s; choose another %s", earlier.Owner, strings.TrimSpace(earlier.Template+" "+earlier.Set), advice.Flag("name"))
+	if why := describeMismatch(earlier, asked); err == nil && why != "" {
+		err = advice.Errorf("%s; choose another %s", why, advice.Flag("name"))
 	}
 	if err != nil {
 		return fmt.Errorf("%w: %s already exists: %w", actions.ErrNoWay, earlier.Target(), err)
 	}
 	if earlier.Awake.IsZero() {
 		b.crowded(earlier)
-	}
-	b.say("exists", actions.Note, earlier, "it already exists, and still ends at %s", stamp(earlier.Ends))
-	if earlier.Version != "" && earlier.Version != asked.Version {
-		changed := actions.NewFinding("template/changed", actions.Note, earlier.Target().String(), "keeps its old settings, although the template has changed")
-		b.findings = append(b.findings, changed.Advise("; choose another --name, or first delete it with its data: ", advice.Action(DropID, earlier.Target())))
 	}
 	return nil
 }

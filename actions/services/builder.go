@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"iter"
 	"strings"
+	"time"
 
 	"ringside/actions"
 	"ringside/backends/build"
@@ -13,9 +14,57 @@ import (
 	"ringside/backends/fleet"
 )
 
+// ArgRebuild makes a deploy in place build every part on fresh bases. It is no flag: only a rebuild sets it.
+const ArgRebuild = "rebuild"
+
+const findingFlawedBase = "flawed base/used"
+
 // NewBuilder returns the builder for one step.
-func NewBuilder(e *docker.Engine, pr actions.Progress) *build.Builder {
-	return &build.Builder{Engine: e, Progress: buildProgress{pr}}
+func NewBuilder(ctx context.Context, e *docker.Engine, pr actions.Progress) *build.Builder {
+	return &build.Builder{
+		Engine:       e,
+		Progress:     buildProgress{pr},
+		Flaws:        fleet.FlawedBases.Of(actions.EnvIn(ctx).Fleet),
+		AcceptsFlaws: actions.IsAccepted(ctx, findingFlawedBase),
+	}
+}
+
+// BaseCheck tells a plan about the flawed images that its builds would read. The builder checks again.
+type BaseCheck struct {
+	Fleet     *fleet.Fleet
+	Engine    *docker.Engine
+	Subject   string
+	IsRebuild bool // its whole purpose is a fixed base
+}
+
+// baseLimit keeps a silent registry from holding up the plan.
+const baseLimit = 20 * time.Second
+
+// JudgePart judges the build of a Compose file's part, which may be nil.
+func (ck BaseCheck) JudgePart(ctx context.Context, t *Findings, what *docker.Build) {
+	if what != nil {
+		ck.Judge(ctx, t, build.Sources{Docker: *what})
+	}
+}
+
+// Judge judges a declared build.
+func (ck BaseCheck) Judge(ctx context.Context, t *Findings, sources build.Sources) {
+	ctx, cancel := context.WithTimeout(ctx, baseLimit)
+	defer cancel()
+
+	b := &build.Builder{Engine: ck.Engine, Flaws: fleet.FlawedBases.Of(ck.Fleet), MustPull: ck.IsRebuild}
+	for _, f := range b.PredictFlaws(ctx, sources) {
+		if f.Unread != nil {
+			t.AddOnce("flawed base/unknown", actions.Note, ck.Subject, "cannot tell whether %s is the flawed base %s; if it is, the build stops: %v", f.Image, f.Flaw.Name, f.Unread)
+			continue
+		}
+
+		level := actions.Warn
+		if f.ByDigest && ck.IsRebuild {
+			level = actions.Block
+		}
+		t.AddOnce(findingFlawedBase, level, ck.Subject, "is built on %s, the flawed base %s; build on a fixed base, or the new image keeps the flaw", f.Image, f.Flaw.Name)
+	}
 }
 
 type buildProgress struct{ actions.Progress }

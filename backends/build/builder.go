@@ -11,6 +11,7 @@ import (
 	"ringside/backends/base/safe"
 	"ringside/backends/docker"
 	"ringside/backends/docker/dockerfile"
+	"ringside/backends/fleet"
 )
 
 // Progress is the step in which builds run. It must be safe for concurrent use.
@@ -30,15 +31,22 @@ type Builder struct {
 	// MustPull makes a build fail if its base cannot be pulled.
 	MustPull bool
 
+	// A build fails if it reads one of the Flaws, unless AcceptsFlaws is set.
+	Flaws        []fleet.Base
+	AcceptsFlaws bool
+
 	// SupplySibling returns the image of a part that a build reads. The default is BuildSibling.
 	SupplySibling func(context.Context, docker.Sibling) (image string, _ error)
 
 	builds safe.Map // by part and tag, a func() error that runs once
-	pulls  safe.Map // likewise, by dockerfile.Image
+	pulls  safe.Map // likewise, by input
+	kept   []string // see KeepBases
 
 	mu       sync.Mutex
 	lines    []string
 	unpulled []string
+	flawed   []string
+	remarks  []string
 }
 
 // withoutProvenance is for images that are never pushed. With the containerd image store, provenance
@@ -53,11 +61,6 @@ func (b *Builder) Build(ctx context.Context, part string, what docker.Build, tag
 
 // BuildSibling builds a part under the name that Compose gives it.
 func (b *Builder) BuildSibling(ctx context.Context, s docker.Sibling) (image string, _ error) {
-	if b.MustPull {
-		if err := b.renewBase(ctx, s.Build); err != nil {
-			return "", err
-		}
-	}
 	return s.Image, b.Build(ctx, s.Service, s.Build, s.Image)
 }
 
@@ -89,7 +92,7 @@ func (b *Builder) runDocker(ctx context.Context, w *workspace, what docker.Build
 
 	final := what
 	final.Flags = slices.Concat(flags, what.Flags)
-	if err := b.pullIfAsked(ctx, &final, file); err != nil {
+	if err := b.fetchInputs(ctx, &final, file); err != nil {
 		return err
 	}
 	if err := b.useSiblings(ctx, &final); err != nil {

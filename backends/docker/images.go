@@ -246,16 +246,6 @@ func readLayers(ctx context.Context, cl client.APIClient, img *Image, sized bool
 	return l, err
 }
 
-// MayBeLocal returns the ID of an image that has a digest but may never have been in a registry,
-// or else "". The containerd image store gives every image its ID as a digest. An image that
-// lacks some of its platforms was pulled.
-func (e *Engine) MayBeLocal(ctx context.Context, ref string) (id string) {
-	if l, err := e.LineageOf(ctx, ref); err == nil && l.Unproven {
-		return l.ID
-	}
-	return ""
-}
-
 // Names returns the tags of the image with the given ID.
 func (e *Engine) Names(ctx context.Context, id string) (tags []string, err error) {
 	cl, err := e.open()

@@ -76,19 +76,6 @@ func (e *Engine) Left(ctx context.Context, id string) (Left, error) {
 	return out, nil
 }
 
-// FileInfo describes a container's file. Unlike in an archive, its time has fractions of a second.
-type FileInfo = container.PathStat
-
-// StatFile does not follow a link.
-func (e *Engine) StatFile(ctx context.Context, id, file string) (info FileInfo, err error) {
-	err = e.act(id, "read the files of", func(cl client.APIClient) error {
-		r, err := cl.ContainerStatPath(ctx, id, client.ContainerStatPathOptions{Path: file})
-		info = r.Stat
-		return err
-	})
-	return info, err
-}
-
 // VolumeSizes returns the size in bytes of each volume, by name. Volumes of unknown size are
 // omitted.
 func (e *Engine) VolumeSizes(ctx context.Context) (map[string]int64, error) {

@@ -29,8 +29,9 @@ type Lineage struct {
 	Settings string // see SettingsOf
 	Built    time.Time
 
-	Unproven  bool // its digests do not show that it was ever in a registry; see MayBeLocal
+	Unproven  bool // its digests do not show that it was ever in a registry; the containerd store gives each image one
 	BuiltHere bool // there are signs that this engine built it
+	ByCompose bool // Compose built it, on any engine
 }
 
 // LineageOf inspects an image.
@@ -59,8 +60,13 @@ func (e *Engine) LineageOf(ctx context.Context, ref string) (Lineage, error) {
 	if c := in.Config; c != nil {
 		l.Settings = SettingsOf(c.Env, c.Entrypoint, c.Cmd, c.Labels)
 	}
-	byCompose := in.Config != nil && in.Config.Labels[composeProject] != ""
-	l.BuiltHere = byCompose || in.Metadata.LastTagTime.Sub(l.Built).Abs() < time.Minute
+	l.ByCompose = in.Config != nil && in.Config.Labels[composeProject] != ""
+	l.BuiltHere = in.Metadata.LastTagTime.Sub(l.Built).Abs() < time.Minute // its build has named it
+
+	if origin := in.Identity; origin != nil { // newer engines record it
+		l.BuiltHere = l.BuiltHere || len(origin.Build) > 0
+		l.Unproven = l.Unproven && len(origin.Pull) == 0
+	}
 
 	for _, m := range in.Manifests {
 		switch {

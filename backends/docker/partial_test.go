@@ -49,14 +49,15 @@ func TestWhatCannotBeReadIsNotGone(t *testing.T) {
 	}
 }
 
-func TestMayBeLocal(t *testing.T) {
+func TestWhichDigestsProveARegistry(t *testing.T) {
 	t.Parallel()
 	e := canned(t, map[string]string{"/images/built/json": `{"Id": "sha256:1", "RepoDigests": ["built@sha256:1"]}`,
-		"/images/classic/json": `{"Id": "sha256:1", "RepoDigests": ["classic@sha256:2"]}`,
-		"/images/pulled/json":  `{"Id": "sha256:1", "RepoDigests": ["pulled@sha256:1"], "Manifests": [{"Available": true}, {"Available": false}]}`})
-	for ref, want := range map[string]string{"built": "sha256:1", "classic": "", "pulled": "", "unread": ""} {
-		if got := e.MayBeLocal(t.Context(), ref); got != want {
-			t.Errorf("%s: %q", ref, got)
+		"/images/classic/json":  `{"Id": "sha256:1", "RepoDigests": ["classic@sha256:2"]}`,
+		"/images/recorded/json": `{"Id": "sha256:1", "RepoDigests": ["recorded@sha256:1"], "Identity": {"Pull": [{"Repository": "recorded"}]}}`,
+		"/images/pulled/json":   `{"Id": "sha256:1", "RepoDigests": ["pulled@sha256:1"], "Manifests": [{"Available": true}, {"Available": false}]}`})
+	for ref, want := range map[string]bool{"built": true, "classic": false, "recorded": false, "pulled": false} {
+		if got, err := e.LineageOf(t.Context(), ref); got.Unproven != want || err != nil {
+			t.Errorf("%s: got unproven %t (%v), want %t", ref, got.Unproven, err, want)
 		}
 	}
 }

@@ -19,6 +19,8 @@ const (
 	LabelComposeImage = composePrefix + "image"
 	// LabelCopyOf holds the ID of the container that this one was copied from, and stands in for.
 	LabelCopyOf = "ringside.copy-of"
+	// LabelReplaces holds the short IDs of the containers that updates have replaced with this one, newest first.
+	LabelReplaces = "ringside.replaces"
 )
 
 // DependsOn returns the condition for each service that the container depends on. Compose's label
@@ -31,6 +33,16 @@ func (c *Container) DependsOn() map[string]string {
 		}
 	}
 	return conditions
+}
+
+// RestartsWith reports whether the container's dependency on a service has "restart: true".
+func (c *Container) RestartsWith(service string) bool {
+	for entry := range strings.SplitSeq(c.Labels[composePrefix+"depends_on"], ",") {
+		if entry = strings.TrimSpace(entry); strings.HasPrefix(entry, service+":") {
+			return strings.HasSuffix(entry, ":true")
+		}
+	}
+	return false
 }
 
 // IsOneOff reports whether "docker compose run" made the container.

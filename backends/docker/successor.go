@@ -106,7 +106,8 @@ func (o *Original) own(keep []string) container.Config {
 // Successor returns the spec for a container like o, but created from a different image. It
 // has the same settings, ports, networks and volumes, including anonymous volumes. Settings
 // that o inherited from its image come from the new image instead, except for the variables
-// in keep. Even a host name that the engine chose stays, since RabbitMQ and others file their data under it.
+// in keep. Even a host name that the engine chose stays, since RabbitMQ and others file their data under it,
+// unless the container has the engine's socket.
 func (o *Original) Successor(image string, keep []string) Spec {
 	old := o.in
 	s := Spec{Config: o.own(keep), Host: *old.HostConfig}
@@ -114,6 +115,9 @@ func (o *Original) Successor(image string, keep []string) Spec {
 	mode := s.Host.NetworkMode
 	if mode.IsContainer() || s.Host.UTSMode.IsHost() || s.Config.Hostname == o.hostname {
 		s.Config.Hostname = "" // it belongs to the network's owner, or to the host
+	}
+	if o.mountsEngineSocket() && o.hasEngineChosenName() {
+		s.Config.Hostname = "" // its program may find its own container by that name
 	}
 	if mode.IsContainer() {
 		s.Config.ExposedPorts, s.Config.Domainname = nil, "" // they belong to the network's owner
@@ -145,6 +149,19 @@ func (o *Original) Successor(image string, keep []string) Spec {
 		ep.MacAddress = o.fixedMAC(name, name == s.firstNetwork())
 	}
 	return s
+}
+
+func (o *Original) mountsEngineSocket() bool {
+	c := Container{Storage: storageIn(o.in.Mounts)}
+	hasItsDirectory := func(m Storage) bool { return m.OnHost == "/run" || m.OnHost == "/var/run" }
+	return c.mountedSocket() != "" || slices.ContainsFunc(c.Storage, hasItsDirectory)
+}
+
+// hasEngineChosenName reports whether the host name is the short ID of the container, or of a predecessor.
+func (o *Original) hasEngineChosenName() bool {
+	labels := o.in.Config.Labels
+	ids := append(strings.Fields(labels[LabelReplaces]), o.in.ID, labels[LabelCopyOf])
+	return slices.ContainsFunc(ids, o.Settings().IsNamedAfter)
 }
 
 // IsNamedAfter reports whether the host name is the one that an engine gives to the container with that ID.

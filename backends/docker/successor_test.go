@@ -128,3 +128,20 @@ func TestLegacyMAC(t *testing.T) {
 		t.Errorf("the engine gets %s", got)
 	}
 }
+
+func TestAContainerWithTheSocketFindsItself(t *testing.T) {
+	t.Parallel()
+	const socket = `{"Type": "bind", "Source": "/var/run/docker.sock", "Destination": "/tmp/docker.sock"}`
+	for _, c := range []struct{ hostname, mounts, want string }{
+		{"0123456789ab", socket, ""},
+		{"aaaaaaaaaaaa", socket, ""}, // of its predecessor
+		{"agent", socket, "agent"},
+		{"0123456789ab", "", "0123456789ab"},
+	} {
+		o := original(t, `{"Id": "0123456789abcdef", "Config": {"Hostname": "`+c.hostname+`", "Labels": {"ringside.replaces": "aaaaaaaaaaaa"}},
+			"HostConfig": {}, "Mounts": [`+c.mounts+`]}`, "{}")
+		if got := o.Successor("app", nil).Config.Hostname; got != c.want {
+			t.Errorf("%s with the mounts %q: got %q, want %q", c.hostname, c.mounts, got, c.want)
+		}
+	}
+}

@@ -185,6 +185,8 @@ var engine = &shape{kind: kindObject, doc: "One Docker Engine: a Docker context,
 		{name: "check_images", shape: span("How often the container list asks registries for newer images. Default: only on demand.")},
 		{name: "update_window", shape: &shape{kind: kindText, max: 32, doc: "When serve may start its daily update of the containers, in local time, such as 02:00-05:00. Default: never."}},
 		{name: "update_accept", shape: warningKeys("Warnings that the daily update accepts. It skips a container that has any other warning. Default: none.")},
+		{name: "update_carry", shape: containerPaths("Paths outside volumes that an update copies into each new container, like the label ringside.update.carry.")},
+		{name: "update_leave", shape: containerPaths("Paths outside volumes that an update never copies, like the label ringside.update.leave.")},
 		{name: "keep_replaced", shape: span("How long an update keeps the old container and image for a rollback. Default: 7d.")},
 	}}
 

@@ -165,7 +165,7 @@ func (w *writer) engine(e Engine, f *Fleet) {
 			kv{"server_name", t.ServerName}, kv{"skip_verify", t.SkipVerify}))})
 	}
 	w.fields(kv{"plain", e.Plain}, kv{"check_images", span0(e.CheckImages)}, kv{"update_window", e.Updates.Window}, kv{"keep_replaced", span0(e.Updates.Keep)})
-	w.fields(kv{"update_accept", e.Updates.Accept})
+	w.fields(kv{"update_accept", e.Updates.Accept}, kv{"update_carry", e.Updates.Carry}, kv{"update_leave", e.Updates.Leave})
 }
 
 func (w *writer) cluster(c Cluster, f *Fleet) {

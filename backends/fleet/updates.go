@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"path"
 	"strings"
 	"time"
 )
@@ -10,10 +11,15 @@ type Updates struct {
 	Window string        // "02:00-05:00"; "" for no unattended updates
 	Keep   time.Duration // 0 for the default
 	Accept []string      // the keys of the warnings that they pass
+
+	Carry, Leave []string // paths outside volumes that a new container always gets, and never gets
 }
 
 func (d *decoder) updates(v *value) Updates {
 	u := Updates{Window: v.str("update_window"), Keep: d.span(v, "keep_replaced", 0), Accept: v.get("update_accept").texts()}
+	u.Carry = d.containerPaths(v, "update_carry")
+	u.Leave = d.containerPaths(v, "update_leave")
+
 	if _, _, ok := u.parseWindow(); !ok && u.Window != "" {
 		d.add(v.get("update_window").at, "write it like 02:00-05:00", "update_window needs two different times of day")
 	}
@@ -21,6 +27,27 @@ func (d *decoder) updates(v *value) Updates {
 		d.add(keep.at, "", "keep_replaced must be at least 1s")
 	}
 	return u
+}
+
+func (d *decoder) containerPaths(v *value, key string) []string {
+	patterns := v.get(key).texts()
+	for _, pattern := range patterns {
+		if !IsContainerPath(pattern) {
+			d.add(v.get(key).at, "write each like /app/state or /opt/keys/*.pem", "%s takes absolute paths", key)
+		}
+	}
+	return patterns
+}
+
+// IsContainerPath reports whether a text is one absolute path, which may have patterns such as *.
+func IsContainerPath(pattern string) bool {
+	_, malformed := path.Match(pattern, "")
+	isList := strings.Contains(pattern, " /") || strings.Contains(pattern, ",/")
+	return malformed == nil && path.IsAbs(pattern) && !isList
+}
+
+func containerPaths(doc string) *shape {
+	return &shape{kind: kindList, doc: doc, of: &shape{kind: kindText, max: 1024, doc: "Absolute path in a container."}}
 }
 
 func (u Updates) parseWindow() (from, until time.Time, ok bool) {

@@ -22,16 +22,20 @@ import (
 // if this process dies at any point. It never adopts an object just because its name
 // matches.
 func (e engine) Build(ctx context.Context, r Recipe, s *Sandbox, log Log) error {
-	members := r.project.Members
 	images, err := e.supply(ctx, r, s)
 	if err != nil {
 		return err
 	}
+	return e.makeParts(ctx, r, s, images, log)
+}
+
+func (e engine) makeParts(ctx context.Context, r Recipe, s *Sandbox, images []image, log Log) error {
+	members := r.project.Members
 	moves, err := e.makeNetworks(ctx, r.project, s, log)
 	if err != nil {
 		return err
 	}
-	copies, err := e.copyIn(ctx, members, s, log)
+	copies, err := e.copyIn(ctx, r, s, log)
 	if err != nil {
 		return err
 	}
@@ -40,6 +44,8 @@ func (e engine) Build(ctx context.Context, r Recipe, s *Sandbox, log Log) error 
 		spec := moves.Apply(m.Spec)
 		spec.Config.Image, spec.Config.Labels = images[i].name, s.stamp(m.Name, spec.Config.Labels)
 		maps.Copy(spec.Config.Labels, placeOf(m, i))
+		maps.Copy(spec.Config.Labels, r.definitions()[m.Name])
+		spec.Host.PortBindings = s.withKeptPorts(m.Name, spec.Host.PortBindings)
 		spec.Config.Labels["com.docker.compose.project"] = s.Name
 		spec.Host.Mounts = slices.Concat(spec.Host.Mounts, copies[i])
 		mounted[m.Name] = coverImageVolumes(&spec, images[i].volumes, mounted)
@@ -52,7 +58,12 @@ func (e engine) Build(ctx context.Context, r Recipe, s *Sandbox, log Log) error 
 	}
 	err = inOrder(len(members), func(i, earlier int) bool {
 		return slices.ContainsFunc(members[i].After, func(d compose.Dependency) bool { return d.Service == members[earlier].Service })
-	}, func(i int) error { return e.makeContainer(ctx, members[i].Name, specs[i], s) })
+	}, func(i int) error {
+		if r.Revision != nil && !r.Revision.Includes(members[i].Name) {
+			return nil
+		}
+		return e.makeContainer(ctx, members[i].Name, specs[i], s)
+	})
 	if err != nil || !slices.ContainsFunc(members, func(m compose.Member) bool { return m.Copies != nil }) {
 		return err
 	}

@@ -210,7 +210,7 @@ func (e engine) Start(ctx context.Context, s *Sandbox) error {
 				return err
 			}
 		}
-		return e.Engine.Start(ctx, p.ID)
+		return explainTakenPort(e.Engine.Start(ctx, p.ID))
 	})
 }
 

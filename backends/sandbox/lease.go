@@ -35,7 +35,7 @@ type Lease struct {
 	By       string // who created it
 	Purpose  string
 	Template string
-	Version  string // of the template's settings when it was created; "" if unknown
+	Version  string // of the template's settings when it was created or updated; "" if unknown
 	Job      string // the CI job it was created for
 	Set      string // template variables, such as "VERSION=4.0 DB=small"
 
@@ -51,6 +51,7 @@ type Lease struct {
 	Used   Hours     // before Awake
 
 	Interrupted []string // the containers that a sleep has stopped; see nameExecution
+	Ports       []string // that updates have kept; see ports.go
 
 	Warned  time.Time
 	Stopped time.Time // when it was stopped because it had expired
@@ -68,7 +69,7 @@ func (l *Lease) fields() map[string]any {
 	return map[string]any{"": &l.Name, ".id": &l.ID, ".owner": &l.Owner, ".by": &l.By, ".purpose": &l.Purpose, ".template": &l.Template, ".job": &l.Job, ".set": &l.Set,
 		".created": &l.Created, ".ends": &l.Ends, ".warn": &l.Warn, ".grace": &l.Grace, ".memory": &l.Memory, ".price": &l.Price,
 		".built": &l.Built, ".parts": &l.Listed, ".awake": &l.Awake, ".used": &l.Used, ".warned": &l.Warned, ".stopped": &l.Stopped,
-		".template-version": &l.Version, ".interrupted": &l.Interrupted, ".done": &l.Done, ".deleting": &l.Deleting, ".shared": &l.Shared, ".spared": &l.Spared}
+		".template-version": &l.Version, ".interrupted": &l.Interrupted, ".ports": &l.Ports, ".done": &l.Done, ".deleting": &l.Deleting, ".shared": &l.Shared, ".spared": &l.Spared}
 }
 
 // Labels returns the lease as labels or tags. Unset fields are omitted.

@@ -47,10 +47,14 @@ type Recipe struct {
 	Makes   []string       // what it creates, such as "db (postgres:16)"
 	Notes   []compose.Note // how it differs from what "docker compose up" would create
 
-	Builder *build.Builder // an engine's Build needs it
+	Builder  *build.Builder // an engine's Build needs it
+	Revision *Revision      // what an update changes; nil for a new sandbox
 
 	project  *compose.Project
 	userData string
+
+	dir         string // of the Compose file, without symbolic links
+	definitions func() definitions
 }
 
 // Recipe reads the template of a lease.
@@ -65,6 +69,7 @@ func (s *Set) Recipe(ctx context.Context, l *Lease) (r Recipe, err error) {
 		return r, err
 	}
 	r.Notes, r.Version = r.project.Notes, r.project.Version
+	r.prepareDefinitions(s.path(r.Compose))
 	for _, m := range r.project.Members {
 		if m.Supply.Build != nil && m.Supply.Image == "" {
 			if _, err := exec.LookPath("docker"); err != nil {

@@ -66,7 +66,8 @@ func (h Handle) Rivals(ctx context.Context, name string, r Recipe) ([]Rival, err
 
 	others := all.Where(func(c *docker.Container) bool { return belongs(c.Name, c.Labels) != h.ID })
 	parts := all.Where(func(c *docker.Container) bool {
-		return belongs(c.Name, c.Labels) == h.ID && c.Labels[labelSerial] == ""
+		isReplaced := r.Revision != nil && r.Revision.Includes(c.Name)
+		return belongs(c.Name, c.Labels) == h.ID && c.Labels[labelSerial] == "" && !isReplaced
 	})
 
 	own := r.footprintWith(parts, all)

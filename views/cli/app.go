@@ -198,6 +198,7 @@ func (a *App) Env(f *fleet.Fleet, state func() *watch.State, face string) *actio
 
 	env := &actions.Env{Fleet: f, State: state, Ledger: a.Stores.Ledger(), Team: a.Stores.Team(), Actor: ledger.SelfAs(face, a.Flags.As), Now: time.Now}
 	env.ReadOnly = a.Flags.ReadOnly
+	env.AcceptedKeys = a.Flags.Accept.keys
 	if env.Team == nil && a.Stores.declaring != nil {
 		env.Declarations = a.Stores.declaring.Board
 	}

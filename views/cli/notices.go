@@ -58,7 +58,7 @@ func (w *Output) printNotices(list []notices.Notice) {
 		}
 		w.Sayf("%s\n", line)
 
-		kind := n.Targets[0].Kind
+		kind := string(n.Kind) + n.Targets[0].Kind
 		switch {
 		case n.Why != "":
 			w.Sayf("  %s\n", n.Why)

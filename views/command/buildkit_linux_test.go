@@ -137,6 +137,59 @@ func TestRealBuildKitKeepsItsBase(t *testing.T) {
 	}
 }
 
+func TestRealSandboxIsUpdated(t *testing.T) {
+	w, name, _ := buildKitWorkshop(t)
+	defer w.want(0, "sandbox remove --job "+name)
+	w.write("ringside.yaml", fmt.Sprintf("environment: development\nengines: [{name: e, address: %q}]\nsandboxes: [{name: eval, compose: app/compose.yaml}]", w.engine))
+	w.write("app/Dockerfile", "FROM "+w.base+"\nCOPY page /")
+	w.write("app/compose.yaml", `x-part: &part {image: "`+w.base+`", network_mode: none, stop_signal: SIGKILL, command: [sleep, "999"]}
+services:
+  db: {<<: *part}
+  seed: {<<: *part, command: [sh, -c, "echo ${SEED:-a} >>/data/rows"], volumes: ["data:/data"]}
+  web:
+    build: {context: ., network: none}
+    command: [sleep, "999"]
+    stop_signal: SIGKILL
+    ports: ["127.0.0.1::80"]
+    volumes: ["data:/data", "./site:/site", "./conf:/conf:ro"]
+volumes: {data: {}}`)
+	for _, file := range []string{"page", "site/code", "site/state", "conf/old"} {
+		w.write("app/"+file, "1\n")
+	}
+
+	up := "sandbox up eval --wait-healthy --accept none --job " + name + " --name " + name
+	inWeb := func(script string) string { return w.docker("exec", name+"-web-1", "sh", "-c", script) }
+	identify := func(part string) string { return w.docker("inspect", "-f", "{{.Id}}", name+"-"+part+"-1") }
+	w.want(0, up)
+	w.docker("wait", name+"-seed-1")
+	inWeb("echo own >/site/state")
+	address, db, web := w.docker("port", name+"-web-1"), identify("db"), identify("web")
+
+	if w.want(0, up); identify("web") != web {
+		t.Error("web was replaced, although nothing had changed")
+	}
+
+	w.sh("rm app/conf/old")
+	for _, file := range []string{"page", "site/code", "site/state", "conf/new"} {
+		w.write("app/"+file, "2\n")
+	}
+	w.want(0, up, "web-1 gets new sources", "the sandbox has its own version: state")
+	if got, want := inWeb("echo $(cat /page /site/code /site/state /data/rows; ls /conf)"), "2 2 own a new"; got != want {
+		t.Errorf("got the files %q, want %q", got, want)
+	}
+	if got := w.docker("port", name+"-web-1"); got != address || identify("db") != db {
+		t.Errorf("got the address %q, want %q and the same database", got, address)
+	}
+
+	w.want(cli.ExitBlocked, up+" --set SEED=b", "sandbox/task-again")
+	w.want(0, strings.Replace(up, "none", "sandbox/task-again", 1)+" --set SEED=b")
+	w.docker("wait", name+"-seed-1")
+	if got := inWeb("echo $(cat /data/rows)"); got != "a b" {
+		t.Errorf("got the rows %q, want one from each seed", got)
+	}
+	w.want(cli.ExitBlocked, up+" --owner mika", "it belongs to ci")
+}
+
 func TestRealSandboxKeepsItsData(t *testing.T) {
 	w := newWorkshop(t).withEngine()
 	name := filepath.Base(w.dir)

@@ -27,7 +27,7 @@ func System(engines *docker.Set, readOnly bool) screen.System {
 		Home:    atHome,
 		Details: []string{fleet.KindContainer},
 		Problems: func(s *screen.Snapshot) []problem.Problem {
-			all := slices.Concat(memo.Problems(s.Fleet, s.State, s.Now), plans.RejectedImages(s.Runs, s.State))
+			all := slices.Concat(memo.Problems(s.Fleet, s.State, s.Now), plans.RejectedImages(s.Runs, s.State), plans.OnlyCopies(s.Runs, s.State, s.Now))
 			return plans.AllowForRaisedLimits(all, s.Runs, s.State)
 		},
 		Read: func(s *screen.Snapshot, scope func(string)) {

@@ -11,6 +11,8 @@ import (
 	"ringside/backends/registry"
 	"ringside/views/screen"
 	"ringside/views/screen/summary"
+	"slices"
+	"strings"
 )
 
 func system(kind string) screen.System {
@@ -67,14 +69,25 @@ func Volumes(engines *docker.Set) screen.System {
 func world(s *screen.Snapshot) *trace.World { return trace.Of(s.Fleet, s.State, s.Services, s.Images) }
 
 // rebuildable returns a function that lists the services in a trace whose image has a build
-// configured.
+// configured. A service that is built in place needs a run of its own, so the first of those is listed alone.
 func rebuildable(f *fleet.Fleet) func(*trace.Trace) []fleet.Target {
 	return func(t *trace.Trace) (out []fleet.Target) {
 		for _, s := range t.Services() {
+			if spec, _ := f.Service(s.Name); spec.InPlace && slices.ContainsFunc(t.Containers, isBuiltFor(s.Name)) {
+				return []fleet.Target{s.Target()}
+			}
 			if _, _, err := builds.Of(f, s.Name); err == nil {
 				out = append(out, s.Target())
 			}
 		}
 		return out
+	}
+}
+
+// isBuiltFor matches a service's containers whose image has never been in a registry.
+func isBuiltFor(service string) func(trace.Container) bool {
+	return func(c trace.Container) bool {
+		isPublished := func(digest string) bool { return !strings.HasSuffix(digest, "@"+c.ImageID) }
+		return c.Labels[fleet.LabelService] == service && c.From != nil && !slices.ContainsFunc(c.From.Digests, isPublished)
 	}
 }

@@ -93,6 +93,7 @@ func (all Systems) evidenceFor(f *fleet.Fleet, p problem.Problem) (NextStep, boo
 		return NextStep{"what fills it", Command(append(command, "--", shellquote.Join(measure...)+" | sort -rh | head -n 20"))}, true
 	case id.Has(problem.HostMarker), // the marker may be right, and the configuration wrong
 		id.Has(problem.ImageRejected), // its advice would bring the bad image back
+		id.Has(problem.OnlyCopyKept),  // its advice deletes data that must be fetched first
 		id.Has(problem.TeamRestored),  // its advice is for other bastions
 		id.Parse().System == problem.BMC && p.Advice != nil && p.Advice.Command == "check":
 		return NextStep{Looks, all.Inspect(p)}, true

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"ringside/actions"
+	"ringside/actions/containers"
 	"ringside/actions/monitoring/notices"
 	"ringside/actions/problem"
 	"ringside/actions/reading/deployed"
@@ -29,6 +30,7 @@ func (s *Snapshot) listNotices(world deployed.Picture, hidden []notices.HiddenPr
 	return slices.Concat(
 		notices.DescribeHidden(s.Fleet, s.Holds, hidden, s.Now),
 		notices.DescribeUnread(world),
+		containers.DescribeKeptFiles(s.Runs, s.State, s.Now),
 		notices.DescribeStops(s.listStopsWithHolds(), s.Services),
 	)
 }

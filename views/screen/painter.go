@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/containers"
 	"ringside/actions/monitoring/alerts"
 	"ringside/actions/monitoring/causes"
 	"ringside/actions/monitoring/notices"
@@ -72,7 +73,7 @@ func ReadRuns(ctx context.Context, l actions.Ledger) ([]actions.RunRecord, error
 	rollbacks, alsoUnread := l.Runs(ctx, actions.RunQuery{Limit: watcher.RecentRuns, Kind: "container.rollback"})
 	for _, run := range slices.Concat(updates, rollbacks) {
 		wentWrong := run.Status == actions.Failed || run.Status == actions.RolledBack || run.Kind == "container.rollback"
-		if wentWrong && run.Created.Before(oldest) {
+		if (wentWrong || containers.KeepsFiles(run)) && run.Created.Before(oldest) {
 			runs = append(runs, run)
 		}
 	}

@@ -112,7 +112,7 @@ func (p Proxy) testInTwin(ctx context.Context) error {
 		_ = p.e.RemoveScratch(ctx, name) // the engine keeps the volumes that the proxy uses
 	}()
 
-	if err := remains.CopyWhole(ctx, p.e, p.Container, id, remains.StartFiles{}); err != nil {
+	if err := remains.CopyWhole(ctx, p.e, p.Container, id); err != nil {
 		return err
 	}
 	if err := p.e.Start(ctx, id); err != nil {

@@ -3,10 +3,12 @@ package remains
 import (
 	"context"
 	"slices"
+	"strconv"
 
 	"ringside/actions"
 	"ringside/backends/base/human"
 	"ringside/backends/docker"
+	"ringside/backends/docker/layer"
 	"ringside/backends/fleet"
 )
 
@@ -16,82 +18,98 @@ type Legacy struct {
 	Uncopyable error // why CopyWhole would fail
 
 	CanHandOver bool // a Handover can list its files
-	HasFiles    bool // other than logs and caches
-	StartFiles  StartFiles
+	HasFiles    bool // that its successor gets
+	Rule        Rule
+	Staying     []string // the places of the others, apart from logs and caches
+
+	subject string
+}
+
+func (l *Legacy) tell(id string, level actions.Level, text string) {
+	f := actions.NewFinding(id, level, l.subject, text)
+	f.Leads = true
+	l.Findings = append(l.Findings, f)
 }
 
 // Behind reads the files of a container whose successor does not get them.
 func Behind(ctx context.Context, e *docker.Engine, c *docker.Container) Legacy {
 	l, left := readLegacy(ctx, e, c)
 	if amount, where := written(left); amount != "" && l.Findings == nil {
-		f := actions.NewFinding("data/layer", grade(left.Written), c.Engine+"/"+c.Name, amount+" that it wrote outside volumes stays in the old container"+where)
-		f.Leads = true
-		l.Findings = append(l.Findings, f)
+		l.tell("data/layer", grade(left.Written), amount+" that it wrote outside volumes stays in the old container"+where)
 	}
 	return l
 }
 
-// PlanHandover reads the files of a container whose successor is to get them. inherited is what
-// earlier updates have carried.
-func PlanHandover(ctx context.Context, e *docker.Engine, c *docker.Container, inherited []string) Legacy {
+// PlanHandover reads the files of a container that is to be updated.
+func PlanHandover(ctx context.Context, e *docker.Engine, c *docker.Container) Legacy {
 	l, left := readLegacy(ctx, e, c)
 	if l.Findings != nil {
 		return l
 	}
-	tell := func(id string, level actions.Level, text string) {
-		f := actions.NewFinding(id, level, c.Engine+"/"+c.Name, text)
-		f.Leads = true
-		l.Findings = append(l.Findings, f)
+	for _, pattern := range splitPaths(c.Labels[labelCarry] + "," + c.Labels[labelLeave]) {
+		if !fleet.IsContainerPath(pattern) {
+			l.tell("data/label", actions.Warn, "its labels "+labelCarry+" and "+labelLeave+" take absolute paths, separated by commas; check "+strconv.Quote(pattern))
+		}
 	}
 
-	labels := labelsOf(c)
-	if labels.invalid != nil {
-		tell("data/label", actions.Warn, "its labels "+labelCarry+" and "+labelLeave+" take absolute paths, separated by commas; check "+human.Few(labels.invalid, 3))
+	var err error
+	if l.Rule, err = findRule(ctx, e, c, left); err != nil {
+		l.Findings = append(l.Findings, actions.NotChecked("data/layer-unknown", l.subject, "whether it has a database outside volumes: "+fleet.Reason(err)))
 	}
 
-	own, err := selectFiles(left, labels.wants)
+	carried, err := layer.Select(left, l.Rule.carries)
 	l.CanHandOver = err == nil
-	l.HasFiles = err == nil && own.roots != nil
-	if err != nil {
-		tell("data/layer", actions.Warn, "the new container would lack "+human.Few(own.roots, 3)+": "+err.Error())
-	} else if s, err := surveyFiles(ctx, e, c, own, inherited); err != nil {
-		l.Findings = append(l.Findings, actions.NotChecked("data/start-unknown", c.Engine+"/"+c.Name, "which files it wrote at startup; the new container gets them all: "+fleet.Reason(err)))
-	} else {
-		l.StartFiles = s.start
-		s.report(left.Written, tell)
+	l.HasFiles = err == nil && carried.Roots != nil
+	const largeCopy = 10_000_000 // bytes
+	switch text := "the new container gets these files outside volumes: " + human.Few(carried.Places(), 3); {
+	case err != nil:
+		l.tell("data/layer", actions.Warn, "the new container would lack "+human.Few(carried.Roots, 3)+": "+err.Error())
+	case l.HasFiles && left.Written >= largeCopy:
+		l.tell("data/copied", actions.Note, text+"; it is down while up to "+size(left.Written)+" are copied")
+	case l.HasFiles:
+		l.tell("data/copied", actions.Note, text)
 	}
 
-	unwanted, _ := selectFiles(left, func(name string) bool { return isWorthHandingOver(name) && !labels.wants(name) }) // they are only named
-	if unwanted.roots != nil {
-		tell("data/left", actions.Note, "because of its label, these files stay in the old container: "+human.Few(unwanted.roots, 3))
-		keys := slices.DeleteFunc(unwanted.leaves(), func(name string) bool { return !looksLikeKey(name, nil) })
-		l.StartFiles.Keys = append(l.StartFiles.Keys, keys[:min(len(keys), mostSurveyed)]...)
-	}
-
-	if deleted := slices.DeleteFunc(left.Deleted, func(name string) bool { return !isWorthHandingOver(name) }); len(deleted) > 0 {
-		tell("data/deleted", actions.Note, "files that were deleted in the old container come back with the image: "+human.Few(deleted, 3))
+	staying, _ := layer.Select(left, func(name string) bool { return isWorthNaming(name) && !l.Rule.carries(name) }) // they are only named
+	l.Staying = staying.Places()
+	if deleted := slices.DeleteFunc(left.Deleted, func(name string) bool { return !l.Rule.carries(name) }); len(deleted) > 0 {
+		l.tell("data/deleted", actions.Note, "files that were deleted in the old container come back with the image: "+human.Few(deleted, 3))
 	}
 	return l
 }
 
-// OwnPlaces returns where a container has files outside volumes, other than logs and caches.
-func OwnPlaces(ctx context.Context, e *docker.Engine, id string) ([]string, error) {
-	own, err := readSelection(ctx, e, id, isWorthHandingOver)
-	return own.roots, err
-}
-
 // readLegacy has a finding if the files are unknown.
 func readLegacy(ctx context.Context, e *docker.Engine, c *docker.Container) (l Legacy, _ docker.Left) {
-	subject := c.Engine + "/" + c.Name
+	l = Legacy{subject: c.Engine + "/" + c.Name, Rule: Rule{ByPlace: true}}
 	left, err := e.Left(ctx, c.ID)
 	if err != nil || (left.Written < 0 && left.Changes == nil) {
-		l.Findings = append(l.Findings, actions.NotChecked("data/layer-unknown", subject, "files that it wrote outside volumes stay in the old container; their size is unknown"))
+		l.Findings = append(l.Findings, actions.NotChecked("data/layer-unknown", l.subject, "files that it wrote outside volumes stay in the old container; their size is unknown"))
 		return l, left
 	}
 
-	_, l.Uncopyable = selectFiles(left, isWorthKeeping)
+	_, l.Uncopyable = layer.Select(left, isWorthKeeping)
 	if left.Changes == nil && left.Written > 0 {
-		l.Findings = append(l.Findings, actions.NotChecked("data/copied-unknown", subject, "cannot tell whether settings were copied into it; the new container would lack them"))
+		l.Findings = append(l.Findings, actions.NotChecked("data/copied-unknown", l.subject, "cannot tell whether settings were copied into it; the new container would lack them"))
 	}
 	return l, left
+}
+
+// findRule looks for what a path alone does not show: databases, and the configs that Compose has copied in.
+func findRule(ctx context.Context, e *docker.Engine, c *docker.Container, left docker.Left) (Rule, error) {
+	r := Rule{ByPlace: true}.For(e, c)
+	own, _ := layer.Select(left, mayBeUsers) // its roots are not used
+	starts, err := own.ReadStarts(ctx, e, c.ID)
+
+	for _, db := range own.FindDatabases(starts) {
+		r.Databases = append(r.Databases, db.Place)
+		if db.Directory != "" && !slices.Contains(r.Extra, db.Directory) && !own.HasCodeIn(ctx, e, c.ID, db.Directory) {
+			r.Extra = append(r.Extra, db.Directory)
+		}
+	}
+	for _, name := range own.Leaves() {
+		if c.Project != "" && starts[name].IsComposeConfig {
+			r.Extra = append(r.Extra, name)
+		}
+	}
+	return r, err
 }

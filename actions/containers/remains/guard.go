@@ -82,7 +82,7 @@ func lost(ctx context.Context, engines Engines, removed []actions.Effect, assets
 			found[i] = []actions.Finding{{Key: "layer-unknown", Level: level, Text: "loses everything it wrote outside volumes; the size is unknown"}}
 		default:
 			maps.DeleteFunc(left.Anonymous, func(name, _ string) bool { return hasOwnStep(name) || shared(ctx, e, name, removed) })
-			found[i] = append(layer(left, assets), volumes(left, r.Manner == actions.WithVolumes, sizes[r.Target.Scope])...)
+			found[i] = append(judgeLayer(left, assets), volumes(left, r.Manner == actions.WithVolumes, sizes[r.Target.Scope])...)
 		}
 		for n := range found[i] {
 			found[i][n].Guard, found[i][n].Subject = "data", r.Target.String()
@@ -91,8 +91,8 @@ func lost(ctx context.Context, engines Engines, removed []actions.Effect, assets
 	return slices.Concat(found...)
 }
 
-// layer reports the data in a container's writable layer.
-func layer(left docker.Left, assets []string) []actions.Finding {
+// judgeLayer reports the data in a container's writable layer.
+func judgeLayer(left docker.Left, assets []string) []actions.Finding {
 	amount, where := written(left)
 	if amount == "" {
 		return nil

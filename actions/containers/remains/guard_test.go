@@ -15,11 +15,11 @@ func TestCopiedAssetsCauseNoWarning(t *testing.T) {
 		"/www/orders":          actions.Warn,
 	} {
 		left := docker.Left{Written: 5_000_000, Changes: []docker.Change{{Path: "/www/assets/app-1.css", Added: true}, {Path: other, Added: true}}}
-		if got := layer(left, []string{"/www/assets"}); got[0].Level != want {
+		if got := judgeLayer(left, []string{"/www/assets"}); got[0].Level != want {
 			t.Errorf("with %s: %+v, want %s", other, got, want)
 		}
 	}
-	if got := layer(docker.Left{Written: 5_000_000}, []string{"/www/assets"}); got[0].Level != actions.Warn {
+	if got := judgeLayer(docker.Left{Written: 5_000_000}, []string{"/www/assets"}); got[0].Level != actions.Warn {
 		t.Errorf("with unknown files: %+v", got)
 	}
 }

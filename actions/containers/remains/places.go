@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"ringside/backends/docker"
+	"ringside/backends/docker/layer"
 )
 
 // disposable matches files that programs can recreate.
@@ -27,7 +28,7 @@ func places(left docker.Left) (where []string, more bool) {
 		case disposable.MatchString(c.Path):
 			more = true
 		default:
-			count[top(c.Path, added)]++
+			count[layer.Top(c.Path, added)]++
 		}
 	}
 	// Group sibling files under their directory.
@@ -53,12 +54,4 @@ func places(left docker.Left) (where []string, more bool) {
 		return strings.Compare(a, b)
 	})
 	return where, more
-}
-
-// top returns the file's highest ancestor that is not in the image, or the file itself.
-func top(p string, added map[string]bool) string {
-	for dir := path.Dir(p); added[dir] && dir != p; dir = path.Dir(p) {
-		p = dir
-	}
-	return p
 }

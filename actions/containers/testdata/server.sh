@@ -183,3 +183,15 @@ stop_serve_in_rollback() {
 	kill $pid
 	wait $pid
 }
+
+# import_stand_in NAME RELEASE makes an image on the engine, from the scripts in ./main and ./files.
+import_stand_in() {
+	rm -rf root/stand-in
+	install_into stand-in
+	for program in mkdir tar sed grep ls touch tail uniq; do ln -s busybox "root/stand-in/bin/$program"; done
+	cp main root/stand-in/
+	(cd root/stand-in && R=$2 bash -ec "$(declare -f put); . ../../files")
+	tar c -C root/stand-in . | docker import -c 'CMD ["/bin/sh", "/main"]' - "$1"
+}
+
+put() { mkdir -p "$(dirname "$1")" && echo "$2" >"$1"; }

@@ -195,7 +195,7 @@ func (q *inquiry) provesLocal(err error) bool {
 	}
 	if isDenied(err) {
 		cannotBePrivate := strings.HasPrefix(reference.Path(q.named), "library/")
-		return reference.Domain(q.named) == hub && (cannotBePrivate || q.tagged.BuiltHere)
+		return reference.Domain(q.named) == hub && (cannotBePrivate || q.tagged.BuiltHere || q.tagged.ByCompose)
 	}
 	return isMissing(err)
 }

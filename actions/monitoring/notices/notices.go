@@ -35,6 +35,7 @@ const (
 	Stopped Kind = "stopped"
 	Hidden  Kind = "hidden"
 	Unread  Kind = "unread"
+	Kept    Kind = "kept" // an old container with files of its own
 )
 
 // Count returns words such as "2 hidden" for each kind that there is.
@@ -44,7 +45,7 @@ func Count(notices []Notice) (counts []string) {
 		total[n.Kind] += n.Count
 	}
 
-	for _, kind := range []Kind{Hidden, Unread, Stopped} {
+	for _, kind := range []Kind{Hidden, Unread, Stopped, Kept} {
 		if total[kind] > 0 {
 			counts = append(counts, fmt.Sprint(total[kind], " ", kind))
 		}

@@ -66,3 +66,9 @@ func (c conductor) StillOwned() error {
 }
 
 func (c conductor) IsOverridden() bool { return c.run.overridden }
+
+func (c conductor) IsAccepted(id string) bool {
+	return slices.ContainsFunc(c.run.consent.Accepted, func(a actions.Acceptance) bool { return a.ID == id })
+}
+
+func (c conductor) Env() *actions.Env { return c.run.r.env }

@@ -102,7 +102,7 @@ func (n dependency) define(ctx context.Context, e *docker.Engine, w composeQuery
 
 // provideImageAndNetworks gets the image and the networks that a part needs.
 func provideImageAndNetworks(ctx context.Context, pr actions.Progress, e *docker.Engine, in compose.Container) (err error) {
-	builder := services.NewBuilder(e, pr)
+	builder := services.NewBuilder(ctx, e, pr)
 	defer services.NoteUnpulled(pr, builder)
 
 	if in.Build != nil {

@@ -42,6 +42,7 @@ func (ck *replaceCheck) judge(ctx context.Context, env *actions.Env, w services.
 
 	exposure.JudgePorts(&ck.Findings, ck.subject(), ck.defined.OpenDatabasePorts, ck.old)
 	exposure.JudgeBuild(ctx, &ck.Findings, ck.service.Name, ck.defined.Build, ck.engine, ck.old)
+	services.BaseCheck{Fleet: env.Fleet, Engine: ck.engine, Subject: ck.subject()}.JudgePart(ctx, &ck.Findings, ck.defined.Build)
 
 	versions := checkMajorVersion(ctx, ck.engine, ck.old, ck.defined.Image)
 	change, isChange := errors.AsType[versionChange](versions)

@@ -208,6 +208,7 @@ func (ck *roleCheck) readOwnImage(ctx context.Context, in *part, i int) (hasOne 
 	} else {
 		exposure.NoteBuild(ctx, &ck.Findings, ck.service.Name, in.Build, ck.onEngines[i].engine, in.Image)
 	}
+	services.BaseCheck{Fleet: ck.env.Fleet, Engine: ck.onEngines[i].engine, Subject: ck.service.Name}.JudgePart(ctx, &ck.Findings, in.Build)
 	return true, err
 }
 

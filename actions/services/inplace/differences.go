@@ -11,6 +11,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/reading/record"
+	"ringside/actions/services"
 	"ringside/actions/services/data"
 	"ringside/actions/services/exposure"
 	"ringside/backends/base/human"
@@ -80,6 +81,10 @@ func (p *planner) judgeExposure(ctx context.Context, d *definition) {
 		}
 		if m.Image == "" { // otherwise it keeps its image
 			exposure.JudgeBuild(ctx, &p.Findings, p.service.Name, part.Build, p.engine, live)
+		}
+		if m.Image == "" && !slices.Contains(p.plan.KeptBases, m.Name) {
+			bases := services.BaseCheck{Fleet: p.env.Fleet, Engine: p.engine, Subject: p.service.Name, IsRebuild: p.plan.Rebuilds}
+			bases.JudgePart(ctx, &p.Findings, part.Build)
 		}
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"ringside/backends/build"
 	"ringside/backends/docker"
 	"ringside/backends/docker/compose"
+	"ringside/backends/docker/dockerfile"
 	"ringside/backends/fleet"
 )
 
@@ -34,8 +35,15 @@ func (p *preparer) fetchImages(ctx context.Context, pr actions.Progress) error {
 		return err
 	}
 
-	f := &imageFetcher{preparer: p, progress: pr, builder: services.NewBuilder(p.engine, pr), ids: map[string]string{}}
+	f := &imageFetcher{preparer: p, progress: pr, builder: services.NewBuilder(ctx, p.engine, pr), ids: map[string]string{}}
 	f.builder.SupplySibling = f.supplySibling
+	f.builder.MustPull = p.plan.Rebuilds
+	for _, name := range p.plan.KeptBases {
+		if what := d.part(name).Build; what != nil {
+			f.builder.KeepBases(*what)
+		}
+	}
+
 	for _, builds := range []bool{true, false} {
 		for i, m := range p.plan.Layout.Members {
 			part := d.part(m.Name)
@@ -59,13 +67,31 @@ func (p *preparer) fetchImages(ctx context.Context, pr actions.Progress) error {
 	return nil
 }
 
-// fetch fills in a member's image, unless it has one.
-func (f *imageFetcher) fetch(ctx context.Context, m *record.Member) (err error) {
-	if m.Image != "" {
-		return nil
+// planDatabaseBuild reports whether a database's image is built again. A base that has moved is no reason,
+// since the database would restart. If its earlier sources are unknown, it is built on the base that it has.
+func (p *planner) planDatabaseBuild(m *record.Member, was record.Member, what docker.Build) (buildsAgain bool) {
+	if sum, isComplete := build.SumSources(what); isComplete {
+		m.Sources = sum
+	}
+	flags := dockerfile.Read(what).Flags
+	if p.plan.Rebuilds || flags.Pull || slices.Contains(flags.Names, "--no-cache") {
+		return true
 	}
 
+	isKnown := m.Sources != "" && was.Sources != ""
+	if !isKnown && (was.Image != "" || p.plan.Adopts) {
+		p.plan.KeptBases = append(p.plan.KeptBases, m.Name)
+	}
+	return !isKnown || m.Sources != was.Sources
+}
+
+// fetch fills in a member's image, unless it has one.
+func (f *imageFetcher) fetch(ctx context.Context, m *record.Member) (err error) {
 	part := f.defined.part(m.Name)
+	if m.Image != "" {
+		return f.shareWithTwins(ctx, part, m.Image)
+	}
+
 	if f.plan.Adopts && m.Database { // a tag such as latest may have moved to another major version
 		part.PullPolicy = cmp.Or(part.PullPolicy, "missing")
 	}
@@ -92,6 +118,16 @@ func (f *imageFetcher) fetch(ctx context.Context, m *record.Member) (err error) 
 	}
 	f.ids[m.Name] = id
 	return nil
+}
+
+// shareWithTwins gives a built image that is kept to the other parts that name it. No registry has it.
+func (f *imageFetcher) shareWithTwins(ctx context.Context, part compose.RenderedPart, pinned string) error {
+	if part.Build == nil || part.Twins == nil {
+		return nil
+	}
+	image, err := f.engine.ImageOf(ctx, pinned)
+	f.ids[part.Name] = image.ID
+	return err
 }
 
 // supplySibling returns the image that a part has in this release, which may be pulled or kept.

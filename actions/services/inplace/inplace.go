@@ -159,7 +159,9 @@ type params struct {
 	Backup    string           `json:"backup,omitempty"`
 	Expired   []string         `json:"expired,omitempty"` // the backups that are deleted after it
 	SkipSave  bool             `json:"skip_save,omitempty"`
-	Adopts    bool             `json:"adopts,omitempty"` // Was is what "docker compose up" has started
+	Rebuilds  bool             `json:"rebuilds,omitempty"`   // every build must get fresh bases
+	KeptBases []string         `json:"kept_bases,omitempty"` // the databases whose builds use the engine's copies
+	Adopts    bool             `json:"adopts,omitempty"`     // Was is what "docker compose up" has started
 
 	// Of a rollback.
 	Rival    string `json:"rival,omitempty"`

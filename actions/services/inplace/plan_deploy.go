@@ -55,6 +55,7 @@ func (p *planner) planDeploy(ctx context.Context) error {
 	}
 
 	p.plan.Image = image
+	p.plan.Rebuilds = p.args[services.ArgRebuild] == "true"
 	p.plan.Project = d.Document.Name
 	p.plan.Directory = d.layout.Directory
 	p.plan.Layout = d.layout
@@ -145,7 +146,10 @@ func (p *planner) keepImages(ctx context.Context, d *definition, live *record.La
 	for i, m := range p.plan.Layout.Members {
 		was := live.Member(m.Name)
 		part := d.part(m.Name)
-		wantsFresh := part.Build != nil || part.PullPolicy == "always"
+		wantsFresh := part.PullPolicy == "always"
+		if m.Database && part.Build != nil && !wantsLive {
+			wantsFresh = p.planDatabaseBuild(&p.plan.Layout.Members[i], was, *part.Build)
+		}
 		isSameDatabase := m.Database && m.Named == was.Named && !wantsFresh
 		keepsImage := wantsLive || isSameDatabase
 		if was.Image == "" || !keepsImage {
@@ -155,6 +159,7 @@ func (p *planner) keepImages(ctx context.Context, d *definition, live *record.La
 		if _, err := p.engine.ImageOf(ctx, was.Image); err == nil {
 			p.plan.Layout.Members[i].Image = was.Image
 			p.plan.Layout.Members[i].Named = was.Named
+			p.plan.Layout.Members[i].Sources = was.Sources
 		} else if wantsLive {
 			return err
 		}

@@ -28,6 +28,7 @@ type Supply struct {
 	Platform string
 	MaxAge   time.Duration // pull it again if the engine has had it for longer
 	NoPull   bool
+	MayStay  bool          // the engine's copy is used if the pull fails
 	Build    *docker.Build // if there is no Image, or it cannot be pulled
 }
 
@@ -55,10 +56,11 @@ func (c *conversion) image() {
 	if err != nil {
 		c.bad("pull_policy", "%v", err)
 	}
-	if policy != types.PullPolicyAlways && policy != types.PullPolicyRefresh {
+	if s.PullPolicy != "" && policy != types.PullPolicyAlways && policy != types.PullPolicyRefresh {
 		age = math.MaxInt64
 	}
 	out := Supply{Service: c.Service, Image: s.Image, Platform: c.out.Platform, MaxAge: age, NoPull: policy == types.PullPolicyNever || policy == types.PullPolicyBuild}
+	out.MayStay = policy != types.PullPolicyAlways && policy != types.PullPolicyRefresh
 	if _, err := reference.ParseAnyReference(s.Image); err != nil && s.Build == nil && s.Provider == nil {
 		c.bad("image", "%q is not a valid image name: write registry/repository:tag", s.Image)
 		c.errs = append(c.errs, c.needsVariables())

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"path"
+	"slices"
 	"strings"
 
 	"github.com/moby/patternmatcher"
@@ -22,6 +23,25 @@ func (f *File) CopiedPatterns() (patterns []string) {
 		}
 	}
 	return patterns
+}
+
+// ContextPatterns is like CopiedPatterns, and also reports whether the build is known to read nothing else there.
+func (f *File) ContextPatterns() (patterns []string, isComplete bool) {
+	patterns = f.CopiedPatterns()
+	isIndirect := func(pattern string) bool { return strings.Contains(pattern, "$") || strings.Contains(pattern, "**") }
+	isComplete = !f.isForeign && f.stages != nil && !slices.ContainsFunc(patterns, isIndirect)
+
+	for _, s := range f.stages {
+		for _, line := range s.lines {
+			for _, mount := range line.valuesOf("--mount") {
+				options := readOptions(mount)
+				if cmp.Or(options["type"], "bind") == "bind" && options["from"] == "" {
+					isComplete = false
+				}
+			}
+		}
+	}
+	return patterns, isComplete
 }
 
 func (line instruction) isCopy() bool { return line.verb == "COPY" || line.verb == "ADD" }

@@ -25,6 +25,11 @@ import (
 // System returns the system's pages, actions and commands.
 func System(a *cli.App) cli.System {
 	set := plans.Set{Ahead: deploy.Ahead{World: a, Registries: a}, Store: func() *build.Store { return a.Builds }}
+	set.Deploy = func() actions.Action {
+		x, _ := a.Actions.Get("service.deploy")
+		return x
+	}
+
 	s := builds.System(a.Builds)
 	s.Actions = set.Actions()
 	for _, b := range a.Builds.Builds {

@@ -29,6 +29,10 @@ type outdatedRow struct {
 	Available *time.Time     `json:"available_built"`
 	Digest    string         `json:"available_digest"`
 	Error     string         `json:"error"`
+
+	NewerTag    string `json:"newer_tag"`
+	NewMajorTag string `json:"new_major_tag"`
+	TagsError   string `json:"tags_error"`
 }
 
 func outdatedCommand(a *cli.App) *cobra.Command {
@@ -48,12 +52,14 @@ func outdatedCommand(a *cli.App) *cobra.Command {
 		checker := updates.NewChecker(a, w.Fleet)
 		defer checker.Close()
 		results := checker.Check(ctx, slices.DeleteFunc(picked, func(c *docker.Container) bool { return !updates.Concerns(c) }))
+		versions := checker.CheckVersions(ctx, results, a.StateDir())
 
 		listsCurrent := p.all || len(args) > 0 || a.Flags.Output != "table"
 		var rows []outdatedRow
-		for _, r := range results {
-			if listsCurrent || r.Status != updates.Current {
-				rows = append(rows, outdatedRowOf(r))
+		for i, r := range results {
+			hasNewerTag := versions[i].Newer != "" || versions[i].NewMajor != ""
+			if listsCurrent || hasNewerTag || r.Status != updates.Current {
+				rows = append(rows, outdatedRowOf(r, versions[i]))
 			}
 		}
 		if rows != nil || listsCurrent {
@@ -61,13 +67,13 @@ func outdatedCommand(a *cli.App) *cobra.Command {
 				return err
 			}
 		}
-		return cmp.Or(summarizeOutdated(a, results), w.Partial())
+		return cmp.Or(summarizeOutdated(a, results, versions), w.Partial())
 	})
 	return c
 }
 
 // summarizeOutdated prints the counts, and each error once. It fails if a status is unknown.
-func summarizeOutdated(a *cli.App, results []updates.Result) (failed error) {
+func summarizeOutdated(a *cli.App, results []updates.Result, versions []updates.Versions) (failed error) {
 	counts, told := map[updates.Status]int{}, map[string]bool{}
 	for _, r := range results {
 		counts[r.Status]++
@@ -83,12 +89,41 @@ func summarizeOutdated(a *cli.App, results []updates.Result) (failed error) {
 		for _, status := range slices.Sorted(maps.Keys(counts)) {
 			parts = append(parts, fmt.Sprint(counts[status], " ", status))
 		}
-		a.Printf("%s\n", strings.Join(parts, ", "))
+		a.Printf("%s\n", strings.Join(append(parts, countVersions(versions)...), ", "))
 	}
 	return failed
 }
 
-func outdatedRowOf(r updates.Result) outdatedRow {
+func countVersions(versions []updates.Versions) (parts []string) {
+	var newer, unknown int
+	for _, v := range versions {
+		if v.Err != nil {
+			unknown++
+		} else if v.Newer != "" || v.NewMajor != "" {
+			newer++
+		}
+	}
+
+	if newer > 0 {
+		parts = append(parts, fmt.Sprint(newer, " with a newer tag"))
+	}
+	if unknown > 0 {
+		parts = append(parts, fmt.Sprint(unknown, " with unknown tags"))
+	}
+	return parts
+}
+
+func (r outdatedRow) describeNewerTags() string {
+	switch {
+	case r.TagsError != "":
+		return "?"
+	case r.NewMajorTag != "":
+		return strings.TrimPrefix(r.NewerTag+", major "+r.NewMajorTag, ", ")
+	}
+	return r.NewerTag
+}
+
+func outdatedRowOf(r updates.Result, v updates.Versions) outdatedRow {
 	c := r.Container
 	row := outdatedRow{Engine: c.Engine, Project: c.Project, Name: c.Name, Image: c.Image, Tag: c.Tag, Status: r.Status, Digest: r.Digest}
 	if !r.Built.IsZero() {
@@ -100,6 +135,12 @@ func outdatedRowOf(r updates.Result) outdatedRow {
 	if r.Err != nil {
 		row.Error = r.Err.Error()
 	}
+
+	row.NewerTag = v.Newer
+	row.NewMajorTag = v.NewMajor
+	if v.Err != nil {
+		row.TagsError = v.Err.Error()
+	}
 	return row
 }
 
@@ -110,6 +151,7 @@ var outdatedColumns = []cli.Column[outdatedRow]{
 	{Title: "STATUS", Cell: cli.TextCell(func(r outdatedRow) string { return string(r.Status) })},
 	{Title: "BUILT", Cell: cli.TextCell(func(r outdatedRow) string { return formatDate(r.Built) })},
 	{Title: "AVAILABLE", Cell: cli.TextCell(func(r outdatedRow) string { return formatDate(r.Available) })},
+	{Title: "NEWER TAGS", Cell: cli.TextCell(outdatedRow.describeNewerTags)},
 }
 
 func formatDate(t *time.Time) string {

@@ -30,8 +30,8 @@ func sandboxUp(a *cli.App) *cobra.Command {
 		Long: `Create a sandbox from one of the templates under sandboxes: in ringside.yaml.
 
 Running the same command twice creates only one sandbox: the second run completes or
-wakes it, and prints its addresses. --job implies --yes, and --output env prints the
-addresses as variables.`,
+wakes it, and prints its addresses. If the sources or values have changed, it updates the
+sandbox. --job implies --yes, and --output env prints the addresses as variables.`,
 		Example: "  ringside sandbox up eval --owner tanaka --keep 3d --set VERSION=4.0\n  ringside sandbox up ci --job \"$CI_JOB_ID\" --keep 2h --wait-healthy --output env",
 		ValidArgsFunction: func(*cobra.Command, []string, string) (out []cobra.Completion, _ cobra.ShellCompDirective) {
 			a.Silence()

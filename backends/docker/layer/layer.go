@@ -1,7 +1,9 @@
-package remains
+// Package layer selects, compares and copies the files that a container has written outside volumes.
+package layer
 
 import (
 	"archive/tar"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -11,61 +13,41 @@ import (
 	"path"
 	"slices"
 	"strings"
-	"time"
 
-	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/safe"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/docker"
 )
 
-// Well-known files. /tmp is not among them: Kafka and others keep their data there.
-var (
-	ofOneStart = lazyregexp.New(`^/(run|dev|proc|sys|var/(run|lock))(/|$)|\.(pid|sock)$|^/tmp/(\.X\d+-lock|[^/]*\.lock)$`)
-	cacheFile  = lazyregexp.New(`/(\.?cache|__pycache__|_cacache|hsperfdata_[^/]*|(node|v8)-compile-cache[^/]*|storage/framework/views)(/|$)|^/var/lib/(apt/lists|nginx)(/|$)|\.(pyc|cache)$`)
-	logFile    = lazyregexp.New(`^/var/log(/|$)|/logs?/[a-zA-Z][^/]*\.log[^/]*$|/\.\w+_history$`)
-
-	usersFolder = lazyregexp.New(`(?i)/(data/pages|documents|notes|notebooks|home/[^/]+/work)/([^./][^/]*/)*cache(/|$)`) // a person chose that name
-)
-
-// isWorthKeeping reports whether a rollback needs a file.
-func isWorthKeeping(name string) bool {
-	isCache := cacheFile.MatchString(name) && !usersFolder.MatchString(name)
-	return strings.HasPrefix(name, "/run/secrets/") || (!ofOneStart.MatchString(name) && !isCache)
-}
-
-// isWorthHandingOver reports whether a successor needs a file.
-func isWorthHandingOver(name string) bool { return isWorthKeeping(name) && !logFile.MatchString(name) }
-
 // mostRoots is the number of archives that are read from one container.
 const mostRoots = 200
 
-// selection is a part of a container's writable layer.
-type selection struct {
+// Files is a part of a container's writable layer.
+type Files struct {
 	added map[string]bool // by path, for each entry: whether the image lacks it
-	roots []string        // the files and directories whose archives have all entries
-
-	ofStart map[string]time.Time // the entries whose copies get startMark, if they still have these times
+	Roots []string        // the files and directories whose archives have all entries
 }
 
-func selectNamed(names []string) selection {
-	files := selection{added: map[string]bool{}, roots: names}
+// Named selects single files.
+func Named(names []string) Files {
+	files := Files{added: map[string]bool{}, Roots: names}
 	for _, name := range names {
 		files.added[name] = true
 	}
 	return files
 }
 
-func readSelection(ctx context.Context, e *docker.Engine, id string, isWanted func(string) bool) (selection, error) {
+// Read selects from the files that a container has now.
+func Read(ctx context.Context, e *docker.Engine, id string, isWanted func(string) bool) (Files, error) {
 	left, err := e.Left(ctx, id)
 	if err != nil {
-		return selection{}, err
+		return Files{}, err
 	}
-	return selectFiles(left, isWanted)
+	return Select(left, isWanted)
 }
 
-// selectFiles leaves out what touches a mount, since a copy would write to a volume that is in use.
-func selectFiles(left docker.Left, isWanted func(string) bool) (s selection, _ error) {
+// Select leaves out what touches a mount, since a copy would write to a volume that is in use.
+func Select(left docker.Left, isWanted func(string) bool) (s Files, _ error) {
 	if left.Written != 0 && left.Changes == nil {
 		return s, errors.New("the engine does not list the files that it wrote")
 	}
@@ -91,15 +73,15 @@ func selectFiles(left docker.Left, isWanted func(string) bool) (s selection, _ e
 			continue
 		}
 
-		root := top(c.Path, isNew)
-		s.roots = append(s.roots, root)
+		root := Top(c.Path, isNew)
+		s.Roots = append(s.Roots, root)
 		s.added[c.Path] = c.Added
 		for dir := c.Path; dir != root; dir = path.Dir(dir) {
 			s.added[path.Dir(dir)] = true
 		}
 	}
 
-	if s.roots = mergeRoots(s.roots, touchesMount); len(s.roots) > mostRoots {
+	if s.Roots = mergeRoots(s.Roots, touchesMount); len(s.Roots) > mostRoots {
 		return s, fmt.Errorf("it wrote to more than %d places outside volumes", mostRoots)
 	}
 	return s, nil
@@ -125,9 +107,9 @@ func mergeRoots(roots []string, touchesMount func(string) bool) []string {
 	}
 }
 
-// only returns the entries that match, with the roots that they need.
-func (s selection) only(matches func(name string) bool) selection {
-	part, isNeeded := selection{added: map[string]bool{}}, map[string]bool{}
+// Only returns the entries that match, with the roots that they need.
+func (s Files) Only(matches func(name string) bool) Files {
+	part, isNeeded := Files{added: map[string]bool{}}, map[string]bool{}
 	for name, added := range s.added {
 		if !matches(name) {
 			continue
@@ -137,12 +119,12 @@ func (s selection) only(matches func(name string) bool) selection {
 			isNeeded[dir] = true
 		}
 	}
-	part.roots = slices.DeleteFunc(slices.Clone(s.roots), func(root string) bool { return !isNeeded[root] })
+	part.Roots = slices.DeleteFunc(slices.Clone(s.Roots), func(root string) bool { return !isNeeded[root] })
 	return part
 }
 
-// leaves returns the files and the empty directories, sorted.
-func (s selection) leaves() []string {
+// Leaves returns the files and the empty directories, sorted.
+func (s Files) Leaves() []string {
 	isParent := map[string]bool{}
 	for name := range s.added {
 		isParent[path.Dir(name)] = true
@@ -150,20 +132,37 @@ func (s selection) leaves() []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(s.added)), func(name string) bool { return isParent[name] })
 }
 
-// without drops some leaves, and the directories that have no others. A directory can be a marker too.
-func (s selection) without(isDropped func(name string) bool) selection {
-	isNeeded := map[string]bool{}
-	for _, name := range slices.DeleteFunc(s.leaves(), isDropped) {
-		for ; !isNeeded[name]; name = path.Dir(name) {
-			isNeeded[name] = true
+// Has reports whether a file or a directory is an entry.
+func (s Files) Has(name string) bool {
+	_, isEntry := s.added[name]
+	return isEntry
+}
+
+// Places names the entries for people: for each root, the deepest path that has them all.
+func (s Files) Places() (places []string) {
+	deepest := map[string]string{}
+	for _, name := range s.Leaves() {
+		root := Top(name, s.added)
+		common := cmp.Or(deepest[root], name)
+		for common != root && !strings.HasPrefix(name+"/", common+"/") {
+			common = path.Dir(common)
 		}
+		deepest[root] = common
 	}
-	return s.only(func(name string) bool { return isNeeded[name] })
+	return slices.Sorted(maps.Values(deepest))
+}
+
+// Top returns a file's highest ancestor that is not in the image, or the file itself.
+func Top(name string, added map[string]bool) string {
+	for dir := path.Dir(name); added[dir] && dir != name; dir = path.Dir(name) {
+		name = dir
+	}
+	return name
 }
 
 // walk visits the entries that a container has. The paths in their headers are relative to its root.
-func (s selection) walk(ctx context.Context, e *docker.Engine, id string, visit func(name string, h *tar.Header, content io.Reader) error) (absent []string, _ error) {
-	for _, root := range s.roots {
+func (s Files) walk(ctx context.Context, e *docker.Engine, id string, visit func(name string, h *tar.Header, content io.Reader) error) (absent []string, _ error) {
+	for _, root := range s.Roots {
 		err := e.Download(ctx, id, root, func(h *tar.Header, content io.Reader) error {
 			h.Name = path.Join("/", path.Dir(root), h.Name)[1:]
 			if h.Typeflag == tar.TypeLink {
@@ -188,7 +187,7 @@ func (s selection) walk(ctx context.Context, e *docker.Engine, id string, visit 
 const sumOfDirectory = "directory"
 
 // readSums returns what identifies the content of each entry that a container has.
-func (s selection) readSums(ctx context.Context, e *docker.Engine, id string) (map[string]string, error) {
+func (s Files) readSums(ctx context.Context, e *docker.Engine, id string) (map[string]string, error) {
 	sums := map[string]string{}
 	_, err := s.walk(ctx, e, id, func(name string, h *tar.Header, content io.Reader) error {
 		hash := sha256.New()
@@ -202,9 +201,9 @@ func (s selection) readSums(ctx context.Context, e *docker.Engine, id string) (m
 	return sums, err
 }
 
-// copy streams the entries of a stopped container into another one, with their owners, modes and times.
-func (s selection) copy(ctx context.Context, e *docker.Engine, from, to string) error {
-	if len(s.roots) == 0 {
+// Copy streams the entries of a stopped container into another one, with their owners, modes and times.
+func (s Files) Copy(ctx context.Context, e *docker.Engine, from, to string) error {
+	if len(s.Roots) == 0 {
 		return nil
 	}
 
@@ -221,11 +220,8 @@ func (s selection) copy(ctx context.Context, e *docker.Engine, from, to string) 
 	return e.Upload(ctx, to, "/", r)
 }
 
-func (s selection) pack(ctx context.Context, e *docker.Engine, id string, archive *tar.Writer) error {
+func (s Files) pack(ctx context.Context, e *docker.Engine, id string, archive *tar.Writer) error {
 	absent, err := s.walk(ctx, e, id, func(name string, h *tar.Header, content io.Reader) error {
-		if at, isListed := s.ofStart[name]; isListed && at.Sub(h.ModTime).Abs() < time.Second {
-			h.ModTime = time.Unix(at.Unix(), startMark)
-		}
 		h.Format = tar.FormatPAX // the path has grown
 		if err := archive.WriteHeader(h); err != nil {
 			return err

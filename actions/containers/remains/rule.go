@@ -1,0 +1,131 @@
+package remains
+
+import (
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"ringside/backends/base/lazyregexp"
+	"ringside/backends/docker"
+	"ringside/backends/fleet"
+)
+
+// Labels with the paths that a successor always gets, and never gets.
+const (
+	labelCarry = "ringside.update.carry"
+	labelLeave = "ringside.update.leave"
+)
+
+// Well-known places. /tmp is not among them: Kafka and others keep their data there.
+var (
+	ofOneStart = lazyregexp.New(`^/(run|dev|proc|sys|var/(run|lock))(/|$)|\.(pid|sock)$|^/tmp/(\.X\d+-lock|[^/]*\.lock)$`)
+	cacheFile  = lazyregexp.New(`/(\.?cache|__pycache__|_cacache|hsperfdata_[^/]*|(node|v8)-compile-cache[^/]*|storage/framework/views)(/|$)|^/var/lib/(apt/lists|nginx)(/|$)|\.(pyc|cache)$`)
+	logFile    = lazyregexp.New(`^/var/log(/|$)|/logs?/[a-zA-Z][^/]*\.log[^/]*$|/\.\w+_history$`)
+
+	usersFolder   = lazyregexp.New(`(?i)/(data/pages|documents|notes|notebooks|home/[^/]+/work)/([^./][^/]*/)*cache(/|$)`) // a person chose that name
+	dataPlace     = lazyregexp.New(`(?i)/([^/]+[._-]|\.)?(uploads?|attachments|media|documents|data|userdata|storage)/`)
+	settingsPlace = lazyregexp.New(`(?i)/(etc|\.?config|conf|settings|secrets|\.ssh)/`)
+	programPlace  = lazyregexp.New(`/(node_modules|(site|dist)-packages|vendor|dist|\.(next|nuxt|output))/|^/(usr/(local/)?)?(s?bin|lib(64)?)/`)
+
+	packageList = lazyregexp.New(`^/(etc/(apk/world$|alternatives/)|var/lib/(dpkg|rpm|dnf|yum|pacman)/)`) // the packages do not come along
+	accountList = lazyregexp.New(`^/etc/(passwd|group|g?shadow|sub[ug]id)-?$`)
+	systemList  = lazyregexp.New(`^/etc/((ssl(1\.1)?/certs|pki/ca-trust/extracted)/|(ca-certificates\.conf|ssl/cert\.pem|shells|mailcap|mime\.types|localtime|timezone)$)`)
+)
+
+// isWorthKeeping reports whether a rollback needs a file.
+func isWorthKeeping(name string) bool {
+	isCache := cacheFile.MatchString(name) && !usersFolder.MatchString(name)
+	return strings.HasPrefix(name, "/run/secrets/") || (!ofOneStart.MatchString(name) && !isCache)
+}
+
+// isWorthNaming leaves out logs too.
+func isWorthNaming(name string) bool { return isWorthKeeping(name) && !logFile.MatchString(name) }
+
+// mayBeUsers is false for what belongs to programs or to the system, whatever its directory is called.
+func mayBeUsers(name string) bool {
+	return isWorthNaming(name) && !programPlace.MatchString(name) && !packageList.MatchString(name)
+}
+
+// Rule says which of a container's files its successor gets. Runs store it.
+type Rule struct {
+	ByPlace   bool     `json:"by_place,omitempty"`  // false in the runs of 0.7 and before
+	Databases []string `json:"databases,omitempty"` // files, and the directories of servers
+	Extra     []string `json:"extra,omitempty"`     // the directories around those, and Compose's configs
+
+	// 0.7 carried everything except the files in Times, and kept the old container for the other two.
+	Times    map[string]time.Time `json:"times,omitempty"`
+	Keys     []string             `json:"keys,omitempty"`
+	Unproven []string             `json:"unproven,omitempty"`
+
+	lists []pathLists // the first that matches decides
+}
+
+// pathLists has the paths that a successor always gets, and never gets. The deepest match decides.
+type pathLists struct{ carry, leave []string }
+
+// For adds the lists of a container and of its engine.
+func (r Rule) For(e *docker.Engine, c *docker.Container) Rule {
+	settings := e.Spec().Updates
+	r.lists = []pathLists{{splitPaths(c.Labels[labelCarry]), splitPaths(c.Labels[labelLeave])}, {settings.Carry, settings.Leave}}
+	return r
+}
+
+func splitPaths(label string) (paths []string) {
+	for _, word := range strings.FieldsFunc(label, func(r rune) bool { return r == ',' || r == '\n' }) {
+		paths = append(paths, strings.TrimSpace(word))
+	}
+	return slices.DeleteFunc(paths, func(p string) bool { return p == "" })
+}
+
+func (r Rule) findListed(name string) (isCarried, isListed bool) {
+	for _, l := range r.lists {
+		for at := name; ; at = path.Dir(at) {
+			matches := func(pattern string) bool {
+				ok, _ := path.Match(path.Clean(pattern), at)
+				return ok && fleet.IsContainerPath(pattern)
+			}
+			if isCarried = slices.ContainsFunc(l.carry, matches); isCarried || slices.ContainsFunc(l.leave, matches) {
+				return isCarried, true
+			}
+			if at == path.Dir(at) {
+				break
+			}
+		}
+	}
+	return false, false
+}
+
+func (r Rule) carries(name string) bool {
+	if isCarried, isListed := r.findListed(name); isListed {
+		return isCarried
+	}
+	_, wasLeft := r.Times[name]
+	if !r.ByPlace {
+		return isWorthNaming(name) && !wasLeft
+	}
+	return r.isInCarriedPlace(name)
+}
+
+func (r Rule) isInCarriedPlace(name string) bool {
+	isExtra := isWorthNaming(name) && findPlace(r.Extra, name) != ""
+	return r.isData(name) || isExtra || (mayBeUsers(name) && settingsPlace.MatchString(name))
+}
+
+// isData reports whether a file is part of a database or of users' data, and so must never be lost.
+func (r Rule) isData(name string) bool {
+	isListed, _ := r.findListed(name)
+	isOfDatabase := isWorthNaming(name) && findPlace(r.Databases, name) != ""
+	return isListed || isOfDatabase || (mayBeUsers(name) && dataPlace.MatchString(name))
+}
+
+// findPlace returns the directory that has a file, or the database that the file or its journal is, or "".
+func findPlace(places []string, name string) string {
+	for _, place := range places {
+		rest, isWithin := strings.CutPrefix(name, place)
+		if isWithin && (strings.HasPrefix(rest, "/") || slices.Contains([]string{"", "-wal", "-shm", "-journal", ".wal"}, rest)) {
+			return place
+		}
+	}
+	return ""
+}

@@ -1,0 +1,38 @@
+package remains
+
+import (
+	"strings"
+	"testing"
+	"time"
+)
+
+func wantCarried(t *testing.T, r Rule, carried, fresh string) {
+	t.Helper()
+	for names, want := range map[string]bool{carried: true, fresh: false} {
+		for name := range strings.FieldsSeq(names) {
+			if got := r.carries(name); got != want {
+				t.Errorf("%s: got carried %t, want %t", name, got, want)
+			}
+		}
+	}
+}
+
+func TestFilesAreCarriedByTheirPlace(t *testing.T) {
+	r := Rule{ByPlace: true, Databases: []string{"/app/db.sqlite3"}, Extra: []string{"/home/node/.n8n"}}
+	wantCarried(t, r,
+		`/etc/app.conf /etc/ssh/ssh_host_rsa_key /usr/local/etc/php.ini /run/secrets/key /app/static/uploads/a.jpg /data/pages/cache/x
+		/opt/app/config/a.yml /app/user_data/a /app/db.sqlite3 /app/db.sqlite3-wal /home/node/.n8n/config`,
+		`/SET_UP /app/.webui_secret_key /var/www/html/index.php /app/db.sqlite3.bak /app/.next/server/app/settings/index.html
+		/app/node_modules/x/data/a.json /usr/lib/python3/config/a /etc/apk/world /var/lib/dpkg/status /data/logs/app.log /data/cache/a /data/a.pid`)
+}
+
+func TestLabelsGoBeforeTheEngineAndDepthBeforeBoth(t *testing.T) {
+	label := pathLists{carry: splitPaths("/opt/keys/*.pem, /app/uploads/keep"), leave: splitPaths("/app/uploads,relative")}
+	engine := pathLists{carry: []string{"/srv", "/app/uploads/other"}, leave: []string{"/"}}
+	wantCarried(t, Rule{ByPlace: true, lists: []pathLists{label, engine}},
+		"/opt/keys/a.pem /app/uploads/keep/a /srv/a.log", "/opt/keys/a.txt /app/uploads/other/a /etc/app.conf")
+}
+
+func TestARunOfAnEarlierReleaseCarriesWhatItPromised(t *testing.T) {
+	wantCarried(t, Rule{Times: map[string]time.Time{"/app/secret.key": time.Now()}}, "/app/notes.txt", "/app/secret.key /var/log/a")
+}

@@ -1,0 +1,142 @@
+package containers
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"ringside/actions"
+	"ringside/actions/monitoring/notices"
+	"ringside/actions/problem"
+	"ringside/backends/base/human"
+	"ringside/backends/base/sanitize"
+	"ringside/backends/docker"
+	"ringside/backends/docker/sharing"
+	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
+	"ringside/backends/watch"
+)
+
+// keptFiles is an old container with files that an update has not carried over.
+type keptFiles struct {
+	*docker.Container
+	successor  string
+	places     []string
+	isOnlyCopy bool // of a database or of users' data
+	since      time.Time
+}
+
+// findKeptFiles goes by the notes of the runs, as long as their old containers exist.
+func findKeptFiles(runs []actions.RunRecord, state *watch.State, now time.Time) (found []keptFiles) {
+	for i := range runs {
+		if runs[i].Kind != RecreateID || !runs[i].Status.Final() {
+			continue
+		}
+		for _, s := range runs[i].Steps {
+			if s.Notes[noteExpires] == nil || s.Status != actions.Succeeded {
+				continue
+			}
+			kept := readKeptFiles(s, state, now)
+			isNewest := !slices.ContainsFunc(found, func(o keptFiles) bool { return o.Container == kept.Container })
+			if kept.places != nil && isNewest {
+				found = append(found, kept)
+			}
+		}
+	}
+	return found
+}
+
+func readKeptFiles(s actions.StepRecord, state *watch.State, now time.Time) keptFiles {
+	facts, _ := docker.Latest(state, s.Target.Scope)
+	if facts == nil {
+		return keptFiles{}
+	}
+	kept := keptFiles{Container: sharing.Of(facts).Named(docker.KeptName(s.Target.Name, s.Target.ID)), successor: s.Target.Name, since: s.Ended}
+	if kept.Container == nil {
+		return keptFiles{}
+	}
+
+	// A container that Compose has made since then got none of the files.
+	expires, _ := time.Parse(time.RFC3339, cmp.Or(s.Notes[noteExpires]...))
+	successor := sharing.Of(facts).Named(s.Target.Name)
+	hasLostHeir := now.After(expires) && successor != nil && !succeeds(successor, kept.Container)
+
+	kept.places = s.Notes[noteOnlyCopy]
+	if kept.places == nil && hasLostHeir {
+		kept.places = s.Notes[noteCarried]
+	}
+	if kept.isOnlyCopy = kept.places != nil; !kept.isOnlyCopy {
+		kept.places = s.Notes[noteStaying]
+	}
+	return kept
+}
+
+// KeepsFiles reports whether a run may still be the reason for a problem or a notice about an old container.
+func KeepsFiles(run actions.RunRecord) bool {
+	return slices.ContainsFunc(run.Steps, func(s actions.StepRecord) bool { return s.Notes[noteExpires] != nil })
+}
+
+// OnlyCopies reports the old containers that never expire, since no other has their data.
+func OnlyCopies(runs []actions.RunRecord, state *watch.State, now time.Time) (problems []problem.Problem) {
+	for _, kept := range findKeptFiles(runs, state, now) {
+		if !kept.isOnlyCopy {
+			continue
+		}
+
+		t := kept.Target()
+		p := problem.Problem{
+			ID:       problem.OnlyCopyKept.Of(t.String()),
+			Severity: problem.Warning,
+			System:   "docker",
+			Subject:  t,
+			Since:    kept.since,
+			Text:     sanitize.Line("has the only copy of " + human.Few(kept.places, 2)),
+			Why:      kept.successor + " runs without that data, so this old container does not expire",
+		}
+		p.Advise("fetch it with %s; then run %s", describeFetch(kept.Name, kept.places[0]), advice.Command("containers remove", t.String()))
+		problems = append(problems, p)
+	}
+	return problems
+}
+
+// DescribeKeptFiles returns a quiet line for each other old container with files of its own, or one for many.
+func DescribeKeptFiles(runs []actions.RunRecord, state *watch.State, now time.Time) (lines []notices.Notice) {
+	for _, kept := range findKeptFiles(runs, state, now) {
+		if kept.isOnlyCopy {
+			continue
+		}
+		lines = append(lines, notices.Notice{
+			Kind:    notices.Kept,
+			Subject: kept.Target().String(),
+			Targets: []fleet.Target{kept.Target()},
+			Text:    sanitize.Line("keeps " + human.Few(kept.places, 2) + " from before an update"),
+			Do:      "until it expires, you can fetch them: " + describeFetch(kept.Name, kept.places[0]),
+			Since:   kept.since,
+			Count:   1,
+		})
+	}
+
+	const mostLines = 3
+	if len(lines) > mostLines {
+		return []notices.Notice{foldKeptFiles(lines)}
+	}
+	return lines
+}
+
+func foldKeptFiles(lines []notices.Notice) notices.Notice {
+	all := notices.Notice{
+		Kind:  notices.Kept,
+		Text:  human.Count(len(lines), "old container") + " keep files from before an update",
+		Do:    "until they expire, you can fetch the files; the verdict of each update has the command",
+		Since: lines[0].Since,
+		Count: len(lines),
+	}
+
+	var engines []string
+	for _, line := range lines {
+		all.Targets = append(all.Targets, line.Targets...)
+		engines = append(engines, line.Targets[0].Scope)
+	}
+	all.Subject = fleet.Fold(slices.Compact(slices.Sorted(slices.Values(engines))))
+	return all
+}

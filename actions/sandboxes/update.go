@@ -1,0 +1,106 @@
+package sandboxes
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"ringside/actions"
+	"ringside/actions/services"
+	"ringside/backends/base/human"
+	"ringside/backends/fleet"
+	"ringside/backends/sandbox"
+)
+
+// findRevision returns nil if a second up has nothing to change. What an earlier up has not finished
+// creating is only completed, since that one may still be at work.
+func (b *planner) findRevision(earlier, asked *sandbox.Sandbox, recipe sandbox.Recipe) (*sandbox.Revision, error) {
+	v, err := b.set.Compare(b.ctx, earlier, recipe, asked.Set)
+	if err != nil {
+		return nil, err
+	}
+	if v.Unasked != nil {
+		b.lead("image-unchecked", earlier, "cannot tell whether its images have changed: "+fleet.Reason(v.Unasked[0]))
+	}
+
+	isChange := func(r sandbox.Replacement) bool { return r.Why != "" || earlier.Built }
+	if earlier.Set == asked.Set && v.Removes == nil && !slices.ContainsFunc(v.Replaces, isChange) {
+		return nil, nil
+	}
+	return &v, nil
+}
+
+func (b *planner) lead(key string, s *sandbox.Sandbox, text string) {
+	b.say(key, actions.Note, s, "%s", text)
+	b.findings[len(b.findings)-1].Leads = true
+}
+
+// planUpdate gives s the lease that it will have, and says what changes.
+func (b *planner) planUpdate(s, asked *sandbox.Sandbox, v sandbox.Revision) {
+	needsMore := asked.Memory > s.Memory || (asked.Memory == 0 && s.Memory > 0)
+	s.Set = asked.Set
+	s.Version = asked.Version
+	s.Memory = asked.Memory
+	s.Purpose = cmp.Or(asked.Purpose, s.Purpose)
+	if needsMore && !s.Awake.IsZero() { // join has counted one that sleeps
+		b.crowded(s)
+	}
+	if asked.Ends.After(s.Ends) {
+		b.tooLong(s, asked.Ends)
+		s.Extend(asked.Ends)
+	}
+
+	var changes []string
+	for _, r := range v.Replaces {
+		changes = append(changes, r.Name+" gets "+cmp.Or(r.Why, "a new container"))
+		if r.HasCompleted {
+			b.say("task-again", actions.Warn, s, "may overwrite data: %s has completed before, and runs again with %s", r.Name, cmp.Or(r.Why, "a new container"))
+		}
+	}
+	for _, r := range v.Removes {
+		changes = append(changes, r.Name+" is removed")
+	}
+	if changes == nil {
+		changes = []string{"no container changes"}
+	}
+	b.lead("updated", s, human.Few(changes, 6)+"; its volumes stay, and it now ends at "+stamp(s.Ends))
+
+	if v.Orphaned != nil {
+		b.say("data-left", actions.Warn, s, "a mounted directory starts from your files again, since its path has changed; what the sandbox wrote there stays in %s", strings.Join(v.Orphaned, ", "))
+	}
+}
+
+// sharesAfterUpdate reports only what the sandbox does not use yet, and returns the paths that it may write to.
+func (b *planner) sharesAfterUpdate(s *sandbox.Sandbox, recipe sandbox.Recipe) (allowed []string) {
+	for _, share := range s.Shares {
+		allowed = append(allowed, share.Name)
+	}
+	added := slices.DeleteFunc(s.Sharing(recipe.Outlets(), b.Sandboxes), func(share sandbox.Common) bool { return slices.Contains(allowed, share.Name) })
+	return append(allowed, b.shares(s, added)...)
+}
+
+func (c creation) updateStep() actions.Step {
+	return actions.Step{
+		Key:   "update",
+		Name:  "get the new images, and replace what has changed",
+		Final: "to get the earlier version again, run up with its sources and values",
+		Do:    c.update,
+		Done: holds(c.Handle, false, func(s *sandbox.Sandbox) bool {
+			return s.Set == c.lease.Set && c.Revision.IsAppliedTo(s)
+		}),
+	}
+}
+
+func (c creation) update(ctx context.Context, p actions.Progress) error {
+	r, err := c.template(ctx)
+	if err != nil {
+		return actions.NothingDone(err)
+	}
+
+	e, _ := c.Set.Engine(c.Items[0].Target.Scope)
+	r.Revision = c.Revision
+	r.Builder = services.NewBuilder(ctx, e, p)
+	defer services.NoteUnpulled(p, r.Builder)
+	return c.Revise(ctx, r, c.lease, p.Log)
+}

@@ -1,0 +1,147 @@
+package layer
+
+import (
+	"archive/tar"
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+
+	"ringside/backends/base/bound"
+	"ringside/backends/base/lazyregexp"
+	"ringside/backends/base/safe"
+	"ringside/backends/docker"
+)
+
+var (
+	codeFile      = lazyregexp.New(`\.(php|py|rb|pl|[cm]?js|ts|jar|war|class|so|dll|exe|sh|html?|css)$`)
+	databaseFile  = lazyregexp.New(`\.(db3?|sqlite3?|mdb|rdb|aof|duckdb|bolt)$`)
+	databaseIndex = lazyregexp.New(`/(meta\.properties|schema\.DAT|segments_\w+)$`) // of Kafka, Mnesia and Lucene
+	sharedPlace   = lazyregexp.New(`^/(tmp|etc|opt|home|usr(/local|/share)?|var(/lib|/tmp)?)?$`)
+)
+
+// Limits on looking into a container's files.
+const (
+	mostStarts  = 200      // files, each with a request of its own
+	searchBytes = 32 << 20 // an engine lists a directory only by sending all of it
+)
+
+var errEnough = errors.New("the rest is not needed")
+
+// Start is what the beginning of a file shows.
+type Start struct {
+	head []byte
+
+	IsComposeConfig bool // it has the mode that Compose gives to the configs and secrets that it copies in
+}
+
+// ReadStarts looks into the files that are nearest to the root, and into code last.
+func (s Files) ReadStarts(ctx context.Context, e *docker.Engine, id string) (map[string]Start, error) {
+	rank := func(name string) int {
+		if codeFile.MatchString(name) {
+			return strings.Count(name, "/") + 100
+		}
+		return strings.Count(name, "/")
+	}
+	names := slices.DeleteFunc(s.Leaves(), func(name string) bool { return strings.Contains(name, "/.git/") })
+	slices.SortStableFunc(names, func(a, b string) int { return rank(a) - rank(b) })
+	names = names[:min(len(names), mostStarts)]
+
+	const lanes = 8
+	starts, errs := make([]Start, len(names)), make([]error, len(names))
+	safe.Each("read a container's file", names, lanes, func(i int, name string) { starts[i], errs[i] = readStart(ctx, e, id, name) })
+
+	found := map[string]Start{}
+	for i, name := range names {
+		found[name] = starts[i]
+	}
+	return found, cmp.Or(errs...)
+}
+
+func readStart(ctx context.Context, e *docker.Engine, id, name string) (start Start, _ error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+
+	isRead := false
+	err := e.Download(ctx, id, name, func(h *tar.Header, content io.Reader) error {
+		start = Start{head: bound.Start(content, 20), IsComposeConfig: h.Typeflag == tar.TypeReg && h.Mode&0o777 == 0o444}
+		isRead = true
+		cancel()
+		return errEnough
+	})
+	if isRead || docker.IsNotFound(err) {
+		return start, nil
+	}
+	return start, err
+}
+
+// Database is one that a container has outside volumes.
+type Database struct {
+	Place     string // its file, or the directory of a server
+	Directory string // of that file; "" if all programs share it, as /tmp
+}
+
+// FindDatabases goes by the files' names, and by their starts as far as those are known.
+func (s Files) FindDatabases(starts map[string]Start) (found []Database) {
+	for _, name := range slices.Sorted(maps.Keys(s.added)) {
+		kind := docker.DatabaseOfFile(name, starts[name].head)
+		isNamedSo := databaseFile.MatchString(name) && !strings.HasPrefix(name, "/etc/") // a mail server compiles its tables there
+		dir := path.Dir(name)
+
+		db := Database{Place: name, Directory: dir}
+		switch {
+		case slices.ContainsFunc(found, func(o Database) bool { return strings.HasPrefix(name, o.Place+"/") }):
+			continue
+		case kind == "SQLite", kind == "Bolt", kind == "Redis", isNamedSo:
+		case kind != "", databaseIndex.MatchString(name):
+			db = Database{Place: dir}
+		default:
+			continue
+		}
+
+		if sharedPlace.MatchString(db.Directory) {
+			db.Directory = ""
+		}
+		found = append(found, db)
+	}
+	return found
+}
+
+// HasCodeIn reports whether a directory is known to have code: the image's own, or what a start has unpacked.
+func (s Files) HasCodeIn(ctx context.Context, e *docker.Engine, id, dir string) (hasCode bool) {
+	for name := range s.added {
+		if strings.HasPrefix(name, dir+"/") && codeFile.MatchString(name) {
+			return true
+		}
+	}
+	if s.added[dir] {
+		return false
+	}
+
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	var read int64
+	_ = e.Download(ctx, id, dir, func(h *tar.Header, _ io.Reader) error { // if in doubt, more is kept
+		isProgram := h.Typeflag == tar.TypeReg && (codeFile.MatchString(h.Name) || h.Mode&0o100 != 0)
+		hasCode = isProgram && !s.Has(path.Join(path.Dir(dir), h.Name))
+		if read += h.Size; hasCode || read > searchBytes {
+			cancel()
+			return errEnough
+		}
+		return nil
+	})
+	return hasCode
+}
+
+// HasContent is false if the entries are known to be only directories.
+func (s Files) HasContent(ctx context.Context, e *docker.Engine, id string) bool {
+	leaves := s.Leaves()
+	return len(leaves) > mostStarts || slices.ContainsFunc(leaves, func(name string) bool {
+		mode, err := e.ModeOf(ctx, id, name)
+		return !docker.IsNotFound(err) && !mode.IsDir()
+	})
+}
