@@ -230,9 +230,9 @@ func openReal(t testing.TB, o real) *rig {
 }
 
 // This test runs twenty swaps under load, with two real engines and each kind of real
-// proxy. With HAProxy, no request is affected.
+// proxy. With HAProxy and Traefik, no request is affected.
 func TestRealTwentySwaps(t *testing.T) {
-	for _, kinds := range [][]string{{"haproxy", "haproxy2"}, {"nginx"}, {"caddy"}} {
+	for _, kinds := range [][]string{{"haproxy", "haproxy2"}, {"nginx"}, {"caddy"}, {"traefik"}} {
 		t.Run(kinds[0], func(t *testing.T) {
 			t.Parallel()
 			r := openReal(t, real{kinds: kinds, drain: 450 * time.Millisecond, health: "4s"}) // longer than a slow request
@@ -248,7 +248,9 @@ func TestRealTwentySwaps(t *testing.T) {
 			}
 			res := stop()
 			t.Logf("%v: 20 swaps by plans on two engines: %v, %v a swap", kinds, res, (time.Since(began) / 20).Round(time.Millisecond))
-			if res.Unexpected(kinds[0], 20) > 0 || kinds[0] == "haproxy" && res.Cut+res.IdleClosed > 0 || kinds[0] == "nginx" && res.Cut > 0 {
+			closesIdle := kinds[0] == "haproxy" && res.IdleClosed > 0
+			cutsStreams := kinds[0] != "caddy" && res.Cut > 0
+			if res.Unexpected(kinds[0], 20) > 0 || closesIdle || cutsStreams {
 				t.Errorf("%v, first %s", res, res.First)
 			}
 			r.done(t, "service.retire", nil)

@@ -130,6 +130,12 @@ func (r *Real) Traffic(kind string) fleet.Traffic {
 		t.Caddy = &fleet.Caddy{Admin: r.env["CADDY_ADMIN"], ID: r.env["CADDY_ID"], Blue: r.Blue, Green: r.Green}
 	case "nginx":
 		t.Nginx = &fleet.Nginx{Include: r.env["NGINX_INCLUDE"], Upstream: "demo", Config: r.env["NGINX_CONFIG"], PID: r.env["NGINX_PID"], Tells: "X-Upstream", Log: r.env["NGINX_LOG"], Blue: r.Blue, Green: r.Green}
+	case "traefik":
+		t.Traefik = &fleet.Traefik{File: r.env["TRAEFIK_FILE"], API: r.env["TRAEFIK_API"], Service: "demo"}
+		for i := range r.Blue {
+			t.Traefik.Blue = append(t.Traefik.Blue, "http://"+r.Blue[i])
+			t.Traefik.Green = append(t.Traefik.Green, "http://"+r.Green[i])
+		}
 	}
 	return t
 }
