@@ -26,7 +26,7 @@ func (srv server) askPart(ctx context.Context, route fleet.FurtherRoute) (int, e
 	dial := func(ctx context.Context) (net.Conn, error) { return ways.dial(ctx, address) }
 	status, err := traffic.StatusOf(ctx, dial, cmp.Or(route.Host, gate.UserHost(srv.service, address)), cmp.Or(route.Path, "/"))
 	if err != nil {
-		return 0, fmt.Errorf("the route %s gets no answer from port %d of %s (%s); check its port under routes: in ringside.yaml, or add --override to continue anyway", route, route.Port, route.Part, fleet.Reason(err))
+		return 0, fmt.Errorf("the route %s gets no answer from port %d of %s (%s); check its port under routes: in ringside.yaml", route, route.Port, route.Part, fleet.Reason(err))
 	}
 	return status, nil
 }
@@ -96,9 +96,16 @@ func (l launch) awaitRoutes(ctx context.Context, routes []fleet.FurtherRoute) er
 	return l.awaitAnswer(ctx, func(ctx context.Context) error {
 		return cmp.Or(askEach(ctx, routes, func(ctx context.Context, route fleet.FurtherRoute) error {
 			_, err := l.askPart(ctx, route)
-			return err
+			return offerOverride(err)
 		})...)
 	})
+}
+
+func offerOverride(err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("%w, or add --override to continue anyway", err)
 }
 
 // watchRoutes fails for a route that fails several times in a row.
@@ -111,7 +118,7 @@ func (l launch) watchRoutes(ctx context.Context) error {
 				break
 			}
 		}
-		return cmp.Or(ctx.Err(), err)
+		return cmp.Or(ctx.Err(), offerOverride(err))
 	})...)
 }
 
