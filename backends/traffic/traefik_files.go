@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/url"
 	"path"
+	"strconv"
 	"strings"
 
 	"ringside/backends/base/bound"
@@ -113,13 +114,21 @@ func (t *traefik) writeFiles(ctx context.Context, was, will dynamic.Directory) e
 	return err
 }
 
+// putScript needs only the right to write to the directory, since an edit may have left the file to root.
+// The copy keeps its mode, and a file that has not arrived whole is not used.
+const putScript = `set -e; f=$(readlink -f "$1"); rm -f "$f.new"
+[ ! -e "$f" ] || { cp "$f" "$f.new"; chmod u+w "$f.new"; }
+cat >"$f.new"; [ "$(wc -c <"$f.new")" -eq "$2" ]; mv -f "$f.new" "$f"`
+
 // putFile removes the file for "".
-func (t *traefik) putFile(ctx context.Context, name, text string) error {
+func (t *traefik) putFile(ctx context.Context, name, text string) (err error) {
+	ctx = context.WithoutCancel(ctx) // it also rolls back
 	if text == "" {
-		_, err := runPrivately(ctx, t.file.on, `rm -f "$1"`, nil, name)
-		return err
+		_, err = runPrivately(ctx, t.file.on, `rm -f "$1"`, nil, name)
+	} else {
+		_, err = runPrivately(ctx, t.file.on, putScript, []byte(text), name, strconv.Itoa(len(text)))
 	}
-	return t.file.on.replace(name, []byte(text))
+	return err
 }
 
 // SetRoutes gives a proxy which OwnsFile the further routes of a release. An edit always wins here, since
