@@ -71,7 +71,7 @@ func fake(script string) *Repository {
 
 func TestFailuresNameTheirCause(t *testing.T) {
 	for script, want := range map[string]string{
-		`printf 'Fatal: unable to open config file: Stat: Access Denied.\nIs there a repository at the following location?\n' >&2; exit 1`: "restic finds no repository: unable to open config file: Stat: Access Denied.",
+		`printf 'Fatal: unable to open config file: Stat: Access Denied.\nIs there a repository at the following location?\n' >&2; exit 1`: "failed: unable to open config file: Stat: Access Denied.",
 		`printf '%s\n' '{"message_type":"exit_error","code":12,"message":"Fatal: wrong password or no key found"}' >&2; exit 12`:           "failed: wrong password or no key found",
 		`echo 'unable to create lock in backend: repository is already locked by PID 7' >&2; exit 1`:                                       errLocked.Error(),
 		`echo 'Stat(<config/>) returned error, retrying after 1s: Stat: The specified bucket does not exist' >&2; exec sleep 600`:          "finds no repository: Stat: The specified bucket",

@@ -17,6 +17,7 @@ import (
 
 	"ringside/backends/base/bound"
 	"ringside/backends/base/human"
+	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/proc"
 	"ringside/backends/base/retry"
 	"ringside/backends/base/sanitize"
@@ -108,7 +109,7 @@ func (r *Repository) run(ctx context.Context, c call) error {
 	var said complaints
 	follow := func(line string) {
 		said.add(line)
-		if said.lacksRepository {
+		if said.absence != "" {
 			stop() // new versions ask for a missing bucket again and again
 		}
 	}
@@ -126,8 +127,8 @@ func (r *Repository) run(ctx context.Context, c call) error {
 	switch {
 	case err == nil:
 		return nil
-	case said.lacksRepository:
-		return fmt.Errorf("%w: %s", ErrNoRepository, said.reason())
+	case said.absence != "":
+		return fmt.Errorf("%w: %s", ErrNoRepository, said.absence)
 	case ctx.Err() != nil:
 		return said.explainStop(context.Cause(ctx))
 	case said.isLocked:
@@ -157,9 +158,12 @@ func (r *Repository) runWhenUnlocked(ctx context.Context, c call) error {
 
 // complaints reads restic's standard error. Only new versions tell their failures apart by exit codes.
 type complaints struct {
-	fatal, first, retried     string
-	isLocked, lacksRepository bool
+	fatal, first, retried string
+	absence               string // the reason, if that is a missing repository and not one out of reach
+	isLocked              bool
 }
+
+var missingConfig = lazyregexp.New(`(unable to open config file|^Stat\(<config/).*(does not exist|no such file|(Object|Container) Not Found|cannot find the)`)
 
 func (c *complaints) add(text string) {
 	var event struct{ Message string }
@@ -167,8 +171,6 @@ func (c *complaints) add(text string) {
 		text = event.Message
 	}
 	c.isLocked = c.isLocked || strings.Contains(text, "repository is already locked")
-	lacksBucket := strings.HasPrefix(text, "Stat(<config/") && strings.Contains(text, "bucket does not exist")
-	c.lacksRepository = c.lacksRepository || lacksBucket || strings.Contains(text, "Is there a repository at the following location?")
 
 	line, _, _ := strings.Cut(strings.TrimSpace(text), "\n")
 	line = fmt.Sprintf("%.400s", sanitize.Line(line))
@@ -178,6 +180,9 @@ func (c *complaints) add(text string) {
 	c.first = cmp.Or(c.first, line)
 	if _, retry, isRetried := strings.Cut(line, "returned error, retrying after "); isRetried {
 		_, c.retried, _ = strings.Cut(retry, ": ")
+	}
+	if missingConfig.MatchString(line) {
+		c.absence = cmp.Or(c.absence, c.reason())
 	}
 }
 

@@ -302,7 +302,7 @@ func DescribeLastBackup(s deployed.Service, now time.Time) string {
 	switch {
 	case s.Backups.Offsite == nil, last.Began.IsZero(), last.BeforeMigration:
 		return text
-	case last.Began.After(s.History.Copied):
+	case last.Began.After(s.History.CopiedTo(s.Backups.Offsite)):
 		return text + ", not copied"
 	}
 	return text + ", copied"

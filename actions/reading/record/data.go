@@ -3,8 +3,13 @@ package record
 import (
 	"cmp"
 	"maps"
+	"path/filepath"
 	"slices"
+	"strings"
 	"time"
+
+	"ringside/actions"
+	"ringside/backends/fleet"
 )
 
 // Backup says where a backup is, and how far it can be trusted. Of an earlier release's, only Began is known.
@@ -70,8 +75,32 @@ func later(a, b time.Time) time.Time {
 	return a
 }
 
-// SetCopied records that the backup which began at a time is off-site.
-func (h *History) SetCopied(began time.Time) { h.Copied = later(h.Copied, began) }
+// Copy is the latest backup that is off-site.
+type Copy struct {
+	Began time.Time `json:"began"`
+	To    string    `json:"to"` // a hash of nameRepository
+}
+
+// nameRepository is the same on all machines, on which a directory's path may differ.
+func nameRepository(o *fleet.Offsite) string {
+	if isDirectory := !strings.Contains(o.Repository, ":"); isDirectory {
+		return filepath.Base(o.Repository)
+	}
+	return o.Repository
+}
+
+// CopiedTo returns when the latest backup began that is in a repository, or zero.
+func (h History) CopiedTo(o *fleet.Offsite) time.Time {
+	if h.Copy.To != actions.Hash(nameRepository(o)) {
+		return time.Time{}
+	}
+	return h.Copy.Began
+}
+
+// SetCopied records that the backup which began at a time is in a repository.
+func (h *History) SetCopied(began time.Time, o *fleet.Offsite) {
+	h.Copy = Copy{Began: later(h.CopiedTo(o), began), To: actions.Hash(nameRepository(o))}
+}
 
 // SetBackup records a backup, unless there is a later one.
 func (h *History) SetBackup(b Backup) {
@@ -169,7 +198,9 @@ func (h *History) mergeData(other History) {
 		h.EarlierBackup = other.EarlierBackup
 	}
 	h.RegularBackup = later(h.RegularBackup, other.RegularBackup)
-	h.SetCopied(other.Copied)
+	if other.Copy.Began.After(h.Copy.Began) {
+		h.Copy = other.Copy
+	}
 	h.Paused = slices.Concat(h.Paused, other.Paused)
 
 	for _, u := range other.Upgrades {

@@ -37,7 +37,7 @@ type History struct {
 	EarlierBackup Backup `json:"earlier_backup,omitzero"` // the last good one before Backup
 
 	RegularBackup time.Time `json:"regular_backup,omitzero"` // see LastRegularBackup
-	Copied        time.Time `json:"copied,omitzero"`         // when the latest backup began that is off-site
+	Copy          Copy      `json:"copy,omitzero"`
 
 	// Stopping holds the start times, by ID, of the containers that were last asked to stop.
 	Stopping map[string]time.Time `json:"stopping,omitempty"`

@@ -179,6 +179,25 @@ func TestLatestWarnsOfABackupOfAServerThatAwaitsItsRestore(t *testing.T) {
 	}
 }
 
+func TestTheNameTellsServicesWithoutAURLApart(t *testing.T) {
+	home := t.TempDir()
+	named := func(name string) fleet.Service {
+		return fleet.Service{Name: "jobs", Backups: fleet.Backups{Directory: home, Offsite: &fleet.Offsite{Name: name}}}
+	}
+	var b drawnBackup
+	b.Manifest = Manifest{Service: "jobs", Alias: "jobs-a", ForOffsite: true, Began: firstNight}
+	b.dir, _ = NewDir(named("jobs-a"), "7k2p", b.Began)
+	b.write(t)
+
+	for name, want := range map[string]int{"jobs-a": 1, "jobs-b": 0} {
+		var found services.Findings
+		new(restoring).judgeOrigin(&found, &b.folder, named(name), nil)
+		if copied := listCopyable(named(name), home); len(copied) != want || (found == nil) != (want == 1) {
+			t.Errorf("%s copies %d backups, and its restore finds %+v; want %d, and a refusal for the other", name, len(copied), found, want)
+		}
+	}
+}
+
 // Promise (data): Another site's backup is restored only on request.
 func TestWhoseBackupIsRestored(t *testing.T) {
 	for _, c := range []struct {

@@ -41,7 +41,7 @@ type Origin struct {
 	Service     string
 	Environment string
 	Site        string // see fleet.SiteKey; "" if the backup does not say
-	Alias       string // backups.offsite.name; only snapshots have it
+	Alias       string // backups.offsite.name
 }
 
 func (e Entry) isGood() bool { return e.Flaw == "" }
@@ -71,14 +71,40 @@ func (e Entry) Occasion() string {
 	return strings.TrimSpace(strings.ReplaceAll(match[1], "-", " "))
 }
 
-// IsOf reports whether a backup is the service's own. One that does not name its site may be.
-func (e Entry) IsOf(s fleet.Service) bool {
-	hasItsNames := e.Service == s.Name && isSameEnvironment(e.Environment, s.Environment)
-	site := fleet.SiteKey(s.SiteURL())
-	if e.Dir != "" {
-		return hasItsNames && (e.Site == "" || e.Site == site)
+func aliasOf(s fleet.Service) string {
+	if s.Backups.Offsite == nil {
+		return ""
 	}
-	return hasItsNames && e.Site == site && e.Alias == s.Backups.Offsite.Name
+	return s.Backups.Offsite.Name
+}
+
+// isExactly reports whether a backup has all that identifies a service.
+func (o Origin) isExactly(s fleet.Service) bool {
+	return o.hasNamesOf(s) && o.Site == fleet.SiteKey(s.SiteURL()) && o.Alias == aliasOf(s)
+}
+
+func (o Origin) hasNamesOf(s fleet.Service) bool {
+	return o.Service == s.Name && isSameEnvironment(o.Environment, s.Environment)
+}
+
+// isElsewhere reports whether a backup says that it is another site's.
+func (o Origin) isElsewhere(s fleet.Service) bool {
+	hasOtherSite := o.Site != "" && o.Site != fleet.SiteKey(s.SiteURL())
+	hasOtherAlias := o.Alias != "" && aliasOf(s) != "" && o.Alias != aliasOf(s)
+	return hasOtherSite || hasOtherAlias
+}
+
+// wasAt reports whether a backup has an address or a name that somebody has typed.
+func (o Origin) wasAt(place string) bool {
+	return place != "" && (place == o.Alias || fleet.SiteKey(place) == o.Site)
+}
+
+// IsOf reports whether a backup is the service's own. One on this machine that does not name its site may be.
+func (e Entry) IsOf(s fleet.Service) bool {
+	if e.Dir == "" {
+		return e.isExactly(s)
+	}
+	return e.hasNamesOf(s) && !e.isElsewhere(s)
 }
 
 func isSameEnvironment(a, b string) bool { return a == b || fleet.SameEnvironment(a, b) }
@@ -89,7 +115,7 @@ func (f *folder) describe() Entry {
 		Name:            sanitize.Line(filepath.Base(f.dir)),
 		Began:           f.Began,
 		Release:         f.Release.String(),
-		Origin:          Origin{Service: f.Service, Environment: f.Environment, Site: f.findSite()},
+		Origin:          Origin{Service: f.Service, Environment: f.Environment, Site: f.findSite(), Alias: f.Alias},
 		Dir:             f.dir,
 		IsVerified:      f.has(passedFile),
 		BeforeMigration: f.BeforeMigration,

@@ -34,6 +34,7 @@ type Manifest struct {
 	Environment string    `json:"environment,omitempty"`
 	Project     string    `json:"project,omitempty"`
 	Site        string    `json:"site,omitempty"` // the service's URL, if it has one; earlier releases left it out
+	Alias       string    `json:"name,omitempty"` // backups.offsite.name
 	Engines     []string  `json:"engines"`
 	Began       time.Time `json:"began"`
 	Items       []Item    `json:"items"`
@@ -332,8 +333,10 @@ func (it Item) isMalformed() bool {
 	return strays || len(it.Files) > 1 || len(it.Files)+len(it.Snapshots) == 0
 }
 
+var errDamaged = errors.New("is damaged")
+
 func (f *folder) damaged(name string) error {
-	return fmt.Errorf("%s is damaged: it does not match %s", sanitize.Line(filepath.Join(f.dir, name)), sumsFile)
+	return fmt.Errorf("%s %w: it does not match %s", sanitize.Line(filepath.Join(f.dir, name)), errDamaged, sumsFile)
 }
 
 // read passes a file to use, with progress.

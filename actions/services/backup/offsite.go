@@ -76,8 +76,7 @@ func listCopyable(s fleet.Service, home string) (own []Entry) {
 			continue
 		}
 		e := f.describe()
-		isCertainlyOwn := e.IsOf(s) && e.Site == fleet.SiteKey(s.SiteURL())
-		if isCertainlyOwn && e.isUsable() {
+		if e.isExactly(s) && e.isUsable() {
 			own = append(own, e)
 		}
 	}
@@ -152,16 +151,14 @@ func (u uploader) copyAll(ctx context.Context, pr actions.Progress, waiting []En
 
 	var names []string
 	for _, e := range waiting {
-		e.Alias = u.service.Backups.Offsite.Name
 		if isThere := slices.ContainsFunc(stored, func(other Entry) bool { return other.Name == e.Name }); !isThere {
-			progress := func(done, total int64) { pr.Amount(done, total, "bytes") }
-			if err := repository.Store(ctx, e.Dir, e.Began, e.listTags(), progress); err != nil {
+			if err := storeIfIntact(ctx, pr, repository, e); err != nil {
 				return err
 			}
 		}
 
 		// The mark comes last, so that the next attempt finishes what a killed one has left.
-		if err := u.amendRecord(ctx, func(h *record.History) { h.SetCopied(e.Began) }); err != nil {
+		if err := u.amendRecord(ctx, func(h *record.History) { h.SetCopied(e.Began, u.service.Backups.Offsite) }); err != nil {
 			return fmt.Errorf("%s is in the repository, but the service's record does not show that: %w", e.Name, err)
 		}
 		if err := addMark(e.Dir, copiedFile, ""); err != nil {
@@ -172,6 +169,21 @@ func (u uploader) copyAll(ctx context.Context, pr actions.Progress, waiting []En
 
 	pr.Note(actions.Notes{actions.NoteVerdict: {"Copied to " + u.service.Backups.Offsite.Repository + ": " + human.Few(names, 2)}})
 	return nil
+}
+
+// storeIfIntact keeps a damaged backup from taking the place of a good copy. The next attempt passes over it.
+func storeIfIntact(ctx context.Context, pr actions.Progress, repository *restic.Repository, e Entry) error {
+	from, err := openFolder(e.Dir)
+	if err != nil {
+		return err
+	}
+	if err := from.check(ctx, pr); errors.Is(err, errDamaged) {
+		return errors.Join(err, markVerification(e.Dir, record.Unloadable))
+	} else if err != nil {
+		return err
+	}
+
+	return repository.Store(ctx, e.Dir, e.Began, e.listTags(), func(done, total int64) { pr.Amount(done, total, "bytes") })
 }
 
 // forgetExpired deletes only snapshots with the tags of this very service and site.

@@ -120,6 +120,7 @@ func buildRestore(ctx context.Context, env *actions.Env, w services.World, s fle
 		t.Add("restore/saved", actions.Note, s.Name, "its current data is saved first, in %s", p.Safety)
 	}
 
+	p.judgeRoom(ctx, &t, w, s, chosen)
 	p.Takeover = lock.Check(ctx, &t, env, w, s)
 	plan, err := p.plan(env, w, s)
 	if err != nil {
@@ -136,16 +137,14 @@ func buildRestore(ctx context.Context, env *actions.Env, w services.World, s fle
 
 // judgeOrigin decides whether the backup is restored whole, fills a copy, or is refused.
 func (p *restoring) judgeOrigin(t *services.Findings, from *folder, s fleet.Service, args actions.Args) {
-	site := sanitize.Line(fleet.SiteKey(from.Site))
-	sameEnvironment := isSameEnvironment(from.Environment, s.Environment)
-	mayBeSameSite := site == "" || site == fleet.SiteKey(s.SiteURL())
-	if from.Service == s.Name && sameEnvironment && mayBeSameSite {
+	recorded := Origin{Service: from.Service, Environment: from.Environment, Site: fleet.SiteKey(from.Site), Alias: from.Alias}
+	if recorded.hasNamesOf(s) && !recorded.isElsewhere(s) {
 		return
 	}
 
-	mayHaveMoved := site != "" && sameEnvironment
-	if mayHaveMoved && site == fleet.SiteKey(args[argMovedFrom]) {
-		t.Lead("restore/moved", s.Name, "gets all the data of %s, also its passwords and queues", site)
+	sameEnvironment := isSameEnvironment(from.Environment, s.Environment)
+	if sameEnvironment && recorded.wasAt(args[argMovedFrom]) {
+		t.Lead("restore/moved", s.Name, "gets all the data of %s, also its passwords and queues", recorded)
 		return
 	}
 
@@ -155,8 +154,8 @@ func (p *restoring) judgeOrigin(t *services.Findings, from *folder, s fleet.Serv
 	origin := sanitize.Line(from.Service + " in " + cmp.Or(from.Environment, "no environment"))
 	asCopy := advice.Flag(argFrom).To(sanitize.Line(from.Service))
 	switch isRequested := args[argFrom] == from.Service; {
-	case !isRequested && mayHaveMoved && !mayBeSameSite:
-		t.Refuse("restore/other", s.Name, "this is a backup of another site, %s. If your site has moved from there, add %s; to fill a copy of that site, add %s", site, advice.Flag(argMovedFrom).To(site), asCopy)
+	case !isRequested && sameEnvironment && recorded.isElsewhere(s):
+		t.Refuse("restore/other", s.Name, "this is a backup of another site, %s. If your site has moved from there, add %s; to fill a copy of that site, add %s", recorded, advice.Flag(argMovedFrom).To(recorded.String()), asCopy)
 	case !isRequested:
 		t.Refuse("restore/other", s.Name, "this is a backup of %s; to restore it into this service, add %s", origin, asCopy)
 	case fleet.IsProduction(s.Environment) && !sameEnvironment:

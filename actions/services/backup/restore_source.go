@@ -38,11 +38,12 @@ const listLimit = 30 * time.Second
 type source struct {
 	*folder         // only its manifest, until it is fetched
 	snapshot string // "" if it is on this machine
-	size     int64
+	size     int64  // to be fetched
 
 	isLatest   bool
 	candidates []Entry  // newest first
 	passedOver []string // the newer ones, each with the reason
+	namesake   string   // another site whose backups have the service's name
 	unread     error    // of the repository, which may have a newer one
 }
 
@@ -94,8 +95,17 @@ func findLatest(ctx context.Context, f *fleet.Fleet, s fleet.Service, args actio
 	defer cancel()
 	entries, unread := listEverywhere(listing, f, s)
 
+	var namesake string
+	isNamesake := func(e Entry) bool { return e.hasNamesOf(s) && !e.IsOf(s) }
+	if i := slices.IndexFunc(entries, isNamesake); i >= 0 && args[argFrom]+args[argMovedFrom] == "" {
+		namesake = entries[i].Origin.String()
+	}
+
 	candidates := keepRequested(entries, s, args)
 	chosen, passedOver, err := chooseLatest(candidates)
+	if errors.Is(err, errNoGoodBackup) && namesake != "" {
+		return source{}, advice.Errorf("%w of this site, but there are backups of %s. If your site has moved from there, add %s", err, namesake, advice.Flag(argMovedFrom).To(namesake))
+	}
 	if err != nil && unread != nil {
 		return source{}, fmt.Errorf("%w on this machine, and the off-site copies cannot be listed: %w", err, unread)
 	} else if err != nil {
@@ -111,6 +121,7 @@ func findLatest(ctx context.Context, f *fleet.Fleet, s fleet.Service, args actio
 	found.isLatest = true
 	found.candidates = candidates
 	found.passedOver = passedOver
+	found.namesake = namesake
 	found.unread = unread
 	return found, err
 }
@@ -120,7 +131,7 @@ func keepRequested(entries []Entry, s fleet.Service, args actions.Args) []Entry 
 	return slices.DeleteFunc(entries, func(e Entry) bool {
 		switch {
 		case args[argMovedFrom] != "":
-			return e.Site != fleet.SiteKey(args[argMovedFrom])
+			return !e.wasAt(args[argMovedFrom])
 		case args[argFrom] != "":
 			return e.Service != args[argFrom] || e.IsOf(s)
 		}
@@ -162,13 +173,14 @@ func chooseLatest(entries []Entry) (_ Entry, passedOver []string, _ error) {
 
 // listOrigins leaves out the backups that do not name their site, unless all are such.
 func listOrigins(entries []Entry) (origins []string) {
-	someNameSite := slices.ContainsFunc(entries, func(e Entry) bool { return e.Site != "" })
+	someNameSite := slices.ContainsFunc(entries, func(e Entry) bool { return e.Site+e.Alias != "" })
 	for _, e := range entries {
 		origin := e.Service + " in " + cmp.Or(fleet.EnvironmentNames(e.Environment)[0], "no environment")
-		if e.Site != "" {
-			origin += " at " + e.Site
+		place := cmp.Or(e.Site, e.Alias)
+		if place != "" {
+			origin += " at " + place
 		}
-		if someNameSite == (e.Site != "") && !slices.Contains(origins, origin) {
+		if someNameSite == (place != "") && !slices.Contains(origins, origin) {
 			origins = append(origins, origin)
 		}
 	}
@@ -206,14 +218,14 @@ func openSnapshot(ctx context.Context, f *fleet.Fleet, s fleet.Service, e Entry)
 func (from source) judgeChoice(t *services.Findings, s fleet.Service, h record.History, now time.Time) {
 	if from.snapshot != "" {
 		t.Lead("restore/fetches", s.Name, "first fetches %s from %s, while it keeps running", human.Size(from.size), s.Backups.Offsite.Repository)
-		if free, isKnown := findRoom(from.dir); isKnown && from.size > free {
-			t.Add("restore/no-room", actions.Block, s.Name, "its backup does not fit into %s, which has %s free", filepath.Dir(from.dir), human.Size(free))
-		}
 	}
 	if !from.isLatest {
 		return
 	}
 
+	if from.namesake != "" {
+		t.Lead("restore/other-site", s.Name, "leaves out the backups of %s. If your site has moved from there, add %s", from.namesake, advice.Flag(argMovedFrom).To(from.namesake))
+	}
 	if from.passedOver != nil {
 		t.Lead("restore/passes-over", s.Name, "passes over newer backups: %s", human.Few(from.passedOver, 3))
 	}
@@ -225,11 +237,36 @@ func (from source) judgeChoice(t *services.Findings, s fleet.Service, h record.H
 	}
 
 	if from.unread != nil {
-		level := actions.Warn
-		if isKnownNewest := !h.Copied.IsZero() && !h.Copied.After(from.Began); isKnownNewest {
+		level, copied := actions.Warn, h.CopiedTo(s.Backups.Offsite)
+		if isKnownNewest := !copied.IsZero() && !copied.After(from.Began); isKnownNewest {
 			level = actions.Note
 		}
 		t.Unseen("restore/offsite-unread", level, s.Name, "not checked: whether a newer backup is off-site: %v", from.unread)
+	}
+}
+
+// judgeRoom adds up what a restore writes on this machine. It takes the current data to be as large as the backup's.
+func (p *restoring) judgeRoom(ctx context.Context, t *services.Findings, w services.World, s fleet.Service, from source) {
+	home, _ := findHome(s) // then there is no plan
+	free, isKnown := findRoom(home)
+	if !isKnown {
+		return
+	}
+	if from.size > free {
+		t.Add("restore/no-room", actions.Block, s.Name, "its backup does not fit into %s, which has %s free", home, human.Size(free))
+		return
+	}
+
+	size := max(from.size, from.describe().Size())
+	needed := from.size + data.Margin(size)
+	if p.Safety != "" {
+		needed += size
+	}
+	if free >= needed {
+		return
+	}
+	if engine, _ := FindEngineHere(ctx, w, s); engine != "" { // the plan has just read its engines
+		t.Add("restore/room", actions.Warn, s.Name, "may fill the disk of %s: %s has %s free, and the restore needs about %s; free some space, or restore from another machine", engine, home, human.Size(free), human.Size(needed))
 	}
 }
 

@@ -137,7 +137,10 @@ func (r *restorer) checkStep() actions.Step {
 		if err != nil {
 			return err
 		}
-		if err := from.check(ctx, pr); err != nil {
+		err = from.check(ctx, pr)
+		if errors.Is(err, errDamaged) && from.has(copiedFile) && r.Snapshot == "" {
+			return actions.Stale(fmt.Errorf("%w. To use its off-site copy, move %s away, and restore %s", err, r.Dir, filepath.Base(r.Dir)))
+		} else if err != nil {
 			return err
 		}
 		return r.checkTools(ctx)

@@ -55,6 +55,8 @@ func listSeries(fresh *folder, inherited []string) (series, strangers []Entry) {
 	for _, f := range listNamesakes(fresh) {
 		switch e := f.describe(); {
 		case e.Occasion() != "", e.BeforeMigration != fresh.BeforeMigration:
+		case e.Alias != "" && e.Alias != fresh.Alias:
+			strangers = append(strangers, e)
 		case e.Site == series[0].Site, slices.Contains(inherited, e.Dir):
 			series = append(series, e)
 		default:

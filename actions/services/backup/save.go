@@ -151,7 +151,7 @@ var errNothingSaved = errors.New("nothing could be saved")
 
 // newManifest returns one that says only whose backup it is.
 func newManifest(found *data.List, now time.Time) Manifest {
-	return Manifest{Service: found.Name, Environment: found.Environment, Project: found.Project, Site: found.SiteURL(), Began: now.UTC()}
+	return Manifest{Service: found.Name, Environment: found.Environment, Project: found.Project, Site: found.SiteURL(), Alias: aliasOf(found.Service), Began: now.UTC()}
 }
 
 func (s *saver) beginManifest(ctx context.Context) Manifest {

@@ -22,7 +22,7 @@ func LateBackups(services []deployed.Service, now time.Time) (problems []problem
 		isLate := func(began time.Time) bool { return now.After(began.Add(s.Backups.MaxAge)) }
 		if isLate(s.History.LastRegularBackup()) {
 			problems = append(problems, lateBackupProblem(s, now))
-		} else if s.Backups.Offsite != nil && isLate(s.History.Copied) {
+		} else if s.Backups.Offsite != nil && isLate(s.History.CopiedTo(s.Backups.Offsite)) {
 			problems = append(problems, lateCopyProblem(s, now))
 		}
 	}
@@ -52,7 +52,7 @@ func newLateProblem(s *deployed.Service, text string) problem.Problem {
 
 func lateCopyProblem(s *deployed.Service, now time.Time) problem.Problem {
 	p := newLateProblem(s, "has no off-site copy of a backup")
-	if copied := s.History.Copied; !copied.IsZero() {
+	if copied := s.History.CopiedTo(s.Backups.Offsite); !copied.IsZero() {
 		p.Text = "its off-site copy is late: the last copied backup began " + human.Relative(copied, now)
 		p.Since = copied.Add(s.Backups.MaxAge)
 	}

@@ -18,7 +18,7 @@ func TestABackupIsLateOnlyByARecordThatWasRead(t *testing.T) {
 		return func(s *deployed.Service) {
 			s.Backups.Offsite = &fleet.Offsite{}
 			s.History.BackedUp = now
-			s.History.SetCopied(copied)
+			s.History.SetCopied(copied, s.Backups.Offsite)
 		}
 	}
 
@@ -26,17 +26,18 @@ func TestABackupIsLateOnlyByARecordThatWasRead(t *testing.T) {
 		change func(*deployed.Service)
 		want   int
 	}{
-		"late":                       {func(*deployed.Service) {}, 1},
-		"never made":                 {func(s *deployed.Service) { s.History.BackedUp = time.Time{} }, 1},
-		"in time":                    {func(s *deployed.Service) { s.History.BackedUp = now.Add(-time.Minute) }, 0},
-		"only a deploy's is in time": {func(s *deployed.Service) { s.History.SetBackup(record.Backup{Began: now, BeforeMigration: true}) }, 1},
-		"never copied":               {withCopy(time.Time{}), 1},
-		"copied late":                {withCopy(now.Add(-2 * time.Hour)), 1},
-		"copied":                     {withCopy(now), 0},
-		"both late":                  {func(s *deployed.Service) { s.Backups.Offsite = &fleet.Offsite{} }, 1},
-		"no limit":                   {func(s *deployed.Service) { s.Backups.MaxAge = 0 }, 0},
-		"not deployed":               {func(s *deployed.Service) { s.Blue.Engines[0].Container = nil }, 0},
-		"silent engine":              {func(s *deployed.Service) { s.Blue.Engines[0].Err = io.EOF }, 0},
+		"late":                         {func(*deployed.Service) {}, 1},
+		"never made":                   {func(s *deployed.Service) { s.History.BackedUp = time.Time{} }, 1},
+		"in time":                      {func(s *deployed.Service) { s.History.BackedUp = now.Add(-time.Minute) }, 0},
+		"only a deploy's is in time":   {func(s *deployed.Service) { s.History.SetBackup(record.Backup{Began: now, BeforeMigration: true}) }, 1},
+		"never copied":                 {withCopy(time.Time{}), 1},
+		"copied late":                  {withCopy(now.Add(-2 * time.Hour)), 1},
+		"copied":                       {withCopy(now), 0},
+		"copied to the old repository": {func(s *deployed.Service) { withCopy(now)(s); s.Backups.Offsite.Repository = "sftp:new:copies" }, 1},
+		"both late":                    {func(s *deployed.Service) { s.Backups.Offsite = &fleet.Offsite{} }, 1},
+		"no limit":                     {func(s *deployed.Service) { s.Backups.MaxAge = 0 }, 0},
+		"not deployed":                 {func(s *deployed.Service) { s.Blue.Engines[0].Container = nil }, 0},
+		"silent engine":                {func(s *deployed.Service) { s.Blue.Engines[0].Err = io.EOF }, 0},
 	} {
 		var s deployed.Service
 		s.Backups.MaxAge = time.Hour
