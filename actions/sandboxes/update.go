@@ -7,8 +7,10 @@ import (
 	"strings"
 
 	"ringside/actions"
+	"ringside/actions/containers/remains"
 	"ringside/actions/services"
 	"ringside/backends/base/human"
+	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/sandbox"
 )
@@ -61,6 +63,7 @@ func (b *planner) planUpdate(s, asked *sandbox.Sandbox, v sandbox.Revision) {
 	for _, r := range v.Removes {
 		changes = append(changes, r.Name+" is removed")
 	}
+	b.warnOfDataOutsideVolumes(s, v)
 	if changes == nil {
 		changes = []string{"no container changes"}
 	}
@@ -68,6 +71,28 @@ func (b *planner) planUpdate(s, asked *sandbox.Sandbox, v sandbox.Revision) {
 
 	if v.Orphaned != nil {
 		b.say("data-left", actions.Warn, s, "a mounted directory starts from your files again, since its path has changed; what the sandbox wrote there stays in %s", strings.Join(v.Orphaned, ", "))
+	}
+}
+
+// warnOfDataOutsideVolumes matters because an update removes the old containers at once.
+func (b *planner) warnOfDataOutsideVolumes(s *sandbox.Sandbox, v sandbox.Revision) {
+	e, isEngine := b.set.Engine(s.Target().Scope)
+	if !isEngine {
+		return
+	}
+
+	for _, r := range slices.Concat(v.Replaces, v.Removes) {
+		var places []string
+		c, err := e.Get(b.ctx, r.Name)
+		if err == nil {
+			places, err = remains.FindData(b.ctx, e, c)
+		}
+
+		if places != nil {
+			b.say("data-lost", actions.Warn, s, "loses the data that %s has outside volumes: %s; to keep it in future, mount a volume there", r.Name, human.Few(places, 3))
+		} else if err != nil && !docker.IsNotFound(err) {
+			b.say("data-lost", actions.Warn, s, "may lose data: cannot tell what %s has outside volumes: %s", r.Name, fleet.Reason(err))
+		}
 	}
 }
 

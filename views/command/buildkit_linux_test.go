@@ -187,6 +187,10 @@ volumes: {data: {}}`)
 	if got := inWeb("echo $(cat /data/rows)"); got != "a b" {
 		t.Errorf("got the rows %q, want one from each seed", got)
 	}
+
+	inWeb("mkdir /uploads; echo 1 >/uploads/photo")
+	w.write("app/page", "3\n")
+	w.want(cli.ExitBlocked, up+" --set SEED=b", "sandbox/data-lost")
 	w.want(cli.ExitBlocked, up+" --owner mika", "it belongs to ci")
 }
 

@@ -78,6 +78,24 @@ func PlanHandover(ctx context.Context, e *docker.Engine, c *docker.Container) Le
 	return l
 }
 
+// FindData returns the places of the databases and users' data that a container has outside volumes.
+func FindData(ctx context.Context, e *docker.Engine, c *docker.Container) ([]string, error) {
+	left, err := e.Left(ctx, c.ID)
+	if err != nil {
+		return nil, err
+	}
+	rule, err := findRule(ctx, e, c, left)
+	if err != nil {
+		return nil, err
+	}
+
+	files, err := layer.Select(left, rule.isData)
+	if files.Roots == nil || !files.HasContent(ctx, e, c.ID) {
+		return nil, err
+	}
+	return files.Places(), nil
+}
+
 // readLegacy has a finding if the files are unknown.
 func readLegacy(ctx context.Context, e *docker.Engine, c *docker.Container) (l Legacy, _ docker.Left) {
 	l = Legacy{subject: c.Engine + "/" + c.Name, Rule: Rule{ByPlace: true}}
@@ -97,8 +115,8 @@ func readLegacy(ctx context.Context, e *docker.Engine, c *docker.Container) (l L
 // findRule looks for what a path alone does not show: databases, and the configs that Compose has copied in.
 func findRule(ctx context.Context, e *docker.Engine, c *docker.Container, left docker.Left) (Rule, error) {
 	r := Rule{ByPlace: true}.For(e, c)
-	own, _ := layer.Select(left, mayBeUsers) // its roots are not used
-	starts, err := own.ReadStarts(ctx, e, c.ID)
+	own, _ := layer.Select(left, mayBeDatabase) // its roots are not used
+	starts, err := own.Only(mayBeUsers).ReadStarts(ctx, e, c.ID)
 
 	for _, db := range own.FindDatabases(starts) {
 		r.Databases = append(r.Databases, db.Place)

@@ -103,7 +103,7 @@ func (r Rule) FindWrittenSince(ctx context.Context, e *docker.Engine, old, succe
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 
-	files, err := layer.Read(ctx, e, successor.ID, isWorthNaming)
+	files, err := layer.Read(ctx, e, successor.ID, func(name string) bool { return isWorthNaming(name) || isInDataPlace(name) })
 	if err == nil {
 		names, err = files.FindDifferent(ctx, e, successor.ID, old.ID)
 	}
@@ -111,7 +111,7 @@ func (r Rule) FindWrittenSince(ctx context.Context, e *docker.Engine, old, succe
 		return files.Roots, false, err
 	}
 
-	for _, db := range files.Only(mayBeUsers).FindDatabases(nil) {
+	for _, db := range files.Only(mayBeDatabase).FindDatabases(nil) {
 		r.Databases = append(slices.Clip(r.Databases), db.Place)
 	}
 	return names, slices.ContainsFunc(names, r.For(e, successor).isData), nil

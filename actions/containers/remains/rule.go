@@ -26,7 +26,10 @@ var (
 	usersFolder   = lazyregexp.New(`(?i)/(data/pages|documents|notes|notebooks|home/[^/]+/work)/([^./][^/]*/)*cache(/|$)`) // a person chose that name
 	dataPlace     = lazyregexp.New(`(?i)/([^/]+[._-]|\.)?(uploads?|attachments|media|documents|data|userdata|storage)/`)
 	settingsPlace = lazyregexp.New(`(?i)/(etc|\.?config|conf|settings|secrets|\.ssh)/`)
-	programPlace  = lazyregexp.New(`/(node_modules|(site|dist)-packages|vendor|dist|\.(next|nuxt|output))/|^/(usr/(local/)?)?(s?bin|lib(64)?)/`)
+	uploadsPlace  = lazyregexp.New(`(?i)/([^/]+[._-])?(uploads?|attachments|media|documents)/`)
+	systemPlace   = lazyregexp.New(`^/(usr/(local/)?)?(s?bin|lib(64)?)/`)
+	libraryPlace  = lazyregexp.New(`/(node_modules|(site|dist)-packages|vendor|\.next/(server|static))/`)
+	bundlePlace   = lazyregexp.New(`/(dist|\.(next|nuxt|output))/`) // a program that runs there may keep its data there too
 
 	packageList = lazyregexp.New(`^/(etc/(apk/world$|alternatives/)|var/lib/(dpkg|rpm|dnf|yum|pacman)/)`) // the packages do not come along
 	accountList = lazyregexp.New(`^/etc/(passwd|group|g?shadow|sub[ug]id)-?$`)
@@ -42,9 +45,29 @@ func isWorthKeeping(name string) bool {
 // isWorthNaming leaves out logs too.
 func isWorthNaming(name string) bool { return isWorthKeeping(name) && !logFile.MatchString(name) }
 
-// mayBeUsers is false for what belongs to programs or to the system, whatever its directory is called.
-func mayBeUsers(name string) bool {
-	return isWorthNaming(name) && !programPlace.MatchString(name) && !packageList.MatchString(name)
+// mayBeDatabase is false only for the system's files.
+func mayBeDatabase(name string) bool {
+	return isWorthNaming(name) && !systemPlace.MatchString(name) && !packageList.MatchString(name)
+}
+
+// mayBeUsers is false for those of libraries too.
+func mayBeUsers(name string) bool { return mayBeDatabase(name) && !libraryPlace.MatchString(name) }
+
+func isSetting(name string) bool {
+	return mayBeUsers(name) && settingsPlace.MatchString(name) && !bundlePlace.MatchString(name)
+}
+
+// isInDataPlace goes by the outermost such directory. Users choose the names below it, and among their
+// uploads nothing is a log or a cache.
+func isInDataPlace(name string) bool {
+	place := dataPlace.FindStringSubmatch(name)
+	if place == nil || ofOneStart.MatchString(name) {
+		return false
+	}
+	if above, _, _ := strings.Cut(name, place[0]); !mayBeUsers(above + "/") {
+		return false
+	}
+	return isWorthNaming(name) || uploadsPlace.MatchString(name)
 }
 
 // Rule says which of a container's files its successor gets. Runs store it.
@@ -109,14 +132,14 @@ func (r Rule) carries(name string) bool {
 
 func (r Rule) isInCarriedPlace(name string) bool {
 	isExtra := isWorthNaming(name) && findPlace(r.Extra, name) != ""
-	return r.isData(name) || isExtra || (mayBeUsers(name) && settingsPlace.MatchString(name))
+	return r.isData(name) || isExtra || isSetting(name)
 }
 
 // isData reports whether a file is part of a database or of users' data, and so must never be lost.
 func (r Rule) isData(name string) bool {
 	isListed, _ := r.findListed(name)
 	isOfDatabase := isWorthNaming(name) && findPlace(r.Databases, name) != ""
-	return isListed || isOfDatabase || (mayBeUsers(name) && dataPlace.MatchString(name))
+	return isListed || isOfDatabase || isInDataPlace(name)
 }
 
 // findPlace returns the directory that has a file, or the database that the file or its journal is, or "".

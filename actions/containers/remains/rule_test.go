@@ -26,6 +26,19 @@ func TestFilesAreCarriedByTheirPlace(t *testing.T) {
 		/app/node_modules/x/data/a.json /usr/lib/python3/config/a /etc/apk/world /var/lib/dpkg/status /data/logs/app.log /data/cache/a /data/a.pid`)
 }
 
+func TestUsersDataIsCarriedWhateverItsFoldersAreCalled(t *testing.T) {
+	wantCarried(t, Rule{ByPlace: true},
+		`/app/dist/uploads/me.png /app/.next/standalone/data/notes.json /app/uploads/vendor/invoice.pdf /app/uploads/dist/r.zip
+		/app/uploads/cache/p.jpg /app/uploads/logs/a.log /data/node_modules/x/index.js`,
+		`/app/dist/main.js /app/dist/config/env.js /app/.next/static/media/a.svg /app/vendor/x/uploads/a /var/cache/data/a /app/uploads/a.sock`)
+
+	for name, want := range map[string]bool{"/app/dist/db.sqlite": true, "/app/node_modules/.prisma/dev.db": true, "/usr/lib/sysimage/rpm/rpmdb.sqlite": false} {
+		if got := mayBeDatabase(name); got != want {
+			t.Errorf("%s: got %t for whether it is searched for a database, want %t", name, got, want)
+		}
+	}
+}
+
 func TestLabelsGoBeforeTheEngineAndDepthBeforeBoth(t *testing.T) {
 	label := pathLists{carry: splitPaths("/opt/keys/*.pem, /app/uploads/keep"), leave: splitPaths("/app/uploads,relative")}
 	engine := pathLists{carry: []string{"/srv", "/app/uploads/other"}, leave: []string{"/"}}

@@ -36,7 +36,7 @@ var errEnough = errors.New("the rest is not needed")
 type Start struct {
 	head []byte
 
-	IsComposeConfig bool // it has the mode that Compose gives to the configs and secrets that it copies in
+	IsComposeConfig bool // it is read-only, like the configs and secrets that Compose copies in
 }
 
 // ReadStarts looks into the files that are nearest to the root, and into code last.
@@ -68,7 +68,7 @@ func readStart(ctx context.Context, e *docker.Engine, id, name string) (start St
 
 	isRead := false
 	err := e.Download(ctx, id, name, func(h *tar.Header, content io.Reader) error {
-		start = Start{head: bound.Start(content, 20), IsComposeConfig: h.Typeflag == tar.TypeReg && h.Mode&0o777 == 0o444}
+		start = Start{head: bound.Start(content, 20), IsComposeConfig: h.Typeflag == tar.TypeReg && h.Mode&0o222 == 0}
 		isRead = true
 		cancel()
 		return errEnough
