@@ -33,6 +33,9 @@ mv -f "$1.new" "$1"`
 
 const undoScript = `if [ -s "$2" ]; then mv -f "$2" "$1"; elif [ -e "$2" ]; then rm -f "$1" "$2"; fi`
 
+// undoEarlierScript ends the trial of a killed run. While its file is bad, Traefik loads no other.
+const undoEarlierScript = `for earlier in "$1".before-*; do set -- "$1" "$earlier"; ` + undoScript + `; done`
+
 const keepScript = `rm "$2" 2>/dev/null || { echo "the server has undone the change of $1, since no confirmation came in time" >&2; exit 1; }`
 
 // undoAfter is how long a file on trial stays if its run has died.
@@ -76,6 +79,9 @@ func (p *Proxy) Ship(ctx context.Context, shipment dynamic.Shipment) error {
 	}
 
 	op := "ship " + filepath.Base(t.Dynamic)
+	if _, err := runPrivately(ctx, t.file.on, undoEarlierScript, []byte{}, t.site.ShippedFile()); err != nil {
+		return p.fail(op, err)
+	}
 	if err := t.tryMiddlewares(ctx, shipment); err != nil {
 		return p.fail(op, err)
 	}

@@ -166,11 +166,11 @@ func (ck *routingCheck) judgeShipment(ctx context.Context, local dynamic.Object)
 	return nil
 }
 
-// judgeRemovedGuards finds a middleware that keeps its name, but no longer keeps anybody out.
+// judgeRemovedGuards finds a middleware that keeps its name, but lets more visitors in.
 func (ck *routingCheck) judgeRemovedGuards() {
 	for _, name := range ck.proxy.Site().ListShippedInUse(ck.dir) {
-		if ck.dir.IsGuard(name) && !ck.shipped.IsGuard(name) {
-			ck.Add("proxy/opened", actions.Warn, ck.subject, "may be open to everyone: the middleware %s no longer checks who visits", sanitize.Line(name))
+		if ck.shipped.FindGuards(name).Lacks(ck.dir.FindGuards(name)) {
+			ck.Add("proxy/opened", actions.Warn, ck.subject, "may be open to everyone: the middleware %s loses its login or its address list", sanitize.Line(name))
 		}
 	}
 }
@@ -200,6 +200,7 @@ func (ck *routingCheck) judgeRouters(ctx context.Context) error {
 		ck.Add("proxy/no-dns", actions.Block, ck.proxy.Domain(), "is not in DNS, so users could not reach the site; add a record with the server's address")
 	}
 	ck.judgeNewNames()
+	ck.judgeBypasses(early)
 	ck.judgeDNS(ctx)
 	return nil
 }
@@ -255,7 +256,7 @@ func (ck *routingCheck) describeMiddlewares(subject string, c dynamic.RouterChan
 	if lost == nil {
 		return
 	}
-	isOpened := slices.ContainsFunc(lost, ck.dir.IsGuard) && !slices.ContainsFunc(gained, ck.shipped.IsGuard)
+	isOpened := ck.shipped.FindGuards(c.Will.Middlewares...).Lacks(ck.dir.FindGuards(lost...))
 	if isOpened {
 		ck.AddOnce("proxy/opened", actions.Warn, subject, "may be open to everyone: it loses the middlewares %s", sanitize.Line(strings.Join(lost, ", ")))
 	} else {
@@ -283,9 +284,12 @@ func (ck *routingCheck) judgeNewNames() {
 		if file := site.FindOtherSite(ck.dir, host); file != "" {
 			ck.Add("proxy/name-in-use", actions.Block, host, "would be taken from another site, which has it in %s; remove it there first", sanitize.Line(file))
 		}
-		if routers := site.FindBypassed(ck.dir, host); routers != nil && slices.Contains(ck.service.Routing.Names, host) {
-			ck.Add("proxy/bypass", actions.Warn, host, "would let everyone past the router %s, which guards paths only on %s; add the name to its rule", sanitize.Line(strings.Join(routers, ", ")), site.Domain)
-		}
+	}
+}
+
+func (ck *routingCheck) judgeBypasses(change dynamic.Change) {
+	for _, b := range ck.proxy.Site().FindNewBypasses(ck.dir, ck.shipped.With(change.Files)) {
+		ck.Add("proxy/bypass", actions.Warn, sanitize.Line(b.Host), "would let everyone past the router %s, which guards paths only on other names; add this name to its rule", sanitize.Line(b.Router))
 	}
 }
 

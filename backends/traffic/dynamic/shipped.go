@@ -6,8 +6,6 @@ import (
 	"path"
 	"slices"
 	"strings"
-
-	"ringside/backends/base/lazyregexp"
 )
 
 const shippedHead = "# Ringside ships this file. Edit its source, which ringside.yaml names under dynamic:.\n"
@@ -230,25 +228,6 @@ func (s Site) FindUndefined(dir Directory, local Object, names []string) (undefi
 	return undefined
 }
 
-var admitsEveryone = lazyregexp.New(`(?i)^(addPrefix|buffering|chain|circuitBreaker|compress|contentType|encodedCharacters|errors|grpcWeb|headers|` +
-	`inFlightReq|passTLSClientCert|rateLimit|redirect(Regex|Scheme)|(replacePath|stripPrefix)(Regex)?|retry)$`)
-
-// IsGuard reports whether a middleware may keep some visitors out. One that is unknown may.
-func (dir Directory) IsGuard(name string) bool {
-	defined := Object{}
-	for _, text := range dir {
-		f, _ := parse(text) // nothing is known of an opaque file
-		for own, middleware := range f.section(middlewares) {
-			defined[own] = middleware
-		}
-	}
-
-	return slices.ContainsFunc(withMembers([]string{name}, defined), func(member string) bool {
-		kind := strings.Join(sortedKeys(child(defined, member)), " ")
-		return !admitsEveryone.MatchString(kind)
-	})
-}
-
 // FindOtherSite returns the file of another service that has a router for all paths of a name, or "".
 func (s Site) FindOtherSite(dir Directory, host string) string {
 	for _, name := range sortedKeys(dir) {
@@ -266,24 +245,6 @@ func (s Site) FindOtherSite(dir Directory, host string) string {
 		}
 	}
 	return ""
-}
-
-// FindBypassed returns the hand-written routers that guard a part of the site on its own name, but not on another.
-func (s Site) FindBypassed(dir Directory, host string) (names []string) {
-	for _, name := range sortedKeys(dir) {
-		if name == s.FurtherFile() || name == s.CanaryFile() {
-			continue
-		}
-		f, _ := parse(dir[name]) // nothing is known of an opaque file
-		for _, router := range sortedKeys(f.section(routers)) {
-			r := describeRouter(f.entry(routers, router))
-			isOnlyOnOwnName := slices.Contains(r.Hosts(), s.Domain) && !slices.Contains(r.Hosts(), host)
-			if isOnlyOnOwnName && strings.Contains(r.Rule, "Path") && slices.ContainsFunc(r.Middlewares, dir.IsGuard) {
-				names = append(names, router)
-			}
-		}
-	}
-	return names
 }
 
 // Trial returns a file with a copy of each shipped middleware, behind a router that no request matches.

@@ -69,7 +69,7 @@ func TestShipping(t *testing.T) {
 	if second := ship(guarded); second.Text != first.Text || second.Edited != nil {
 		t.Errorf("the same file gives\n%s\nwith the edits %v, want\n%s", second.Text, second.Edited, first.Text)
 	}
-	if !s.dir.IsGuard("all") || s.dir.IsGuard("zip") {
+	if s.dir.FindGuards("all") == (Guards{}) || s.dir.FindGuards("zip") != (Guards{}) {
 		t.Error("want the chain with a password to be a guard, and compression to be none")
 	}
 
