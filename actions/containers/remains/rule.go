@@ -24,7 +24,7 @@ var (
 	logFile    = lazyregexp.New(`^/var/log(/|$)|/logs?/[a-zA-Z][^/]*\.log[^/]*$|/\.\w+_history$`)
 
 	usersFolder   = lazyregexp.New(`(?i)/(data/pages|documents|notes|notebooks|home/[^/]+/work)/([^./][^/]*/)*cache(/|$)`) // a person chose that name
-	dataPlace     = lazyregexp.New(`(?i)/([^/]+[._-]|\.)?(uploads?|attachments|media|documents|data|userdata|storage)/`)
+	dataPlace     = lazyregexp.New(`(?i)/([^/]+[._-]|\.)?(uploads?|attachments|media|documents|files|data|userdata|storage)/`)
 	settingsPlace = lazyregexp.New(`(?i)/(etc|\.?config|conf|settings|secrets|\.ssh)/`)
 	uploadsPlace  = lazyregexp.New(`(?i)/([^/]+[._-])?(uploads?|attachments|media|documents)/`)
 	systemPlace   = lazyregexp.New(`^/(usr/(local/)?)?(s?bin|lib(64)?)/`)

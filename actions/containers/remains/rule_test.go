@@ -29,7 +29,7 @@ func TestFilesAreCarriedByTheirPlace(t *testing.T) {
 func TestUsersDataIsCarriedWhateverItsFoldersAreCalled(t *testing.T) {
 	wantCarried(t, Rule{ByPlace: true},
 		`/app/dist/uploads/me.png /app/.next/standalone/data/notes.json /app/uploads/vendor/invoice.pdf /app/uploads/dist/r.zip
-		/app/uploads/cache/p.jpg /app/uploads/logs/a.log /data/node_modules/x/index.js`,
+		/app/uploads/cache/p.jpg /app/uploads/logs/a.log /data/node_modules/x/index.js /var/www/sites/default/files/cv.pdf`,
 		`/app/dist/main.js /app/dist/config/env.js /app/.next/static/media/a.svg /app/vendor/x/uploads/a /var/cache/data/a /app/uploads/a.sock`)
 
 	for name, want := range map[string]bool{"/app/dist/db.sqlite": true, "/app/node_modules/.prisma/dev.db": true, "/usr/lib/sysimage/rpm/rpmdb.sqlite": false} {

@@ -110,6 +110,11 @@ func upSandbox(ctx context.Context, a *cli.App, template string, args actions.Ar
 			return a.CarryOut(ctx, env, cli.Job{Plan: plan})
 		}
 		tellNotes(a, plan)
+		if !plan.Blocked() {
+			if err := a.CheckAccepted(plan); err != nil { // no further try would change that
+				return err
+			}
+		}
 		refused := watchRefusal(plan, try == 1)
 		out := a.Out
 		a.Out = io.Discard // the result is the sandbox, not the run
