@@ -195,7 +195,9 @@ func (t *traefik) requireNoneDisabled(ctx context.Context, before []loadedRouter
 	now, err := t.listRouters(ctx)
 	for _, r := range now {
 		wasDisabled := slices.ContainsFunc(before, func(old loadedRouter) bool { return old.Name == r.Name && old.isDisabled() })
-		if r.isDisabled() && !wasDisabled && strings.HasSuffix(r.Name, "@file") {
+		awaitsSite := len(r.Error) == 1 && strings.Contains(r.Error[0], strconv.Quote(qualified(t.site.Service))+" does not exist") // on a new server
+		isRefused := r.isDisabled() && !wasDisabled && !awaitsSite
+		if isRefused && strings.HasSuffix(r.Name, "@file") {
 			why := fmt.Sprintf("Traefik refuses the router %s, so Ringside undid the change: %s", sanitize.Line(r.Name), r.describeError())
 			return &reason{why: why, hint: "correct it, and deploy again"}
 		}

@@ -166,8 +166,11 @@ func (ck *routingCheck) judgeShipment(ctx context.Context, local dynamic.Object)
 	return nil
 }
 
-// judgeRemovedGuards finds a middleware that keeps its name, but lets more visitors in.
+// judgeRemovedGuards finds what keeps its name in the shipped file, but lets more visitors in.
 func (ck *routingCheck) judgeRemovedGuards() {
+	for _, name := range ck.proxy.Site().FindOpenedRouters(ck.dir, ck.shipped) {
+		ck.Add("proxy/opened", actions.Warn, ck.subject, "may be open to everyone: the router %s loses its login or its address list", sanitize.Line(name))
+	}
 	for _, name := range ck.proxy.Site().ListShippedInUse(ck.dir) {
 		if ck.shipped.FindGuards(name).Lacks(ck.dir.FindGuards(name)) {
 			ck.Add("proxy/opened", actions.Warn, ck.subject, "may be open to everyone: the middleware %s loses its login or its address list", sanitize.Line(name))
@@ -201,6 +204,7 @@ func (ck *routingCheck) judgeRouters(ctx context.Context) error {
 	}
 	ck.judgeNewNames()
 	ck.judgeBypasses(early)
+	ck.judgeRedirects(early)
 	ck.judgeDNS(ctx)
 	return nil
 }
@@ -284,6 +288,14 @@ func (ck *routingCheck) judgeNewNames() {
 		if file := site.FindOtherSite(ck.dir, host); file != "" {
 			ck.Add("proxy/name-in-use", actions.Block, host, "would be taken from another site, which has it in %s; remove it there first", sanitize.Line(file))
 		}
+	}
+}
+
+// judgeRedirects keeps browsers from remembering a redirect to a name that the site does not have.
+func (ck *routingCheck) judgeRedirects(change dynamic.Change) {
+	former := ck.proxy.Site().FindFormerName(ck.dir.With(change.Files))
+	if former != "" && ck.service.Routing.Redirects != nil {
+		ck.Add("proxy/not-moved", actions.Block, ck.subject, "would redirect users to %s, but the site stays on %s; to move it, list that old name under redirects: or names:", ck.proxy.Domain(), sanitize.Line(former))
 	}
 }
 

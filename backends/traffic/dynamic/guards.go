@@ -45,6 +45,29 @@ func (dir Directory) FindGuards(names ...string) (g Guards) {
 	return g
 }
 
+// FindOpenedRouters returns the shipped routers that lose a guard. One that guards paths also does by
+// going away, since the site's router then serves them.
+func (s Site) FindOpenedRouters(before, after Directory) (names []string) {
+	old, _ := parse(before[s.ShippedFile()]) // Ship reports that
+	now, _ := parse(after[s.ShippedFile()])
+	for _, name := range sortedKeys(old.section(routers)) {
+		was, will := describeRouter(old.entry(routers, name)), describeRouter(now.entry(routers, name))
+		isStillServed := will.Rule != "" || strings.Contains(was.Rule, "Path")
+		if isStillServed && after.FindGuards(will.Middlewares...).Lacks(before.FindGuards(was.Middlewares...)) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// FindFormerName returns the name in the site's router, if its own is not there, or "".
+func (s Site) FindFormerName(dir Directory) string {
+	if served := s.listServedNames(dir); served != nil && !slices.Contains(served, strings.ToLower(s.Domain)) {
+		return served[0]
+	}
+	return ""
+}
+
 // Bypass is a name of the site on which a hand-written router does not guard its paths.
 type Bypass struct{ Router, Host string }
 

@@ -2,6 +2,7 @@ package dynamic
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"ringside/backends/fleet"
@@ -51,5 +52,29 @@ func TestAnAddressListReplacesNoLogin(t *testing.T) {
 		if got := dir.FindGuards(now).Lacks(dir.FindGuards("both")); got != want {
 			t.Errorf("with %s in place of both: got %t for a lost guard, want %t", now, got, want)
 		}
+	}
+}
+
+func TestAShippedRouterLosesItsGuard(t *testing.T) {
+	before := Directory{shop.ShippedFile(): guardedAdmin}
+	for text, want := range map[string]string{
+		guardedAdmin: "[]",
+		strings.Replace(guardedAdmin, "[login]", "[both]", 1):          "[]",
+		strings.Replace(guardedAdmin, "[login]", "[office]", 1):        "[admin]",
+		strings.Replace(guardedAdmin, "basicAuth", "compress", 1):      "[admin]",
+		strings.Replace(guardedAdmin, ", middlewares: [login]", "", 1): "[admin]",
+		"": "[admin]",
+	} {
+		if got := fmt.Sprint(shop.FindOpenedRouters(before, Directory{shop.ShippedFile(): text})); got != want {
+			t.Errorf("got %s, want %s, for\n%s", got, want, text)
+		}
+	}
+}
+
+func TestASiteThatHasNotMovedHasAFormerName(t *testing.T) {
+	moved := shop
+	moved.Domain = "new.example"
+	if dir := newServer(t).dir; shop.FindFormerName(dir) != "" || moved.FindFormerName(dir) != shop.Domain {
+		t.Errorf("got %q and %q, want none and %s", shop.FindFormerName(dir), moved.FindFormerName(dir), shop.Domain)
 	}
 }
