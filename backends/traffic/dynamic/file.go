@@ -49,7 +49,7 @@ func parse(text string) (file, error) {
 
 	data, isObject := clone(read).(Object)
 	if read != nil && !isObject {
-		return file{}, errors.New("it must be YAML with keys such as http: and tls:")
+		return file{}, errors.New("it must be YAML with keys such as http and tls")
 	}
 	if data == nil {
 		data = Object{}
