@@ -165,7 +165,8 @@ func (p *prober) connectAgain(ctx context.Context, due []component) {
 	}
 }
 
-// visitAgain asks the sites that are due. While one keeps failing, it stands for the others that fail.
+// visitAgain requests the sites that are due, from the side from which they were first requested. To save
+// requests, once one site has failed again, the other failing sites keep their last result until their deadline.
 func (p *prober) visitAgain(ctx context.Context, due, earlier []component) {
 	var asked component
 	visitor := p.machine.newVisitor(p.budget, func(site answers.Site) bool {

@@ -83,8 +83,8 @@ func findBrokenAfterRollback(run actions.RunRecord, broken []actions.Left, later
 	return followUpLosses(broken, later)
 }
 
-// followUpLosses returns what stands once later runs have worked on a run's containers or service. Their
-// success mends a site only if they have asked it. The judge follows up the losses of hosts.
+// followUpLosses returns what a run has broken and later runs have not fixed. A later success fixes a site
+// only if that run has requested it. What is broken on hosts is left to package health.
 func followUpLosses(left []actions.Left, later []actions.RunRecord) (standing []actions.Left) {
 	isSettled := func(thing string) bool {
 		_, name, _ := strings.Cut(thing, " ")
@@ -102,7 +102,7 @@ func followUpLosses(left []actions.Left, later []actions.RunRecord) (standing []
 		if l.Broken != nil && l.Target.Kind != fleet.KindHost {
 			l.Broken = slices.DeleteFunc(slices.Clone(l.Broken), isSettled)
 			l.NeedsProof = true
-			if !l.Run.IsMarkedLasting() { // it is an earlier release's
+			if !l.Run.IsMarkedLasting() { // the runs of earlier releases have no record of what they requested
 				l.Broken = nil
 			}
 		}

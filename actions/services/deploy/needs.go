@@ -142,8 +142,8 @@ func mayMigrate(s fleet.Service, c *docker.Container) bool {
 	return sharing.KeepsData(c) && (sharing.MayRunSQL(c) || s.Has(fleet.Job))
 }
 
-// declareMigrationAtStart makes the new release of a service without a job use its databases until it has
-// passed the gate.
+// declareMigrationAtStart keeps backups away while a release starts. A service without a migration job may
+// migrate its databases then, at any time until it has passed the gate.
 func (p params) declareMigrationAtStart(s fleet.Service, steps []actions.Step) {
 	if s.Has(fleet.Job) {
 		return

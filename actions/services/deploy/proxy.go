@@ -235,6 +235,8 @@ func (setups ProxySetups) Steps(w services.World, s fleet.Service, run string) (
 	return steps, nil
 }
 
+// listStepsOnceStarted returns the steps that need a running proxy. The user's middlewares come before the
+// site's file, whose router may name them.
 func (x proxySetup) listStepsOnceStarted(s fleet.Service) (steps []actions.Step) {
 	if x.ships() {
 		steps = append(steps, x.shipFile(s))

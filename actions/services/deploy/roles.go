@@ -195,7 +195,8 @@ func (ck *roleCheck) keepsImage(in part, f engineFacts) bool {
 	return in.role.Kind == fleet.Job && hasOwnImage && canGetIt
 }
 
-// readOwnImage reads such a job on the ith engine again, with its build.
+// readOwnImage reads a job that has an image of its own on the ith engine again, with its build. Private
+// files in that image stop only a first deploy, since the image is never pushed.
 func (ck *roleCheck) readOwnImage(ctx context.Context, in *part, i int) (hasOne bool, err error) {
 	if !ck.keepsImage(*in, ck.onEngines[i]) {
 		return false, nil

@@ -94,6 +94,7 @@ func liveColourProblems(s *deployed.Service) []problem.Problem {
 	return []problem.Problem{p}
 }
 
+// unprovenProblems reports a live release whose watch was cut short. During a canary, no watch is due yet.
 func unprovenProblems(s *deployed.Service) []problem.Problem {
 	if s.Unproven == "" || s.Share().Percent > 0 {
 		return nil
