@@ -9,7 +9,7 @@ import (
 )
 
 // Left is what one run has done to a target and has not put right, going by the records alone.
-// leftovers.StillLeft compares it with the world.
+// unreverted.StillLeft compares it with the world.
 type Left struct {
 	Run    *RunRecord
 	Target fleet.Target

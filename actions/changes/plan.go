@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/planning/livestate"
 	"ringside/actions/planning/peers"
-	"ringside/actions/reading/present"
 	"ringside/actions/running/drains"
 	"ringside/actions/running/health"
 	"ringside/backends/base/human"
@@ -185,7 +185,7 @@ func (s *Set) buildOn(ctx context.Context, env *actions.Env, name string, args a
 	}
 
 	if len(ready) > 1 {
-		p.peers = present.Peers(ctx, env, ready, env.State())
+		p.peers = livestate.Peers(ctx, env, ready, env.State())
 	}
 	undrained := p.findDrains(ctx, env, ready)
 	owed := p.noteOwedRestarts(b, f, namesOf(hosts))

@@ -14,7 +14,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/hosts"
-	"ringside/actions/planning/identity"
+	"ringside/actions/reading/identity"
 	"ringside/backends/base/human"
 	"ringside/backends/base/safe"
 	"ringside/backends/base/sanitize"

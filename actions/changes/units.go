@@ -12,8 +12,8 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/hosts"
+	"ringside/actions/planning/livestate"
 	"ringside/actions/planning/peers"
-	"ringside/actions/reading/present"
 	"ringside/actions/running/drains"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh"
@@ -118,7 +118,7 @@ func (v unitVerb) planWaves(ctx context.Context, env *actions.Env, hosts []fleet
 		return pace(env, hosts, args, v == restart || v == stop)
 	}
 
-	groups := present.Peers(ctx, env, namesOf(hosts), env.State())
+	groups := livestate.Peers(ctx, env, namesOf(hosts), env.State())
 	var down, others []fleet.Host
 	for _, h := range hosts {
 		isRestarted := func(daemon string) bool { return slices.Contains(units[h.Name], daemon) }

@@ -11,7 +11,7 @@ import (
 	"ringside/actions/containers/remains"
 	"ringside/actions/planning/guards"
 	"ringside/actions/planning/impact"
-	"ringside/actions/reading/present"
+	"ringside/actions/planning/livestate"
 	"ringside/backends/docker"
 	"ringside/backends/docker/sharing"
 	"ringside/backends/fleet"
@@ -40,7 +40,7 @@ func successors(ctx context.Context, env *actions.Env, p *actions.Plan) actions.
 
 	var made []fleet.Target
 	for _, t := range replaced {
-		if facts := present.Engine(env.Fleet, env.State(), t.Scope).Facts; facts != nil { // the other guards report an unread engine
+		if facts := livestate.Engine(env.Fleet, env.State(), t.Scope).Facts; facts != nil { // the other guards report an unread engine
 			for _, c := range facts.Containers {
 				byName := c.Name == t.Name || c.Name == stagedName(t.Name, t.ID)
 				byLabel := standsFor(c, t.ID) || strings.HasPrefix(c.Labels[labelReplaces], fmt.Sprintf("%.12s", t.ID))
@@ -67,7 +67,7 @@ func beingRecreated(ctx context.Context, env *actions.Env, p *actions.Plan) acti
 		if t.Kind != fleet.KindContainer || env.Ledger == nil {
 			continue
 		}
-		facts := present.Engine(env.Fleet, env.State(), t.Scope).Facts
+		facts := livestate.Engine(env.Fleet, env.State(), t.Scope).Facts
 		if facts == nil {
 			continue // the other guards report an unread engine
 		}

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/identity"
+	"ringside/actions/reading/identity"
 	"ringside/backends/base/human"
 	"ringside/backends/base/retry"
 	"ringside/backends/bmc"

@@ -10,8 +10,8 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/planning/impact"
+	"ringside/actions/planning/livestate"
 	"ringside/actions/reading/deployed"
-	"ringside/actions/reading/present"
 	"ringside/actions/reading/vms"
 	"ringside/backends/base/human"
 	"ringside/backends/base/safe"
@@ -170,10 +170,10 @@ func inUse(env *actions.Env, hosts []string) (out []actions.Finding) {
 				out = append(out, refuse("service", e.Host, fmt.Sprintf("serves %s (%s is live); move the service first", s.Name, s.Live)))
 			}
 		}
-		reading := present.Engine(env.Fleet, state, e.Name)
+		reading := livestate.Engine(env.Fleet, state, e.Name)
 		if facts := reading.Facts; facts != nil && len(facts.Containers) > 0 {
 			out = append(out, refuse("containers", e.Host, "has "+human.Count(len(facts.Containers), "container")+" on "+e.Name+"; remove them first"))
-		} else if reading.Status != present.Read {
+		} else if reading.Status != livestate.Read {
 			out = append(out, block("engine-unread", e.Host, "runs engine "+e.Name+", which does not answer: its containers are unknown"))
 		}
 	}

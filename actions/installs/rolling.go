@@ -11,8 +11,8 @@ import (
 	"strconv"
 
 	"ringside/actions"
+	"ringside/actions/planning/livestate"
 	"ringside/actions/planning/peers"
-	"ringside/actions/reading/present"
 	"ringside/backends/fleet"
 	"ringside/backends/install"
 )
@@ -46,7 +46,7 @@ func (s *Set) planRounds(ctx context.Context, env *actions.Env, p *params) []act
 	}
 
 	// A second attempt begins with the hosts that the first has left unfinished.
-	groups := present.Peers(ctx, env, slices.Concat(unfinished, running), env.State())
+	groups := livestate.Peers(ctx, env, slices.Concat(unfinished, running), env.State())
 	for _, host := range wiped {
 		groups.MarkOut(host, peers.Absence{Why: "its last install has not finished"})
 	}

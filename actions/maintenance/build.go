@@ -12,9 +12,9 @@ import (
 	"ringside/actions"
 	"ringside/actions/monitoring/alerts"
 	"ringside/actions/planning/impact"
+	"ringside/actions/planning/livestate"
 	"ringside/actions/planning/peers/waves"
 	"ringside/actions/reading/deployed"
-	"ringside/actions/reading/present"
 	"ringside/actions/running/drains"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/human"
@@ -157,7 +157,9 @@ func (b *builder) scheduleAfterRepool(now *picture, o others, s *schedule) {
 func (b *builder) classify(now *picture) {
 	for i, m := range b.Hosts {
 		listedProxy := slices.ContainsFunc(now.Clusters, func(c *swift.Overview) bool { return slices.Contains(b.proxyHosts(c), m.Name) })
-		inService := slices.ContainsFunc(now.Services, func(s deployed.Service) bool { return slices.Contains(present.HostsOf(b.env.Fleet, s.Service), m.Name) })
+		inService := slices.ContainsFunc(now.Services, func(s deployed.Service) bool {
+			return slices.Contains(livestate.HostsOf(b.env.Fleet, s.Service), m.Name)
+		})
 
 		m.Storage = slices.ContainsFunc(now.Clusters, func(c *swift.Overview) bool { return len(c.NodesOf(m.Name)) > 0 })
 		m.Unknown = !m.Storage && !listedProxy && !inService

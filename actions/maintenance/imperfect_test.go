@@ -10,7 +10,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/planning/guards"
-	"ringside/actions/running/leftovers"
+	"ringside/actions/planning/unreverted"
 	"ringside/backends/fleet"
 	"ringside/backends/lab/labtest"
 	"ringside/backends/ssh/survey"
@@ -51,7 +51,7 @@ func TestARebalanceIsWaitedForAndAlerts(t *testing.T) {
 
 	runs, err := r.env.Ledger.Runs(t.Context(), actions.RunQuery{Limit: 1})
 	r.must(err)
-	if early, late := leftovers.OverdueRuns(runs, runs[0].Created), leftovers.OverdueRuns(runs, time.Now().Add(24*time.Hour)); len(early) != 0 || len(late) != 1 {
+	if early, late := unreverted.OverdueRuns(runs, runs[0].Created), unreverted.OverdueRuns(runs, time.Now().Add(24*time.Hour)); len(early) != 0 || len(late) != 1 {
 		t.Errorf("problems at first: %v, a day later: %v; want none, then one", early, late)
 	}
 }

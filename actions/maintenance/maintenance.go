@@ -17,9 +17,9 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/clients"
 	"ringside/actions/planning/peers"
 	"ringside/actions/planning/peers/waves"
-	"ringside/actions/reading/clients"
 	"ringside/actions/running/drains"
 	"ringside/backends/base/human"
 	"ringside/backends/base/redact"

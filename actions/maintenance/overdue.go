@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/running/leftovers"
+	"ringside/actions/planning/unreverted"
 )
 
 // byHandPatience is how long a host may be handed over before that is a problem.
@@ -18,7 +18,7 @@ type notingOverdue struct {
 
 func (n notingOverdue) Note(notes actions.Notes) {
 	if notes != nil {
-		notes[leftovers.NoteOverdue] = []string{n.at().UTC().Format(time.RFC3339)}
+		notes[unreverted.NoteOverdue] = []string{n.at().UTC().Format(time.RFC3339)}
 		notes = notes.WithDeadline(n.at())
 	}
 	n.Progress.Note(notes)

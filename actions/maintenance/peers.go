@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/planning/livestate"
 	"ringside/actions/planning/peers"
 	"ringside/actions/planning/peers/waves"
-	"ringside/actions/reading/present"
 	"ringside/actions/running/drains"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
@@ -93,7 +93,7 @@ func (b *builder) canKeepQuorum(g peers.Group, own, spares []string) bool {
 // isSpare takes a reading: of the host itself, or of its front.
 func (r *round) isSpare(g peers.Group, host string, state *watch.State) bool {
 	_, isFrontRead := state.Entry(peers.FrontSource(g.Front))
-	return !g.IsOut(host) && (isFrontRead || present.Host(r.env.Fleet, state, host).Status == present.Read)
+	return !g.IsOut(host) && (isFrontRead || livestate.Host(r.env.Fleet, state, host).Status == livestate.Read)
 }
 
 // noteAbsent reports whether one of the hosts is news.
@@ -171,7 +171,7 @@ func (r *round) confirmStandIns(ctx context.Context, wave, down []string) bool {
 	for _, g := range groups {
 		g = view.Assess(g)
 		counts := func(h string) bool {
-			isUnreadOwn := slices.Contains(wave, h) && present.Host(r.env.Fleet, state, h).Status != present.Read // it has just answered
+			isUnreadOwn := slices.Contains(wave, h) && livestate.Host(r.env.Fleet, state, h).Status != livestate.Read // it has just answered
 			return isUnreadOwn || r.isSpare(g, h, state)
 		}
 		if r.noteAbsent(g, slices.DeleteFunc(g.Hosts, counts)) {

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"time"
 
+	"ringside/actions/planning/livestate"
 	"ringside/actions/reading/deployed"
-	"ringside/actions/reading/present"
 	"ringside/backends/base/safe"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -73,7 +73,7 @@ func (r *round) recent(ctx context.Context) (*picture, error) {
 
 // containers returns what an engine runs. ok is false if it does not answer.
 func (now *picture) containers(engine string) (list []*docker.Container, ok bool) {
-	if reading := present.Engine(now.Fleet, now.State, engine); reading.Status == present.Read {
+	if reading := livestate.Engine(now.Fleet, now.State, engine); reading.Status == livestate.Read {
 		return reading.Facts.Containers, true
 	}
 	return nil, false

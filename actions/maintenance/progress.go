@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"ringside/actions"
-	"ringside/actions/running/leftovers"
+	"ringside/actions/planning/unreverted"
 	"ringside/backends/fleet"
 )
 
@@ -140,7 +140,7 @@ func ProgressOf(run actions.RunRecord) (out Progress, ok bool) {
 	}
 	out.Waves = slices.DeleteFunc(out.Waves, func(w Wave) bool { return w.Hosts == nil })
 	if live {
-		out.Waiting = strings.Join(notes[leftovers.NoteWaiting], "")
+		out.Waiting = strings.Join(notes[unreverted.NoteWaiting], "")
 	}
 	for _, h := range out.Hosts {
 		if h.State == Done {
@@ -201,7 +201,7 @@ func (l lane) progress(m member, live bool) HostProgress {
 			h.State = Pending
 		default:
 			if h.State = x.state; live {
-				h.Waiting = strings.Join(s.Notes[leftovers.NoteWaiting], "")
+				h.Waiting = strings.Join(s.Notes[unreverted.NoteWaiting], "")
 			}
 		}
 		break

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/planning/unreverted"
 	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/ringpush"
-	"ringside/actions/running/leftovers"
 	"ringside/backends/base/human"
 	"ringside/backends/ssh"
 	"ringside/backends/swift"
@@ -109,7 +109,7 @@ func (h *host) prove(ctx context.Context, pr actions.Progress) error {
 
 	defer pr.Note(nil)
 	_, err := actions.AwaitHealth(ctx, actions.Awaiting{Waiting: func(what string) {
-		pr.Note(actions.Notes{leftovers.NoteWaiting: {"the host: " + what}})
+		pr.Note(actions.Notes{unreverted.NoteWaiting: {"the host: " + what}})
 	}})
 	return err
 }

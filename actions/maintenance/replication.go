@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/running/leftovers"
+	"ringside/actions/planning/unreverted"
 	"ringside/backends/base/human"
 	"ringside/backends/swift"
 )
@@ -102,7 +102,7 @@ func (w *passWait) noteFailures(failing bool, now time.Time) {
 
 func (w *passWait) findOverdue() time.Time {
 	overdue := w.began.Add(w.patience())
-	if stalled := w.failingSince.Add(leftovers.StallLimit); !w.failingSince.IsZero() && stalled.Before(overdue) {
+	if stalled := w.failingSince.Add(unreverted.StallLimit); !w.failingSince.IsZero() && stalled.Before(overdue) {
 		return stalled
 	}
 	return overdue

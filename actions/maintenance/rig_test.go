@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/clients"
 	"ringside/actions/planning/guards"
-	"ringside/actions/reading/clients"
 	"ringside/actions/running/runner"
 	"ringside/actions/running/runner/runnertest"
 	"ringside/actions/store/ledger"

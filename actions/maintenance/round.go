@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/reading/clients"
-	"ringside/actions/running/leftovers"
+	"ringside/actions/clients"
+	"ringside/actions/planning/unreverted"
 	"ringside/backends/base/human"
 	"ringside/backends/base/retry"
 	"ringside/backends/fleet"
@@ -142,7 +142,7 @@ type notingAside struct {
 }
 
 func (n notingAside) Note(notes actions.Notes) {
-	n.Progress.Note(actions.Notes{leftovers.NoteWaiting: notes[leftovers.NoteWaiting], leftovers.NoteOverdue: notes[leftovers.NoteOverdue], noteAside: slices.Collect(maps.Keys(*n.left))})
+	n.Progress.Note(actions.Notes{unreverted.NoteWaiting: notes[unreverted.NoteWaiting], unreverted.NoteOverdue: notes[unreverted.NoteOverdue], noteAside: slices.Collect(maps.Keys(*n.left))})
 }
 
 // turn runs one wave.
@@ -316,7 +316,7 @@ func await(ctx context.Context, pr actions.Progress, limit time.Duration, check 
 			pr.Detail("waiting for %s", waiting)
 		}
 
-		notes := actions.Notes{leftovers.NoteWaiting: {waiting}}
+		notes := actions.Notes{unreverted.NoteWaiting: {waiting}}
 		if limit > 0 {
 			notes = notes.WithDeadline(began.Add(limit))
 		}

@@ -9,13 +9,13 @@ import (
 	"strings"
 
 	"ringside/actions"
-	"ringside/actions/planning/identity"
 	"ringside/actions/planning/impact"
+	"ringside/actions/planning/livestate"
 	"ringside/actions/planning/peers/waves"
+	"ringside/actions/planning/unreverted"
 	"ringside/actions/reading/deployed"
-	"ringside/actions/reading/present"
+	"ringside/actions/reading/identity"
 	"ringside/actions/reading/vms"
-	"ringside/actions/running/leftovers"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
 	"ringside/backends/swift"
@@ -84,7 +84,7 @@ func (r *round) others(ctx context.Context) (others, error) {
 		}
 		for _, s := range f.Services {
 			if identity.LockApplies(r.env, l, s.Target()) {
-				for _, h := range present.HostsOf(f, s) {
+				for _, h := range livestate.HostsOf(f, s) {
 					o.busy[h] = why
 				}
 			}
@@ -113,7 +113,7 @@ func (r *round) readLeftDrained(ctx context.Context, exceptRun string) ([]action
 func (o others) findDrained(now *picture) (hosts []string) {
 	world := deployed.Picture{Fleet: now.Fleet, State: now.State, Services: now.Services, Clusters: now.Clusters}
 	for _, l := range o.left {
-		if leftovers.StillLeft(world, l).IsOutOfPool() {
+		if unreverted.StillLeft(world, l).IsOutOfPool() {
 			hosts = append(hosts, l.Target.Name)
 		}
 	}
@@ -266,7 +266,7 @@ func (r *round) doubt(now *picture, host string) string {
 	}
 	for i := range now.Services {
 		s := &now.Services[i]
-		if !slices.Contains(present.HostsOf(r.env.Fleet, s.Service), host) {
+		if !slices.Contains(livestate.HostsOf(r.env.Fleet, s.Service), host) {
 			continue
 		}
 		for _, p := range s.Proxies {

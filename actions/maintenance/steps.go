@@ -12,8 +12,8 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/planning/guards"
-	"ringside/actions/planning/identity"
-	"ringside/actions/running/leftovers"
+	"ringside/actions/planning/unreverted"
+	"ringside/actions/reading/identity"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
@@ -37,14 +37,14 @@ const (
 
 // Keys of notes.
 const (
-	noteWave    = "wave"                   // of keyHold: its number
-	noteBefore  = "before"                 // of keyHold: see before
-	noteAhead   = leftovers.NoteWavesAhead // of keyWaves: the hosts of each wave to come
-	noteAside   = "aside"                  // of keyWaves
-	noteBoot    = "boot"                   // of keyChange and keyCommand: the boot ID afterwards
-	noteFailed  = "failed"                 // of keyCommand: the attempt that failed
-	notePower   = "power"                  // of keyReboot, if the host did not come back
-	noteConsole = "console"                // likewise
+	noteWave    = "wave"                    // of keyHold: its number
+	noteBefore  = "before"                  // of keyHold: see before
+	noteAhead   = unreverted.NoteWavesAhead // of keyWaves: the hosts of each wave to come
+	noteAside   = "aside"                   // of keyWaves
+	noteBoot    = "boot"                    // of keyChange and keyCommand: the boot ID afterwards
+	noteFailed  = "failed"                  // of keyCommand: the attempt that failed
+	notePower   = "power"                   // of keyReboot, if the host did not come back
+	noteConsole = "console"                 // likewise
 )
 
 // forever is the timeout of the steps. Those that can be late have limits of their own.

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/planning/livestate"
 	"ringside/actions/reading/liveness"
-	"ringside/actions/reading/present"
 	"ringside/backends/base/human"
 	"ringside/backends/base/safe"
 	"ringside/backends/bmc/bmcstate"
@@ -37,10 +37,10 @@ var (
 // its neighbours again, so that the console's older readings cannot change the result.
 func (j *job) diagnose(ctx context.Context) {
 	h := j.spec()
-	before := picture{present.PictureOf(j.env, j.env.State())}
+	before := picture{livestate.PictureOf(j.env, j.env.State())}
 
 	state, heard := j.inquire(ctx, before.State, briefInquiry)
-	now := picture{present.ReadPicture(ctx, j.env, []fleet.Target{j.seen.Target}, state)}
+	now := picture{livestate.ReadPicture(ctx, j.env, []fleet.Target{j.seen.Target}, state)}
 	j.seen.findings = now.judge(h, heard)
 
 	life := now.lifeOf(h.Name)
@@ -82,7 +82,7 @@ func (j *job) inquire(ctx context.Context, state *watch.State, how inquiry) (*wa
 			}
 		})
 	}
-	state = state.With(present.ReadWithNewLogins(ctx, j.clients.Shell, state, append(asked, j.seen.Name)...))
+	state = state.With(livestate.ReadWithNewLogins(ctx, j.clients.Shell, state, append(asked, j.seen.Name)...))
 	wg.Wait()
 
 	return state, hearing{slices.Concat(asked, withoutSSH), cmp.Or(reachedFrom...)}

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
+	"ringside/actions/planning/livestate"
 	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/liveness"
-	"ringside/actions/reading/present"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh/survey"
 	"ringside/backends/swift"
@@ -21,7 +21,7 @@ type picture struct{ deployed.Picture }
 func (j *job) readSystem(ctx context.Context, limit time.Duration) *watch.State {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	return present.ReadWithNewLogins(ctx, j.clients.Shell, &watch.State{}, j.seen.Name)
+	return livestate.ReadWithNewLogins(ctx, j.clients.Shell, &watch.State{}, j.seen.Name)
 }
 
 // systemOf returns a host's last known facts, and why they are not current.
@@ -48,7 +48,7 @@ func (p picture) splitEngines(engines []string, host string) (here, elsewhere []
 
 // canSee reports whether anything would show that a host is back.
 func (p picture) canSee(host string) bool {
-	hasSSH := present.Host(p.Fleet, p.State, host).Status != present.Absent
+	hasSSH := livestate.Host(p.Fleet, p.State, host).Status != livestate.Absent
 	hasEngine := slices.ContainsFunc(p.Fleet.Engines, func(e fleet.Engine) bool { return e.Host == host })
 	isNode := slices.ContainsFunc(p.Clusters, func(c *swift.Overview) bool { return len(c.NodesOf(host)) > 0 })
 	return hasSSH || hasEngine || isNode

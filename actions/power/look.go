@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/reading/present"
+	"ringside/actions/planning/livestate"
 	"ringside/backends/base/safe"
 	"ringside/backends/bmc"
 	"ringside/backends/bmc/bmcstate"
@@ -32,9 +32,9 @@ func (a act) look(ctx context.Context, env *actions.Env, c Controllers, targets 
 	chosenBoots := sync.OnceValue(func() map[string]bmc.Device { return findChosenBoots(ctx, env) })
 	around := sync.OnceValue(func() picture {
 		if p.Wait > 0 {
-			return picture{present.ReadPicture(ctx, env, targets, env.State())}
+			return picture{livestate.ReadPicture(ctx, env, targets, env.State())}
 		}
-		return picture{present.PictureOf(env, env.State())}
+		return picture{livestate.PictureOf(env, env.State())}
 	})
 
 	for i, r := range readings {

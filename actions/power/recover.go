@@ -10,9 +10,9 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/planning/impact"
+	"ringside/actions/planning/livestate"
 	"ringside/actions/reading/liveness"
 	"ringside/actions/reading/powerlog"
-	"ringside/actions/reading/present"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/human"
 	"ringside/backends/base/retry"
@@ -106,7 +106,7 @@ func (j *job) readLife(ctx context.Context) liveness.Life {
 	var system *watch.State
 	var wg safe.Group
 	wg.Go("read "+j.seen.Name, func() { system = j.readSystem(ctx, loginLimit) })
-	now := picture{present.ReadPicture(ctx, j.env, []fleet.Target{j.seen.Target}, &watch.State{})}
+	now := picture{livestate.ReadPicture(ctx, j.env, []fleet.Target{j.seen.Target}, &watch.State{})}
 	wg.Wait()
 
 	now.State = now.State.With(system)

@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"ringside/actions"
+	"ringside/actions/planning/livestate"
 	"ringside/actions/planning/peers"
-	"ringside/actions/reading/present"
 	"ringside/backends/fleet"
 )
 
@@ -20,7 +20,7 @@ func (a act) findPeers(ctx context.Context, env *actions.Env, targets []fleet.Ta
 	if !a.restarts() || len(targets) < 2 {
 		return nil
 	}
-	return present.Peers(ctx, env, names(targets), env.State())
+	return livestate.Peers(ctx, env, names(targets), env.State())
 }
 
 // awaitPeers makes each wave wait for its hosts if the next one needs them as stand-ins, unless the user

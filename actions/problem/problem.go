@@ -55,7 +55,7 @@ type Problem struct {
 	// IsFalseStart is set if a container that nothing restarts died at once, as after a mistyped "docker run".
 	// It raises no alert.
 	IsFalseStart bool
-	// OnlyIfLeft marks the problem of a run that ends once nothing that it has left stands; see leftovers.Rate.
+	// OnlyIfLeft marks the problem of a run that ends once nothing that it has left stands; see unreverted.Rate.
 	OnlyIfLeft bool
 
 	Before   string // what changed just before it: "4 min earlier: deploy web 1.9.6"

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"ringside/actions"
-	"ringside/actions/reading/present"
+	"ringside/actions/planning/livestate"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
@@ -52,7 +52,7 @@ func members(_ context.Context, env *actions.Env, p *actions.Plan) actions.Answe
 	}
 	at := env.Now()
 	for _, t := range disturbed {
-		e := present.Engine(env.Fleet, env.State(), t.Scope)
+		e := livestate.Engine(env.Fleet, env.State(), t.Scope)
 		facts := e.Facts
 		if facts == nil {
 			out = append(out, actions.NotChecked("sandbox/unread", t.Scope, "its current containers are unknown").Advise("; see ", advice.Command("check")))

@@ -9,7 +9,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/planning/guards"
-	"ringside/actions/planning/identity"
+	"ringside/actions/reading/identity"
 	"ringside/backends/base/human"
 	"ringside/backends/cloud"
 	"ringside/backends/docker"

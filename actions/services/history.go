@@ -7,10 +7,10 @@ import (
 	"strings"
 
 	"ringside/actions"
+	"ringside/actions/planning/livestate"
+	"ringside/actions/planning/unreverted"
 	"ringside/actions/reading/deployed"
-	"ringside/actions/reading/present"
 	"ringside/actions/reading/record"
-	"ringside/actions/running/leftovers"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
 )
@@ -27,7 +27,7 @@ func ReadRuns(ctx context.Context, env *actions.Env, s fleet.Service) ([]actions
 		return nil, nil
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, present.AnswerLimit)
+	ctx, cancel := context.WithTimeout(ctx, livestate.AnswerLimit)
 	defer cancel()
 	return env.Ledger.Runs(ctx, actions.RunQuery{Target: s.Target().Key(), Limit: 50})
 }
@@ -154,5 +154,5 @@ func CanContinue(runs []actions.RunRecord, h record.History, run string) bool {
 
 // IsAtHand reports whether a run is among the runs, and needs no files of another machine.
 func IsAtHand(runs []actions.RunRecord, id string) bool {
-	return slices.ContainsFunc(runs, func(r actions.RunRecord) bool { return r.ID == id && !leftovers.IsBuiltElsewhere(r) })
+	return slices.ContainsFunc(runs, func(r actions.RunRecord) bool { return r.ID == id && !unreverted.IsBuiltElsewhere(r) })
 }

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/planning/livestate"
 	"ringside/actions/reading/deployed"
-	"ringside/actions/reading/present"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -86,7 +86,7 @@ func readMissedSwitches(ctx context.Context, env *actions.Env, service string) m
 		return out
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, present.AnswerLimit)
+	ctx, cancel := context.WithTimeout(ctx, livestate.AnswerLimit)
 	defer cancel()
 	all, _ := env.Ledger.MissedSwitches(ctx) // an unreadable ledger must not block a rollback
 	for _, x := range all {
@@ -118,7 +118,7 @@ func CheckUnused(ctx context.Context, w World, s fleet.Service, c fleet.Colour) 
 // FindUsers is like Used, and also names the proxies that do not answer.
 func FindUsers(ctx context.Context, w World, s fleet.Service, c fleet.Colour) (silent []string, err error) {
 	proxies := w.Proxies(s.Name)
-	for i, v := range present.ReadRoutes(ctx, proxies) {
+	for i, v := range livestate.ReadRoutes(ctx, proxies) {
 		switch {
 		case v == nil:
 			silent = append(silent, proxies[i].Spec().Name)
@@ -144,7 +144,7 @@ func RecordSwitch(env *actions.Env, s fleet.Service, x *traffic.Proxy, want flee
 	if env.Ledger == nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), present.AnswerLimit) // must work even if the run was cancelled
+	ctx, cancel := context.WithTimeout(context.Background(), livestate.AnswerLimit) // must work even if the run was cancelled
 	defer cancel()
 	missedSwitchesMu.Lock()
 	defer missedSwitchesMu.Unlock()

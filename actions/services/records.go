@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/planning/livestate"
 	"ringside/actions/reading/deployed"
-	"ringside/actions/reading/present"
 	"ringside/actions/reading/record"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/safe"
@@ -88,7 +88,7 @@ func WebContainers(ctx context.Context, w World, engine, service string, c fleet
 // Amend changes a service's record on an engine. It stores the new version before it removes those
 // that it has read, so neither a crash nor a second writer loses a release.
 func Amend(ctx context.Context, e *docker.Engine, service string, change func(*record.History)) error {
-	ctx, cancel := bound.Silence(ctx, 2*present.AnswerLimit)
+	ctx, cancel := bound.Silence(ctx, 2*livestate.AnswerLimit)
 	defer cancel()
 
 	var earlier []docker.Record

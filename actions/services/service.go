@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/planning/livestate"
 	"ringside/actions/reading/deployed"
-	"ringside/actions/reading/present"
 	"ringside/actions/reading/record"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -42,8 +42,8 @@ func Look(ctx context.Context, w World, s fleet.Service) deployed.Service {
 }
 
 func LookWithin(ctx context.Context, w World, s fleet.Service, engineLimit time.Duration) deployed.Service {
-	limits := present.ServiceLimits{Engine: engineLimit, Proxy: ReadLimit}
-	return present.ReadService(ctx, s, w.Proxies(s.Name), limits, func(ctx context.Context, engine string) (record.Holdings, error) {
+	limits := livestate.ServiceLimits{Engine: engineLimit, Proxy: ReadLimit}
+	return livestate.ReadService(ctx, s, w.Proxies(s.Name), limits, func(ctx context.Context, engine string) (record.Holdings, error) {
 		return Holdings(ctx, w, engine, s.Name)
 	})
 }

@@ -53,6 +53,14 @@ type List struct {
 	BMCs     map[string]BMC `json:"-"`          // by host; only in a list that was just fetched
 }
 
+// DescribeFallback says which list stands in for an inventory that cannot be read.
+func (l *List) DescribeFallback() string {
+	if l.At.IsZero() {
+		return "there is no earlier list"
+	}
+	return "using the list from " + l.At.Local().Format(time.DateTime)
+}
+
 // New returns a fleet's inventory, or nil if it has none. The lists are cached in stateDir.
 func New(f *fleet.Fleet, stateDir string) *Inventory {
 	if len(f.HostsFrom) == 0 {

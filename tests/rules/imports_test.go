@@ -43,6 +43,26 @@ var layers = []layer{
 	{"", []string{"backends/base/heap", "backends/lab", "views/cli", "views/command", "views/console", "views/demo"}}, // main.go
 }
 
+// sharedFolders is the order of the folders in actions that all systems use, lowest first. Each imports
+// only those before it. The systems' own folders come after them, and actions/clients comes last.
+var sharedFolders = []string{"problem", "reading", "planning", "store", "running", "monitoring"}
+
+// rankInActions returns a package's place in that order.
+func rankInActions(path string) int {
+	if path == "actions" {
+		return -1
+	}
+	if below(path, "actions/clients") {
+		return len(sharedFolders) + 1
+	}
+
+	isItsFolder := func(folder string) bool { return below(path, "actions/"+folder) }
+	if rank := slices.IndexFunc(sharedFolders, isItsFolder); rank >= 0 {
+		return rank
+	}
+	return len(sharedFolders)
+}
+
 // breach returns the reason one package must not import another, or "" if it may.
 func breach(from, to string) string {
 	const module = "ringside"
@@ -60,11 +80,8 @@ func breach(from, to string) string {
 	if f == "actions" && !below(t, "backends/base") && !below(t, "backends/fleet") && t != "backends/watch" {
 		return "the core knows no system"
 	}
-	if f == "actions/problem" && strings.HasPrefix(t, "actions/") {
-		return "problem is a leaf"
-	}
-	if below(f, "actions/monitoring") && below(t, "actions/services") {
-		return "problems use the reading of a service, and none of its plans"
+	if below(f, "actions") && below(t, "actions") && rankInActions(t) > rankInActions(f) {
+		return "imports within actions follow this order: " + strings.Join(sharedFolders, " ← ") + " ← each system ← clients"
 	}
 	if t == "" {
 		return "main is the top"
@@ -132,8 +149,15 @@ func TestBreach(t *testing.T) {
 		{"actions/containers", "ringside/backends/docker", true},
 		{"actions/containers", "ringside/actions", true},
 		{"actions/problem", "ringside/backends/bmc", false},
-		{"actions/problem", "ringside/actions/reading/present", false},
+		{"actions/problem", "ringside/actions/planning/livestate", false},
 		{"actions/monitoring/causes", "ringside/actions/services", false},
+		{"actions/reading/deployed", "ringside/actions/planning/impact", false},
+		{"actions/planning/impact", "ringside/actions/reading/deployed", true},
+		{"actions/planning/guards", "ringside/actions/store/ledger", false},
+		{"actions/store/team", "ringside/actions/running/runner", false},
+		{"actions/running/health", "ringside/actions/monitoring/alerts", false},
+		{"actions/power", "ringside/actions/clients", false},
+		{"actions/clients", "ringside/actions/power", true},
 		{"actions", "ringside/views/kit", false},
 		{"actions", "ringside/backends/docker", false},
 		{"actions", "ringside/backends/fleet", true},

@@ -18,7 +18,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions"
-	"ringside/actions/reading/clients"
+	"ringside/actions/clients"
 	"ringside/actions/running/runner"
 	"ringside/actions/store/ledger"
 	"ringside/backends/base/ownfile"

@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"ringside/actions/reading/present"
+	"ringside/actions/planning/livestate"
 	"ringside/backends/base/selector"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
@@ -94,7 +94,7 @@ func (c *HostChoice) Targets(ctx context.Context, a *App, args []string) ([]flee
 // Pick returns the selected hosts in fleet order, without duplicates. An explicitly named
 // host must meet the requirement returned by c.needs.
 func (c *HostChoice) Pick(a *App, args []string) ([]fleet.Host, error) {
-	a.HostList.Wait = max(a.HostList.Wait, present.WaitIfOld)
+	a.HostList.Wait = max(a.HostList.Wait, livestate.WaitIfOld)
 	f, err := a.Load()
 	if err != nil {
 		return nil, err

@@ -5,8 +5,8 @@ import (
 	"context"
 	"time"
 
+	"ringside/actions/planning/livestate"
 	"ringside/actions/problem"
-	"ringside/actions/reading/present"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -61,7 +61,7 @@ func (w *Engines) TellFailed(out *Output) {
 
 // facts returns what an engine reported, or nil if it did not answer.
 func (w *Engines) facts(e fleet.Engine) *docker.Facts {
-	return present.Engine(w.Fleet, w.State, e.Name).Facts
+	return livestate.Engine(w.Fleet, w.State, e.Name).Facts
 }
 
 // Containers returns all containers that were read, ordered by engine as in the fleet.

@@ -15,7 +15,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/custom"
 	"ringside/actions/hosts"
-	"ringside/actions/reading/present"
+	"ringside/actions/planning/livestate"
 	"ringside/actions/running/runner"
 	"ringside/actions/running/verdict"
 	"ringside/actions/services/oneoff"
@@ -264,7 +264,7 @@ func (a *App) Follow(ctx context.Context, rec actions.RunRecord) error {
 		f.printWait(rec, time.Now())
 		_ = retry.Sleep(ctx, followPace) // the reading fails too
 
-		limited, cancel := context.WithTimeout(ctx, present.ReadLimit)
+		limited, cancel := context.WithTimeout(ctx, livestate.ReadLimit)
 		now, err := a.Stores.Ledger().Run(limited, rec.ID)
 		cancel()
 		switch {

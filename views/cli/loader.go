@@ -5,9 +5,8 @@ import (
 	"os"
 	"strings"
 
-	"ringside/actions/monitoring/rules/hostrules"
-	"ringside/actions/reading/clients"
-	"ringside/actions/reading/present"
+	"ringside/actions/clients"
+	"ringside/actions/planning/livestate"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
 )
@@ -15,8 +14,8 @@ import (
 // Loader loads the fleet with its listed hosts, and makes its clients. Commands choose their targets
 // from what it has loaded.
 type Loader struct {
-	HostList present.HostList
-	Stamp    present.Stamp // of the files, when they were read
+	HostList livestate.HostList
+	Stamp    livestate.Stamp // of the files, when they were read
 
 	configured *fleet.Fleet // the fleet without the inventory's hosts
 	clients    *clients.Set
@@ -38,11 +37,11 @@ func (l *Loader) Load() (*fleet.Fleet, error) {
 		return nil, err
 	}
 	l.configured = f
-	l.Stamp = present.StampConfiguration(f)
+	l.Stamp = livestate.StampConfiguration(f)
 
 	f = l.HostList.AddTo(l.shutdown.signalled, f, l.config.StateDir())
 	if listed := l.HostList.InUse; listed != nil && listed.Warning != "" {
-		l.out.Complain("%s (%s)", listed.Warning, hostrules.ListInUse(listed))
+		l.out.Complain("%s (%s)", listed.Warning, listed.DescribeFallback())
 	}
 
 	if err := l.adopt(f); err != nil {
@@ -94,7 +93,7 @@ func (l *Loader) Rereader(f *fleet.Fleet) func(context.Context) (*fleet.Fleet, e
 }
 
 // StampNow stamps the files of the loaded configuration as they are now.
-func (l *Loader) StampNow() present.Stamp { return present.StampConfiguration(l.configured) }
+func (l *Loader) StampNow() livestate.Stamp { return livestate.StampConfiguration(l.configured) }
 
 // shareHostsOf starts from the hosts that another loader has listed.
 func (l *Loader) shareHostsOf(other *Loader) {

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"ringside/actions"
-	"ringside/actions/running/leftovers"
+	"ringside/actions/planning/unreverted"
 	"ringside/backends/fleet/advice"
 )
 
@@ -37,6 +37,6 @@ func (w *Output) trimForTable(rec actions.RunRecord) actions.RunRecord {
 
 // recordsPause reports whether a step has failed only to say how a run can go on from its wave.
 func recordsPause(s actions.StepRecord) bool {
-	isInWave := s.Target == actions.Turns && len(s.Notes[leftovers.NoteWavesAhead]) > 0
+	isInWave := s.Target == actions.Turns && len(s.Notes[unreverted.NoteWavesAhead]) > 0
 	return isInWave && s.Status == actions.Failed && len(s.Advice) > 0
 }

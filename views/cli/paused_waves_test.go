@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/running/leftovers"
+	"ringside/actions/planning/unreverted"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
 )
@@ -18,7 +18,7 @@ func TestAPausedMaintenanceSaysSoOnce(t *testing.T) {
 		{Target: host, Status: actions.Failed, Error: "exit code 1"},
 		{Target: host, Status: actions.NotStarted, Error: "an earlier step failed"},
 	}}
-	run.Steps[0].Notes = actions.Notes{leftovers.NoteWavesAhead: {"h1"}}
+	run.Steps[0].Notes = actions.Notes{unreverted.NoteWavesAhead: {"h1"}}
 	run.Steps[0].Advice = append(run.Steps[0].Advice, advice.Command("runs resume", run.ID))
 
 	if got := RunVerdict(run).Error(); !strings.HasPrefix(got, "run r1 paused at h1\nto retry: resume\n") {

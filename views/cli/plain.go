@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions"
-	"ringside/actions/reading/present"
+	"ringside/actions/planning/livestate"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
 	"ringside/backends/watch"
@@ -106,7 +106,7 @@ func (a *App) readItems(ctx context.Context, system string, names []string) ([]s
 	if n := missing(known, names); n != "" && !slices.ContainsFunc(known, plain.Source) {
 		return nil, nil, none(n)
 	}
-	ctx, cancel := a.Flags.WithReadLimit(ctx, present.ReadLimit)
+	ctx, cancel := a.Flags.WithReadLimit(ctx, livestate.ReadLimit)
 	defer cancel()
 	state := watch.Once(ctx, y.Sources...)
 	list := y.Items(&screen.Snapshot{Fleet: f, State: state, Now: time.Now()})

@@ -8,11 +8,11 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/clients"
 	"ringside/actions/monitoring/alerts"
-	"ringside/actions/reading/clients"
-	"ringside/actions/reading/present"
+	"ringside/actions/monitoring/engineholds"
+	"ringside/actions/planning/livestate"
 	"ringside/actions/store/accounts"
-	"ringside/actions/store/declared"
 	"ringside/actions/store/ledger"
 	"ringside/actions/store/team"
 	"ringside/actions/store/timeline"
@@ -30,10 +30,10 @@ type Stores struct {
 	LatestEnv    *actions.Env   // identifies the targets of locks and holds; never nil
 
 	opening       *clients.Ledger
-	declaring     *declared.Ledger // nil for an embedded fleet
-	completing    bool             // the shell has asked for a completion
-	peeked        bool             // the configuration was read to look for a team
-	fetchesOnLoad bool             // a command is running, and not the console or a completion
+	declaring     *engineholds.Ledger // nil for an embedded fleet
+	completing    bool                // the shell has asked for a completion
+	peeked        bool                // the configuration was read to look for a team
+	fetchesOnLoad bool                // a command is running, and not the console or a completion
 
 	clients  *clients.Set
 	config   *Config
@@ -66,9 +66,9 @@ func (s *Stores) use(own *clients.Ledger) {
 	s.opening = own
 	s.SharedLedger = own
 	if s.config.Embedded == nil {
-		s.declaring = &declared.Ledger{
+		s.declaring = &engineholds.Ledger{
 			Ledger:   accounts.Share(own, s.config.sharedPlace(), func() *actions.Env { return s.LatestEnv }),
-			Board:    declared.NewBoard(func() *docker.Set { return s.clients.Docker }),
+			Board:    engineholds.NewBoard(func() *docker.Set { return s.clients.Docker }),
 			Timeline: own,
 			Fleet:    func() *fleet.Fleet { return s.config.Fleet },
 		}
@@ -129,7 +129,7 @@ func (s *Stores) closeLedger() error {
 
 // Acks returns the ledger's acknowledgements. Read-only commands work without them.
 func (s *Stores) Acks(ctx context.Context) []actions.Ack {
-	ctx, cancel := s.flags.WithReadLimit(ctx, present.ReadLimit)
+	ctx, cancel := s.flags.WithReadLimit(ctx, livestate.ReadLimit)
 	defer cancel()
 	list, err := s.Ledger().Acks(ctx)
 	if err != nil {

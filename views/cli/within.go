@@ -5,7 +5,7 @@ import (
 	"io"
 	"os"
 
-	"ringside/actions/reading/clients"
+	"ringside/actions/clients"
 	"ringside/views/screen"
 )
 

@@ -8,8 +8,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions"
+	"ringside/actions/planning/livestate"
 	"ringside/actions/problem"
-	"ringside/actions/reading/present"
 	"ringside/actions/store/ledger"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
@@ -99,7 +99,7 @@ spreads, or if a warning turns critical.`,
 		case *length <= 0:
 			return cli.Usagef("--for must be longer than 0")
 		}
-		a.HostList.Wait = present.WaitIfOld
+		a.HostList.Wait = livestate.WaitIfOld
 		f, err := a.Load()
 		if err != nil {
 			return err
@@ -149,7 +149,7 @@ func chooseProblems(snap *screen.Snapshot, names []string) (found []actions.Ack,
 }
 
 func currentAcks(ctx context.Context, a *cli.App) ([]actions.Ack, error) {
-	ctx, cancel := a.Flags.WithReadLimit(ctx, present.ReadLimit)
+	ctx, cancel := a.Flags.WithReadLimit(ctx, livestate.ReadLimit)
 	defer cancel()
 	list, err := a.Stores.Ledger().Acks(ctx)
 	return slices.DeleteFunc(list, func(k actions.Ack) bool { return !k.Until.After(time.Now()) }), err

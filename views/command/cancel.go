@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions"
-	"ringside/actions/reading/present"
+	"ringside/actions/planning/livestate"
 	"ringside/actions/store/ledger"
 	"ringside/backends/fleet/advice"
 	"ringside/views/cli"
@@ -54,7 +54,7 @@ func account(who actions.Actor) string {
 
 // cancelRun asks a run's process to cancel it, and returns the run once it has ended.
 func cancelRun(ctx context.Context, a *cli.App, rec actions.RunRecord) (actions.RunRecord, error) {
-	asking, cancel := a.Flags.WithReadLimit(ctx, present.ReadLimit)
+	asking, cancel := a.Flags.WithReadLimit(ctx, livestate.ReadLimit)
 	defer cancel()
 	heard, err := a.CancelRequests().Ask(asking, rec)
 	for end := time.Now().Add(cli.SafePoint); err == nil; time.Sleep(100 * time.Millisecond) {

@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions"
-	"ringside/actions/reading/present"
+	"ringside/actions/planning/livestate"
 	"ringside/backends/base/human"
 	"ringside/backends/base/safe"
 	"ringside/backends/base/sanitize"
@@ -51,9 +51,9 @@ but does not count.
 It also lists what was added to or removed from the monitored hosts: engines, Swift rings,
 BMCs, units and the inventory's hosts. These changes never affect the exit code.`,
 		RunE: a.Handle(func(ctx context.Context, _ []string) error {
-			a.HostList.Wait = present.WaitIfOld
+			a.HostList.Wait = livestate.WaitIfOld
 			if writtenByInit(a) {
-				a.HostList.Wait = present.WaitAlways
+				a.HostList.Wait = livestate.WaitAlways
 			}
 			f, err := a.Load()
 			if err != nil {

@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"ringside/actions/reading/present"
+	"ringside/actions/planning/livestate"
 	"ringside/actions/store/timeline"
 	"ringside/backends/base/safe"
 	"ringside/backends/base/sanitize"
@@ -33,7 +33,7 @@ func runConsole(ctx context.Context, a *cli.App) error {
 	// The first width measurement of a symbol builds a 2 MB table. Build it while the
 	// configuration loads.
 	safe.Go("width table", func() { kit.Width(kit.Unicode.Cursor) })
-	a.HostList.Wait = present.WaitIfMissing
+	a.HostList.Wait = livestate.WaitIfMissing
 	lasting := len(a.Shutdown.Closers) // closers that outlive a fleet, such as the log's
 	if _, err := a.Load(); err != nil {
 		return err

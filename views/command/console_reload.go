@@ -14,7 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"ringside/actions/reading/present"
+	"ringside/actions/planning/livestate"
 	"ringside/backends/base/retry"
 	"ringside/backends/base/safe"
 	"ringside/backends/base/sanitize"
@@ -35,8 +35,8 @@ type generations struct {
 
 	// turn is held while the files are read or generations are closed, and guards the fields below it.
 	turn       chan struct{}
-	inFiles    bool          // the configuration can be read again
-	tried      present.Stamp // of the files at the last attempt to load them
+	inFiles    bool            // the configuration can be read again
+	tried      livestate.Stamp // of the files at the last attempt to load them
 	triedAt    time.Time
 	settleTime time.Duration // a git pull writes several files, and an editor one in several steps
 	closing    safe.Group
@@ -159,7 +159,7 @@ func (all *generations) reloadFiles(a *cli.App) {
 	_ = retry.Sleep(ctx, all.settleTime) // loading fails too if the console has ended
 
 	stamp := a.StampNow()
-	for path, now := range present.StampInventories(a.Fleet) {
+	for path, now := range livestate.StampInventories(a.Fleet) {
 		if all.tried[path] != now {
 			a.HostList.Inventory.Get(ctx, 0, false) // the next app finds the list in the cache
 			stamp = a.StampNow()                    // its program may write one of those files

@@ -8,7 +8,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/custom"
-	"ringside/actions/reading/present"
+	"ringside/actions/planning/livestate"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/proc"
 	"ringside/backends/base/sanitize"
@@ -30,7 +30,7 @@ declared read-only, Ringside asks first and records the run, and holds block it.
 		Example: "  ringside do ticket sw021", ValidArgsFunction: a.Completion(completeOwnCommand)}
 
 	c.RunE = a.Handle(func(ctx context.Context, args []string) error {
-		a.HostList.Wait = present.WaitAlways
+		a.HostList.Wait = livestate.WaitAlways
 		f, err := a.Load()
 		if err != nil {
 			return err

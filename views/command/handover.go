@@ -13,7 +13,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/monitoring/causes"
 	"ringside/actions/monitoring/notices"
-	"ringside/actions/reading/present"
+	"ringside/actions/planning/livestate"
 	"ringside/actions/store/timeline"
 	"ringside/backends/base/human"
 	"ringside/backends/base/sanitize"
@@ -119,7 +119,7 @@ func readShift(ctx context.Context, a *cli.App, snap *screen.Snapshot, since tim
 		past.Partial = append(past.Partial, fmt.Sprintf("runs from other workstations are missing: %v", why))
 	}
 
-	ctx, cancel := a.Flags.WithReadLimit(ctx, present.ReadLimit)
+	ctx, cancel := a.Flags.WithReadLimit(ctx, livestate.ReadLimit)
 	defer cancel()
 	l := a.Stores.Ledger()
 	if snap.Holds, err = l.Holds(ctx); err != nil {

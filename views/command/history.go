@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions"
-	"ringside/actions/reading/present"
+	"ringside/actions/planning/livestate"
 	"ringside/actions/store/timeline"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
@@ -102,7 +102,7 @@ func mentionUnwatched(a *cli.App, subjects []string) {
 }
 
 func readTimeline(ctx context.Context, a *cli.App, q timeline.Query) (timeline.Answer, error) {
-	ctx, cancel := a.Flags.WithReadLimit(ctx, present.ReadLimit)
+	ctx, cancel := a.Flags.WithReadLimit(ctx, livestate.ReadLimit)
 	defer cancel()
 
 	team := a.Stores.TeamState(ctx) // it also uploads the journal

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/reading/present"
+	"ringside/actions/planning/livestate"
 	"ringside/actions/store/timeline"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet/advice"
@@ -60,7 +60,7 @@ func readOtherAccounts(ctx context.Context, a *cli.App, since time.Time) []actio
 	if a.Stores.TeamLedger != nil || runtime.GOOS != "linux" { // elsewhere, accounts share nothing
 		return nil
 	}
-	ctx, cancel := a.Flags.WithReadLimit(ctx, present.ReadLimit)
+	ctx, cancel := a.Flags.WithReadLimit(ctx, livestate.ReadLimit)
 	defer cancel()
 
 	if why := whyAccountsAreUnknown(ctx, a); why != "" && a.IsTerminal(a.Err) { // cron would mail it

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions"
-	"ringside/actions/reading/present"
+	"ringside/actions/planning/livestate"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
@@ -79,7 +79,7 @@ func holdList(a *cli.App) *cobra.Command {
 	return &cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List holds", Args: cobra.NoArgs,
 		RunE: a.Handle(func(ctx context.Context, _ []string) error {
 			a.FetchDeclaredHolds(ctx)
-			ctx, cancel := a.Flags.WithReadLimit(ctx, present.ReadLimit)
+			ctx, cancel := a.Flags.WithReadLimit(ctx, livestate.ReadLimit)
 			defer cancel()
 			ctx = actions.OneReading(ctx)
 			if team := a.Stores.TeamState(ctx); team.At.IsZero() {
@@ -195,7 +195,7 @@ func changeRecords[T any](ctx context.Context, a *cli.App, list []T, noun, done 
 		return actions.ErrReadOnly
 	}
 	for i := 0; i < len(list) && !a.Flags.DryRun; i++ {
-		limited, cancel := a.Flags.WithReadLimit(ctx, present.ReadLimit)
+		limited, cancel := a.Flags.WithReadLimit(ctx, livestate.ReadLimit)
 		err := change(limited, list[i])
 		cancel()
 		if err != nil {
@@ -203,7 +203,7 @@ func changeRecords[T any](ctx context.Context, a *cli.App, list []T, noun, done 
 		}
 	}
 
-	ctx, cancel := a.Flags.WithReadLimit(ctx, present.ReadLimit)
+	ctx, cancel := a.Flags.WithReadLimit(ctx, livestate.ReadLimit)
 	defer cancel()
 	a.Stores.WarnIfAlone(a.Stores.TeamState(ctx), "other workstations will not see this for now")
 	if a.Flags.DryRun {

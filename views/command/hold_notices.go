@@ -9,9 +9,9 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/monitoring/alerts"
-	"ringside/actions/planning/identity"
-	"ringside/actions/reading/present"
-	"ringside/actions/store/declared"
+	"ringside/actions/monitoring/engineholds"
+	"ringside/actions/planning/livestate"
+	"ringside/actions/reading/identity"
 	"ringside/actions/store/team/database"
 	"ringside/actions/store/timeline"
 	"ringside/backends/base/human"
@@ -21,7 +21,7 @@ import (
 
 // readHoldsAndRole returns the standing holds, and the caller's role in the team, if it has one.
 func readHoldsAndRole(ctx context.Context, a *cli.App) ([]actions.Hold, string, error) {
-	ctx, cancel := a.Flags.WithReadLimit(actions.OneReading(ctx), present.ReadLimit)
+	ctx, cancel := a.Flags.WithReadLimit(actions.OneReading(ctx), livestate.ReadLimit)
 	defer cancel()
 
 	team := a.Stores.TeamState(ctx)
@@ -37,7 +37,7 @@ func findSharingFault(ctx context.Context, a *cli.App) (alone *actions.AloneErro
 	if runtime.GOOS != "linux" { // holds are never shared there
 		return nil
 	}
-	ctx, cancel := a.Flags.WithReadLimit(ctx, present.ReadLimit)
+	ctx, cancel := a.Flags.WithReadLimit(ctx, livestate.ReadLimit)
 	defer cancel()
 
 	_, err := a.Stores.Ledger().Locks(ctx)
@@ -92,14 +92,14 @@ func describeNewHolds(a *cli.App, env *actions.Env, added, standing []actions.Ho
 
 // describeReach says what a "ringside serve" on another machine does about new holds.
 func describeReach(a *cli.App, f *fleet.Fleet, added []actions.Hold) {
-	if f.Team != nil || !declared.NotifiesAnybody(f) {
+	if f.Team != nil || !engineholds.NotifiesAnybody(f) {
 		return
 	}
 
-	if slices.ContainsFunc(added, func(h actions.Hold) bool { return !declared.IsShared(f, h) }) {
+	if slices.ContainsFunc(added, func(h actions.Hold) bool { return !engineholds.IsShared(f, h) }) {
 		a.Complain("ringside serve on another machine or account sees only holds on services, engines and their hosts; add other holds there too")
 	} else if added[0].Until.IsZero() {
-		a.Complain("ringside serve on another machine or account silences its alerts for only %s; for longer, add --for", human.Span(declared.LongestSilence))
+		a.Complain("ringside serve on another machine or account silences its alerts for only %s; for longer, add --for", human.Span(engineholds.LongestSilence))
 	}
 }
 

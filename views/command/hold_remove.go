@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions"
-	"ringside/actions/planning/identity"
-	"ringside/actions/reading/present"
+	"ringside/actions/planning/livestate"
+	"ringside/actions/reading/identity"
 	"ringside/actions/store/ledger"
 	"ringside/backends/base/shellquote"
 	"ringside/backends/fleet/advice"
@@ -103,7 +103,7 @@ func keepOwnHolds(holds []actions.Hold, arg, user, role string) ([]actions.Hold,
 
 // warnIfStillHeld names the holds that other people have on the targets of the released ones.
 func warnIfStillHeld(ctx context.Context, a *cli.App, released []actions.Hold) {
-	ctx, cancel := a.Flags.WithReadLimit(ctx, present.ReadLimit)
+	ctx, cancel := a.Flags.WithReadLimit(ctx, livestate.ReadLimit)
 	defer cancel()
 	left, err := a.Stores.Ledger().Holds(ctx)
 	if err != nil {

@@ -5,14 +5,14 @@ import (
 	"slices"
 
 	"ringside/actions"
-	"ringside/actions/planning/identity"
-	"ringside/actions/reading/present"
+	"ringside/actions/planning/livestate"
+	"ringside/actions/reading/identity"
 	"ringside/views/cli"
 )
 
 // warnOfRunsInProgress names the runs that are at work on what was just put on hold.
 func warnOfRunsInProgress(ctx context.Context, a *cli.App, env *actions.Env, holds []actions.Hold) {
-	ctx, cancel := a.Flags.WithReadLimit(ctx, present.ReadLimit)
+	ctx, cancel := a.Flags.WithReadLimit(ctx, livestate.ReadLimit)
 	defer cancel()
 
 	locks, _ := env.Ledger.Locks(ctx) // the holds stand either way

@@ -9,7 +9,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/planning/approval"
-	"ringside/actions/reading/present"
+	"ringside/actions/planning/livestate"
 	"ringside/actions/running/runner"
 	"ringside/backends/watch"
 	"ringside/views/cli"
@@ -35,7 +35,7 @@ A run saves the last lines of the log of a build, a failed program or a removed 
 --logs shows them; JSON always includes them. RUN may be "last".`}
 	logs := c.Flags().Bool("logs", false, "show the saved logs of builds, failed programs and removed containers")
 	c.RunE = a.Handle(func(ctx context.Context, args []string) error {
-		ctx, cancel := a.Flags.WithReadLimit(ctx, present.ReadLimit)
+		ctx, cancel := a.Flags.WithReadLimit(ctx, livestate.ReadLimit)
 		defer cancel()
 		if args[0] == "last" || args[0] == "latest" {
 			if newest, _ := a.Stores.Ledger().Runs(ctx, actions.RunQuery{Limit: 1}); len(newest) > 0 { // Run reports any error

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions"
-	"ringside/actions/running/leftovers"
+	"ringside/actions/planning/unreverted"
 	"ringside/actions/running/runner"
 	"ringside/backends/fleet/advice"
 	"ringside/backends/watch"
@@ -49,8 +49,8 @@ or stopped stays that way.`,
 }
 
 func dismissRun(ctx context.Context, a *cli.App, rec actions.RunRecord) (actions.RunRecord, error) {
-	left := leftovers.Describe(actions.LeftBy(&rec))
-	if leftovers.StoppedWhileOverwriting(rec) {
+	left := unreverted.Describe(actions.LeftBy(&rec))
+	if unreverted.StoppedWhileOverwriting(rec) {
 		a.Complain("if the service's data is only half restored, starting the service stays blocked; to accept that data, back up the service with --override")
 	}
 	if left != "" {

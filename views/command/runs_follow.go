@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions"
-	"ringside/actions/reading/present"
+	"ringside/actions/planning/livestate"
 	"ringside/views/cli"
 	"ringside/views/screen"
 )
@@ -32,7 +32,7 @@ Without RUN, follow the run that is in progress, or else the latest one.`,
 }
 
 func findRunToFollow(ctx context.Context, a *cli.App, args []string) (none actions.RunRecord, _ error) {
-	ctx, cancel := a.Flags.WithReadLimit(ctx, present.ReadLimit)
+	ctx, cancel := a.Flags.WithReadLimit(ctx, livestate.ReadLimit)
 	defer cancel()
 	if len(args) == 1 && args[0] != "last" {
 		return a.Stores.Ledger().Run(ctx, args[0])

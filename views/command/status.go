@@ -12,7 +12,7 @@ import (
 	"ringside/actions/monitoring/notices"
 	"ringside/actions/monitoring/rules/hostrules"
 	"ringside/actions/monitoring/watcher"
-	"ringside/actions/reading/present"
+	"ringside/actions/planning/livestate"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
 	"ringside/backends/watch"
@@ -26,7 +26,7 @@ func statusCommand(a *cli.App) *cobra.Command {
 --verbose, also print a table for each system. The exit code is 3 if a source did not
 answer. Other problems do not affect the exit code.`,
 		RunE: a.Handle(func(ctx context.Context, _ []string) error {
-			a.HostList.Wait = present.WaitIfOld
+			a.HostList.Wait = livestate.WaitIfOld
 			f, err := a.Load()
 			if err != nil {
 				return err
@@ -139,7 +139,7 @@ func snapshot(ctx context.Context, a *cli.App, f *fleet.Fleet) (*screen.Snapshot
 	ctx = actions.OneReading(ctx)
 	known := screen.Ledger{Runs: a.Stores.RecentRuns(ctx), Holds: a.Stores.Holds(ctx), Acks: a.Stores.Acks(ctx), Missed: a.Stores.MissedSwitches(ctx), Team: a.Stores.TeamState(ctx)}
 
-	limited, cancel := context.WithTimeout(ctx, present.ReadLimit)
+	limited, cancel := context.WithTimeout(ctx, livestate.ReadLimit)
 	defer cancel()
 	w := watcher.New(a.Stores.Timeline(), a.Stores.Ledger(), watcher.Command)
 	var err error

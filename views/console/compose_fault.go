@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"ringside/actions/reading/present"
+	"ringside/actions/planning/livestate"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/docker/compose"
 	"ringside/backends/fleet"
@@ -21,7 +21,7 @@ type composeFault string
 // composeWatch reads the services' Compose files when they change.
 type composeWatch struct {
 	fleet  *fleet.Fleet
-	stamp  present.Stamp
+	stamp  livestate.Stamp
 	readAt time.Time
 	fault  composeFault
 }
@@ -36,7 +36,7 @@ func (w *composeWatch) update(ctx context.Context, f *fleet.Fleet) bool {
 		services = append(services, s.Target())
 	}
 
-	stamp := present.StampInputs(f, services)
+	stamp := livestate.StampInputs(f, services)
 	isRetryDue := w.fault != "" && time.Since(w.readAt) > retryCompose
 	if f == w.fleet && w.stamp.Changes(stamp) == "" && !isRetryDue {
 		return false

@@ -9,7 +9,7 @@ import (
 	tea "charm.land/bubbletea/v2"
 
 	"ringside/actions"
-	"ringside/actions/reading/present"
+	"ringside/actions/planning/livestate"
 	"ringside/backends/fleet"
 	"ringside/views/screen"
 )
@@ -32,7 +32,7 @@ const (
 // filesRead is the state of a plan's files at one moment.
 type filesRead struct {
 	FileState
-	inputs present.Stamp
+	inputs livestate.Stamp
 }
 
 // outdatedMsg says that the files of a plan have changed.
@@ -56,7 +56,7 @@ func (f planFiles) read() filesRead {
 
 	ctx, cancel := context.WithTimeout(context.Background(), f.limit)
 	defer cancel()
-	return filesRead{f.files.Check(ctx), present.StampInputs(f.fleet, f.targets)}
+	return filesRead{f.files.Check(ctx), livestate.StampInputs(f.fleet, f.targets)}
 }
 
 // findChanges returns an outdatedMsg if the files are no longer those that were read, and else nil.

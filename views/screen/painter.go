@@ -15,11 +15,11 @@ import (
 	"ringside/actions/monitoring/rules/servicerules"
 	"ringside/actions/monitoring/rules/teamrules"
 	"ringside/actions/monitoring/watcher"
+	"ringside/actions/planning/unreverted"
 	"ringside/actions/problem"
 	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/powerlog"
 	"ringside/actions/reading/synced"
-	"ringside/actions/running/leftovers"
 	"ringside/actions/services"
 	"ringside/backends/fleet"
 	"ringside/backends/swift"
@@ -117,7 +117,7 @@ func (p *Painter) Paint(state *watch.State, l Ledger, now time.Time) Snapshot {
 		s.Hidden = append(s.Hidden, h.Problem)
 	}
 
-	s.Problems = slices.Concat(s.Problems, teamrules.Problems(l.Team, now), ofRuns, leftovers.OverdueRuns(l.Runs, now), l.Own)
+	s.Problems = slices.Concat(s.Problems, teamrules.Problems(l.Team, now), ofRuns, unreverted.OverdueRuns(l.Runs, now), l.Own)
 	s.Problems = append(s.Problems, teamrules.SilentServes(p.fleet, l.Memory.SilentServes(), l.Team)...)
 	s.Problems = servicerules.AddRestores(s.Problems, s.Services, state, l.Runs, now)
 	s.Problems = append(s.Problems, servicerules.LateBackups(s.Services, now)...)
@@ -126,7 +126,7 @@ func (p *Painter) Paint(state *watch.State, l Ledger, now time.Time) Snapshot {
 	s.Problems = l.Memory.Complete(s.Problems, state, s.Quiet)
 
 	s.Problems = causes.Join(world, s.Problems, s.Asked, s.Quiet, now)
-	s.Problems = leftovers.Rate(world, s.Problems, s.Quiet)
+	s.Problems = unreverted.Rate(world, s.Problems, s.Quiet)
 	s.acknowledge()
 	s.mentionHolds()
 	alerts.MarkPlanned(s.Moment())

@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/planning/unreverted"
 	"ringside/actions/power"
 	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/powerlog"
-	"ringside/actions/running/leftovers"
 	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh"
@@ -94,8 +94,8 @@ func TestAnAbandonedRunNamesWhatItLeft(t *testing.T) {
 
 	for _, sources := range []string{"SSH", "BMC", "SSH and BMC"} {
 		for up, want := range map[bool]string{true: "warning abandoned run left h drained: reboot h", false: "critical abandoned run left h drained and down: reboot h"} {
-			problems := leftovers.AbandonedRuns([]actions.RunRecord{run})
-			problems = leftovers.Rate(deployed.Picture{Fleet: &fleet.Fleet{}, State: readHost(sources, up, time.Now())}, problems, nil)
+			problems := unreverted.AbandonedRuns([]actions.RunRecord{run})
+			problems = unreverted.Rate(deployed.Picture{Fleet: &fleet.Fleet{}, State: readHost(sources, up, time.Now())}, problems, nil)
 			if got := problems[0].Severity.String() + " " + problems[0].Text; got != want {
 				t.Errorf("with %s: got %q, want %q", sources, got, want)
 			}
@@ -105,17 +105,17 @@ func TestAnAbandonedRunNamesWhatItLeft(t *testing.T) {
 
 func TestAPausedMaintenanceIsAProblemWithoutADrain(t *testing.T) {
 	host := fleet.Target{Kind: fleet.KindHost, Name: "h"}
-	for note, want := range map[string]int{leftovers.NoteWavesAhead: 1, "aside": 0} {
+	for note, want := range map[string]int{unreverted.NoteWavesAhead: 1, "aside": 0} {
 		run := actions.RunRecord{ID: "r", Kind: "hosts.maintain", Status: actions.Failed, Targets: []fleet.Target{host}, Steps: []actions.StepRecord{
 			{Status: actions.Failed, Notes: actions.Notes{note: {"h"}}},
 			{Key: "command", Target: host, Status: actions.Failed, Acted: true},
 		}}
-		if got := leftovers.AbandonedRuns([]actions.RunRecord{run}); len(got) != want {
+		if got := unreverted.AbandonedRuns([]actions.RunRecord{run}); len(got) != want {
 			t.Errorf("with the note %q: got %+v, want %d problems", note, got, want)
 		}
 
 		run.Steps[0].Notes[actions.NoteDismissed] = []string{"0"}
-		if got := leftovers.AbandonedRuns([]actions.RunRecord{run}); got != nil {
+		if got := unreverted.AbandonedRuns([]actions.RunRecord{run}); got != nil {
 			t.Errorf("once dismissed: got %+v, want no problem", got)
 		}
 	}

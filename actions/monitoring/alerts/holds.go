@@ -7,7 +7,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/monitoring/rules/endpointrules"
-	"ringside/actions/planning/identity"
+	"ringside/actions/reading/identity"
 	"ringside/backends/endpoint"
 	"ringside/backends/fleet"
 )

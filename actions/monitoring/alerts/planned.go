@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"ringside/actions"
-	"ringside/actions/planning/identity"
 	"ringside/actions/problem"
+	"ringside/actions/reading/identity"
 	"ringside/actions/reading/powerlog"
 	"ringside/backends/base/sanitize"
 )

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/identity"
 	"ringside/actions/problem"
 	"ringside/actions/reading/deployed"
+	"ringside/actions/reading/identity"
 	"ringside/backends/base/human"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"

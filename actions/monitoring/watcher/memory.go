@@ -9,10 +9,10 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/monitoring/rules/containerrules"
-	"ringside/actions/planning/identity"
+	"ringside/actions/planning/unreverted"
 	"ringside/actions/problem"
+	"ringside/actions/reading/identity"
 	"ringside/actions/reading/powerlog"
-	"ringside/actions/running/leftovers"
 	"ringside/actions/store/timeline"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -176,7 +176,7 @@ const RecentRuns = 100
 // again since, so it is a problem only if it is open as one, or for what it has left.
 func (m *Memory) AbandonedRuns(runs []actions.RunRecord) []problem.Problem {
 	recent := runs[:min(len(runs), RecentRuns)]
-	problems := leftovers.AbandonedRuns(runs)
+	problems := unreverted.AbandonedRuns(runs)
 	for i, p := range problems {
 		isOpen := m != nil && m.open[problemKey(p)].Value != ""
 		isRecent := slices.ContainsFunc(recent, func(r actions.RunRecord) bool { return r.ID == p.Subject.ID })

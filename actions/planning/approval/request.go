@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"ringside/actions"
-	"ringside/actions/planning/identity"
 	"ringside/actions/planning/summary"
+	"ringside/actions/reading/identity"
 	"ringside/backends/fleet/advice"
 )
 

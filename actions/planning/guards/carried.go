@@ -7,8 +7,8 @@ import (
 	"sync"
 
 	"ringside/actions"
-	"ringside/actions/planning/identity"
 	"ringside/actions/planning/impact"
+	"ringside/actions/reading/identity"
 	"ringside/actions/reading/vms"
 	"ringside/backends/cloud"
 	"ringside/backends/docker"

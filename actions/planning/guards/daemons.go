@@ -7,7 +7,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/planning/impact"
-	"ringside/actions/reading/present"
+	"ringside/actions/planning/livestate"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
 )
@@ -32,7 +32,7 @@ func nameDaemons(_ context.Context, env *actions.Env, p *actions.Plan) actions.A
 			continue
 		}
 
-		reading := present.Host(env.Fleet, env.State(), host)
+		reading := livestate.Host(env.Fleet, env.State(), host)
 		if reading.Facts != nil {
 			found = append(found, impact.DescribeDaemons(host, reading.Facts)...)
 			found = append(found, impact.JudgeEngineAtBoot(host, reading.Facts, ifLeftDown)...)

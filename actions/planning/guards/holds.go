@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/identity"
+	"ringside/actions/reading/identity"
 	"ringside/backends/fleet"
 )
 

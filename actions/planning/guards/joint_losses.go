@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"ringside/actions"
-	"ringside/actions/planning/identity"
 	"ringside/actions/planning/impact"
+	"ringside/actions/reading/identity"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"

@@ -7,10 +7,10 @@ import (
 	"strings"
 
 	"ringside/actions"
+	"ringside/actions/planning/livestate"
 	"ringside/actions/planning/peers"
+	"ringside/actions/planning/unreverted"
 	"ringside/actions/reading/deployed"
-	"ringside/actions/reading/present"
-	"ringside/actions/running/leftovers"
 	"ringside/backends/docker/sharing"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh/survey"
@@ -84,7 +84,7 @@ func confirmLeft(ctx context.Context, env *actions.Env, left []actions.Left) (st
 	world := deployed.Picture{Fleet: env.Fleet, State: state, Services: deployed.Services(env.Fleet, state), Clusters: swift.LatestOfAll(env.Fleet, state, env.Now())}
 
 	for _, l := range left {
-		if still := leftovers.StillLeft(world, l); !still.IsOver() {
+		if still := unreverted.StillLeft(world, l); !still.IsOver() {
 			standing = append(standing, still)
 		}
 	}
@@ -157,7 +157,7 @@ func judgeWave(env *actions.Env, p *actions.Plan, groups peers.Groups, down []ac
 			continue
 		}
 
-		text := fmt.Sprintf("users may get no answer: no other host serves them, since run %s by %s left %s", l.Run.ID, l.Run.Actor.User, leftovers.Describe([]actions.Left{l}))
+		text := fmt.Sprintf("users may get no answer: no other host serves them, since run %s by %s left %s", l.Run.ID, l.Run.Actor.User, unreverted.Describe([]actions.Left{l}))
 		f := actions.NewFinding("left/last", min(level, taken[last[0]]), fleet.Fold(last), text).Affecting(l.Run.ID + " " + hostOf(l.Target))
 		switch {
 		case l.Run.Alive:
@@ -185,7 +185,7 @@ func findHostOutOfService(env *actions.Env, e actions.Effect) (host string, _ ac
 			return t.Scope, actions.Warn
 		}
 	case fleet.KindContainer:
-		facts := present.Engine(env.Fleet, env.State(), t.Scope).Facts
+		facts := livestate.Engine(env.Fleet, env.State(), t.Scope).Facts
 		if facts == nil {
 			break
 		}

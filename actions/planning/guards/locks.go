@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"ringside/actions"
-	"ringside/actions/planning/identity"
+	"ringside/actions/reading/identity"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
 )

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"ringside/actions"
-	"ringside/actions/running/leftovers"
+	"ringside/actions/planning/unreverted"
 	"ringside/backends/fleet"
 )
 
@@ -27,7 +27,7 @@ func namePausedRuns(ctx context.Context, env *actions.Env, p *actions.Plan) acti
 	runs, _ := readLastingRuns(ctx, env, p) // the guards of locks and holds report a broken ledger
 	for _, run := range runs {
 		shared := slices.DeleteFunc(slices.Clone(run.Targets), func(t fleet.Target) bool { return !touched[t.Key()] })
-		if len(found) == mostNamed || len(shared) == 0 || !leftovers.IsPaused(run) {
+		if len(found) == mostNamed || len(shared) == 0 || !unreverted.IsPaused(run) {
 			continue
 		}
 		if isAdvised(p, run.Continuation()) || wasRedone(ctx, env, run, shared[0]) {
@@ -52,7 +52,7 @@ func needsOtherMachine(env *actions.Env, run actions.RunRecord) bool {
 		return false
 	}
 	action, _ := env.Actions.Get(run.Kind)
-	return action.Local || leftovers.IsBuiltElsewhere(run)
+	return action.Local || unreverted.IsBuiltElsewhere(run)
 }
 
 func isAdvised(p *actions.Plan, command *actions.Advice) bool {
@@ -63,5 +63,5 @@ func isAdvised(p *actions.Plan, command *actions.Advice) bool {
 func wasRedone(ctx context.Context, env *actions.Env, run actions.RunRecord, t fleet.Target) bool {
 	later, _ := env.Ledger.Runs(ctx, actions.RunQuery{Target: t.Key(), Since: run.Created, Limit: 50})
 	run.Targets = []fleet.Target{t}
-	return leftovers.IsSuperseded(run, later)
+	return unreverted.IsSuperseded(run, later)
 }

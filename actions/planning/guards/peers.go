@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/planning/livestate"
 	"ringside/actions/planning/peers"
-	"ringside/actions/reading/present"
 )
 
 // checkPeers objects to a plan that takes out the last working host of a group of peers. What other runs
@@ -97,7 +97,7 @@ func readGroups(ctx context.Context, env *actions.Env, p *actions.Plan, waves []
 			known = nil
 		}
 	}
-	return present.Peers(ctx, env, slices.Sorted(maps.Keys(hosts)), known)
+	return livestate.Peers(ctx, env, slices.Sorted(maps.Keys(hosts)), known)
 }
 
 func markOthersWork(groups peers.Groups, left []actions.Left, others []actions.OtherRun) {

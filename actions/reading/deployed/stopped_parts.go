@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/identity"
+	"ringside/actions/reading/identity"
 	"ringside/actions/reading/record"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"

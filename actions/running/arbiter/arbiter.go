@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/reading/present"
+	"ringside/actions/planning/livestate"
 	"ringside/actions/reading/record"
 	"ringside/backends/base/retry"
 	"ringside/backends/docker"
@@ -111,7 +111,7 @@ func (s *search) wantEnginesOn(host string) {
 // mayHoldData reports whether a backup or a job could use a container or a volume.
 func mayHoldData(env *actions.Env, t fleet.Target) bool {
 	hasServices := servicesOn(env.Fleet, t.Scope) != nil
-	facts := present.Engine(env.Fleet, env.State(), t.Scope).Facts
+	facts := livestate.Engine(env.Fleet, env.State(), t.Scope).Facts
 	if facts == nil {
 		return hasServices
 	}

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/planning/livestate"
 	"ringside/actions/reading/deployed"
-	"ringside/actions/reading/present"
 	"ringside/actions/reading/record"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/safe"
@@ -78,7 +78,7 @@ func (s *search) readEngines(ctx context.Context) (map[string]sharing.Picture, e
 	safe.Each("look for other runs", names, safe.AllAtOnce, func(i int, name string) {
 		limit := answerLimit
 		if s.wanted[name] == nil {
-			limit = present.AnswerLimit
+			limit = livestate.AnswerLimit
 		}
 		ctx, cancel := bound.Silence(ctx, limit)
 		defer cancel()

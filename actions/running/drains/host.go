@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/planning/livestate"
 	"ringside/actions/planning/peers"
-	"ringside/actions/reading/present"
 	"ringside/backends/answers"
 	"ringside/backends/base/human"
 	"ringside/backends/base/retry"
@@ -88,7 +88,7 @@ func (h Host) hasSpare(s Server, all balancers) bool {
 // findLonePools returns the servers of which no peer works, whatever HAProxy believes: it may check
 // only a port, or nothing.
 func (h Host) findLonePools(ctx context.Context) (lone []Server) {
-	groups := present.Peers(ctx, h.Env, []string{h.Target.Name}, nil)
+	groups := livestate.Peers(ctx, h.Env, []string{h.Target.Name}, nil)
 	for _, s := range h.Servers {
 		isItsPool := func(g peers.Group) bool { return g.Front == s.Front && strings.HasPrefix(s.Name, g.Pool+"/") }
 		hasWorkingPeer := func(g peers.Group) bool {

@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"ringside/actions"
+	"ringside/actions/planning/livestate"
 	"ringside/actions/planning/peers"
-	"ringside/actions/reading/present"
 	"ringside/backends/answers"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
@@ -37,7 +37,7 @@ func checkUnused(ctx context.Context, env *actions.Env, p *actions.Plan) actions
 	}
 
 	slices.Sort(taken)
-	return actions.FoundIfAny(NoteUnused(env.Fleet, present.SharedPeerReading(ctx, env, slices.Compact(taken)), restarted))
+	return actions.FoundIfAny(NoteUnused(env.Fleet, livestate.SharedPeerReading(ctx, env, slices.Compact(taken)), restarted))
 }
 
 // NoteUnused returns one note for the HAProxies that could drain some of the hosts, but lack the setting.

@@ -20,7 +20,7 @@ const (
 	peerSitesLimit = 20 * time.Second
 )
 
-// AskSites implements present.PeerReader.AskSites. It leaves out a site that it cannot reach.
+// AskSites implements livestate.PeerReader.AskSites. It leaves out a site that it cannot reach.
 func (c Comparer) AskSites(ctx context.Context, host string, facts *survey.Facts, proxied []int) (visit peers.Visit) {
 	ctx, cancel := context.WithTimeout(ctx, peerSitesLimit)
 	defer cancel()

@@ -9,7 +9,7 @@ import (
 	"sync"
 
 	"ringside/actions"
-	"ringside/actions/reading/present"
+	"ringside/actions/planning/livestate"
 	"ringside/backends/answers"
 	"ringside/backends/base/safe"
 	"ringside/backends/docker"
@@ -143,9 +143,9 @@ func (want *expectation) continueFrom(previous snapshot, targets map[string]bool
 func lastKnownSnapshot(state *watch.State, lastKnown *dependents, want *expectation) snapshot {
 	f := lastKnown.fleet
 	s := newSnapshot()
-	s.facts = present.Host(f, state, want.place.Name).Facts
+	s.facts = livestate.Host(f, state, want.place.Name).Facts
 	s.addCarried(f, want.place.Name, func(engine string) []*docker.Container {
-		return cmp.Or(present.Engine(f, state, engine).Facts, &docker.Facts{}).Containers
+		return cmp.Or(livestate.Engine(f, state, engine).Facts, &docker.Facts{}).Containers
 	})
 	lastKnown.addTo(&s, want)
 

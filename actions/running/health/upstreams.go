@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/reading/present"
+	"ringside/actions/planning/livestate"
 	"ringside/backends/answers"
 	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
@@ -87,7 +87,7 @@ func (n *neighbourhood) readUpstreamsAround(ctx context.Context, place fleet.Tar
 				targets = append(targets, h)
 			}
 		}
-		hosts := append(present.MixKinds(others), present.MixKinds(targets)...)
+		hosts := append(livestate.MixKinds(others), livestate.MixKinds(targets)...)
 
 		found := make([]upstreams, min(len(hosts), mostSearched))
 		safe.Each("read whom a host uses", hosts[:len(found)], safe.AllAtOnce, func(i int, h fleet.Host) { found[i] = n.readUpstreams(ctx, h) })
@@ -158,5 +158,5 @@ func (n *neighbourhood) findClients(ctx context.Context, place fleet.Target, fac
 			clients = append(clients, h)
 		}
 	}
-	return present.MixKinds(clients), unread
+	return livestate.MixKinds(clients), unread
 }

@@ -6,7 +6,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/planning/approval"
-	"ringside/actions/planning/identity"
+	"ringside/actions/reading/identity"
 )
 
 // Rebuild recreates and rechecks the plan of a recorded run, in order to resume it or roll

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/identity"
+	"ringside/actions/reading/identity"
 	"ringside/backends/base/retry"
 	"ringside/backends/base/safe"
 	"ringside/backends/base/sanitize"

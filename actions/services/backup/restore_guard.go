@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"ringside/actions"
-	"ringside/actions/reading/present"
+	"ringside/actions/planning/livestate"
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
 	"ringside/actions/services/lock"
@@ -70,7 +70,7 @@ func findStarted(p *actions.Plan) map[string][]fleet.Target {
 // readRestores asks an engine only if a target may be stopped, since a restore stops whatever uses its data.
 func readRestores(ctx context.Context, env *actions.Env, w services.World, engine string, targets []fleet.Target) (sharing.Picture, error) {
 	var known sharing.Picture
-	facts := present.Engine(env.Fleet, env.State(), engine).Facts
+	facts := livestate.Engine(env.Fleet, env.State(), engine).Facts
 	if facts != nil {
 		known = sharing.Of(facts)
 		mayBeStopped := func(t fleet.Target) bool {
@@ -85,7 +85,7 @@ func readRestores(ctx context.Context, env *actions.Env, w services.World, engin
 	if err != nil {
 		return sharing.Picture{}, err
 	}
-	ctx, cancel := bound.Silence(ctx, present.AnswerLimit)
+	ctx, cancel := bound.Silence(ctx, livestate.AnswerLimit)
 	defer cancel()
 
 	now, err := sharing.Read(ctx, e)

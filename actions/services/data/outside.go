@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"ringside/actions/reading/present"
+	"ringside/actions/planning/livestate"
 	"ringside/actions/services"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/lazyregexp"
@@ -109,7 +109,7 @@ var OwnServer = []string{"host.docker.internal", "172.17.0.1"}
 
 // ReadOutside returns the databases that the service's running containers name, other than its own parts.
 func (l *List) ReadOutside(ctx context.Context) (found []Outside, _ error) {
-	ctx, cancel := bound.Silence(ctx, present.ReadLimit)
+	ctx, cancel := bound.Silence(ctx, livestate.ReadLimit)
 	defer cancel()
 
 	for _, on := range l.Engines {

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/planning/livestate"
 	"ringside/actions/reading/deployed"
-	"ringside/actions/reading/present"
 	"ringside/actions/services"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/human"
@@ -155,7 +155,7 @@ var entryPoint = regexp.MustCompile(`(?i)^--entrypoints\.[^.]+\.address=([\d.]*)
 func (x proxySetup) findObstacles(ctx context.Context, t *services.Findings) {
 	x.judgeServer(ctx, t)
 
-	ctx, cancel := bound.Silence(ctx, present.AnswerLimit)
+	ctx, cancel := bound.Silence(ctx, livestate.AnswerLimit)
 	defer cancel()
 
 	if x.Start != nil && x.defined.HostNetwork() { // the engine itself refuses a published port that is taken

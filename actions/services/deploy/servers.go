@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"ringside/actions"
+	"ringside/actions/planning/livestate"
 	"ringside/actions/reading/deployed"
-	"ringside/actions/reading/present"
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
 	"ringside/backends/base/bound"
@@ -112,7 +112,7 @@ func (ck *serverCheck) judgeListed(x *traffic.Proxy, v *traffic.View) {
 
 // judgeDeparted names what keeps running on an engine that the service no longer lists.
 func (ck *serverCheck) judgeDeparted(ctx context.Context, engine string) {
-	ctx, cancel := bound.Silence(ctx, present.AnswerLimit)
+	ctx, cancel := bound.Silence(ctx, livestate.AnswerLimit)
 	defer cancel()
 
 	has, err := services.Holdings(ctx, ck.World, engine, ck.service.Name)

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/reading/present"
+	"ringside/actions/planning/livestate"
 	"ringside/actions/services"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/human"
@@ -90,7 +90,7 @@ func (g Gate) run(ctx context.Context, p actions.Progress) error {
 		return nil
 	}
 
-	last, cancel := bound.Silence(outer, present.AnswerLimit)
+	last, cancel := bound.Silence(outer, livestate.AnswerLimit)
 	defer cancel()
 	var over *exitError // a request can notice the exit before the next poll does
 	if errors.As(context.Cause(ctx), &over) || errors.As(g.checkStillRunning(last, restarts), &over) {

@@ -12,7 +12,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/containers/remains"
-	"ringside/actions/reading/present"
+	"ringside/actions/planning/livestate"
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
 	"ringside/backends/base/evidence"
@@ -114,7 +114,7 @@ func (l launch) start(ctx context.Context, pr actions.Progress) error {
 func (l launch) isExposed(ctx context.Context, release *storedRelease) bool {
 	leadsThere := func(v *traffic.View) bool { return v == nil || !v.Only(l.colour.Other()) }
 	isOpen := func(m record.Member) bool { return m.Public && !m.Late }
-	return slices.ContainsFunc(release.Layout.Members, isOpen) || slices.ContainsFunc(present.ReadRoutes(ctx, l.world.Proxies(l.service.Name)), leadsThere)
+	return slices.ContainsFunc(release.Layout.Members, isOpen) || slices.ContainsFunc(livestate.ReadRoutes(ctx, l.world.Proxies(l.service.Name)), leadsThere)
 }
 
 // composeUp runs Compose for some members. It is detached, so a lost connection does not stop it halfway.

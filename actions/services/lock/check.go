@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/identity"
-	"ringside/actions/reading/present"
+	"ringside/actions/planning/livestate"
+	"ringside/actions/reading/identity"
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
 	"ringside/actions/store/ledger"
@@ -30,7 +30,7 @@ func Check(ctx context.Context, t *services.Findings, env *actions.Env, w servic
 func (l Lock) Check(ctx context.Context, t *services.Findings, env *actions.Env) (takeover []string) {
 	s := l.Service
 	seen := map[string]bool{}
-	for _, on := range l.read(ctx, present.AnswerLimit) {
+	for _, on := range l.read(ctx, livestate.AnswerLimit) {
 		if on.container == nil {
 			continue // no lock container, or an engine error that is reported elsewhere
 		}

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/reading/present"
+	"ringside/actions/planning/livestate"
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
 	"ringside/backends/base/bound"
@@ -64,7 +64,7 @@ func (l Lock) engines() []string { return slices.Sorted(slices.Values(l.Service.
 func (l Lock) Lock(ctx context.Context, run actions.RunRecord) error {
 	taken := 0
 	var silent []error
-	for _, on := range l.read(ctx, present.AnswerLimit) {
+	for _, on := range l.read(ctx, livestate.AnswerLimit) {
 		err := on.err
 		if err == nil {
 			err = l.take(ctx, on.engine, run)
@@ -130,7 +130,7 @@ func (l Lock) read(ctx context.Context, limit time.Duration) []engineLock {
 
 // take creates the lock container on an engine that has just responded.
 func (l Lock) take(ctx context.Context, e *docker.Engine, run actions.RunRecord) error {
-	ctx, cancel := bound.Silence(ctx, 2*present.AnswerLimit)
+	ctx, cancel := bound.Silence(ctx, 2*livestate.AnswerLimit)
 	defer cancel()
 
 	for range 3 {
@@ -247,14 +247,14 @@ func (l Lock) Claim(ctx context.Context, run string) error {
 
 // Unlock implements actions.Mutex. It first records how the release has fared: by now, no user waits.
 func (l Lock) Unlock(ctx context.Context, run actions.RunRecord) error {
-	locks := l.read(ctx, present.AnswerLimit)
+	locks := l.read(ctx, livestate.AnswerLimit)
 	l.recordOutcome(ctx, locks, run)
 
 	var errs []error
 	for _, on := range locks {
 		err := on.err
 		if on.container != nil && on.container.Labels[fleet.LabelRun] == run.ID {
-			limited, cancel := bound.Silence(ctx, 2*present.AnswerLimit)
+			limited, cancel := bound.Silence(ctx, 2*livestate.AnswerLimit)
 			err = on.engine.Remove(limited, on.container.ID, true, false)
 			cancel()
 		}

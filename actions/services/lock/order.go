@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/reading/present"
+	"ringside/actions/planning/livestate"
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
 	"ringside/backends/base/bound"
@@ -54,7 +54,7 @@ func CheckNewest(ctx context.Context, s fleet.Service, live *record.Release, req
 
 // readClock returns the engine's time, or this machine's if that cannot be read.
 func readClock(ctx context.Context, e *docker.Engine) time.Time {
-	ctx, cancel := bound.Silence(ctx, present.AnswerLimit)
+	ctx, cancel := bound.Silence(ctx, livestate.AnswerLimit)
 	defer cancel()
 
 	if now, err := e.Now(ctx); err == nil {

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"ringside/actions"
-	"ringside/actions/reading/present"
+	"ringside/actions/planning/livestate"
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
 	"ringside/backends/base/bound"
@@ -49,7 +49,7 @@ func isDeployCutShort(run *actions.RunRecord) bool {
 
 // readRecordedHistory leaves out a silent engine, which must not block the way back.
 func readRecordedHistory(ctx context.Context, w services.World, s fleet.Service) record.History {
-	ctx, cancel := bound.Silence(ctx, present.AnswerLimit)
+	ctx, cancel := bound.Silence(ctx, livestate.AnswerLimit)
 	defer cancel()
 
 	histories := make([]record.History, len(s.Engines))

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/reading/present"
+	"ringside/actions/planning/livestate"
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
 	"ringside/backends/base/retry"
@@ -48,7 +48,7 @@ func (l Lock) Yield(run string, steps []actions.Step) {
 		do := w.untilTaken(s.Do)
 		s.Do = func(ctx context.Context, pr actions.Progress) error {
 			if mayHaveWaited.Load() {
-				w.checkTaken(ctx, present.AnswerLimit)
+				w.checkTaken(ctx, livestate.AnswerLimit)
 				mayHaveWaited.Store(false)
 			} else if racesWithRollback {
 				w.checkTaken(ctx, yieldPace)

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"syscall"
 
+	"ringside/actions/planning/livestate"
 	"ringside/actions/reading/deployed"
-	"ringside/actions/reading/present"
 	"ringside/actions/services"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/safe"
@@ -47,7 +47,7 @@ func answering(ctx context.Context, w services.World, st services.Present, c *de
 			ports = append(ports, port{address, x.Direct(address), true})
 		}
 	}
-	ctx, cancel := bound.Silence(ctx, present.AnswerLimit)
+	ctx, cancel := bound.Silence(ctx, livestate.AnswerLimit)
 	defer cancel()
 	serves, fails := make([]bool, len(ports)), make([]bool, len(ports))
 	safe.Each("probe a service", ports, safe.AllAtOnce, func(i int, p port) {

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/reading/present"
+	"ringside/actions/planning/livestate"
 	"ringside/actions/services"
 	"ringside/backends/base/bound"
 	"ringside/backends/fleet"
@@ -117,7 +117,7 @@ func (m *moving) shareStep(x *traffic.Proxy, share traffic.Share, first bool) ac
 // reached returns a check that a proxy sends at least the given share.
 func reached(x *traffic.Proxy, share traffic.Share) func(context.Context) (bool, error) {
 	return func(ctx context.Context) (bool, error) {
-		ctx, cancel := bound.Silence(ctx, x.Allow(present.AnswerLimit))
+		ctx, cancel := bound.Silence(ctx, x.Allow(livestate.AnswerLimit))
 		defer cancel()
 		v, err := x.Look(ctx)
 		return err == nil && v.Reached(share), err
@@ -136,7 +136,7 @@ func raise(ctx context.Context, x *traffic.Proxy, share traffic.Share, first boo
 func (m *moving) unlessAborted(x *traffic.Proxy, st actions.Step) actions.Step {
 	if do := st.Do; m.p.Canary != nil {
 		st.Do = func(ctx context.Context, pr actions.Progress) error {
-			if v := present.ReadProxies(ctx, []*traffic.Proxy{x})[0]; v != nil && v.Live == m.p.From && v.Canary.To != m.p.To {
+			if v := livestate.ReadProxies(ctx, []*traffic.Proxy{x})[0]; v != nil && v.Live == m.p.From && v.Canary.To != m.p.To {
 				return actions.NothingDone(traffic.ErrEnded)
 			}
 			return do(ctx, pr)

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"ringside/actions"
-	"ringside/actions/reading/present"
+	"ringside/actions/planning/livestate"
 	"ringside/actions/services"
 	"ringside/backends/fleet"
 )
@@ -40,7 +40,7 @@ func (s *shift) returned(ctx context.Context) error {
 	if s.missed != nil {
 		return errors.New("some workers were not switched back")
 	}
-	for _, v := range present.ReadProxies(ctx, s.there()) {
+	for _, v := range livestate.ReadProxies(ctx, s.there()) {
 		if v != nil && v.Live == s.p.To {
 			return fmt.Errorf("users are still on %s", s.p.To)
 		}

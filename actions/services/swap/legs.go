@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/reading/present"
+	"ringside/actions/planning/livestate"
 	"ringside/actions/services"
 	"ringside/backends/base/safe"
 	"ringside/backends/endpoint"
@@ -99,7 +99,7 @@ func (l *legs) step(key, name string, check func(context.Context, actions.Progre
 func (l *legs) before(ctx context.Context, pr actions.Progress, i int) error {
 	t := l.targets[i]
 	answering := services.Without{World: l.World, Silent: l.p.Silent}.Proxies(l.s.Name)
-	if slices.ContainsFunc(present.ReadRoutes(ctx, answering), func(v *traffic.View) bool { return v != nil && v.Live == l.p.To }) {
+	if slices.ContainsFunc(livestate.ReadRoutes(ctx, answering), func(v *traffic.View) bool { return v != nil && v.Live == l.p.To }) {
 		pr.Log("%s: users have already moved, so Ringside compares with the measurements from the plan", t.Name)
 		return nil
 	}

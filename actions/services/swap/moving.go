@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/planning/livestate"
 	"ringside/actions/reading/deployed"
-	"ringside/actions/reading/present"
 	"ringside/actions/services"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/safe"
@@ -59,7 +59,7 @@ func (m *moving) switchStep(x *traffic.Proxy) actions.Step {
 	var silent error // error from the last check; used by a single lane, so no race
 	at := func(want fleet.Colour, free bool) func(context.Context) (bool, error) {
 		return func(ctx context.Context) (bool, error) {
-			ctx, cancel := bound.Silence(ctx, x.Allow(present.AnswerLimit))
+			ctx, cancel := bound.Silence(ctx, x.Allow(livestate.AnswerLimit))
 			defer cancel()
 			v, err := m.lookAroundSwitch(ctx, x, want)
 			switch silent = err; {
@@ -153,7 +153,7 @@ func countInBackground(ctx context.Context, proxies []*traffic.Proxy, views []*t
 
 // force switches a running proxy whose saved config is inaccessible.
 func (m *moving) force(ctx context.Context, x *traffic.Proxy, to fleet.Colour) bool {
-	ctx, cancel := bound.Silence(ctx, x.Allow(present.AnswerLimit))
+	ctx, cancel := bound.Silence(ctx, x.Allow(livestate.AnswerLimit))
 	defer cancel()
 	return x.Force(ctx, to) == nil
 }
@@ -208,7 +208,7 @@ func (m *moving) upStep() actions.Step {
 		}
 		for {
 			why := "no proxy answers"
-			views := present.ReadRoutes(ctx, sure)
+			views := livestate.ReadRoutes(ctx, sure)
 			for i, v := range views {
 				if v == nil {
 					continue

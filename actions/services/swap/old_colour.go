@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/planning/livestate"
 	"ringside/actions/reading/deployed"
-	"ringside/actions/reading/present"
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
 	"ringside/actions/services/gate"
@@ -111,7 +111,7 @@ func findPolicy(release *record.Release, c *docker.Container) string {
 func awaitAnswer(ctx context.Context, w services.World, s fleet.Service, c fleet.Colour) error {
 	proxies := w.Proxies(s.Name)
 	ask := func(ctx context.Context) (failure error) {
-		for i, v := range present.ReadRoutes(ctx, proxies) {
+		for i, v := range livestate.ReadRoutes(ctx, proxies) {
 			if v == nil {
 				continue
 			}

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"ringside/actions/reading/present"
+	"ringside/actions/planning/livestate"
 	"ringside/actions/services"
 	"ringside/actions/services/gate"
 	"ringside/backends/fleet"
@@ -42,7 +42,7 @@ type pageReader struct {
 
 func newPageReader(ctx context.Context, w services.World, s fleet.Service) pageReader {
 	proxies := w.Proxies(s.Name)
-	for i, view := range present.ReadRoutes(ctx, proxies) {
+	for i, view := range livestate.ReadRoutes(ctx, proxies) {
 		if view != nil {
 			return pageReader{w, s, proxies[i], view}
 		}

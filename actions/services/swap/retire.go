@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/planning/livestate"
 	"ringside/actions/reading/deployed"
-	"ringside/actions/reading/present"
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
 	"ringside/actions/services/lock"
@@ -228,7 +228,7 @@ func checkRetiredEngines(ctx context.Context, _ *actions.Env, plan *actions.Plan
 
 	var t services.Findings
 	for _, e := range actions.DetailsOf[retiredOn](plan) {
-		ctx, cancel := bound.Silence(ctx, present.AnswerLimit)
+		ctx, cancel := bound.Silence(ctx, livestate.AnswerLimit)
 		if _, _, err := e.Ping(ctx); err != nil {
 			t.Unseen("engine/unread", actions.Block, e.Spec().Name, "cannot be read, so its containers stay: %v", err)
 		}

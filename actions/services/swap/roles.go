@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"ringside/actions"
+	"ringside/actions/planning/livestate"
 	"ringside/actions/reading/deployed"
-	"ringside/actions/reading/present"
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
 	"ringside/actions/services/workers"
@@ -145,7 +145,7 @@ func (s *shift) anchor() []actions.Step {
 // giveBack moves the work to the old colour, unless the users could not return there.
 func (s *shift) giveBack(ctx context.Context, pr actions.Progress) error {
 	var stay, back bool
-	for _, v := range present.ReadProxies(ctx, s.proxies) {
+	for _, v := range livestate.ReadProxies(ctx, s.proxies) {
 		stay, back = stay || v != nil && v.Live == s.p.To, back || v != nil && v.Live == s.p.From
 	}
 	if stay && !back {

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/reading/present"
+	"ringside/actions/planning/livestate"
 	"ringside/actions/services"
 	"ringside/backends/base/human"
 	"ringside/backends/base/retry"
@@ -91,7 +91,7 @@ func (s *stage) run(ctx context.Context, pr actions.Progress) error {
 // gave their counts.
 func (s *stage) read(ctx context.Context) (raised, whole bool, err error) {
 	whole = true
-	for i, v := range present.ReadProxies(ctx, s.proxies) {
+	for i, v := range livestate.ReadProxies(ctx, s.proxies) {
 		name := s.proxies[i].Spec().Name
 		switch {
 		case ctx.Err() != nil:

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/reading/present"
+	"ringside/actions/planning/livestate"
 	"ringside/actions/services"
 	"ringside/actions/services/lock"
 	"ringside/backends/base/retry"
@@ -152,7 +152,7 @@ func (m *moving) abortSteps() (steps []actions.Step) {
 		end := st.Do
 		st.Key, st.Name, st.Together = services.StepEndCanary, "end the canary on "+x.Spec().Name, ""
 		st.Do = func(ctx context.Context, pr actions.Progress) error {
-			if v := present.ReadProxies(ctx, []*traffic.Proxy{x})[0]; v != nil && v.Live == m.p.From {
+			if v := livestate.ReadProxies(ctx, []*traffic.Proxy{x})[0]; v != nil && v.Live == m.p.From {
 				return actions.LeftOut(late)
 			}
 			return end(ctx, pr)
@@ -168,7 +168,7 @@ func (m *moving) abortSteps() (steps []actions.Step) {
 				if err := retry.Sleep(ctx, stagePace); err != nil {
 					return err
 				}
-				for i, v := range present.ReadProxies(ctx, all) {
+				for i, v := range livestate.ReadProxies(ctx, all) {
 					if v != nil && v.Live == m.p.From {
 						return late
 					} else if v != nil && v.Splits() {
@@ -189,7 +189,7 @@ func (m *moving) promoteSteps(to fleet.Colour) []actions.Step {
 	}, services.Check(actions.Step{Target: m.s.Target(), Stage: 1, Key: services.StepStillLive, Name: fmt.Sprintf("wait for the swap to switch to %s", to), Timeout: followLimit},
 		func(ctx context.Context, _ actions.Progress) error {
 			for {
-				switch v := present.ReadProxies(ctx, m.proxies)[0]; {
+				switch v := livestate.ReadProxies(ctx, m.proxies)[0]; {
 				case v == nil || v.Unknown():
 				case v.Live == to:
 					return nil

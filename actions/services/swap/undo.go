@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/planning/livestate"
 	"ringside/actions/reading/deployed"
-	"ringside/actions/reading/present"
 	"ringside/actions/services"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/safe"
@@ -45,7 +45,7 @@ func (m *moving) worseOff(ctx context.Context, x *traffic.Proxy) error {
 		return nil // first release: there is no earlier one to check
 	}
 	m.engines.Do(func() {
-		ctx, cancel := bound.Silence(ctx, present.AnswerLimit)
+		ctx, cancel := bound.Silence(ctx, livestate.AnswerLimit)
 		defer cancel()
 		m.seen = services.Look(ctx, services.Without{World: m.World, Silent: m.p.Proxies, Deaf: m.p.Deaf}, m.s)
 	})
@@ -60,7 +60,7 @@ func (m *moving) worseOff(ctx context.Context, x *traffic.Proxy) error {
 		return stay(why)
 	}
 	for looks := 1; ; looks++ { // one failed health check is not enough
-		v := present.ReadProxies(ctx, []*traffic.Proxy{x})[0]
+		v := livestate.ReadProxies(ctx, []*traffic.Proxy{x})[0]
 		if v == nil || !v.Side(m.p.To).Serves() {
 			return nil
 		}
@@ -86,7 +86,7 @@ func (m *moving) worseOff(ctx context.Context, x *traffic.Proxy) error {
 // proxy without health checks cannot tell that a release hangs.
 func (m *moving) whyOnlyNewAnswers(ctx context.Context, x *traffic.Proxy, v *traffic.View) string {
 	failure := func(c fleet.Colour) string {
-		ctx, cancel := bound.Silence(ctx, x.Allow(present.AnswerLimit))
+		ctx, cancel := bound.Silence(ctx, x.Allow(livestate.AnswerLimit))
 		defer cancel()
 
 		addresses := x.Addresses(v, c)

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/planning/livestate"
 	"ringside/actions/reading/deployed"
-	"ringside/actions/reading/present"
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
 	"ringside/backends/base/exits"
@@ -331,7 +331,7 @@ func (w Workers) recordBeforeStop(ctx context.Context, engine string, members []
 // first holds each container as the first call saw it. An engine that does not answer is no failure,
 // and with partial, neither is a singleton that it kept from starting.
 func (w Workers) Failing(ctx context.Context, first map[string]*docker.Container, partial bool) error {
-	all, lost, _ := w.read(ctx, present.AnswerLimit)
+	all, lost, _ := w.read(ctx, livestate.AnswerLimit)
 	if i := slices.IndexFunc(lost, func(l lostPart) bool { return l.Kind.Lasts() }); i >= 0 {
 		return fmt.Errorf("%s has no container", lost[i])
 	}

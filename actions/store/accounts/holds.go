@@ -9,7 +9,7 @@ import (
 	"slices"
 
 	"ringside/actions"
-	"ringside/actions/planning/identity"
+	"ringside/actions/reading/identity"
 )
 
 // People who share an account, but not a state directory, post in one place. Each hold has its

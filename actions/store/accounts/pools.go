@@ -7,7 +7,7 @@ import (
 	"sync"
 
 	"ringside/actions"
-	"ringside/actions/planning/identity"
+	"ringside/actions/reading/identity"
 	"ringside/backends/fleet"
 )
 

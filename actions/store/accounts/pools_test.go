@@ -10,9 +10,9 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/planning/guards"
-	"ringside/actions/planning/identity"
+	"ringside/actions/planning/unreverted"
 	"ringside/actions/reading/deployed"
-	"ringside/actions/running/leftovers"
+	"ringside/actions/reading/identity"
 	"ringside/backends/watch"
 )
 
@@ -72,8 +72,8 @@ func TestAnUnfinishedRunsDepooledHostCountsInOtherLedgers(t *testing.T) {
 			t.Errorf("killed with its depool %s: got %+v, want the host left", status, left)
 		}
 
-		problems := leftovers.AbandonedRuns(must(actions.AddLastingRuns(t.Context(), second, nil)))
-		problems = leftovers.Rate(deployed.Picture{Fleet: colleague.Fleet, State: watch.NewStore().State()}, problems, nil)
+		problems := unreverted.AbandonedRuns(must(actions.AddLastingRuns(t.Context(), second, nil)))
+		problems = unreverted.Rate(deployed.Picture{Fleet: colleague.Fleet, State: watch.NewStore().State()}, problems, nil)
 		if len(problems) != 1 || !strings.Contains(problems[0].Text, "left sw001 drained") {
 			t.Errorf("killed with its depool %s: got the colleague's problems %+v, want the drained host", status, problems)
 		}

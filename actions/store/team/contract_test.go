@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/identity"
+	"ringside/actions/reading/identity"
 	"ringside/actions/running/runner/runnertest"
 	"ringside/actions/store/ledger"
 	"ringside/actions/store/team/teamtest"

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/identity"
+	"ringside/actions/reading/identity"
 	"ringside/actions/store/team/database"
 	"ringside/backends/base/sanitize"
 )

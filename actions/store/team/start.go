@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/identity"
+	"ringside/actions/reading/identity"
 	"ringside/actions/store/ledger"
 )
 

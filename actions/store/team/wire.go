@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/identity"
+	"ringside/actions/reading/identity"
 	"ringside/actions/store/team/database"
 	"ringside/backends/base/redact"
 	"ringside/backends/base/sanitize"

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/planning/unreverted"
 	"ringside/actions/reading/ringpush"
-	"ringside/actions/running/leftovers"
 	"ringside/backends/base/human"
 	"ringside/backends/base/retry"
 	"ringside/backends/bmc"
@@ -148,12 +148,12 @@ func (l *lamp) set(on bool) func(context.Context, actions.Progress) error {
 func (w World) awaitFill(env *actions.Env, p params) func(context.Context, actions.Progress) error {
 	return func(ctx context.Context, progress actions.Progress) error {
 		fill := filling{advanced: env.Now(), leastAwaited: math.MaxInt}
-		progress.Note(leftovers.NoteWait("the data of "+p.Target.Name, fill.advanced))
+		progress.Note(unreverted.NoteWait("the data of "+p.Target.Name, fill.advanced))
 		defer progress.Note(nil)
 
 		return w.await(ctx, env, p, progress, func(_ *swift.Overview, d *swift.DeviceView) bool {
 			fill.observe(d, env.Now())
-			progress.Note(leftovers.NoteWait("the data of "+p.Target.Name+": "+describeDisk(d), fill.advanced))
+			progress.Note(unreverted.NoteWait("the data of "+p.Target.Name+": "+describeDisk(d), fill.advanced))
 			if mounted(d) {
 				progress.Amount(min(d.Usage.Used, d.Expected), d.Expected, "bytes")
 			}

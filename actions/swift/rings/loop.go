@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/running/leftovers"
+	"ringside/actions/planning/unreverted"
 	"ringside/actions/running/runner"
 	"ringside/backends/base/human"
 	"ringside/backends/base/retry"
@@ -225,7 +225,7 @@ func (l *loop) prepareRound(ctx context.Context) (*round, error) {
 		}
 
 		l.say(next.Number, "not pushed yet: "+err.Error())
-		l.gateWait = leftovers.NoteWait("a safe push: "+err.Error(), began)
+		l.gateWait = unreverted.NoteWait("a safe push: "+err.Error(), began)
 		l.progress.Note(l.gateWait)
 		if err := nap(ctx, began); err != nil {
 			return nil, err
@@ -269,7 +269,7 @@ func (l *loop) awaitTurn(ctx context.Context) (status, error) {
 				return s, fmt.Errorf("no progress for %s: %s", human.Span(l.stall), s.awaited)
 			}
 			l.say(l.countRounds(), s.awaited)
-			l.progress.Note(leftovers.NoteWait("the data: "+s.awaited, advanced))
+			l.progress.Note(unreverted.NoteWait("the data: "+s.awaited, advanced))
 		default:
 			l.progress.Note(l.gateWait) // min_part_hours ends at a known time
 			least, advanced = math.MaxInt, time.Now()

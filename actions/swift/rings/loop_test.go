@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/running/leftovers"
+	"ringside/actions/planning/unreverted"
 	"ringside/actions/running/runner"
 	"ringside/backends/swift"
 )
@@ -72,7 +72,7 @@ func (m *model) Log(format string, args ...any) {
 // Note looks at the run as a monitor would.
 func (m *model) Note(notes actions.Notes) {
 	run := actions.RunRecord{Status: actions.Running, Alive: true, Steps: []actions.StepRecord{{Status: actions.Running, Notes: notes}}}
-	m.wasOverdue = m.wasOverdue || leftovers.OverdueRuns([]actions.RunRecord{run}, time.Now()) != nil
+	m.wasOverdue = m.wasOverdue || unreverted.OverdueRuns([]actions.RunRecord{run}, time.Now()) != nil
 }
 
 func (m *model) Amount(_, total int64, _ string) { m.barTotal = total }

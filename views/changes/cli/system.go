@@ -13,8 +13,8 @@ import (
 
 	"ringside/actions"
 	plans "ringside/actions/changes"
+	"ringside/actions/planning/livestate"
 	"ringside/actions/planning/summary"
-	"ringside/actions/reading/present"
 	"ringside/actions/running/verdict"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
@@ -90,7 +90,7 @@ func changeRows(a *cli.App, snap *screen.Snapshot) (out []changeRow) {
 func changesList(a *cli.App) *cobra.Command {
 	return &cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List changes and their progress", Args: cobra.NoArgs,
 		RunE: a.Handle(func(ctx context.Context, _ []string) error {
-			a.HostList.Wait = present.WaitIfOld
+			a.HostList.Wait = livestate.WaitIfOld
 			f, err := a.Load()
 			if err != nil {
 				return err
@@ -135,7 +135,7 @@ func changeCommand(a *cli.App, c *cobra.Command, do func(context.Context, chosen
 		if len(args) == 0 {
 			return cli.Usagef("which change? See %s", advice.Command("changes list"))
 		}
-		a.HostList.Wait = max(a.HostList.Wait, present.WaitIfOld)
+		a.HostList.Wait = max(a.HostList.Wait, livestate.WaitIfOld)
 		f, err := a.Load()
 		if err != nil {
 			return err
@@ -229,7 +229,7 @@ reused. The exit code is 3 if a host did not get the change, failed, or needs a 
 		cli.AddArgFlag(c, arg)
 	}
 	reveal := c.Flags().Bool("reveal", false, "preview again, and show the diffs of private files without storing them")
-	c.PreRun = func(*cobra.Command, []string) { a.HostList.Wait = present.WaitAlways }
+	c.PreRun = func(*cobra.Command, []string) { a.HostList.Wait = livestate.WaitAlways }
 	return changeCommand(a, c, func(ctx context.Context, x chosenChange) (ending error) {
 		a.Planning = action.ID
 		args := actions.Args{}

@@ -13,7 +13,7 @@ import (
 
 	"ringside/actions/monitoring/alerts"
 	"ringside/actions/monitoring/rules/hostrules"
-	"ringside/actions/reading/present"
+	"ringside/actions/planning/livestate"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh/survey"
 	"ringside/backends/watch"
@@ -71,7 +71,7 @@ there is no such list.`,
 	all := c.Flags().Bool("all", false, "list every systemd service, including stopped ones; without HOST, on every host")
 
 	c.RunE = a.Handle(func(ctx context.Context, args []string) error {
-		a.HostList.Wait = present.WaitIfOld
+		a.HostList.Wait = livestate.WaitIfOld
 		if _, err := a.Load(); err != nil {
 			return err
 		}

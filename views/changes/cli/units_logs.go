@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"ringside/actions/reading/present"
+	"ringside/actions/planning/livestate"
 	"ringside/backends/base/human"
 	"ringside/backends/base/retry"
 	"ringside/backends/base/safe"
@@ -74,7 +74,7 @@ func openJournals(ctx context.Context, a *cli.App, args []string, query survey.J
 	if err := (unitChoice{}).Check(args); err != nil {
 		return nil, err
 	}
-	a.HostList.Wait = present.WaitIfOld
+	a.HostList.Wait = livestate.WaitIfOld
 	f, err := a.Load()
 	if err != nil {
 		return nil, err

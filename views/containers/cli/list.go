@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"ringside/actions/reading/present"
+	"ringside/actions/planning/livestate"
 	"ringside/backends/base/safe"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -84,7 +84,7 @@ func sample(ctx context.Context, a *cli.App, w *cli.Engines, picked []*docker.Co
 		e, _ := a.Docker.Engine(name)
 		safe.Go("sample "+name, func() {
 			defer func() { done <- struct{}{} }()
-			ctx, cancel := a.Flags.WithReadLimit(ctx, present.ReadLimit+sampleGap)
+			ctx, cancel := a.Flags.WithReadLimit(ctx, livestate.ReadLimit+sampleGap)
 			defer cancel()
 			facts, err := e.Sample(ctx, list, sampleGap)
 			if err != nil {

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions/monitoring/rules/containerrules"
-	"ringside/actions/reading/present"
+	"ringside/actions/planning/livestate"
 	"ringside/backends/docker"
 	"ringside/views/cli"
 	"ringside/views/containers"
@@ -100,7 +100,7 @@ func formatAnswers(ctx context.Context, a *cli.App, w *cli.Engines, picked []*do
 
 func inspect(ctx context.Context, a *cli.App, r containers.Row) (*docker.Detail, error) {
 	e, _ := a.Docker.Engine(r.Engine)
-	ctx, cancel := a.Flags.WithReadLimit(ctx, present.ReadLimit)
+	ctx, cancel := a.Flags.WithReadLimit(ctx, livestate.ReadLimit)
 	defer cancel()
 	return e.Inspect(ctx, r.ID)
 }

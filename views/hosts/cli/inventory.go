@@ -51,7 +51,7 @@ suddenly, Ringside keeps the previous list and the exit code is 3.`}
 		}
 		l := a.HostList.Inventory.Get(ctx, 0, *accept && !a.Flags.DryRun && !a.Flags.ReadOnly)
 		if l.Warning != "" {
-			return cli.Exitf(cli.ExitFailed, "%s (%s)", l.Warning, hostrules.ListInUse(l))
+			return cli.Exitf(cli.ExitFailed, "%s (%s)", l.Warning, l.DescribeFallback())
 		}
 		if changes := l.Changes(a.HostList.InUse); changes != "" {
 			a.Complain("%s", changes)
@@ -86,7 +86,8 @@ func watchInventory(a *cli.App, s *screen.System) {
 	const name = hostrules.InventorySource
 	every, inUse := a.HostList.Inventory.Every, a.HostList.InUse
 	look := func(ctx context.Context) (any, error) {
-		return &facts{a.HostList.Refresh(ctx)}, nil
+		newest := a.HostList.Refresh(ctx)
+		return &facts{hostrules.InventoryProblems(newest, a.HostList.Changes())}, nil
 	}
 	s.Sources = append(s.Sources, poll.New(name, every, inventory.Limit, look))
 	s.Checks = append(s.Checks, screen.Check{Kind: "inventory", Name: a.Fleet.HostsFrom[0].Command[0], Do: func(context.Context) (string, error) {

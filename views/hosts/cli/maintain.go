@@ -11,7 +11,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/maintenance"
-	"ringside/actions/reading/present"
+	"ringside/actions/planning/livestate"
 	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh/survey"
@@ -117,7 +117,7 @@ func hostsWaves(a *cli.App) *cobra.Command {
 		Long:    `Show the waves of a "hosts maintain" run (default: the latest), and what it waits for.`,
 		Example: "  ringside hosts waves --output json",
 		RunE: a.Handle(func(ctx context.Context, args []string) error {
-			ctx, cancel := a.Flags.WithReadLimit(ctx, present.ReadLimit)
+			ctx, cancel := a.Flags.WithReadLimit(ctx, livestate.ReadLimit)
 			defer cancel()
 			runs, err := a.Stores.Ledger().Runs(ctx, actions.RunQuery{Kind: maintenance.ID, Limit: 1})
 			if err != nil {

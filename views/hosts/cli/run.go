@@ -17,7 +17,7 @@ import (
 
 	"ringside/actions"
 	plans "ringside/actions/hosts"
-	"ringside/actions/reading/present"
+	"ringside/actions/planning/livestate"
 	"ringside/backends/base/human"
 	"ringside/backends/base/redact"
 	"ringside/backends/fleet"
@@ -55,7 +55,7 @@ func hostAction(a *cli.App, c *cobra.Command, id string, split func(args []strin
 			return err
 		}
 		if !plans.ReadOnly(&fleet.Fleet{}, values["command"]) || (a.Flags.Yes && plans.MayRunLong(values["command"])) {
-			a.HostList.Wait = present.WaitAlways
+			a.HostList.Wait = livestate.WaitAlways
 		}
 		picked, err := choice.Pick(a, args)
 		if err != nil {

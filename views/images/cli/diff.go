@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions/planning/impact/trace"
-	"ringside/actions/reading/present"
+	"ringside/actions/planning/livestate"
 	"ringside/backends/base/human"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/docker"
@@ -96,7 +96,7 @@ func containersIn(state *watch.State) (all []*docker.Container) {
 
 // instancesOf inspects containers.
 func instancesOf(ctx context.Context, a *cli.App, w *trace.World, state *watch.State, containers []*docker.Container, markers map[string]string) (out []trace.Instance, err error) {
-	ctx, cancel := a.Flags.WithReadLimit(ctx, 3*present.ReadLimit)
+	ctx, cancel := a.Flags.WithReadLimit(ctx, 3*livestate.ReadLimit)
 	defer cancel()
 	engines, bases := map[string]*docker.Facts{}, map[string]string{}
 	for _, f := range watch.Latest[*docker.Facts](state) {
@@ -120,7 +120,7 @@ func instancesOf(ctx context.Context, a *cli.App, w *trace.World, state *watch.S
 // reports any hosts that do not answer, and returns an error with the corresponding exit
 // code.
 func markersOf(ctx context.Context, a *cli.App, containers []*docker.Container) (_ map[string]string, partial error) {
-	ctx, cancel := a.Flags.WithReadLimit(ctx, 3*present.ReadLimit)
+	ctx, cancel := a.Flags.WithReadLimit(ctx, 3*livestate.ReadLimit)
 	defer cancel()
 	var hosts []*survey.Host
 	names := map[string]string{} // by source

@@ -13,7 +13,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/monitoring/watcher"
-	"ringside/actions/reading/present"
+	"ringside/actions/planning/livestate"
 	"ringside/actions/store/ledger"
 	"ringside/backends/base/human"
 	"ringside/backends/base/sanitize"
@@ -149,7 +149,7 @@ func suggestParts(rows []forgottenRow) string {
 
 // forgetPart writes the history first: that alone ends the fault, also on other bastions.
 func forgetPart(ctx context.Context, a *cli.App, r forgottenRow) error {
-	ctx, cancel := a.Flags.WithReadLimit(ctx, present.ReadLimit)
+	ctx, cancel := a.Flags.WithReadLimit(ctx, livestate.ReadLimit)
 	defer cancel()
 
 	c, _ := a.BMCs.Controller(r.Host)

@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions/monitoring/watcher"
+	"ringside/actions/planning/livestate"
 	"ringside/actions/reading/powerlog"
-	"ringside/actions/reading/present"
 	"ringside/backends/base/safe"
 	"ringside/backends/bmc"
 	"ringside/backends/bmc/bmcstate"
@@ -168,7 +168,7 @@ func (s *statusCommand) read(ctx context.Context) (store *watch.Store, done chan
 
 // recallTimeline returns nil if the timeline cannot be read.
 func recallTimeline(ctx context.Context, a *cli.App) *watcher.Memory {
-	ctx, cancel := a.Flags.WithReadLimit(ctx, present.ReadLimit)
+	ctx, cancel := a.Flags.WithReadLimit(ctx, livestate.ReadLimit)
 	defer cancel()
 
 	memory, err := watcher.New(a.Stores.Timeline(), a.Stores.Ledger(), watcher.Command).Recall(ctx, time.Now())

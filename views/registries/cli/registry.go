@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"ringside/actions/reading/present"
+	"ringside/actions/planning/livestate"
 	syncs "ringside/actions/registries"
 	"ringside/backends/base/human"
 	"ringside/backends/base/match"
@@ -54,7 +54,7 @@ func registryList(a *cli.App) *cobra.Command {
 			var wg safe.Group
 			for i, r := range a.Registries.Registries() {
 				wg.Go("ping "+r.Spec().Name, func() {
-					ctx, cancel := a.Flags.WithReadLimit(ctx, present.ReadLimit)
+					ctx, cancel := a.Flags.WithReadLimit(ctx, livestate.ReadLimit)
 					defer cancel()
 					began := time.Now()
 					err := r.Ping(ctx)
@@ -248,7 +248,7 @@ func describe(ctx context.Context, a *cli.App, arg string, long bool) (tagRow, e
 	if err != nil {
 		return tagRow{}, cli.Usagef("%w", err)
 	}
-	ctx, cancel := a.Flags.WithReadLimit(ctx, present.ReadLimit)
+	ctx, cancel := a.Flags.WithReadLimit(ctx, livestate.ReadLimit)
 	defer cancel()
 	row := tagRow{Registry: r.Spec().Name, Repository: repository, Tag: tag}
 	if !long {

@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions"
-	"ringside/actions/reading/present"
+	"ringside/actions/planning/livestate"
 	"ringside/backends/base/safe"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
@@ -280,7 +280,7 @@ func syncHistory(a *cli.App) *cobra.Command {
 			}
 			q.Target = a.Fleet.SyncTarget(picked[0].Spec()).Key()
 		}
-		ctx, cancel := a.Flags.WithReadLimit(ctx, present.ReadLimit)
+		ctx, cancel := a.Flags.WithReadLimit(ctx, livestate.ReadLimit)
 		defer cancel()
 		list, err := a.Stores.Ledger().Runs(ctx, q)
 		if err != nil {

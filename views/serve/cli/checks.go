@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"ringside/actions/monitoring/alerts"
+	"ringside/actions/monitoring/engineholds"
 	"ringside/actions/monitoring/messages"
 	"ringside/actions/monitoring/rules/endpointrules"
-	"ringside/actions/store/declared"
 	"ringside/backends/alertmanager"
 	"ringside/backends/endpoint"
 	"ringside/backends/fleet"
@@ -70,7 +70,7 @@ func ChecksForServe(a *cli.App, all []screen.Check) []screen.Check {
 		}
 	}
 
-	if !declared.NotifiesAnybody(a.Fleet) {
+	if !engineholds.NotifiesAnybody(a.Fleet) {
 		all = append(all, screen.Check{Kind: messages.KindReceiver, Do: func(context.Context) (string, error) {
 			return `nobody is notified of problems; add "notify:" or "alertmanagers:"`, screen.ErrCaveat
 		}})

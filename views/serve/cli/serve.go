@@ -17,8 +17,8 @@ import (
 	"ringside/actions"
 	"ringside/actions/monitoring/rules/teamrules"
 	"ringside/actions/monitoring/watcher"
+	"ringside/actions/planning/livestate"
 	"ringside/actions/problem"
-	"ringside/actions/reading/present"
 	"ringside/actions/store/team"
 	"ringside/backends/base/network"
 	"ringside/backends/base/safe"
@@ -65,7 +65,7 @@ Nothing can be changed over HTTP.`,
 		if a.Flags.Override != "" {
 			return cli.Usagef("serve does not accept --override, because nobody would review what it overrides")
 		}
-		a.HostList.Wait = present.WaitIfMissing
+		a.HostList.Wait = livestate.WaitIfMissing
 		lasting := len(a.Shutdown.Closers) // closers that outlive a fleet, such as the log's
 		if _, err := a.Load(); err != nil {
 			return err

@@ -10,7 +10,7 @@ import (
 
 	"ringside/actions/monitoring/alerts"
 	"ringside/actions/monitoring/messages"
-	"ringside/actions/reading/present"
+	"ringside/actions/planning/livestate"
 	"ringside/backends/alertmanager"
 	"ringside/backends/base/safe"
 	"ringside/backends/base/sanitize"
@@ -50,7 +50,7 @@ Run it on serve's machine, under its account. The exit code is 3 if a delivery f
 }
 
 func sendTests(ctx context.Context, a *cli.App) error {
-	a.HostList.Wait = present.WaitIfMissing
+	a.HostList.Wait = livestate.WaitIfMissing
 	f, err := a.Load()
 	if err != nil {
 		return err

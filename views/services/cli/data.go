@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"time"
 
+	"ringside/actions/planning/livestate"
 	"ringside/actions/reading/deployed"
-	"ringside/actions/reading/present"
 	"ringside/actions/services/data"
 	"ringside/backends/fleet"
 	"ringside/views/cli"
@@ -38,7 +38,7 @@ func readData(ctx context.Context, a *cli.App, s deployed.Service) (rows []dataR
 		}
 	}
 
-	ctx, cancel := a.Flags.WithReadLimit(ctx, present.ReadLimit)
+	ctx, cancel := a.Flags.WithReadLimit(ctx, livestate.ReadLimit)
 	defer cancel()
 	found, err := data.Read(ctx, a, s.Service)
 	if errors.Is(err, data.ErrNotDeployed) {

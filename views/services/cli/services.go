@@ -13,9 +13,9 @@ import (
 	"ringside/actions"
 	"ringside/actions/monitoring/rules/endpointrules"
 	"ringside/actions/monitoring/rules/servicerules"
+	"ringside/actions/planning/livestate"
 	"ringside/actions/problem"
 	"ringside/actions/reading/deployed"
-	"ringside/actions/reading/present"
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
 	"ringside/actions/services/backup"
@@ -169,7 +169,7 @@ func readServices(ctx context.Context, a *cli.App, names []string, rates bool) (
 	if err != nil {
 		return nil, nil, err
 	}
-	ctx, cancel := a.Flags.WithReadLimit(ctx, present.ReadLimit)
+	ctx, cancel := a.Flags.WithReadLimit(ctx, livestate.ReadLimit)
 	defer cancel()
 	// Read the ledger first: a hung proxy would use up the whole timeout.
 	holds, err := a.Stores.Ledger().Holds(ctx)
@@ -461,7 +461,7 @@ func servicesHistory(a *cli.App) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		ctx, cancel := a.Flags.WithReadLimit(ctx, present.ReadLimit)
+		ctx, cancel := a.Flags.WithReadLimit(ctx, livestate.ReadLimit)
 		defer cancel()
 		var runs []actions.RunRecord
 		for _, s := range list {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"ringside/actions/reading/present"
+	"ringside/actions/planning/livestate"
 	"ringside/backends/base/human"
 	"ringside/backends/swift"
 	"ringside/views/cli"
@@ -48,7 +48,7 @@ request for each container; those not read within 10 s appear as "?".`,
 		if err != nil {
 			return err
 		}
-		ctx, cancel := a.Flags.WithReadLimit(ctx, present.SweepLimit)
+		ctx, cancel := a.Flags.WithReadLimit(ctx, livestate.SweepLimit)
 		defer cancel()
 		list, err := picked[0].Containers(ctx, *after, *limit)
 		if err != nil {

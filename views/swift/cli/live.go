@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"ringside/actions/reading/present"
+	"ringside/actions/planning/livestate"
 	"ringside/actions/reading/ringpush"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
@@ -95,7 +95,7 @@ func (r *ringFiles) listLeaving() (names []string) {
 
 // inspectCluster reads a cluster and its disks.
 func inspectCluster(ctx context.Context, a *cli.App, c *swift.Cluster, q swift.Question) *swift.Overview {
-	ctx, cancel := a.Flags.WithReadLimit(ctx, cmp.Or(q.Patience, swift.InspectLimit)+present.SweepLimit)
+	ctx, cancel := a.Flags.WithReadLimit(ctx, cmp.Or(q.Patience, swift.InspectLimit)+livestate.SweepLimit)
 	defer cancel()
 
 	store := watch.NewStore()

@@ -2,7 +2,6 @@ package hostrules
 
 import (
 	"strings"
-	"time"
 
 	"ringside/actions/problem"
 	"ringside/backends/base/human"
@@ -12,14 +11,6 @@ import (
 
 // InventorySource is the source that refreshes the list of hosts.
 const InventorySource = "ssh-inventory"
-
-// ListInUse says which list stands in for an inventory that cannot be read.
-func ListInUse(l *inventory.List) string {
-	if l.At.IsZero() {
-		return "there is no earlier list"
-	}
-	return "using the list from " + l.At.Local().Format(time.DateTime)
-}
 
 // InventoryProblems reports what is wrong with a list of hosts. changes says how it differs from the one in use.
 func InventoryProblems(l *inventory.List, changes string) (out []problem.Problem) {
@@ -35,7 +26,7 @@ func InventoryProblems(l *inventory.List, changes string) (out []problem.Problem
 	}
 
 	if l.Warning != "" {
-		add("warning", l.Warning, ListInUse(l))
+		add("warning", l.Warning, l.DescribeFallback())
 	}
 	if len(l.Skipped) > 0 {
 		add("skipped", human.Count(len(l.Skipped), "host")+" skipped: unusable name or SSH settings", strings.Join(l.Skipped, ", "))

@@ -5,10 +5,10 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/planning/unreverted"
 	"ringside/actions/problem"
 	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/record"
-	"ringside/actions/running/leftovers"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -45,8 +45,8 @@ func AddRestores(problems []problem.Problem, services []deployed.Service, state 
 func dropEarlierRestores(problems []problem.Problem, s *deployed.Service, runs []actions.RunRecord) []problem.Problem {
 	for _, run := range runs {
 		isOvertaken := run.ID < s.History.Restore.Run && run.Unfinished() && slices.Contains(run.Targets, s.Target())
-		if isOvertaken && leftovers.StoppedWhileOverwriting(run) {
-			problems = slices.DeleteFunc(problems, func(p problem.Problem) bool { return p.Subject == leftovers.RunTarget(run) })
+		if isOvertaken && unreverted.StoppedWhileOverwriting(run) {
+			problems = slices.DeleteFunc(problems, func(p problem.Problem) bool { return p.Subject == unreverted.RunTarget(run) })
 		}
 	}
 	return problems

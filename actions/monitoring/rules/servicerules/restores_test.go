@@ -7,10 +7,10 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/monitoring/rules/servicerules"
+	"ringside/actions/planning/unreverted"
 	"ringside/actions/problem"
 	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/record"
-	"ringside/actions/running/leftovers"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
 )
@@ -40,7 +40,7 @@ func TestAnotherMachinesRestoreEndsAKilledOne(t *testing.T) {
 		load := actions.StepRecord{Status: actions.Running, Acted: true, Effects: actions.Changes.InManner(actions.ByOverwrite, fleet.Target{})}
 		runs := []actions.RunRecord{{ID: "2", Kind: "service.restore", Status: actions.Running, Targets: []fleet.Target{shop.Target()}, Steps: []actions.StepRecord{load}}}
 
-		if got := servicerules.AddRestores(leftovers.AbandonedRuns(runs), []deployed.Service{shop}, nil, runs, time.Now()); len(got) != want {
+		if got := servicerules.AddRestores(unreverted.AbandonedRuns(runs), []deployed.Service{shop}, nil, runs, time.Now()); len(got) != want {
 			t.Errorf("if the latest restore is run %s: got %+v, want %d problems", latest, got, want)
 		}
 	}

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"ringside/actions"
-	"ringside/actions/planning/identity"
+	"ringside/actions/reading/identity"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 )

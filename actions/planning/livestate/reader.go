@@ -1,6 +1,6 @@
-// Package present reads what is true now, for plans and guards. The console, the command line and
+// Package livestate reads what is true now, for plans and guards. The console, the command line and
 // serve all get their readings from it.
-package present
+package livestate
 
 import (
 	"context"

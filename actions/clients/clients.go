@@ -12,8 +12,8 @@ import (
 	"ringside/actions"
 	"ringside/actions/changes"
 	plans "ringside/actions/installs"
+	"ringside/actions/planning/livestate"
 	"ringside/actions/power"
-	"ringside/actions/reading/present"
 	"ringside/actions/running/arbiter"
 	"ringside/actions/running/health"
 	probes "ringside/actions/swift"
@@ -52,7 +52,7 @@ type Set struct {
 	fleet   *fleet.Fleet
 	records string
 	shared  string
-	reader  present.Reader
+	reader  livestate.Reader
 }
 
 // Options says where the clients keep their state, and what they get from their owner.
@@ -64,7 +64,7 @@ type Options struct {
 
 	// Current returns the configuration as it is now. It is nil if that cannot change.
 	Current func(context.Context) (*fleet.Fleet, error)
-	// WithLimit and Log are for the present.Reader.
+	// WithLimit and Log are for the livestate.Reader.
 	WithLimit func(context.Context, time.Duration) (context.Context, context.CancelFunc)
 	Log       *slog.Logger
 
@@ -99,12 +99,12 @@ func (s *Set) Use(f *fleet.Fleet, o Options) (err error) {
 		s.BMCs.KeepRecords(o.Records)
 	}
 
-	s.reader = present.Reader{Docker: s.Docker, Survey: s.Survey, Clouds: s.Clouds, Swift: s.Swift, Traffic: s.Traffic, WithLimit: o.WithLimit, Log: o.Log}
+	s.reader = livestate.Reader{Docker: s.Docker, Survey: s.Survey, Clouds: s.Clouds, Swift: s.Swift, Traffic: s.Traffic, WithLimit: o.WithLimit, Log: o.Log}
 	return nil
 }
 
 // Reader returns what reads the fleet through these clients.
-func (s *Set) Reader() present.Reader { return s.reader }
+func (s *Set) Reader() livestate.Reader { return s.reader }
 
 // Endpoints returns a fleet's endpoints, which remember whether they have answered well.
 func (s *Set) Endpoints(f *fleet.Fleet) []endpoint.Target {
@@ -148,7 +148,7 @@ func (s *Set) ProvideReadings(env *actions.Env, machines Machines) {
 
 	hosts := s.Survey
 	if hosts != nil {
-		reader := &present.PeerReader{Fleet: f, Survey: hosts, ReadsFronts: machines == Real}
+		reader := &livestate.PeerReader{Fleet: f, Survey: hosts, ReadsFronts: machines == Real}
 		if machines == Real && !f.NoProbes {
 			reader.AskSites = comparer.AskSites
 		}

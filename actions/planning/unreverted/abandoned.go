@@ -1,5 +1,5 @@
-// Package leftovers finds what runs have left paused, down, drained or broken, and compares that with the readings.
-package leftovers
+// Package unreverted finds what runs have left paused, down, drained or broken, and compares that with the readings.
+package unreverted
 
 import (
 	"slices"

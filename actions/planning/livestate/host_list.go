@@ -1,4 +1,4 @@
-package present
+package livestate
 
 import (
 	"context"
@@ -8,8 +8,6 @@ import (
 	"sync/atomic"
 
 	"ringside/actions"
-	"ringside/actions/monitoring/rules/hostrules"
-	"ringside/actions/problem"
 	"ringside/backends/fleet"
 	"ringside/backends/inventory"
 )
@@ -81,14 +79,14 @@ func needsListedLogins(f *fleet.Fleet) bool {
 	return slices.ContainsFunc(f.Engines, fleet.Engine.LacksLogin) || slices.ContainsFunc(f.Clusters, onListedHost)
 }
 
-// Refresh reads the inventory again if that is due, and returns its problems.
-func (hosts *HostList) Refresh(ctx context.Context) []problem.Problem {
+// Refresh reads the inventory again if that is due, and returns the newest list.
+func (hosts *HostList) Refresh(ctx context.Context) *inventory.List {
 	l := hosts.InUse
 	if hosts.Wait < WaitIfOld { // otherwise this command has just refreshed it
 		l = hosts.Inventory.Get(ctx, hosts.Inventory.Every, false)
 	}
 	hosts.noteNewerHosts(l)
-	return hostrules.InventoryProblems(l, hosts.Changes())
+	return l
 }
 
 func (hosts *HostList) noteNewerHosts(l *inventory.List) {
@@ -136,7 +134,7 @@ func (hosts *HostList) refreshForPlan(ctx context.Context, env *actions.Env, p *
 
 	switch changes := hosts.Changes(); {
 	case l.Warning != "":
-		return actions.Found(actions.NotChecked("listing/unread", "", "whether these are still the right hosts: "+l.Warning+" ("+hostrules.ListInUse(l)+")"))
+		return actions.Found(actions.NotChecked("listing/unread", "", "whether these are still the right hosts: "+l.Warning+" ("+l.DescribeFallback()+")"))
 	case changes != "" && x.Takes == fleet.KindChange:
 		return actions.Found(actions.NewFinding("listing/changed", actions.Warn, "", "hosts may be missed, because the inventory has changed ("+changes+")"))
 	}

@@ -1,6 +1,6 @@
-// Package declared keeps holds and planned downtime on the engines that they concern. Without a team's
+// Package engineholds keeps holds and planned downtime on the engines that they concern. Without a team's
 // database, an engine is all that a laptop, a CI runner and "ringside serve" share.
-package declared
+package engineholds
 
 import (
 	"cmp"
