@@ -21,9 +21,9 @@ const (
 
 // Confirm is the confirmation that a plan requires.
 type Confirm struct {
-	Kind ConfirmKind
-	Word string // TypeOut only: the target's name, or the count
-	Why  string // "production", "14 targets", "2 warnings"
+	Kind ConfirmKind `json:"Kind"`
+	Word string      `json:"Word"` // TypeOut only: the target's name, or the count
+	Why  string      `json:"Why"`  // "production", "14 targets", "2 warnings"
 }
 
 // ManyTargets is the number of targets above which the user must type the count to confirm.

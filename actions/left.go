@@ -11,18 +11,18 @@ import (
 // Left is what one run has done to a target and has not put right, going by the records alone.
 // unreverted.StillLeft compares it with the world.
 type Left struct {
-	Run    *RunRecord
-	Target fleet.Target
+	Run    *RunRecord   `json:"Run"`
+	Target fleet.Target `json:"Target"`
 
-	Down     bool
-	Drained  bool     // out of load balancers that Ringside reads
-	Depooled bool     // by a user's command
-	Broken   []string // such as "unit app"
+	Down     bool     `json:"Down"`
+	Drained  bool     `json:"Drained"`  // out of load balancers that Ringside reads
+	Depooled bool     `json:"Depooled"` // by a user's command
+	Broken   []string `json:"Broken"`   // such as "unit app"
 
-	Servers []DrainedServer // those that are Drained FromPools
+	Servers []DrainedServer `json:"Servers"` // those that are Drained FromPools
 
 	// NeedsProof marks a doubtful record: the drain of an earlier release, or a loss that may be mended.
-	NeedsProof bool
+	NeedsProof bool `json:"NeedsProof"`
 }
 
 // IsOutOfPool reports whether the target gets no users, although it may work.

@@ -113,14 +113,14 @@ type Move struct {
 
 // Sides compares two states side by side.
 type Sides struct {
-	Titles [2]string // "live now", "live after"
-	Rows   []SideRow
+	Titles [2]string `json:"Titles"` // "live now", "live after"
+	Rows   []SideRow `json:"Rows"`
 }
 
 // SideRow is one row of the comparison.
 type SideRow struct {
-	Name   string
-	Values [2]string
+	Name   string    `json:"Name"`
+	Values [2]string `json:"Values"`
 }
 
 // Hurries reports whether the plan runs even if the ledger cannot record it: it is urgent, or

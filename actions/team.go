@@ -87,12 +87,13 @@ type Request struct {
 
 // Shown is what the confirmation of a plan shows besides its steps and findings.
 type Shown struct {
-	Confirm          Confirm
-	Sides            *Sides
-	Parallel, StopAt int
-	Waves            bool
-	Pause            time.Duration
-	Outline          []string `json:",omitempty" redact:"text"`
+	Confirm  Confirm       `json:"Confirm"`
+	Sides    *Sides        `json:"Sides"`
+	Parallel int           `json:"Parallel"`
+	StopAt   int           `json:"StopAt"`
+	Waves    bool          `json:"Waves"`
+	Pause    time.Duration `json:"Pause"`
+	Outline  []string      `json:"Outline,omitempty" redact:"text"`
 }
 
 // Open reports whether the request can still lead to a run.

@@ -41,9 +41,11 @@ func (x Set) BuildingFirst(plain actions.Action) actions.Action {
 
 // deployParams is what a build needs of a deploy's parameters.
 type deployParams struct {
-	Run, Service, Build string
-	Release             deployed.Release
-	Swap                *struct{}
+	Run     string           `json:"run"`
+	Service string           `json:"service"`
+	Build   string           `json:"build"`
+	Release deployed.Release `json:"release"`
+	Swap    *struct{}        `json:"swap"`
 }
 
 func (x Set) prepareDeploy(ctx context.Context, env *actions.Env, kind, service string, args actions.Args) (*actions.Plan, error) {

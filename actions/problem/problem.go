@@ -26,51 +26,51 @@ func (s Severity) String() string { return [...]string{"", "warning", "critical"
 
 // Problem is something that needs an operator's attention.
 type Problem struct {
-	ID       ID
-	Severity Severity
-	System   string // as JSON and alerts name it: "docker", "hosts"
-	Subject  fleet.Target
-	Text     string    // what is wrong, in a few words
-	Why      string    // the evidence
-	Do       string    // the suggested fix
-	Since    time.Time // zero if unknown
-	Cause    ID        // ID of the problem that caused this one, or ""
-	Acked    string    // "acknowledged by mika: disk ordered"; "" if unacknowledged
-	Planned  string    // "planned: reboot web1, by mika", if a live run explains it; only for display
-	Scope    string    // the source that reported it, if different from its subject; see Onset
+	ID       ID           `json:"ID"`
+	Severity Severity     `json:"Severity"`
+	System   string       `json:"System"` // as JSON and alerts name it: "docker", "hosts"
+	Subject  fleet.Target `json:"Subject"`
+	Text     string       `json:"Text"`    // what is wrong, in a few words
+	Why      string       `json:"Why"`     // the evidence
+	Do       string       `json:"Do"`      // the suggested fix
+	Since    time.Time    `json:"Since"`   // zero if unknown
+	Cause    ID           `json:"Cause"`   // ID of the problem that caused this one, or ""
+	Acked    string       `json:"Acked"`   // "acknowledged by mika: disk ordered"; "" if unacknowledged
+	Planned  string       `json:"Planned"` // "planned: reboot web1, by mika", if a live run explains it; only for display
+	Scope    string       `json:"Scope"`   // the source that reported it, if different from its subject; see Onset
 
-	Advice *advice.Advice // the command that Do recommends, or nil
+	Advice *advice.Advice `json:"Advice"` // the command that Do recommends, or nil
 
 	// Members are the problems of single targets that this one groups. Each has an ID that stays the
 	// same in any group.
-	Members []Problem
+	Members []Problem `json:"Members"`
 	// Affects names what a problem of one target extends to, if that can grow: the hosts on which a change failed.
-	Affects []string
+	Affects []string `json:"Affects"`
 	// Parts has the faults in a problem of a host's health.
-	Parts []bmcstate.Fault
+	Parts []bmcstate.Fault `json:"Parts"`
 	// LacksMemory is set if a container's problem comes from an OOM kill.
-	LacksMemory bool
+	LacksMemory bool `json:"LacksMemory"`
 	// MayBeJob is set if starting its container may repeat a job.
-	MayBeJob bool
+	MayBeJob bool `json:"MayBeJob"`
 	// IsFalseStart is set if a container that nothing restarts died at once, as after a mistyped "docker run".
 	// It raises no alert.
-	IsFalseStart bool
+	IsFalseStart bool `json:"IsFalseStart"`
 	// OnlyIfLeft marks the problem of a run that ends once nothing that it has left stands; see unreverted.Rate.
-	OnlyIfLeft bool
+	OnlyIfLeft bool `json:"OnlyIfLeft"`
 
-	Before   string // what changed just before it: "4 min earlier: deploy web 1.9.6"
-	Recalled bool   // it comes from the timeline, since this process cannot see it
+	Before   string `json:"Before"`   // what changed just before it: "4 min earlier: deploy web 1.9.6"
+	Recalled bool   `json:"Recalled"` // it comes from the timeline, since this process cannot see it
 
 	// Suspect is the stop or failure that may explain a failing site or container. Before names it.
-	Suspect *Problem
+	Suspect *Problem `json:"Suspect"`
 	// SharesAlert has the IDs of the problems that are probably the same outage.
-	SharesAlert []ID
+	SharesAlert []ID `json:"SharesAlert"`
 
-	Service   string         // the one behind an endpoint, or ""
-	Probe     *Probe         // set if requests to an endpoint fail, or cannot be sent
-	DarkHosts []string       // hosts that this problem leaves without power
-	Left      []actions.Left // by the run that is its subject
-	FormerID  ID             // the ID that earlier releases stored in acknowledgements, if it differs
+	Service   string         `json:"Service"`   // the one behind an endpoint, or ""
+	Probe     *Probe         `json:"Probe"`     // set if requests to an endpoint fail, or cannot be sent
+	DarkHosts []string       `json:"DarkHosts"` // hosts that this problem leaves without power
+	Left      []actions.Left `json:"Left"`      // by the run that is its subject
+	FormerID  ID             `json:"FormerID"`  // the ID that earlier releases stored in acknowledgements, if it differs
 }
 
 // Is reports whether a stored ID means this problem.
@@ -129,12 +129,12 @@ const KindMember = "member"
 
 // Probe is what a probe says about where a site's fault may be.
 type Probe struct {
-	Hosts            []string // at its addresses, with "" for one that is unknown
-	Port             uint16   // of its first address; 0 if it has none
-	NeedsProxy       bool     // this machine reaches it only through an HTTP proxy
-	Connects         bool     // something accepts its connections
-	ServesErrors     bool     // its server answers, with an error page
-	MayBeServerFault bool     // and not one of its DNS or its certificate
+	Hosts            []string `json:"Hosts"`            // at its addresses, with "" for one that is unknown
+	Port             uint16   `json:"Port"`             // of its first address; 0 if it has none
+	NeedsProxy       bool     `json:"NeedsProxy"`       // this machine reaches it only through an HTTP proxy
+	Connects         bool     `json:"Connects"`         // something accepts its connections
+	ServesErrors     bool     `json:"ServesErrors"`     // its server answers, with an error page
+	MayBeServerFault bool     `json:"MayBeServerFault"` // and not one of its DNS or its certificate
 }
 
 // IsFailingSite reports whether the problem is that an endpoint's users are not served.

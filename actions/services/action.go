@@ -28,7 +28,9 @@ func Building(w World, build func(context.Context, *actions.Env, World, fleet.Se
 func Rebuilding[P any](w World, plan func(P, *actions.Env, World, fleet.Service) (*actions.Plan, error)) func(context.Context, *actions.Env, json.RawMessage) (*actions.Plan, error) {
 	return func(_ context.Context, env *actions.Env, raw json.RawMessage) (*actions.Plan, error) {
 		var p P
-		var of struct{ Service string }
+		var of struct {
+			Service string `json:"service"`
+		}
 		if err := cmp.Or(json.Unmarshal(raw, &p), json.Unmarshal(raw, &of)); err != nil {
 			return nil, fmt.Errorf("cannot read its parameters: %w", err)
 		}

@@ -54,9 +54,9 @@ func HistoryIn(runs []actions.RunRecord, s fleet.Service) (h record.History) {
 
 		r := Part(&runs[i], s.Name)
 		var p struct {
-			Release   deployed.Release
-			Colour    fleet.Colour
-			Migration bool
+			Release   deployed.Release `json:"release"`
+			Colour    fleet.Colour     `json:"colour"`
+			Migration bool             `json:"migration"`
 		}
 		began := slices.ContainsFunc(r.Steps, func(x actions.StepRecord) bool {
 			return !x.Started.IsZero() && (x.Key == StepStart || strings.HasPrefix(x.Key, StepJob+"/"))

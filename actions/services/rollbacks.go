@@ -23,7 +23,10 @@ func rollbacksIn(r *actions.RunRecord) (verdicts []record.Outcome) {
 	}
 
 	movedAt := findMove(r)
-	var p struct{ Was, Will deployed.Release }
+	var p struct {
+		Was  deployed.Release `json:"was"`
+		Will deployed.Release `json:"will"`
+	}
 	if movedAt.IsZero() || json.Unmarshal(r.Params, &p) != nil {
 		return nil
 	}

@@ -23,16 +23,17 @@ const (
 
 // Boot is a boot override.
 type Boot struct {
-	Device     Device
-	Persistent bool // for every boot, not just the next
-	EFI        bool // UEFI rather than legacy
+	Device     Device `json:"Device"`
+	Persistent bool   `json:"Persistent"` // for every boot, not just the next
+	EFI        bool   `json:"EFI"`        // UEFI rather than legacy
 	// These fields record whether the BMC reported each flag; some BMCs store only the
 	// device.
-	EFIKnown, PersistentKnown bool
+	EFIKnown        bool `json:"EFIKnown"`
+	PersistentKnown bool `json:"PersistentKnown"`
 
-	Native   string `json:",omitempty"` // the BMC's name for the device, if Ringside would choose another
-	ByVendor bool   `json:",omitempty"` // it is the vendor's own setting, and not the standard override
-	Lingers  bool   `json:",omitempty"` // the override is marked invalid, but still names a device that some BMCs obey
+	Native   string `json:"Native,omitempty"`   // the BMC's name for the device, if Ringside would choose another
+	ByVendor bool   `json:"ByVendor,omitempty"` // it is the vendor's own setting, and not the standard override
+	Lingers  bool   `json:"Lingers,omitempty"`  // the override is marked invalid, but still names a device that some BMCs obey
 }
 
 // Sensor is one reading of a sensor.

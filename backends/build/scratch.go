@@ -36,11 +36,11 @@ const tempPrefix = "ringside-build-"
 // scratch holds an attempt's directory and everything that any process needs to clean up
 // after the attempt.
 type scratch struct {
-	Began  time.Time
-	Temp   string   // the build's TMPDIR
-	Docker []string // environment variables that select the engine; nil if there is none
-	Images []string // IDs that the build printed, oldest first
-	Step   string   // ID of the last container that docker build started
+	Began  time.Time `json:"Began"`
+	Temp   string    `json:"Temp"`   // the build's TMPDIR
+	Docker []string  `json:"Docker"` // environment variables that select the engine; nil if there is none
+	Images []string  `json:"Images"` // IDs that the build printed, oldest first
+	Step   string    `json:"Step"`   // ID of the last container that docker build started
 
 	dir string
 }

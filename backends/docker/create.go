@@ -32,38 +32,41 @@ import (
 
 // Spec describes a container to create. Package compose builds one from a Compose file.
 type Spec struct {
-	Config   container.Config
-	Host     container.HostConfig
-	Networks map[string]*network.EndpointSettings // networks to attach to, by name
+	Config   container.Config                     `json:"Config"`
+	Host     container.HostConfig                 `json:"Host"`
+	Networks map[string]*network.EndpointSettings `json:"Networks"` // networks to attach to, by name
 
-	Own   map[string]ProjectNetwork // the project's own networks, which MakeNetworks creates
-	Needs []Need                    // containers that must exist first
+	Own   map[string]ProjectNetwork `json:"Own"`   // the project's own networks, which MakeNetworks creates
+	Needs []Need                    `json:"Needs"` // containers that must exist first
 
-	External []string // volumes that must exist first; the engine would create them empty
+	External []string `json:"External"` // volumes that must exist first; the engine would create them empty
 
-	Proxied  bool     // Create adds the proxies of Docker's config.json to its variables
-	Platform string   // such as linux/arm64; "" is the engine's own
-	Files    []File   // for Put, before the container first starts
-	Secrets  []string `json:",omitempty"` // the paths of its Compose secrets
+	Proxied  bool     `json:"Proxied"`           // Create adds the proxies of Docker's config.json to its variables
+	Platform string   `json:"Platform"`          // such as linux/arm64; "" is the engine's own
+	Files    []File   `json:"Files"`             // for Put, before the container first starts
+	Secrets  []string `json:"Secrets,omitempty"` // the paths of its Compose secrets
 }
 
 // ProjectNetwork describes how to create a missing network.
 type ProjectNetwork struct {
-	Driver          string
-	Internal        bool
-	Options, Labels map[string]string
+	Driver   string            `json:"Driver"`
+	Internal bool              `json:"Internal"`
+	Options  map[string]string `json:"Options"`
+	Labels   map[string]string `json:"Labels"`
 
-	Attachable bool
-	IPv4, IPv6 *bool
-	IPAM       *network.IPAM // nil lets the engine choose the addresses
+	Attachable bool          `json:"Attachable"`
+	IPv4       *bool         `json:"IPv4"`
+	IPv6       *bool         `json:"IPv6"`
+	IPAM       *network.IPAM `json:"IPAM"` // nil lets the engine choose the addresses
 }
 
 // Need is a dependency on another container in the same Compose project.
 type Need struct {
-	Project, Service string
-	Condition        string // service_started, service_healthy, service_completed_successfully
-	Image            string // as written in the file, or ""
-	Built            bool   // the file says how to build it
+	Project   string `json:"Project"`
+	Service   string `json:"Service"`
+	Condition string `json:"Condition"` // service_started, service_healthy, service_completed_successfully
+	Image     string `json:"Image"`     // as written in the file, or ""
+	Built     bool   `json:"Built"`     // the file says how to build it
 }
 
 // Clone returns a copy that SetLabel and Publish can modify independently.
@@ -112,10 +115,10 @@ func (s Spec) NetworkNames() []string { return slices.Sorted(maps.Keys(s.Network
 func (s Spec) Sum(key string) string {
 	b, err := json.Marshal(struct {
 		container.Config
-		Host     container.HostConfig
-		Networks map[string]*network.EndpointSettings
-		Platform string `json:",omitempty"`
-		Files    []File `json:",omitempty"`
+		Host     container.HostConfig                 `json:"Host"`
+		Networks map[string]*network.EndpointSettings `json:"Networks"`
+		Platform string                               `json:"Platform,omitempty"`
+		Files    []File                               `json:"Files,omitempty"`
 	}{s.Config, s.Host, s.Networks, s.Platform, s.Files})
 	if err != nil {
 		panic("docker: spec: " + err.Error()) // the API's own types always marshal

@@ -25,14 +25,15 @@ import (
 // File is something to put into a container: a copy of Source, or else what the other fields
 // describe.
 type File struct {
-	Target string
-	Source string   // a file or directory on this machine
-	Except []string `json:"-"` // directories in Source that are left out
+	Target string   `json:"Target"`
+	Source string   `json:"Source"` // a file or directory on this machine
+	Except []string `json:"-"`      // directories in Source that are left out
 
-	Directory bool // an empty one
-	Content   string
-	Mode      int64
-	UID, GID  int
+	Directory bool   `json:"Directory"` // an empty one
+	Content   string `json:"Content"`
+	Mode      int64  `json:"Mode"`
+	UID       int    `json:"UID"`
+	GID       int    `json:"GID"`
 }
 
 // Put writes files into a container, which need not be running. Copies keep their owners, modes

@@ -21,26 +21,26 @@ const (
 // Change describes a directory of configuration files, the hosts it applies to, and how to
 // apply it. Exactly one of Puppet, Playbook, Ansible and Script is set.
 type Change struct {
-	Name        string        `key:"name" doc:"Name of the change."`
-	Hosts       []string      `key:"hosts" need:"yes" doc:"Where to apply it: host names, ranges, groups, patterns, tag:TAG, role:ROLE, site:SITE or rack:RACK."`
-	Environment string        `key:"environment"`
-	Directory   string        `key:"directory" need:"yes" doc:"Its files, relative to the main file."`
-	Include     []string      `key:"include" doc:"Files to send although Git ignores them, as patterns."`
-	Exclude     []string      `key:"exclude" doc:"Files to exclude from the change, as patterns."`
-	Puppet      string        `key:"puppet" doc:"Manifest, or directory of manifests, for puppet apply."`
-	Playbook    string        `key:"playbook" doc:"Playbook, which Ansible runs from this machine with the directory's own configuration and inventory."`
-	Ansible     string        `key:"ansible" doc:"Playbook, which runs on each host with a local connection."`
-	Script      string        `key:"script" doc:"Executable that makes the change."`
-	DryRun      string        `key:"dry_run" use:"free" doc:"Argument that makes the script only print what it would do."`
-	Program     string        `key:"program" doc:"Name or path of puppet or ansible-playbook, where it runs."`
-	Args        []string      `key:"args" use:"free" doc:"Extra arguments. They are recorded with each run, so do not include secrets."`
-	Sudo        bool          `key:"sudo" doc:"Run as root with sudo -n."`
-	NoStaging   bool          `key:"no_staging" json:",omitempty" doc:"Set if there is no staging environment to test it in, so that production needs no override."`
-	Units       []string      `key:"units" doc:"The units that it configures (default: all units of each host)."`
-	Settle      string        `key:"settle" use:"duration" doc:"How long the units must stay up afterwards. Default: 10s."`
-	Retires     []string      `key:"retires" use:"free" json:",omitempty" doc:"What the change removes or moves on purpose, written as a paused run reports it, such as port 8000 or unit old-app."`
-	Health      string        `key:"health" use:"command" doc:"Command that must succeed on the host afterwards."`
-	Timeout     time.Duration `key:"timeout" doc:"How long one host may take. Default: 30m."`
+	Name        string        `key:"name" json:"Name" doc:"Name of the change."`
+	Hosts       []string      `key:"hosts" need:"yes" json:"Hosts" doc:"Where to apply it: host names, ranges, groups, patterns, tag:TAG, role:ROLE, site:SITE or rack:RACK."`
+	Environment string        `key:"environment" json:"Environment"`
+	Directory   string        `key:"directory" need:"yes" json:"Directory" doc:"Its files, relative to the main file."`
+	Include     []string      `key:"include" json:"Include" doc:"Files to send although Git ignores them, as patterns."`
+	Exclude     []string      `key:"exclude" json:"Exclude" doc:"Files to exclude from the change, as patterns."`
+	Puppet      string        `key:"puppet" json:"Puppet" doc:"Manifest, or directory of manifests, for puppet apply."`
+	Playbook    string        `key:"playbook" json:"Playbook" doc:"Playbook, which Ansible runs from this machine with the directory's own configuration and inventory."`
+	Ansible     string        `key:"ansible" json:"Ansible" doc:"Playbook, which runs on each host with a local connection."`
+	Script      string        `key:"script" json:"Script" doc:"Executable that makes the change."`
+	DryRun      string        `key:"dry_run" use:"free" json:"DryRun" doc:"Argument that makes the script only print what it would do."`
+	Program     string        `key:"program" json:"Program" doc:"Name or path of puppet or ansible-playbook, where it runs."`
+	Args        []string      `key:"args" use:"free" json:"Args" doc:"Extra arguments. They are recorded with each run, so do not include secrets."`
+	Sudo        bool          `key:"sudo" json:"Sudo" doc:"Run as root with sudo -n."`
+	NoStaging   bool          `key:"no_staging" json:"NoStaging,omitempty" doc:"Set if there is no staging environment to test it in, so that production needs no override."`
+	Units       []string      `key:"units" json:"Units" doc:"The units that it configures (default: all units of each host)."`
+	Settle      string        `key:"settle" use:"duration" json:"Settle" doc:"How long the units must stay up afterwards. Default: 10s."`
+	Retires     []string      `key:"retires" use:"free" json:"Retires,omitempty" doc:"What the change removes or moves on purpose, written as a paused run reports it, such as port 8000 or unit old-app."`
+	Health      string        `key:"health" use:"command" json:"Health" doc:"Command that must succeed on the host afterwards."`
+	Timeout     time.Duration `key:"timeout" json:"Timeout" doc:"How long one host may take. Default: 30m."`
 }
 
 // Changes is the section of the configuration file that declares changes.

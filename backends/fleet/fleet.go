@@ -55,56 +55,60 @@ type Site struct {
 // Host is a physical or virtual server. Its name ties together its BMC, Docker engine, disks
 // and SSH address.
 type Host struct {
-	Name        string
-	Site        string
-	Environment string
-	Rack        string
-	Role        string // the role expected in its marker; "" accepts any role
-	Tags        []string
-	BMC         *BMC
-	SSH         *SSH
-	IPs         []string // extra addresses, as they appear in rings
-	Drain       bool     `json:",omitempty"` // runs may drain the servers of its HAProxy
-	Where       Position
-	From        Origins `json:",omitzero"`
+	Name        string   `json:"Name"`
+	Site        string   `json:"Site"`
+	Environment string   `json:"Environment"`
+	Rack        string   `json:"Rack"`
+	Role        string   `json:"Role"` // the role expected in its marker; "" accepts any role
+	Tags        []string `json:"Tags"`
+	BMC         *BMC     `json:"BMC"`
+	SSH         *SSH     `json:"SSH"`
+	IPs         []string `json:"IPs"`             // extra addresses, as they appear in rings
+	Drain       bool     `json:"Drain,omitempty"` // runs may drain the servers of its HAProxy
+	Where       Position `json:"Where"`
+	From        Origins  `json:"From,omitzero"`
 }
 
 // Origins says where an inventory found a host's values: "group staging". They are empty for
 // values from the configuration file.
-type Origins struct{ Name, Environment, Role string }
+type Origins struct {
+	Name        string `json:"Name"`
+	Environment string `json:"Environment"`
+	Role        string `json:"Role"`
+}
 
 // BMC holds the connection settings for a host's management controller.
 type BMC struct {
-	Address    string
-	Port       int // 0 means 623 for IPMI and 443 for Redfish (80 if Plain is set)
-	Credential string
-	Driver     string        // auto, ipmi, redfish; "" is auto
-	Timeout    time.Duration // per request; 0 means the protocol's default
+	Address    string        `json:"Address"`
+	Port       int           `json:"Port"` // 0 means 623 for IPMI and 443 for Redfish (80 if Plain is set)
+	Credential string        `json:"Credential"`
+	Driver     string        `json:"Driver"`  // auto, ipmi, redfish; "" is auto
+	Timeout    time.Duration `json:"Timeout"` // per request; 0 means the protocol's default
 
 	// IPMI only.
-	CipherSuite int    // 3 or 17; 0 means the best one the BMC supports
-	Privilege   string // user, operator, administrator; "" is administrator
-	KG          string // name of the credential holding the K_G key, or ""
+	CipherSuite int    `json:"CipherSuite"` // 3 or 17; 0 means the best one the BMC supports
+	Privilege   string `json:"Privilege"`   // user, operator, administrator; "" is administrator
+	KG          string `json:"KG"`          // name of the credential holding the K_G key, or ""
 
 	// Redfish only.
-	TLS    *TLS   // CA, ServerName, Fingerprints and SkipVerify; nil means the system's CAs
-	Plain  bool   // no TLS; must be set explicitly
-	System string // system ID, if the BMC manages several
+	TLS    *TLS   `json:"TLS"`    // CA, ServerName, Fingerprints and SkipVerify; nil means the system's CAs
+	Plain  bool   `json:"Plain"`  // no TLS; must be set explicitly
+	System string `json:"System"` // system ID, if the BMC manages several
 }
 
 // SSH holds a host's SSH connection settings.
 type SSH struct {
-	Address string
-	Port    int
-	User    string
+	Address string `json:"Address"`
+	Port    int    `json:"Port"`
+	User    string `json:"User"`
 
-	Config     string // ssh_config file; "" for the user's own, NoSSHConfig for none
-	Identity   string // private key file; "" defers to ssh_config
-	KnownHosts string // known_hosts file; "" defers to ssh_config
-	Watch      bool   // poll the host in the background and report its problems
-	Sudo       bool   // use sudo for facts, units, commands and copies
+	Config     string `json:"Config"`     // ssh_config file; "" for the user's own, NoSSHConfig for none
+	Identity   string `json:"Identity"`   // private key file; "" defers to ssh_config
+	KnownHosts string `json:"KnownHosts"` // known_hosts file; "" defers to ssh_config
+	Watch      bool   `json:"Watch"`      // poll the host in the background and report its problems
+	Sudo       bool   `json:"Sudo"`       // use sudo for facts, units, commands and copies
 
-	Extra string `json:",omitempty"` // more options from an inventory, a line for each: "ProxyJump=bastion"
+	Extra string `json:"Extra,omitempty"` // more options from an inventory, a line for each: "ProxyJump=bastion"
 }
 
 // Engine is one Docker Engine. Exactly one of Context and Address is set.
@@ -128,16 +132,19 @@ type Engine struct {
 
 // TLS holds the file paths and options for mutual TLS.
 type TLS struct {
-	CA, Cert, Key string
-	ServerName    string
-	SkipVerify    bool     // the console shows a warning while this is set
-	Fingerprints  []string // SHA-256 fingerprints of pinned certificates; BMCs only
+	CA           string   `json:"CA"`
+	Cert         string   `json:"Cert"`
+	Key          string   `json:"Key"`
+	ServerName   string   `json:"ServerName"`
+	SkipVerify   bool     `json:"SkipVerify"`   // the console shows a warning while this is set
+	Fingerprints []string `json:"Fingerprints"` // SHA-256 fingerprints of pinned certificates; BMCs only
 }
 
 // Position is a 1-based position in the configuration file, or zero if unknown.
 type Position struct {
-	Line, Column int
-	File         string // the included file, or "" for the main one
+	Line   int    `json:"Line"`
+	Column int    `json:"Column"`
+	File   string `json:"File"` // the included file, or "" for the main one
 }
 
 // Engine returns the engine with the given name.

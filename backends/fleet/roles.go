@@ -21,10 +21,10 @@ func (k RoleKind) Lasts() bool { return k == Worker || k == Singleton }
 
 // Role is a service of the Compose file besides the one behind the proxy.
 type Role struct {
-	Name    string
-	Kind    RoleKind
-	Engine  string        // "" for the default; see Service.Places
-	Timeout time.Duration // how long a deploy waits for a job
+	Name    string        `json:"Name"`
+	Kind    RoleKind      `json:"Kind"`
+	Engine  string        `json:"Engine"`  // "" for the default; see Service.Places
+	Timeout time.Duration `json:"Timeout"` // how long a deploy waits for a job
 }
 
 const defaultJobTimeout = time.Hour

@@ -20,10 +20,11 @@ type OwnProxy struct{ Part, URL string }
 
 // FurtherRoute sends a path or a host name to another port than the web part's.
 type FurtherRoute struct {
-	Host, Path string
-	Part       string
-	Port       int // in the container
-	Publish    int // on the server
+	Host    string `json:"Host"`
+	Path    string `json:"Path"`
+	Part    string `json:"Part"`
+	Port    int    `json:"Port"`    // in the container
+	Publish int    `json:"Publish"` // on the server
 }
 
 func (r FurtherRoute) String() string { return r.Host + r.Path }

@@ -44,13 +44,13 @@ type source struct {
 
 // List is a snapshot of the inventory.
 type List struct {
-	Hosts   []fleet.Host
-	Skipped []string  // hosts whose name or SSH settings cannot be used, some with the reason
-	At      time.Time // zero if no list was ever fetched
-	Warning string    `json:"-"` // why the list could not be refreshed or saved
+	Hosts   []fleet.Host `json:"Hosts"`
+	Skipped []string     `json:"Skipped"` // hosts whose name or SSH settings cannot be used, some with the reason
+	At      time.Time    `json:"At"`      // zero if no list was ever fetched
+	Warning string       `json:"-"`       // why the list could not be refreshed or saved
 
-	Unparsed []string       `json:",omitempty"` // sources that Ansible skipped with only a warning
-	BMCs     map[string]BMC `json:"-"`          // by host; only in a list that was just fetched
+	Unparsed []string       `json:"Unparsed,omitempty"` // sources that Ansible skipped with only a warning
+	BMCs     map[string]BMC `json:"-"`                  // by host; only in a list that was just fetched
 }
 
 // DescribeFallback says which list stands in for an inventory that cannot be read.

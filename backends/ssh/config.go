@@ -27,34 +27,36 @@ import (
 
 // settings holds the ssh_config settings for one host.
 type settings struct {
-	Host, Port, User string
-	KeyAlias         string
-	Jump             string // ProxyJump, or the host of a ProxyCommand that means the same
-	JumpConfig       string // the file that such a ProxyCommand gives to -F
-	ProxyDigest      string // stands for the ProxyCommand, which may hold a secret
-	ControlPath      string
-	Family           string // "4", "6" or ""
-	SendEnv          []string
-	SetEnv           []string `json:"-"` // it may hold a secret, so such settings are not saved
-	Banned           []string // algorithms
-	Digest           string   // equal for the logins that ssh treats alike
-	KnownHosts       []string
-	Identities       []string
-	Certificates     []string // CertificateFile
-	IdentitiesOnly   bool
-	Agent            string
-	Timeout          time.Duration
+	Host           string        `json:"Host"`
+	Port           string        `json:"Port"`
+	User           string        `json:"User"`
+	KeyAlias       string        `json:"KeyAlias"`
+	Jump           string        `json:"Jump"`        // ProxyJump, or the host of a ProxyCommand that means the same
+	JumpConfig     string        `json:"JumpConfig"`  // the file that such a ProxyCommand gives to -F
+	ProxyDigest    string        `json:"ProxyDigest"` // stands for the ProxyCommand, which may hold a secret
+	ControlPath    string        `json:"ControlPath"`
+	Family         string        `json:"Family"` // "4", "6" or ""
+	SendEnv        []string      `json:"SendEnv"`
+	SetEnv         []string      `json:"-"`      // it may hold a secret, so such settings are not saved
+	Banned         []string      `json:"Banned"` // algorithms
+	Digest         string        `json:"Digest"` // equal for the logins that ssh treats alike
+	KnownHosts     []string      `json:"KnownHosts"`
+	Identities     []string      `json:"Identities"`
+	Certificates   []string      `json:"Certificates"` // CertificateFile
+	IdentitiesOnly bool          `json:"IdentitiesOnly"`
+	Agent          string        `json:"Agent"`
+	Timeout        time.Duration `json:"Timeout"`
 
-	HaveProgram    bool // ssh is installed and was queried
-	NeedsProgram   bool // the host needs the system's ssh, e.g. for BindAddress
-	OtherLogins    bool // ssh has a smart card, or logs in with this machine's own key
-	Kerberos       bool // ssh uses a ticket if there is one
-	AcceptsNewKeys bool
+	HaveProgram    bool `json:"HaveProgram"`  // ssh is installed and was queried
+	NeedsProgram   bool `json:"NeedsProgram"` // the host needs the system's ssh, e.g. for BindAddress
+	OtherLogins    bool `json:"OtherLogins"`  // ssh has a smart card, or logs in with this machine's own key
+	Kerberos       bool `json:"Kerberos"`     // ssh uses a ticket if there is one
+	AcceptsNewKeys bool `json:"AcceptsNewKeys"`
 
 	// Used to invalidate the cache.
-	Files []string
-	Stamp string
-	At    time.Time
+	Files []string  `json:"Files"`
+	Stamp string    `json:"Stamp"`
+	At    time.Time `json:"At"`
 }
 
 func (s *settings) agent() string {

@@ -12,8 +12,8 @@ import (
 // Damage is a directory that its file system cannot read. It counts as one missing copy of its
 // partition, and nothing waits for it.
 type Damage struct {
-	Disk string // ID
-	What string // "objects/7/abc (structure needs cleaning)"
+	Disk string `json:"Disk"` // ID
+	What string `json:"What"` // "objects/7/abc (structure needs cleaning)"
 }
 
 // parseDamage parses a line that follows its partition's sample.

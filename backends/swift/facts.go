@@ -110,9 +110,9 @@ type Node struct {
 
 // Arrival records when a node was first seen with its current copy of a ring.
 type Arrival struct {
-	MD5     string
-	At      time.Time
-	Changed bool // it was seen without this copy before
+	MD5     string    `json:"MD5"`
+	At      time.Time `json:"At"`
+	Changed bool      `json:"Changed"` // it was seen without this copy before
 }
 
 // Server is a port on a node where the rings expect a server.
@@ -186,8 +186,10 @@ func (p Pace) Full(avail int64) (in time.Duration, ok bool) {
 // Quarantined counts the items in quarantine. The counts drop only when someone clears the
 // quarantine.
 type Quarantined struct {
-	Accounts, Containers, Objects int64
-	Policies                      map[int]int64 // objects, by policy index
+	Accounts   int64         `json:"Accounts"`
+	Containers int64         `json:"Containers"`
+	Objects    int64         `json:"Objects"`
+	Policies   map[int]int64 `json:"Policies"` // objects, by policy index
 }
 
 // Total returns the sum of the counts for all kinds.

@@ -14,9 +14,9 @@ import (
 // FormerNode is a node that has left the rings. If it runs with a ring from before that, its
 // replicators bring deleted objects back.
 type FormerNode struct {
-	Left  time.Time         // when that was noticed
-	Sums  map[string]string `json:",omitempty"` // of the rings that it serves; nil if it does not answer
-	Older []string          `json:",omitempty"` // those of them that are known to be older than the cluster's
+	Left  time.Time         `json:"Left"`            // when that was noticed
+	Sums  map[string]string `json:"Sums,omitempty"`  // of the rings that it serves; nil if it does not answer
+	Older []string          `json:"Older,omitempty"` // those of them that are known to be older than the cluster's
 }
 
 // formerWatch is how long a former node is asked for its rings, if it is no host of the fleet.

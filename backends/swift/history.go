@@ -9,12 +9,12 @@ import (
 // a one-shot command reports the same changes as a long-running console.
 type history struct {
 	mu         sync.Mutex
-	Quarantine marks[Quarantined]
-	Total      int64     // quarantine count at the last poll
-	Rose       time.Time // when Total last increased
-	Async      marks[int64]
-	Disks      map[string]*disk
-	Rings      map[string]Arrival `json:",omitempty"` // replaced, never modified
+	Quarantine marks[Quarantined] `json:"Quarantine"`
+	Total      int64              `json:"Total"` // quarantine count at the last poll
+	Rose       time.Time          `json:"Rose"`  // when Total last increased
+	Async      marks[int64]       `json:"Async"`
+	Disks      map[string]*disk   `json:"Disks"`
+	Rings      map[string]Arrival `json:"Rings,omitempty"` // replaced, never modified
 }
 
 // halfDay is how often marks are rotated, so the baseline is 12 to 24 hours old.
@@ -22,12 +22,15 @@ const halfDay = 12 * time.Hour
 
 // A mark is a timestamped value.
 type mark[T any] struct {
-	At  time.Time
-	Was T
+	At  time.Time `json:"At"`
+	Was T         `json:"Was"`
 }
 
 // marks tracks a baseline: the value 12 to 24 hours ago, or the first one seen.
-type marks[T any] struct{ Old, New mark[T] }
+type marks[T any] struct {
+	Old mark[T] `json:"Old"`
+	New mark[T] `json:"New"`
+}
 
 func (m *marks[T]) add(at time.Time, v T) {
 	now := mark[T]{at, v}
@@ -95,11 +98,12 @@ const paceLeast = 10 * time.Minute
 
 // disk is the history of one disk.
 type disk struct {
-	Size, Used int64
-	Since      time.Time // when this disk was first seen
-	Anew       bool      // it was replaced or emptied at Since
-	Began      int64     // the value of Used at Since
-	Held       marks[int64]
+	Size  int64        `json:"Size"`
+	Used  int64        `json:"Used"`
+	Since time.Time    `json:"Since"` // when this disk was first seen
+	Anew  bool         `json:"Anew"`  // it was replaced or emptied at Since
+	Began int64        `json:"Began"` // the value of Used at Since
+	Held  marks[int64] `json:"Held"`
 }
 
 // usage adds the fill rate and first-seen time to a reading. A disk whose size changed or

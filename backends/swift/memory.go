@@ -76,8 +76,8 @@ func (m *memory) save(r *Rings, places []*place) {
 		return
 	}
 	now := struct {
-		Nodes    map[string]json.RawMessage
-		Versions map[string]map[string]int
+		Nodes    map[string]json.RawMessage `json:"Nodes"`
+		Versions map[string]map[string]int  `json:"Versions"`
 	}{map[string]json.RawMessage{}, r.Versions}
 	for _, p := range places {
 		was := m.of(p.node)

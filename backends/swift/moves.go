@@ -201,8 +201,8 @@ func (r *RingPlacement) presumeStranded(o *Overview, v *PolicyView, last *ring.R
 
 // diskMark is what recon said of a disk when its partitions were last opened.
 type diskMark struct {
-	Used  int64 // the most since then
-	Since time.Time
+	Used  int64     `json:"Used"` // the most since then
+	Since time.Time `json:"Since"`
 }
 
 func markDisk(d *DeviceView) diskMark {

@@ -20,81 +20,82 @@ func PlacementSource(cluster string) string { return Source(cluster) + "/placeme
 // Placement is the evidence of where a cluster's data is. It is kept between runs, and is immutable
 // once reported.
 type Placement struct {
-	Rings map[string]*RingPlacement
+	Rings map[string]*RingPlacement `json:"Rings"`
 	// Drained has the disks without partitions that were read, by ID, and the directories in which
 	// each still has something.
-	Drained    map[string][]string
-	Unwritable map[string]string     // why Swift cannot write to a disk and what to do, by disk ID
-	Roots      map[string]string     // where each node mounts its disks, for when it has left the rings
-	Former     map[string]FormerNode `json:",omitempty"` // by address
+	Drained    map[string][]string   `json:"Drained"`
+	Unwritable map[string]string     `json:"Unwritable"`       // why Swift cannot write to a disk and what to do, by disk ID
+	Roots      map[string]string     `json:"Roots"`            // where each node mounts its disks, for when it has left the rings
+	Former     map[string]FormerNode `json:"Former,omitempty"` // by address
 
 	// Replicated has, by node and daemon, the hour of the last pass that was seen; see trackPasses.
-	Replicated map[string]map[string]time.Time `json:",omitempty"`
+	Replicated map[string]map[string]time.Time `json:"Replicated,omitempty"`
 	// ReclaimAges has the settings that were read over SSH, by node.
-	ReclaimAges map[string]map[Kind]time.Duration `json:",omitempty"`
+	ReclaimAges map[string]map[Kind]time.Duration `json:"ReclaimAges,omitempty"`
 
-	Tried  time.Time // when the last reading of the disks ended
-	Took   time.Duration
-	Failed bool // it read no disk
+	Tried  time.Time     `json:"Tried"` // when the last reading of the disks ended
+	Took   time.Duration `json:"Took"`
+	Failed bool          `json:"Failed"` // it read no disk
 }
 
 // RingPlacement is the evidence for one ring. Its moves stay open across versions, until they have arrived.
 type RingPlacement struct {
 	ringVersion
 
-	Partitions int
-	Open       ring.Bits        // partitions that are read until their data is in place
-	Sources    disksByPartition // their former primaries
-	Stranded   disksByPartition // the disks out of Swift's reach that may have their last copies
-	Lost       ring.Bits        // the stranded partitions that a reading has confirmed
-	Damaged    map[int][]Damage // by partition
-	NextSpot   int              // where the spot checks continue
+	Partitions int              `json:"Partitions"`
+	Open       ring.Bits        `json:"Open"`     // partitions that are read until their data is in place
+	Sources    disksByPartition `json:"Sources"`  // their former primaries
+	Stranded   disksByPartition `json:"Stranded"` // the disks out of Swift's reach that may have their last copies
+	Lost       ring.Bits        `json:"Lost"`     // the stranded partitions that a reading has confirmed
+	Damaged    map[int][]Damage `json:"Damaged"`  // by partition
+	NextSpot   int              `json:"NextSpot"` // where the spot checks continue
 
-	Disks    []string // by ID, sorted
-	Added    []string // new ones that have never worked
-	Departed []string // former ones that are still read
-	Tracked  map[string]diskMark
+	Disks    []string            `json:"Disks"`    // by ID, sorted
+	Added    []string            `json:"Added"`    // new ones that have never worked
+	Departed []string            `json:"Departed"` // former ones that are still read
+	Tracked  map[string]diskMark `json:"Tracked"`
 	// Untried has the disks that were dead at first sight, with no earlier ring to say whether they are
 	// new. It is true if their data was seen on other disks.
-	Untried  map[string]bool
-	Readable bool // all disks were once read over SSH, so passes are no substitute
+	Untried  map[string]bool `json:"Untried"`
+	Readable bool            `json:"Readable"` // all disks were once read over SSH, so passes are no substitute
 
 	held *ring.Ring // the ring without the missing replicas
 }
 
 // ringVersion is the evidence that a push makes obsolete.
 type ringVersion struct {
-	MD5       string
-	Clean     map[string]bool      // the nodes that have made a clean pass with it
-	Arrived   map[string]time.Time // by node, as read over SSH
-	Disagreed time.Time            // when a node or proxy was last seen with another
+	MD5       string               `json:"MD5"`
+	Clean     map[string]bool      `json:"Clean"`     // the nodes that have made a clean pass with it
+	Arrived   map[string]time.Time `json:"Arrived"`   // by node, as read over SSH
+	Disagreed time.Time            `json:"Disagreed"` // when a node or proxy was last seen with another
 
-	Earlier       string // where the earlier ring came from; "" if there is none
-	Given         string // the checksum of Question.Previous
-	BackupsUnread string // why
+	Earlier       string `json:"Earlier"`       // where the earlier ring came from; "" if there is none
+	Given         string `json:"Given"`         // the checksum of Question.Previous
+	BackupsUnread string `json:"BackupsUnread"` // why
 
-	At         time.Time       // when the last whole reading of the disks began
-	Sampled    int             // the partitions that it read
-	Read       map[string]bool // the disks that were read
-	Unread     string          // why the last reading did not cover all that are up
-	Skipped    int             // the partitions that it did not get to
-	Unfinished *unfinishedReading
+	At         time.Time          `json:"At"`      // when the last whole reading of the disks began
+	Sampled    int                `json:"Sampled"` // the partitions that it read
+	Read       map[string]bool    `json:"Read"`    // the disks that were read
+	Unread     string             `json:"Unread"`  // why the last reading did not cover all that are up
+	Skipped    int                `json:"Skipped"` // the partitions that it did not get to
+	Unfinished *unfinishedReading `json:"Unfinished"`
 
-	Late    ring.Bits // the open partitions that were read, and found incomplete
-	Absent  ring.Bits // their replicas that are on their way, by slot
-	Senders disksByPartition
-	Covered ring.Bits        // the late partitions whose sampled objects can all be read from working disks
-	Unsent  disksByPartition // the primaries without space that alone could complete a late partition
-	Orphans ring.Bits        // partitions
-	Bare    int              // see Settling
+	Late    ring.Bits        `json:"Late"`   // the open partitions that were read, and found incomplete
+	Absent  ring.Bits        `json:"Absent"` // their replicas that are on their way, by slot
+	Senders disksByPartition `json:"Senders"`
+	Covered ring.Bits        `json:"Covered"` // the late partitions whose sampled objects can all be read from working disks
+	Unsent  disksByPartition `json:"Unsent"`  // the primaries without space that alone could complete a late partition
+	Orphans ring.Bits        `json:"Orphans"` // partitions
+	Bare    int              `json:"Bare"`    // see Settling
 	Rebalance
 }
 
 // unfinishedReading lets the same question continue where it stopped.
 type unfinishedReading struct {
-	Question       string
-	Began, Stopped time.Time
-	Done           ring.Bits // partitions
+	Question string    `json:"Question"`
+	Began    time.Time `json:"Began"`
+	Stopped  time.Time `json:"Stopped"`
+	Done     ring.Bits `json:"Done"` // partitions
 }
 
 // clone returns a copy that can be modified, also of nil.
@@ -135,18 +136,20 @@ func (r *RingPlacement) findMissingSlots(current *ring.Ring) ring.Bits {
 
 // Rebalance is the progress of a ring's data, since it was first seen out of place.
 type Rebalance struct {
-	Moved, Waiting int // partitions
-	Began          time.Time
-	Advanced       time.Time          // when Waiting last fell
-	PerHour        float64            // partitions; 0 if none has arrived
-	Backlogs       map[string]Backlog // by disk ID
+	Moved    int                `json:"Moved"`   // partitions
+	Waiting  int                `json:"Waiting"` // partitions
+	Began    time.Time          `json:"Began"`
+	Advanced time.Time          `json:"Advanced"` // when Waiting last fell
+	PerHour  float64            `json:"PerHour"`  // partitions; 0 if none has arrived
+	Backlogs map[string]Backlog `json:"Backlogs"` // by disk ID
 }
 
 // Backlog counts the partitions that one disk has yet to receive, and to hand over.
 type Backlog struct {
-	Missing, Misplaced int
-	Since              time.Time // when it last shrank
-	Stuck              bool
+	Missing   int       `json:"Missing"`
+	Misplaced int       `json:"Misplaced"`
+	Since     time.Time `json:"Since"` // when it last shrank
+	Stuck     bool      `json:"Stuck"`
 }
 
 // Left estimates the time until all partitions have arrived.

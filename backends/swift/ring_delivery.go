@@ -23,9 +23,10 @@ import (
 
 // Recipient is a host that needs the rings. Those of a lower Role get them first.
 type Recipient struct {
-	Host, Dir string
-	Role      Role
-	Optional  bool `json:",omitempty"` // a push tries it, but goes on without it
+	Host     string `json:"Host"`
+	Dir      string `json:"Dir"`
+	Role     Role   `json:"Role"`
+	Optional bool   `json:"Optional,omitempty"` // a push tries it, but goes on without it
 }
 
 // Role is what a Recipient does with the rings. Its values are stored.
@@ -92,9 +93,9 @@ func (n *NodeView) ringDir() string {
 
 // Shipment replaces one set of rings and builders with another.
 type Shipment struct {
-	Old, New RingFiles `json:"-"` // with the same names
-	To       []Recipient
-	Built    time.Time // names the builder's backups
+	Old, New RingFiles   `json:"-"` // with the same names
+	To       []Recipient `json:"To"`
+	Built    time.Time   `json:"Built"` // names the builder's backups
 
 	Older  map[string][]string `json:"-"` // by file name: the checksums of earlier files, which are replaced too
 	Missed func(host string)   `json:"-"` // hears of the Optional recipients that failed; may be nil

@@ -63,7 +63,9 @@ func History(runs []actions.RunRecord) (out []Event) {
 			out = append(out, e.afterBuild(&r)...)
 			continue
 		}
-		var p struct{ Service string }
+		var p struct {
+			Service string `json:"service"`
+		}
 		_ = json.Unmarshal(r.Params, &p) // a run from another version may lack details
 		e.Service = p.Service
 		var rec recorded
@@ -78,7 +80,11 @@ func History(runs []actions.RunRecord) (out []Event) {
 
 // afterBuild returns an event for each service that a run deploys after building its image.
 func (e Event) afterBuild(r *actions.RunRecord) (out []Event) {
-	var p struct{ Deploys []struct{ Params recorded } }
+	var p struct {
+		Deploys []struct {
+			Params recorded `json:"params"`
+		} `json:"deploys"`
+	}
 	_ = json.Unmarshal(r.Params, &p) // a run from another version may lack details
 	for _, d := range p.Deploys {
 		one := e

@@ -67,12 +67,12 @@ func (p EngineColour) Rivals() (out []*docker.Container) {
 
 // Release identifies what is deployed to a colour.
 type Release struct {
-	Image   string // as requested; "" if unknown
-	Version string // the image's tag
-	Digest  string // "sha256:…"
-	Run     string // ID of the run that deployed it
-	By      string
-	At      time.Time
+	Image   string    `json:"Image"`   // as requested; "" if unknown
+	Version string    `json:"Version"` // the image's tag
+	Digest  string    `json:"Digest"`  // "sha256:…"
+	Run     string    `json:"Run"`     // ID of the run that deployed it
+	By      string    `json:"By"`
+	At      time.Time `json:"At"`
 }
 
 // Release returns the colour's release. same is false if the engines have different digests

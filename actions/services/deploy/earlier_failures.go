@@ -56,11 +56,15 @@ func failedDeploys(runs []actions.RunRecord, service fleet.Target) map[string]st
 
 // versionTriedBy returns "" for a run that is no deploy or swap, or whose parameters are private.
 func versionTriedBy(r actions.RunRecord) string {
-	var params struct{ Release deployed.Release }
+	var params struct {
+		Release deployed.Release `json:"release"`
+	}
 	if r.Kind == "service.deploy" && json.Unmarshal(r.Params, &params) == nil {
 		return params.Release.Version
 	}
-	var swapped struct{ Will deployed.Release }
+	var swapped struct {
+		Will deployed.Release `json:"will"`
+	}
 	if r.Kind == "service.swap" && json.Unmarshal(r.Params, &swapped) == nil {
 		return swapped.Will.Version
 	}

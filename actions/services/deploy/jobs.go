@@ -170,7 +170,9 @@ func (ck *roleCheck) listDeploysOfImage() (deploys []actions.RunRecord) {
 		return nil
 	}
 	for _, r := range ck.runs {
-		var p struct{ Release deployed.Release }
+		var p struct {
+			Release deployed.Release `json:"release"`
+		}
 		if r.Kind == "service.deploy" && json.Unmarshal(r.Params, &p) == nil && p.Release.Digest == ck.release.Digest {
 			deploys = append(deploys, r)
 		}

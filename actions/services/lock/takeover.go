@@ -53,7 +53,10 @@ func Read(ctx context.Context, w services.World, s fleet.Service) Seen {
 // those that it can see; FindRival adds a finding for any other.
 func FindRival(ctx context.Context, t *services.Findings, env *actions.Env, s fleet.Service, runs []actions.RunRecord, locks Seen) Rival {
 	for _, r := range runs {
-		var p struct{ Colour, To fleet.Colour }
+		var p struct {
+			Colour fleet.Colour `json:"colour"`
+			To     fleet.Colour `json:"to"`
+		}
 		isRunning := r.Alive && !r.Status.Final() && r.Consent.Given()
 		yields := isRunning && slices.Contains(GivesWay, r.Kind) && !r.Building()
 		if yields && json.Unmarshal(paramsFor(r, s), &p) == nil {
@@ -86,9 +89,9 @@ func FindRival(ctx context.Context, t *services.Findings, env *actions.Env, s fl
 func paramsFor(r actions.RunRecord, s fleet.Service) json.RawMessage {
 	var build struct {
 		Deploys []struct {
-			Service string
-			Params  json.RawMessage
-		}
+			Service string          `json:"service"`
+			Params  json.RawMessage `json:"params"`
+		} `json:"deploys"`
 	}
 	if services.Builds(&r) && json.Unmarshal(r.Params, &build) == nil {
 		for _, d := range build.Deploys {

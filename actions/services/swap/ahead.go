@@ -72,14 +72,14 @@ func removed(ctx context.Context, env *actions.Env, st services.Present, idle de
 		return false
 	}
 	type move struct {
-		To   fleet.Colour
-		Was  deployed.Release
-		Back bool
+		To   fleet.Colour     `json:"to"`
+		Was  deployed.Release `json:"was"`
+		Back bool             `json:"back"`
 	}
 	for _, r := range services.Runs(ctx, env, st.Service.Service) {
 		var p struct {
 			move
-			Swap *move // set for a deploy
+			Swap *move `json:"swap"` // set for a deploy
 		}
 		if json.Unmarshal(r.Params, &p) != nil || !slices.ContainsFunc(r.Steps, func(s actions.StepRecord) bool {
 			return s.Key == services.StepSwitch && s.Status == actions.Succeeded

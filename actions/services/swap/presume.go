@@ -87,13 +87,14 @@ type lastMove struct {
 // their own.
 func recorded(ctx context.Context, env *actions.Env, st services.Present) (out lastMove) {
 	type move struct {
-		From, To fleet.Colour
-		Contract bool
+		From     fleet.Colour `json:"from"`
+		To       fleet.Colour `json:"to"`
+		Contract bool         `json:"contract"`
 	}
 	for _, r := range services.Runs(ctx, env, st.Service.Service) {
 		var p struct {
 			move
-			Swap move // set for a deploy
+			Swap move `json:"swap"` // set for a deploy
 		}
 		_ = json.Unmarshal(r.Params, &p) // ignore params written by a different version
 		has := func(key string, in ...actions.Status) bool {

@@ -181,10 +181,11 @@ func FindUnrecorded(runs []actions.RunRecord, st deployed.Service, c fleet.Colou
 func plannedParts(runs []actions.RunRecord, run, engine string) (parts []record.Part, known bool) {
 	var p struct {
 		Roles []struct {
-			Role        fleet.Role
-			Nth         int
-			Engine, Sum string
-		}
+			Role   fleet.Role `json:"role"`
+			Nth    int        `json:"nth"`
+			Engine string     `json:"engine"`
+			Sum    string     `json:"sum"`
+		} `json:"roles"`
 	}
 
 	i := slices.IndexFunc(runs, func(r actions.RunRecord) bool { return r.ID == run && r.Kind == "service.deploy" })

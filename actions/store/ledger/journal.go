@@ -60,9 +60,10 @@ func Alive(a actions.Actor, heard time.Time) bool { return liveness{}.of(a, hear
 
 // Cursor says how far the timeline has been exchanged with a team's database.
 type Cursor struct {
-	Era                  string // of the database; another one starts the exchange over
-	Events, Observations int64  // the last that were sent
-	Fetched              int64  // the database's version of the last observation that it sent
+	Era          string `json:"Era"`          // of the database; another one starts the exchange over
+	Events       int64  `json:"Events"`       // the last that was sent
+	Observations int64  `json:"Observations"` // likewise
+	Fetched      int64  `json:"Fetched"`      // the database's version of the last observation that it sent
 }
 
 // Unsent is a part of the timeline that a team's database lacks.

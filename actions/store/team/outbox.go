@@ -109,8 +109,8 @@ func (l *Ledger) flushRun(ctx context.Context, e runEntry) error {
 
 // uploaded is the database's answer to a write of a run.
 type uploaded struct {
-	Token int64
-	Lost  string // who has the run or its locks now
+	Token int64  `json:"token"`
+	Lost  string `json:"lost"` // who has the run or its locks now
 }
 
 // upload sends the journal's record of a run. If live, the run gets a lease.

@@ -107,8 +107,9 @@ func (l *Ledger) swapRecords(ctx context.Context) error {
 			p["limit"] = 0 // fetch nothing over a change that has not been sent
 		}
 		var answer struct {
-			Taken          map[string]int64
-			Refused, Newer []record
+			Taken   map[string]int64 `json:"taken"`
+			Refused []record         `json:"refused"`
+			Newer   []record         `json:"newer"`
 		}
 		if err = l.DB.Call(ctx, "swap_records", p, &answer); err != nil {
 			break

@@ -15,10 +15,14 @@ import (
 
 // requestRow is a row of the table of requests.
 type requestRow struct {
-	ID, Requester, Approver, Body, Note string
-	State                               actions.Status
-	Expires                             time.Time
-	Expired                             bool
+	ID        string         `json:"ID"`
+	Requester string         `json:"Requester"`
+	Approver  string         `json:"Approver"`
+	Body      string         `json:"Body"`
+	Note      string         `json:"Note"`
+	State     actions.Status `json:"State"`
+	Expires   time.Time      `json:"Expires"`
+	Expired   bool           `json:"Expired"`
 }
 
 func (r requestRow) request(role string) (q actions.Request, ok bool) {
@@ -49,7 +53,9 @@ func (l *Ledger) Ask(ctx context.Context, q actions.Request) error {
 // Answer implements actions.Team.
 func (l *Ledger) Answer(ctx context.Context, q actions.Request, yes bool, note string) error {
 	login, err := l.DB.Login(ctx)
-	var answer struct{ Refused string }
+	var answer struct {
+		Refused string `json:"Refused"`
+	}
 	if err == nil {
 		err = l.DB.Call(ctx, "answer", object{"id": q.ID, "digest": approval.Digest(q), "yes": yes, "note": database.Text(redact.Free(note)), "login": login}, &answer)
 	}
@@ -69,7 +75,9 @@ func (l *Ledger) Answer(ctx context.Context, q actions.Request, yes bool, note s
 
 // Void implements actions.Team.
 func (l *Ledger) Void(ctx context.Context, id, why string) error {
-	var answer struct{ State actions.Status }
+	var answer struct {
+		State actions.Status `json:"State"`
+	}
 	err := l.DB.Call(ctx, "void", object{"id": id, "note": database.Text(why)}, &answer)
 	if err == nil && answer.State != actions.Void {
 		return fmt.Errorf("%w: request %s is %s", actions.ErrNoWay, id, answer.State)

@@ -77,10 +77,10 @@ func (l *Ledger) start(ctx context.Context, run actions.RunRecord, terms actions
 	p["overrides"], p["yields"], p["expired"] = slices.Concat(takes.Overridden, takes.TakenOver), takes.Yielding, takes.Expired
 	p["request"], p["digest"], p["version"] = terms.Request, terms.Digest, version
 	var answer struct {
-		Token   int64
-		Refused string
-		Changed bool
-		Held    *lockRow
+		Token   int64    `json:"token"`
+		Refused string   `json:"refused"`
+		Changed bool     `json:"changed"`
+		Held    *lockRow `json:"held"`
 	}
 	err := l.DB.Call(ctx, "begin_run", p, &answer)
 	unsure := err != nil

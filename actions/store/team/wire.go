@@ -119,11 +119,14 @@ func stamp(t time.Time) int64 {
 
 // runRow is an answer of read_runs. Body is empty if we know that version.
 type runRow struct {
-	ID, Body, Error string
-	Version, Ended  int64
-	Alive           bool
-	Status          actions.Status
-	Steps           []stepRow
+	ID      string         `json:"ID"`
+	Body    string         `json:"Body"`
+	Error   string         `json:"Error"`
+	Version int64          `json:"Version"`
+	Ended   int64          `json:"Ended"`
+	Alive   bool           `json:"Alive"`
+	Status  actions.Status `json:"Status"`
+	Steps   []stepRow      `json:"Steps"`
 }
 
 func (r runRow) record() (run actions.RunRecord, err error) {
@@ -154,10 +157,14 @@ func (r runRow) record() (run actions.RunRecord, err error) {
 
 // lockRow is the lock of one run on all its targets.
 type lockRow struct {
-	Run, Role, Title, Actor string
-	Keys                    actions.Keys
-	Building, Expired       bool
-	Since                   time.Time
+	Run      string       `json:"Run"`
+	Role     string       `json:"Role"`
+	Title    string       `json:"Title"`
+	Actor    string       `json:"Actor"`
+	Keys     actions.Keys `json:"Keys"`
+	Building bool         `json:"Building"`
+	Expired  bool         `json:"Expired"`
+	Since    time.Time    `json:"Since"`
 }
 
 func (r lockRow) lock() actions.Lock {

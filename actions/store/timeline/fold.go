@@ -14,8 +14,8 @@ import (
 // Entry is an event, with those that are folded into it.
 type Entry struct {
 	Event
-	Count int       // of events
-	Last  time.Time // of the last one
+	Count int       `json:"Count"` // of events
+	Last  time.Time `json:"Last"`  // of the last one
 }
 
 const (

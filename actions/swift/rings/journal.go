@@ -19,11 +19,11 @@ import (
 // round is one push. It is recorded once it has passed the gate, and is never built again.
 type round struct {
 	swift.Shipment
-	Number int
-	Rings  []string          // those that change
-	Sums   map[string]string // of its files, such as "old/object.builder"
-	Pushed time.Time         // when every host had it, or a later one
-	Proof  string            // of its data's arrival
+	Number int               `json:"Number"`
+	Rings  []string          `json:"Rings"`  // those that change
+	Sums   map[string]string `json:"Sums"`   // of its files, such as "old/object.builder"
+	Pushed time.Time         `json:"Pushed"` // when every host had it, or a later one
+	Proof  string            `json:"Proof"`  // of its data's arrival
 }
 
 // journal is the directory of a run's rounds. Each has its files in N/old and N/new.

@@ -10,17 +10,17 @@ import (
 
 // Condition sums up the record of a host's parts. It is immutable.
 type Condition struct {
-	At     time.Time // of the oldest reading that it rests on, apart from unconfirmed faults
-	Health Health    // "" if no part reports any
-	Faults []string  // worst first
-	Unread string    // why some parts were not read
+	At     time.Time `json:"At"`     // of the oldest reading that it rests on, apart from unconfirmed faults
+	Health Health    `json:"Health"` // "" if no part reports any
+	Faults []string  `json:"Faults"` // worst first
+	Unread string    `json:"Unread"` // why some parts were not read
 
-	Gap     Gap       `json:",omitempty"` // the kind of Unread
-	Sources []string  `json:",omitempty"` // the protocols that reported parts
-	Failed  []Fault   `json:",omitempty"` // the parts behind Faults
-	Updated time.Time `json:",omitzero"`  // by the latest reading
-	Power   Power     `json:",omitempty"` // at that time
-	Slow    bool      `json:",omitempty"` // a whole reading takes seconds
+	Gap     Gap       `json:"Gap,omitempty"`     // the kind of Unread
+	Sources []string  `json:"Sources,omitempty"` // the protocols that reported parts
+	Failed  []Fault   `json:"Failed,omitempty"`  // the parts behind Faults
+	Updated time.Time `json:"Updated,omitzero"`  // by the latest reading
+	Power   Power     `json:"Power,omitempty"`   // at that time
+	Slow    bool      `json:"Slow,omitempty"`    // a whole reading takes seconds
 
 	// Judged has the labels of the parts whose health is known, one to a line. Hosts of one model share it.
 	Judged unique.Handle[string] `json:"-"`
@@ -28,15 +28,15 @@ type Condition struct {
 
 // Fault is one thing that is wrong with a host.
 type Fault struct {
-	Label   string // "drive Bay 1", or all of a fault in the BMC's summary
-	Text    string
-	Key     string    `json:",omitempty"` // what acknowledgements and alerts go by, if not Label
-	Health  Health    `json:",omitempty"` // "" if only the host's is known
-	Kind    string    `json:",omitempty"`
-	Watches string    `json:",omitempty"` // the kind of part, if an IPMI sensor reports the fault
-	Serial  string    `json:",omitempty"`
-	State   PartState `json:",omitempty"`
-	ReadAt  time.Time `json:",omitzero"`
+	Label   string    `json:"Label"` // "drive Bay 1", or all of a fault in the BMC's summary
+	Text    string    `json:"Text"`
+	Key     string    `json:"Key,omitempty"`    // what acknowledgements and alerts go by, if not Label
+	Health  Health    `json:"Health,omitempty"` // "" if only the host's is known
+	Kind    string    `json:"Kind,omitempty"`
+	Watches string    `json:"Watches,omitempty"` // the kind of part, if an IPMI sensor reports the fault
+	Serial  string    `json:"Serial,omitempty"`
+	State   PartState `json:"State,omitempty"`
+	ReadAt  time.Time `json:"ReadAt,omitzero"`
 }
 
 // EventLog labels the fault of a full event log.

@@ -46,24 +46,24 @@ func Worse(a, b Health) Health {
 
 // Facts is the immutable result of one cheap status poll.
 type Facts struct {
-	Host     string
-	Driver   string // the protocol in use: "ipmi" or "redfish"
-	Suite    int    // IPMI cipher suite, 0 for Redfish
-	Power    Power
-	Health   Health
-	Faults   []string   // "cooling fault", "main power fault", "chassis intrusion"
-	Parts    *Condition `json:",omitempty"` // nil until read; Health and Faults include it
-	Summary  Health     `json:",omitempty"` // the BMC's own, without the parts
-	Identify bool       // the identify light is on
-	Lights   bool       // the BMC reports the identify light's state
-	Insecure string     // why the connection is not verified, or ""
-	Watts    float64    // recent power draw; 0 if unknown
+	Host     string     `json:"Host"`
+	Driver   string     `json:"Driver"` // the protocol in use: "ipmi" or "redfish"
+	Suite    int        `json:"Suite"`  // IPMI cipher suite, 0 for Redfish
+	Power    Power      `json:"Power"`
+	Health   Health     `json:"Health"`
+	Faults   []string   `json:"Faults"`            // "cooling fault", "main power fault", "chassis intrusion"
+	Parts    *Condition `json:"Parts,omitempty"`   // nil until read; Health and Faults include it
+	Summary  Health     `json:"Summary,omitempty"` // the BMC's own, without the parts
+	Identify bool       `json:"Identify"`          // the identify light is on
+	Lights   bool       `json:"Lights"`            // the BMC reports the identify light's state
+	Insecure string     `json:"Insecure"`          // why the connection is not verified, or ""
+	Watts    float64    `json:"Watts"`             // recent power draw; 0 if unknown
 
 	// Changed is when this process last saw the power state change, and Was is the previous
 	// state. Both are zero until the first change, so Changed is zero for a host that was
 	// already off.
-	Was     Power
-	Changed time.Time
+	Was     Power     `json:"Was"`
+	Changed time.Time `json:"Changed"`
 
 	InSelfTest bool `json:"-"`
 }

@@ -50,8 +50,10 @@ type Member struct {
 
 // Dependency is a service that must meet a condition before another starts.
 type Dependency struct {
-	Service, Condition string
-	Required, Restart  bool
+	Service   string `json:"Service"`
+	Condition string `json:"Condition"`
+	Required  bool   `json:"Required"`
+	Restart   bool   `json:"Restart"`
 }
 
 // ReadProject reads what "docker compose up" would start, for one copy of the project with the

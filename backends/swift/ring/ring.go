@@ -21,15 +21,16 @@ const (
 
 // Device is a disk in a ring.
 type Device struct {
-	ID              int
-	Region, Zone    int
-	IP              string // IP address or host name, as written in the ring
-	Port            int
-	ReplicationIP   string
-	ReplicationPort int
-	Name            string // name in the server's devices directory, such as sdb1
-	Weight          float64
-	Meta            string
+	ID              int     `json:"ID"`
+	Region          int     `json:"Region"`
+	Zone            int     `json:"Zone"`
+	IP              string  `json:"IP"` // IP address or host name, as written in the ring
+	Port            int     `json:"Port"`
+	ReplicationIP   string  `json:"ReplicationIP"`
+	ReplicationPort int     `json:"ReplicationPort"`
+	Name            string  `json:"Name"` // name in the server's devices directory, such as sdb1
+	Weight          float64 `json:"Weight"`
+	Meta            string  `json:"Meta"`
 }
 
 // String formats the device as Swift's tools do: r1z2-10.0.0.1:6200/sdb1.

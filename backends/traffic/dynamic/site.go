@@ -89,8 +89,8 @@ type RouterChange struct {
 
 // Router is what users notice of a router.
 type Router struct {
-	Rule        string
-	Middlewares []string
+	Rule        string   `json:"Rule"`
+	Middlewares []string `json:"Middlewares"`
 }
 
 // Hosts returns the names in its rule.

@@ -25,9 +25,10 @@ func (d *DB) Publish(ctx context.Context, list ...Reading) error {
 // or the next of an earlier call to get those published since.
 func (d *DB) Readings(ctx context.Context, prefix string, after int64) (list []Reading, next int64, err error) {
 	var rows []struct {
-		Source, Body string
-		Age          float64
-		Version      int64
+		Source  string  `json:"source"`
+		Body    string  `json:"body"`
+		Age     float64 `json:"age"`
+		Version int64   `json:"version"`
 	}
 	asked := time.Now() // so a reading never looks younger than it is
 	err = d.Call(ctx, "read_readings", map[string]any{"prefix": prefix, "after": after}, &rows)

@@ -31,10 +31,10 @@ type memory struct {
 
 // attendance is an answer of ringside.attend.
 type attendance struct {
-	Era     string
-	Mark    int64
-	Now     time.Time
-	Restore *actions.Restore
+	Era     string           `json:"era"`
+	Mark    int64            `json:"mark"`
+	Now     time.Time        `json:"now"`
+	Restore *actions.Restore `json:"restore"`
 }
 
 // counted lists the functions whose loss must be noticed. The others repeat or only read, or come
