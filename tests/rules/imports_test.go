@@ -43,24 +43,21 @@ var layers = []layer{
 	{"", []string{"backends/base/heap", "backends/lab", "views/cli", "views/command", "views/console", "views/demo"}}, // main.go
 }
 
-// sharedFolders is the order of the folders in actions that all systems use, lowest first. Each imports
-// only those before it. The systems' own folders come after them, and actions/clients comes last.
-var sharedFolders = []string{"problem", "reading", "planning", "store", "running", "monitoring"}
+// actionsOrder is the order of the folders in actions, lowest first. None imports a later one.
+// A maintenance works on all systems at once, so it needs all their clients.
+var actionsOrder = []string{"problem", "reading", "planning", "store", "running", "monitoring", "each system", "clients", "maintenance"}
 
 // rankInActions returns a package's place in that order.
 func rankInActions(path string) int {
 	if path == "actions" {
 		return -1
 	}
-	if below(path, "actions/clients") {
-		return len(sharedFolders) + 1
-	}
 
-	isItsFolder := func(folder string) bool { return below(path, "actions/"+folder) }
-	if rank := slices.IndexFunc(sharedFolders, isItsFolder); rank >= 0 {
-		return rank
+	folder := strings.Split(path, "/")[1]
+	if !slices.Contains(actionsOrder, folder) {
+		folder = "each system"
 	}
-	return len(sharedFolders)
+	return slices.Index(actionsOrder, folder)
 }
 
 // breach returns the reason one package must not import another, or "" if it may.
@@ -81,7 +78,7 @@ func breach(from, to string) string {
 		return "the core knows no system"
 	}
 	if below(f, "actions") && below(t, "actions") && rankInActions(t) > rankInActions(f) {
-		return "imports within actions follow this order: " + strings.Join(sharedFolders, " ← ") + " ← each system ← clients"
+		return "imports within actions follow this order: " + strings.Join(actionsOrder, " ← ")
 	}
 	if t == "" {
 		return "main is the top"
