@@ -1,7 +1,6 @@
 package swap
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +10,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/record"
+	"ringside/actions/running/runner"
 	"ringside/actions/services"
 	"ringside/actions/services/workers"
 	"ringside/backends/base/retry"
@@ -58,7 +58,7 @@ func (e ender) run(ctx context.Context, pr actions.Progress) error {
 	if err := e.moveWork(ctx, pr); err != nil {
 		return err
 	}
-	if err := runWithin(ctx, pr, e.listLastSteps()); err != nil {
+	if err := runner.RunNested(ctx, pr, e.listLastSteps()); err != nil {
 		return err
 	}
 	e.recordResult(ctx, pr)
@@ -115,7 +115,7 @@ func (e ender) moveUsers(ctx context.Context, pr actions.Progress) error {
 	if e.Move.Back {
 		switches = append(e.Move.hook(e.service, "", fleet.BeforeRollback), switches...)
 	}
-	return runWithin(ctx, pr, switches)
+	return runner.RunNested(ctx, pr, switches)
 }
 
 // moveWork fails only for a release that the run vouches for. Broken workers must not hold up their own fix.
@@ -197,36 +197,4 @@ func (e ender) recordOutcome(ctx context.Context, pr actions.Progress, outcome r
 		own.Run = max(e.Move.Run, r.SwappedBy) // this machine's clock may be behind
 		h.Outcomes = slices.Insert(h.Outcomes, 0, own)
 	})
-}
-
-// runWithin runs steps as parts of another step, one after the other.
-func runWithin(ctx context.Context, pr actions.Progress, steps []actions.Step) error {
-	for _, step := range steps {
-		if err := runUntilDone(ctx, pr, step); err != nil {
-			return fmt.Errorf("%s: %w", step.Name, err)
-		}
-	}
-	return nil
-}
-
-func runUntilDone(ctx context.Context, pr actions.Progress, step actions.Step) error {
-	ctx, cancel := context.WithTimeout(ctx, cmp.Or(step.Timeout, actions.DefaultStepTimeout))
-	defer cancel()
-
-	if isDone, _ := step.Done(ctx); isDone {
-		return nil
-	}
-	if err := step.Do(ctx, pr); err != nil || step.Detached {
-		return err
-	}
-
-	for {
-		isDone, err := step.Done(ctx)
-		if isDone {
-			return nil
-		}
-		if retry.Sleep(ctx, stagePace) != nil {
-			return cmp.Or(err, ctx.Err())
-		}
-	}
 }
