@@ -222,12 +222,7 @@ func (x expired) removeImage(e *docker.Engine) actions.Step {
 
 	return actions.Step{Name: "remove the unused image " + x.String() + " for good",
 		Requires: []actions.Precondition{{Text: "nobody has tagged it", Holds: hasNoName}},
-		Done: func(ctx context.Context) (bool, error) {
-			if _, err := e.Names(ctx, x.Image); !docker.IsNotFound(err) {
-				return false, err
-			}
-			return true, nil
-		},
-		Do: func(ctx context.Context, _ actions.Progress) error { return leftOutIf(e.DropImage(ctx, x.Image)) },
+		Done:     func(ctx context.Context) (bool, error) { return e.LacksImage(ctx, x.Image) },
+		Do:       func(ctx context.Context, _ actions.Progress) error { return leftOutIf(e.DropImage(ctx, x.Image)) },
 	}
 }

@@ -84,13 +84,7 @@ func (p params) plan(kind string, engines Engines) (*actions.Plan, error) {
 
 func (it item) imageStep(e *docker.Engine) actions.Step {
 	return actions.Step{Final: "a removed image must be pulled or built again",
-		Done: func(ctx context.Context) (bool, error) {
-			_, err := e.Names(ctx, it.Image)
-			if docker.IsNotFound(err) {
-				return true, nil
-			}
-			return false, err
-		},
+		Done:    func(ctx context.Context) (bool, error) { return e.LacksImage(ctx, it.Image) },
 		Effects: actions.Destroys.On(it.Target),
 		Requires: []actions.Precondition{{Text: "the image has no new tag", Holds: func(ctx context.Context) error {
 			tags, err := e.Names(ctx, it.Image)

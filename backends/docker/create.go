@@ -17,7 +17,6 @@ import (
 	"time"
 
 	"github.com/containerd/errdefs"
-	"github.com/distribution/reference"
 	"github.com/moby/moby/api/types/container"
 	"github.com/moby/moby/api/types/network"
 	"github.com/moby/moby/client"
@@ -257,16 +256,7 @@ func (e *Engine) ImageOf(ctx context.Context, ref string) (ImageFacts, error) {
 // Resolve returns the digest that ref currently points to. It asks the registry through the
 // engine, so the result is what that host would pull.
 func (e *Engine) Resolve(ctx context.Context, ref string) (digest string, err error) {
-	cl, err := e.open()
-	if err != nil {
-		return "", err
-	}
-	op := "resolve " + sanitize.Line(ref)
-	named, err := reference.ParseNormalizedNamed(ref)
-	if err != nil {
-		return "", e.fail("resolve", badImage(ref))
-	}
-	err = e.loggedIn(ctx, op, named, func(auth string) error {
+	err = e.callRegistry(ctx, "resolve", ref, func(cl client.APIClient, auth string) error {
 		r, err := cl.DistributionInspect(ctx, ref, client.DistributionInspectOptions{EncodedRegistryAuth: auth})
 		digest = sanitize.Line(string(r.Descriptor.Digest))
 		return err

@@ -299,3 +299,12 @@ func (e *Engine) DropImage(ctx context.Context, id string) error {
 	}
 	return nil
 }
+
+// LacksImage reports whether the engine has answered that it has no such image.
+func (e *Engine) LacksImage(ctx context.Context, id string) (bool, error) {
+	_, err := e.Names(ctx, id)
+	if IsNotFound(err) {
+		return true, nil
+	}
+	return false, err
+}

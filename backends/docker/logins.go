@@ -10,6 +10,7 @@ import (
 	"github.com/distribution/reference"
 	"github.com/moby/moby/api/pkg/authconfig"
 	"github.com/moby/moby/api/types/registry"
+	"github.com/moby/moby/client"
 
 	"ringside/backends/base/sanitize"
 	"ringside/backends/base/secrets"
@@ -31,6 +32,20 @@ func (s *Set) WithLogins(f *fleet.Fleet) *Set {
 		e.logins = logins
 	}
 	return s
+}
+
+// callRegistry calls do for a request that the engine passes on to an image's registry. verb names the
+// request in errors.
+func (e *Engine) callRegistry(ctx context.Context, verb, ref string, do func(cl client.APIClient, auth string) error) error {
+	cl, err := e.open()
+	if err != nil {
+		return err
+	}
+	named, err := reference.ParseNormalizedNamed(ref)
+	if err != nil {
+		return e.fail(verb, badImage(ref))
+	}
+	return e.loggedIn(ctx, verb+" "+sanitize.Line(ref), named, func(auth string) error { return do(cl, auth) })
 }
 
 // loggedIn calls do with the encoded login for an image's registry, which is "" if there is

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/distribution/reference"
 	"github.com/moby/moby/api/types/container"
 	"github.com/moby/moby/client"
 
@@ -96,16 +95,7 @@ var pushedDigest = lazyregexp.New(`: digest: (sha256:[0-9a-f]{64}) `)
 
 // Push tells the engine to push an image, and returns the digest that the engine reports.
 func (e *Engine) Push(ctx context.Context, ref string, progress func(PullProgress)) (digest string, err error) {
-	cl, err := e.open()
-	if err != nil {
-		return "", err
-	}
-	op := "push " + sanitize.Line(ref)
-	named, err := reference.ParseNormalizedNamed(ref)
-	if err != nil {
-		return "", e.fail("push", badImage(ref))
-	}
-	err = e.loggedIn(ctx, op, named, func(auth string) error {
+	err = e.callRegistry(ctx, "push", ref, func(cl client.APIClient, auth string) error {
 		if auth == "" {
 			auth = "e30=" // "{}": older engines require the header
 		}
@@ -133,7 +123,7 @@ func (e *Engine) Push(ctx context.Context, ref string, progress func(PullProgres
 		return "", err
 	}
 	if digest == "" {
-		return "", e.fail(op, &reason{why: "the engine reported no digest"})
+		return "", e.fail("push "+sanitize.Line(ref), &reason{why: "the engine reported no digest"})
 	}
 	return digest, nil
 }

@@ -19,16 +19,7 @@ func (e *Engine) Pull(ctx context.Context, ref string, progress func(PullProgres
 
 // PullFor is like Pull, for a platform that need not be the engine's own.
 func (e *Engine) PullFor(ctx context.Context, ref, platform string, progress func(PullProgress)) (digest string, err error) {
-	cl, err := e.open()
-	if err != nil {
-		return "", err
-	}
-	op := "pull " + sanitize.Line(ref)
-	named, err := reference.ParseNormalizedNamed(ref)
-	if err != nil {
-		return "", e.fail("pull", badImage(ref))
-	}
-	err = e.loggedIn(ctx, op, named, func(auth string) error {
+	err = e.callRegistry(ctx, "pull", ref, func(cl client.APIClient, auth string) error {
 		o := client.ImagePullOptions{RegistryAuth: auth}
 		if p := parsePlatform(platform); p != nil {
 			o.Platforms = append(o.Platforms, *p)
@@ -66,6 +57,7 @@ func (e *Engine) PullFor(ctx context.Context, ref, platform string, progress fun
 		if err != nil {
 			return "", err
 		}
+		named, _ := reference.ParseNormalizedNamed(ref) // callRegistry has checked it
 		digest = digestOf(named.Name(), digests)
 	}
 	return digest, nil

@@ -148,13 +148,7 @@ func (image oldImage) removal(e *docker.Engine) actions.Step {
 			}
 			return err
 		}}},
-		Done: func(ctx context.Context) (bool, error) {
-			_, err := e.Names(ctx, image.Image)
-			if docker.IsNotFound(err) {
-				return true, nil
-			}
-			return false, err
-		},
+		Done: func(ctx context.Context) (bool, error) { return e.LacksImage(ctx, image.Image) },
 		Do: func(ctx context.Context, _ actions.Progress) error {
 			err := e.DropImage(ctx, image.Image)
 			if docker.IsConflict(err) {
