@@ -18,6 +18,8 @@ import (
 
 // Screen is the Builds page: the table, and the details of the selected build.
 type Screen struct {
+	screen.Defaults
+
 	theme *kit.Theme
 	snap  screen.Snapshot
 	w, h  int
@@ -35,16 +37,9 @@ func New() *Screen {
 }
 
 // Name implements screen.Screen, as do the other exported methods.
-func (s *Screen) Name() string                 { return "builds" }
-func (s *Screen) Turn(int) tea.Cmd             { return nil }
-func (s *Screen) Typing() bool                 { return false }
-func (s *Screen) Type(tea.Msg) tea.Cmd         { return nil }
-func (s *Screen) Update(tea.Msg) tea.Cmd       { return nil }
-func (s *Screen) Cursor() *tea.Cursor          { return nil }
-func (s *Screen) Looking() map[string][]string { return nil }
-func (s *Screen) Back() bool                   { return s.list.Back() }
-func (s *Screen) Close()                       {}
-func (s *Screen) Scopes() []keymap.Scope       { return []keymap.Scope{keymap.Builds, keymap.Movement} }
+func (s *Screen) Name() string           { return "builds" }
+func (s *Screen) Back() bool             { return s.list.Back() }
+func (s *Screen) Scopes() []keymap.Scope { return []keymap.Scope{keymap.Builds, keymap.Movement} }
 
 func (s *Screen) Strip() screen.Strip {
 	return screen.Strip{Pages: []string{"Builds"}, Note: s.theme.Dim.Paint(strings.Join(counts(s.list.All()), " "+s.theme.Glyph.Bullet+" "))}

@@ -32,6 +32,8 @@ const (
 // Screen is the Changes page: the changes, the selected change's host groups, and the
 // selected group's diff.
 type Screen struct {
+	screen.Defaults
+
 	set      *plans.Set
 	readOnly bool
 
@@ -59,14 +61,7 @@ func New(set *plans.Set, readOnly bool) *Screen {
 }
 
 // Name implements screen.Screen, as do the other exported methods.
-func (s *Screen) Name() string                 { return "changes" }
-func (s *Screen) Turn(int) tea.Cmd             { return nil }
-func (s *Screen) Typing() bool                 { return false }
-func (s *Screen) Type(tea.Msg) tea.Cmd         { return nil }
-func (s *Screen) Update(tea.Msg) tea.Cmd       { return nil }
-func (s *Screen) Cursor() *tea.Cursor          { return nil }
-func (s *Screen) Looking() map[string][]string { return nil }
-func (s *Screen) Close()                       {}
+func (s *Screen) Name() string { return "changes" }
 
 func (s *Screen) Scopes() []keymap.Scope { return []keymap.Scope{keymap.Changes, keymap.Movement} }
 

@@ -32,6 +32,8 @@ type engine interface {
 // Screen is the containers screen: the list, with any detail or log views opened from it
 // stacked on top.
 type Screen struct {
+	screen.Defaults
+
 	ReadOnly bool // disables shells
 
 	engines func(name string) (engine, bool)
@@ -116,7 +118,6 @@ func (s *Screen) Type(msg tea.Msg) tea.Cmd     { return s.top().key(msg) }
 func (s *Screen) View() string                 { return s.top().view() }
 func (s *Screen) Cursor() *tea.Cursor          { return s.top().cursor() }
 func (s *Screen) Looking() map[string][]string { return s.top().looking() }
-func (s *Screen) Turn(int) tea.Cmd             { return nil }
 
 func (s *Screen) Strip() screen.Strip {
 	return screen.Strip{Pages: []string{"Containers"}, Over: len(s.places) > 1}

@@ -20,6 +20,8 @@ import (
 
 // Screen is the Endpoints page.
 type Screen struct {
+	screen.Defaults
+
 	targets []endpoint.Target
 	typed   []*atomic.Pointer[Endpoint] // added in this session; a tea.Cmd stores each result
 	ctx     context.Context             // cancels their probes
@@ -70,11 +72,9 @@ func New(targets []endpoint.Target) *Screen {
 }
 
 // Name implements screen.Screen, as do the other exported methods.
-func (s *Screen) Name() string                 { return name }
-func (s *Screen) Turn(int) tea.Cmd             { return nil }
-func (s *Screen) Typing() bool                 { return s.prompt.Typing() || s.list.Typing() }
-func (s *Screen) Looking() map[string][]string { return nil }
-func (s *Screen) Close()                       { s.stop() }
+func (s *Screen) Name() string { return name }
+func (s *Screen) Typing() bool { return s.prompt.Typing() || s.list.Typing() }
+func (s *Screen) Close()       { s.stop() }
 
 func (s *Screen) Type(msg tea.Msg) tea.Cmd {
 	if s.prompt.Typing() {

@@ -27,6 +27,8 @@ const (
 
 // Screen is the view.
 type Screen struct {
+	screen.Defaults
+
 	systems screen.Systems
 	store   timeline.Store
 	theme   *kit.Theme
@@ -181,7 +183,6 @@ func (s *Screen) Restyle(l screen.Look) {
 func (s *Screen) Show(subjects string) tea.Cmd { return s.ask(question{subjects: subjects}) }
 func (s *Screen) Name() string                 { return "history" }
 func (s *Screen) Strip() screen.Strip          { return screen.Strip{Over: true} }
-func (s *Screen) Turn(int) tea.Cmd             { return nil }
 func (s *Screen) Typing() bool                 { return s.list.Typing() }
 func (s *Screen) Type(msg tea.Msg) tea.Cmd     { return s.list.Type(msg) }
 func (s *Screen) Resize(w, h int)              { s.list.Resize(w, h) }
@@ -189,7 +190,5 @@ func (s *Screen) View() string                 { return s.list.View() }
 func (s *Screen) Cursor() *tea.Cursor          { return s.list.Cursor() }
 func (s *Screen) Selection() []fleet.Target    { return nil }
 func (s *Screen) HiddenMarks() []fleet.Target  { return nil }
-func (s *Screen) Looking() map[string][]string { return nil }
-func (s *Screen) Close()                       {}
 
 func (s *Screen) Back() bool { return s.list.Back() }

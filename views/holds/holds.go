@@ -24,6 +24,8 @@ import (
 
 // Screen is the page.
 type Screen struct {
+	screen.Defaults
+
 	systems screen.Systems
 	theme   *kit.Theme
 	now     time.Time
@@ -254,16 +256,12 @@ func (s *Screen) Restyle(l screen.Look) {
 	s.list.SharePreviews(l.Previews)
 }
 
-func (s *Screen) Name() string                 { return "holds" }
-func (s *Screen) Strip() screen.Strip          { return screen.Strip{Pages: []string{"Holds"}} }
-func (s *Screen) Turn(int) tea.Cmd             { return nil }
-func (s *Screen) Typing() bool                 { return s.list.Typing() }
-func (s *Screen) Type(msg tea.Msg) tea.Cmd     { return s.list.Type(msg) }
-func (s *Screen) Back() bool                   { return s.list.Back() }
-func (s *Screen) Update(tea.Msg) tea.Cmd       { return nil }
-func (s *Screen) Resize(w, h int)              { s.list.Resize(w, h) }
-func (s *Screen) View() string                 { return s.list.View() }
-func (s *Screen) Cursor() *tea.Cursor          { return s.list.Cursor() }
-func (s *Screen) Looking() map[string][]string { return nil }
-func (s *Screen) Show(string) tea.Cmd          { return nil }
-func (s *Screen) Close()                       {}
+func (s *Screen) Name() string             { return "holds" }
+func (s *Screen) Strip() screen.Strip      { return screen.Strip{Pages: []string{"Holds"}} }
+func (s *Screen) Typing() bool             { return s.list.Typing() }
+func (s *Screen) Type(msg tea.Msg) tea.Cmd { return s.list.Type(msg) }
+func (s *Screen) Back() bool               { return s.list.Back() }
+func (s *Screen) Resize(w, h int)          { s.list.Resize(w, h) }
+func (s *Screen) View() string             { return s.list.View() }
+func (s *Screen) Cursor() *tea.Cursor      { return s.list.Cursor() }
+func (s *Screen) Show(string) tea.Cmd      { return nil }

@@ -20,6 +20,8 @@ import (
 
 // Screen is the home screen.
 type Screen struct {
+	screen.Defaults
+
 	all     []*pane // includes a pane for each non-plain system
 	plain   screen.Systems
 	of      map[string]int // each room's index in all
@@ -67,11 +69,8 @@ func New(systems screen.Systems) *Screen {
 // Name and the methods below implement screen.Screen.
 func (s *Screen) Name() string        { return "home" }
 func (s *Screen) Strip() screen.Strip { return screen.Strip{Pages: []string{"Home"}} }
-func (s *Screen) Turn(int) tea.Cmd    { return nil }
 
-func (s *Screen) Update(tea.Msg) tea.Cmd       { return nil }
 func (s *Screen) Looking() map[string][]string { return s.looking }
-func (s *Screen) Close()                       {}
 
 // Show puts the cursor on the problem with the given ID. If the ID is empty, it only
 // focuses Attention.

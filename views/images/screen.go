@@ -27,6 +27,8 @@ import (
 
 // Screen is the Images page or the Volumes page.
 type Screen struct {
+	screen.Defaults
+
 	kind string // fleet.KindImage or fleet.KindVolume
 	look screen.Look
 	snap screen.Snapshot
@@ -72,11 +74,9 @@ func New(kind string) *Screen {
 
 // Name implements screen.Screen, as do the other exported methods.
 func (s *Screen) Name() string             { return s.kind + "s" }
-func (s *Screen) Turn(int) tea.Cmd         { return nil }
 func (s *Screen) Typing() bool             { return s.list.Typing() }
 func (s *Screen) Type(msg tea.Msg) tea.Cmd { return s.list.Type(msg) }
 func (s *Screen) Cursor() *tea.Cursor      { return s.list.Cursor() }
-func (s *Screen) Close()                   {}
 
 func (s *Screen) Update(msg tea.Msg) tea.Cmd {
 	if r, ok := msg.(remote); ok && r.ref == s.traced {

@@ -22,6 +22,8 @@ import (
 
 // Screen is the Installs page: the table, and the evidence for the selected row.
 type Screen struct {
+	screen.Defaults
+
 	store  *install.Store
 	serial *serial.Opener
 
@@ -47,13 +49,7 @@ func New(store *install.Store, bmcs *bmc.Set, readOnly bool) *Screen {
 }
 
 // Name implements screen.Screen, as do the other exported methods.
-func (s *Screen) Name() string                 { return "installs" }
-func (s *Screen) Turn(int) tea.Cmd             { return nil }
-func (s *Screen) Typing() bool                 { return false }
-func (s *Screen) Type(tea.Msg) tea.Cmd         { return nil }
-func (s *Screen) Cursor() *tea.Cursor          { return nil }
-func (s *Screen) Looking() map[string][]string { return nil }
-func (s *Screen) Close()                       {}
+func (s *Screen) Name() string { return "installs" }
 
 func (s *Screen) Scopes() []keymap.Scope { return []keymap.Scope{keymap.Installs, keymap.Movement} }
 

@@ -22,6 +22,8 @@ import (
 // Screen is the Instances page. It shows the list, or the details or console log of one
 // instance.
 type Screen struct {
+	screen.Defaults
+
 	states  screen.States
 	clouds  *cloud.Set
 	theme   *kit.Theme
@@ -46,12 +48,10 @@ func New(clouds *cloud.Set) *Screen {
 }
 
 // Name implements screen.Screen, as do the other exported methods.
-func (s *Screen) Name() string                 { return "instances" }
-func (s *Screen) Turn(int) tea.Cmd             { return nil }
-func (s *Screen) Typing() bool                 { return s.list.Typing() }
-func (s *Screen) Type(msg tea.Msg) tea.Cmd     { return s.list.Type(msg) }
-func (s *Screen) Cursor() *tea.Cursor          { return s.list.Cursor() }
-func (s *Screen) Looking() map[string][]string { return nil }
+func (s *Screen) Name() string             { return "instances" }
+func (s *Screen) Typing() bool             { return s.list.Typing() }
+func (s *Screen) Type(msg tea.Msg) tea.Cmd { return s.list.Type(msg) }
+func (s *Screen) Cursor() *tea.Cursor      { return s.list.Cursor() }
 
 func (s *Screen) Close() {
 	if s.open != nil {

@@ -33,6 +33,8 @@ type controller interface {
 
 // Screen is the Hosts page: the map and list, or the detail view of one host.
 type Screen struct {
+	screen.Defaults
+
 	bmc   func(host string) (controller, bool)
 	later func(time.Duration, tea.Msg) tea.Cmd
 
@@ -74,7 +76,6 @@ func newScreen(find func(host string) (controller, bool)) *Screen {
 // Name implements screen.Screen, as do the methods below.
 func (s *Screen) Name() string                { return "power" }
 func (s *Screen) HiddenMarks() []fleet.Target { return targets(s.list.HiddenMarks()) }
-func (s *Screen) Turn(int) tea.Cmd            { return nil }
 func (s *Screen) Close()                      { s.leave() }
 
 func (s *Screen) Strip() screen.Strip {

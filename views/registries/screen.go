@@ -23,6 +23,8 @@ import (
 
 // Screen has two tabbed pages. A tag's detail view covers the pages while it is open.
 type Screen struct {
+	screen.Defaults
+
 	look   screen.Look
 	snap   screen.Snapshot
 	images *synced.Images   // from the snapshot; never nil
@@ -61,9 +63,7 @@ func New() *Screen {
 }
 
 // Name implements screen.Screen, as do the methods below.
-func (s *Screen) Name() string                 { return "registries" }
-func (s *Screen) Looking() map[string][]string { return nil }
-func (s *Screen) Close()                       {}
+func (s *Screen) Name() string { return "registries" }
 
 // Strip includes the number of active syncs.
 func (s *Screen) Strip() screen.Strip {

@@ -20,6 +20,8 @@ import (
 
 // Screen is the run history screen: the list, or the detail view of one run.
 type Screen struct {
+	screen.Defaults
+
 	hint string // the key for the timeline
 	look screen.Look
 	snap screen.Snapshot
@@ -59,7 +61,6 @@ func (s *Screen) Name() string { return "runs" }
 func (s *Screen) Strip() screen.Strip {
 	return screen.Strip{Pages: []string{"Runs"}, Over: s.open != "", Note: s.hint}
 }
-func (s *Screen) Turn(int) tea.Cmd { return nil }
 
 func (s *Screen) Scopes() (scopes []keymap.Scope) {
 	if r, ok := s.run(s.current()); ok && r.Request != nil && r.Request.Open() {
@@ -317,8 +318,6 @@ func (s *Screen) Selection() []fleet.Target { return nil }
 
 func (s *Screen) HiddenMarks() []fleet.Target { return nil }
 
-func (s *Screen) Looking() map[string][]string { return nil }
-
 // Show opens the run with the given ID, or the list if id is empty.
 func (s *Screen) Show(id string) tea.Cmd {
 	s.open, s.logs = "", actions.RunRecord{}
@@ -330,8 +329,6 @@ func (s *Screen) Show(id string) tea.Cmd {
 	}
 	return nil
 }
-
-func (s *Screen) Close() {}
 
 // LastsThroughReloads implements screen.Lasting.
 func (s *Screen) LastsThroughReloads() {}

@@ -17,6 +17,8 @@ import (
 
 // Screen is the Sandboxes page: the list, the selected sandbox, and the owners.
 type Screen struct {
+	screen.Defaults
+
 	theme *kit.Theme
 	snap  screen.Snapshot
 	w, h  int
@@ -37,14 +39,10 @@ func New() *Screen {
 }
 
 // Name implements screen.Screen, as do the other exported methods.
-func (s *Screen) Name() string                 { return "sandboxes" }
-func (s *Screen) Turn(int) tea.Cmd             { return nil }
-func (s *Screen) Typing() bool                 { return s.list.Typing() }
-func (s *Screen) Type(m tea.Msg) tea.Cmd       { return s.list.Type(m) }
-func (s *Screen) Cursor() *tea.Cursor          { return s.list.Cursor() }
-func (s *Screen) Looking() map[string][]string { return nil }
-func (s *Screen) Update(tea.Msg) tea.Cmd       { return nil }
-func (s *Screen) Close()                       {}
+func (s *Screen) Name() string           { return "sandboxes" }
+func (s *Screen) Typing() bool           { return s.list.Typing() }
+func (s *Screen) Type(m tea.Msg) tea.Cmd { return s.list.Type(m) }
+func (s *Screen) Cursor() *tea.Cursor    { return s.list.Cursor() }
 
 func (s *Screen) Scopes() []keymap.Scope {
 	return []keymap.Scope{keymap.Sandboxes, keymap.List, keymap.Movement}

@@ -115,6 +115,18 @@ type Screen interface {
 	Close()
 }
 
+// Defaults is for embedding in a Screen. It stands for one page without text input, commands, detailed
+// readings or background work. It leaves out HiddenMarks, which no screen with marks may forget.
+type Defaults struct{}
+
+func (Defaults) Turn(int) tea.Cmd             { return nil }
+func (Defaults) Typing() bool                 { return false }
+func (Defaults) Type(tea.Msg) tea.Cmd         { return nil }
+func (Defaults) Cursor() *tea.Cursor          { return nil }
+func (Defaults) Update(tea.Msg) tea.Cmd       { return nil }
+func (Defaults) Looking() map[string][]string { return nil }
+func (Defaults) Close()                       {}
+
 // Act asks the console to plan an action on targets, prompting for any arguments.
 type Act struct {
 	Action  string

@@ -13,6 +13,8 @@ import (
 
 // Screen shows a fleet's services as a list, or the details of one service.
 type Screen struct {
+	screen.Defaults
+
 	list      *lists.List[*Screen, *item]
 	detail    *detail // nil while the list is shown
 	previewed *detail // keeps the graph of the preview
@@ -39,8 +41,6 @@ func New() *Screen {
 // Name and the methods below implement screen.Screen.
 func (s *Screen) Name() string                 { return "services" }
 func (s *Screen) Looking() map[string][]string { return s.looking }
-func (s *Screen) Turn(int) tea.Cmd             { return nil }
-func (s *Screen) Close()                       {}
 
 func (s *Screen) Strip() screen.Strip {
 	return screen.Strip{Pages: []string{"Services"}, Over: s.detail != nil}
@@ -175,8 +175,6 @@ func (s *Screen) Back() bool {
 	}
 	return true
 }
-
-func (s *Screen) Update(tea.Msg) tea.Cmd { return nil }
 
 func (s *Screen) Resize(w, h int) {
 	s.w, s.h = w, h

@@ -19,6 +19,8 @@ import (
 // Screen shows one cluster at a time, on tabbed pages. A node's detail view covers the
 // pages while it is open.
 type Screen struct {
+	screen.Defaults
+
 	look screen.Look
 	snap screen.Snapshot
 	at   int             // index of the cluster in the snapshot
@@ -72,7 +74,6 @@ func New() *Screen {
 
 // Name implements screen.Screen, as do the methods below.
 func (s *Screen) Name() string { return "swift" }
-func (s *Screen) Close()       {}
 
 // Strip includes the name of the current cluster.
 func (s *Screen) Strip() screen.Strip {

@@ -17,6 +17,8 @@ import (
 
 // Screen is a page that lists things and shows the details of an opened one.
 type Screen struct {
+	screen.Defaults
+
 	name string
 	read func(*screen.Snapshot) []screen.Item
 	look screen.Look
@@ -103,13 +105,10 @@ func Rank(s summary.Sign) int {
 }
 
 // Name and the methods below implement screen.Screen.
-func (s *Screen) Name() string                 { return s.name }
-func (s *Screen) Turn(int) tea.Cmd             { return nil }
-func (s *Screen) Typing() bool                 { return s.list.Typing() }
-func (s *Screen) Type(msg tea.Msg) tea.Cmd     { return s.list.Type(msg) }
-func (s *Screen) Cursor() *tea.Cursor          { return s.list.Cursor() }
-func (s *Screen) Looking() map[string][]string { return nil }
-func (s *Screen) Close()                       {}
+func (s *Screen) Name() string             { return s.name }
+func (s *Screen) Typing() bool             { return s.list.Typing() }
+func (s *Screen) Type(msg tea.Msg) tea.Cmd { return s.list.Type(msg) }
+func (s *Screen) Cursor() *tea.Cursor      { return s.list.Cursor() }
 
 func (s *Screen) Strip() screen.Strip {
 	return screen.Strip{Pages: []string{strings.ToUpper(s.name[:1]) + s.name[1:]}, Over: s.open != ""}
@@ -156,8 +155,6 @@ func (s *Screen) Do(id keymap.ID) tea.Cmd {
 	}
 	return nil
 }
-
-func (s *Screen) Update(tea.Msg) tea.Cmd { return nil }
 
 func (s *Screen) copy() tea.Cmd {
 	if s.open != "" {
