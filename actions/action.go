@@ -53,6 +53,17 @@ type Action struct {
 	Next func(run RunRecord) (Next, bool)
 }
 
+// Rebuilding returns a Rebuild that decodes a run's parameters, and passes them to plan.
+func Rebuilding[P any](plan func(context.Context, *Env, P) (*Plan, error)) func(context.Context, *Env, json.RawMessage) (*Plan, error) {
+	return func(ctx context.Context, env *Env, raw json.RawMessage) (*Plan, error) {
+		var params P
+		if err := json.Unmarshal(raw, &params); err != nil {
+			return nil, fmt.Errorf("cannot read its parameters: %w", err)
+		}
+		return plan(ctx, env, params)
+	}
+}
+
 // Next is a suggested follow-up to a finished run, such as forcing off hosts that did not
 // shut down. It is only an offer: its plan is built, checked and confirmed like any other.
 type Next struct {

@@ -50,11 +50,11 @@ func (x Set) Actions() []actions.Action {
 		return actions.Arg{Name: name, Help: help, Flag: true, Default: "false", Check: func(text string) error { _, err := strconv.ParseBool(text); return err }}
 	}
 	return []actions.Action{{
-		ID: RunID, Verb: "build", Title: "Build images", Takes: fleet.KindBuild, Many: true, Local: true, Build: x.build, Rebuild: x.rebuild,
+		ID: RunID, Verb: "build", Title: "Build images", Takes: fleet.KindBuild, Many: true, Local: true, Build: x.build, Rebuild: actions.Rebuilding(x.rebuild),
 		Help: "Build an image with Packer or docker build, label it and push it.",
 		Args: []actions.Arg{tag, flag("deploy", "then deploy it to its services and test it"), flag("swap", "then deploy it, and swap if the gate passes")},
 	}, {
-		ID: RebuildID, Verb: "rebuild", Title: "Rebuild, deploy and swap", Takes: fleet.KindService, Many: true, Local: true, Build: x.renew, Rebuild: x.rebuild,
+		ID: RebuildID, Verb: "rebuild", Title: "Rebuild, deploy and swap", Takes: fleet.KindService, Many: true, Local: true, Build: x.renew, Rebuild: actions.Rebuilding(x.rebuild),
 		Help: "Rebuild the images of services on their newest base, then deploy and swap one service at a time.",
 		Args: []actions.Arg{tag},
 		Why: func(env *actions.Env, targets []fleet.Target) string {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -35,11 +34,7 @@ type plannedDeploy struct {
 	Params  json.RawMessage `json:"params"`
 }
 
-func (x Set) rebuild(_ context.Context, env *actions.Env, raw json.RawMessage) (*actions.Plan, error) {
-	var p params
-	if err := json.Unmarshal(raw, &p); err != nil {
-		return nil, fmt.Errorf("cannot read its parameters: %w", err)
-	}
+func (x Set) rebuild(_ context.Context, env *actions.Env, p params) (*actions.Plan, error) {
 	return x.plan(env, p)
 }
 

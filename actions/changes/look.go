@@ -52,13 +52,9 @@ func previewAction(set func() *Set) actions.Action {
 			}
 			return set().lookPlan(env, p)
 		},
-		Rebuild: func(_ context.Context, env *actions.Env, raw json.RawMessage) (*actions.Plan, error) {
-			var p lookParams
-			if err := json.Unmarshal(raw, &p); err != nil {
-				return nil, err
-			}
+		Rebuild: actions.Rebuilding(func(_ context.Context, env *actions.Env, p lookParams) (*actions.Plan, error) {
 			return set().lookPlan(env, p)
-		},
+		}),
 	}
 }
 

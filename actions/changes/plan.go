@@ -87,18 +87,14 @@ func Actions(set func() *Set) []actions.Action {
 		Build: func(ctx context.Context, env *actions.Env, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
 			return set().build(ctx, env, targets[0].Name, args)
 		},
-		Rebuild: func(ctx context.Context, env *actions.Env, raw json.RawMessage) (*actions.Plan, error) {
-			var p params
-			if err := json.Unmarshal(raw, &p); err != nil {
-				return nil, err
-			}
+		Rebuild: actions.Rebuilding(func(ctx context.Context, env *actions.Env, p params) (*actions.Plan, error) {
 			rec, err := recentRun(ctx, env, p.ID, p.Created)
 			if err != nil {
 				return nil, err
 			}
 			p.brokeClient = health.HasBrokenAClient(rec)
 			return set().plan(env, &p, rec.Steps)
-		},
+		}),
 		Next: next,
 	}, start.action(set), restart.action(set), reload.action(set), stop.action(set)}
 }

@@ -97,17 +97,13 @@ func (v unitVerb) action(set func() *Set) actions.Action {
 			}
 			return plan, nil
 		},
-		Rebuild: func(ctx context.Context, env *actions.Env, raw json.RawMessage) (*actions.Plan, error) {
-			var p unitParams
-			if err := json.Unmarshal(raw, &p); err != nil {
-				return nil, err
-			}
+		Rebuild: actions.Rebuilding(func(ctx context.Context, env *actions.Env, p unitParams) (*actions.Plan, error) {
 			earlier, err := recorded(ctx, env, p.ID, p.Created)
 			if err != nil {
 				return nil, err
 			}
 			return v.plan(set(), env, &p, earlier)
-		}}
+		})}
 }
 
 // planWaves begins a restart where its daemon or a site is down, so that this host can stand in for the next.

@@ -120,13 +120,9 @@ func (a act) action(engines Engines) actions.Action {
 			plan.Findings = findings
 			return plan, nil
 		},
-		Rebuild: func(ctx context.Context, env *actions.Env, raw json.RawMessage) (*actions.Plan, error) {
-			var p params
-			if err := json.Unmarshal(raw, &p); err != nil {
-				return nil, fmt.Errorf("cannot read its parameters: %w", err)
-			}
+		Rebuild: actions.Rebuilding(func(_ context.Context, _ *actions.Env, p params) (*actions.Plan, error) {
 			return a.plan(engines, p)
-		},
+		}),
 	}
 }
 

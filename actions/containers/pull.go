@@ -107,13 +107,9 @@ func pullOnEngines(engines Engines) actions.Action {
 }
 
 func rebuildPull(kind string, engines Engines) func(context.Context, *actions.Env, json.RawMessage) (*actions.Plan, error) {
-	return func(ctx context.Context, env *actions.Env, raw json.RawMessage) (*actions.Plan, error) {
-		var p images
-		if err := json.Unmarshal(raw, &p); err != nil {
-			return nil, fmt.Errorf("cannot read its parameters: %w", err)
-		}
+	return actions.Rebuilding(func(_ context.Context, _ *actions.Env, p images) (*actions.Plan, error) {
 		return p.plan(kind, engines)
-	}
+	})
 }
 
 // add adds an image on t's engine, ignoring duplicates.

@@ -3,7 +3,6 @@ package containers
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -120,20 +119,19 @@ func recreate(engines Engines) actions.Action {
 			}
 			return b.buildOne(ctx, targets[0])
 		},
-		Rebuild: func(_ context.Context, env *actions.Env, raw json.RawMessage) (*actions.Plan, error) {
-			var r struct {
-				recreation
-				update
+		Rebuild: actions.Rebuilding(func(_ context.Context, env *actions.Env, p recreationOrUpdate) (*actions.Plan, error) {
+			if p.Groups != nil || p.Expired != nil {
+				return p.update.plan(env, engines)
 			}
-			if err := json.Unmarshal(raw, &r); err != nil {
-				return nil, fmt.Errorf("cannot read its parameters: %w", err)
-			}
-			if r.Groups != nil || r.Expired != nil {
-				return r.update.plan(env, engines)
-			}
-			return r.recreation.plan(env, engines)
-		},
+			return p.recreation.plan(env, engines)
+		}),
 	}
+}
+
+// recreationOrUpdate holds the parameters of either plan, since their runs are of one kind.
+type recreationOrUpdate struct {
+	recreation
+	update
 }
 
 // managed returns the reason a container cannot be recreated, or "".

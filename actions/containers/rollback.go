@@ -52,13 +52,9 @@ func rollback(engines Engines) actions.Action {
 			}
 			return b.buildRollback(ctx, targets)
 		},
-		Rebuild: func(_ context.Context, env *actions.Env, raw json.RawMessage) (*actions.Plan, error) {
-			var r reversal
-			if err := json.Unmarshal(raw, &r); err != nil {
-				return nil, fmt.Errorf("cannot read its parameters: %w", err)
-			}
+		Rebuild: actions.Rebuilding(func(_ context.Context, env *actions.Env, r reversal) (*actions.Plan, error) {
 			return r.plan(env, engines)
-		},
+		}),
 	}
 }
 

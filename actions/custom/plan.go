@@ -42,7 +42,7 @@ func Actions(engines Engines) (all []actions.Action) {
 		all = append(all, actions.Action{
 			ID: IDs[kind], Verb: "do", Title: "Run one of your commands", Help: `Run a command from "commands:".`, Takes: kind, Many: true, Local: true,
 			Args:  []actions.Arg{{Name: "name", Required: true, Help: `its name under "commands:"`}},
-			Build: p.build, Rebuild: p.rebuild,
+			Build: p.build, Rebuild: actions.Rebuilding(p.rebuild),
 		})
 	}
 	return all
@@ -70,11 +70,7 @@ func (pl planner) build(_ context.Context, env *actions.Env, targets []fleet.Tar
 	return pl.plan(env.Fleet, p)
 }
 
-func (pl planner) rebuild(_ context.Context, env *actions.Env, raw json.RawMessage) (*actions.Plan, error) {
-	var p params
-	if err := json.Unmarshal(raw, &p); err != nil {
-		return nil, fmt.Errorf("cannot read its parameters: %w", err)
-	}
+func (pl planner) rebuild(_ context.Context, env *actions.Env, p params) (*actions.Plan, error) {
 	if len(p.Shown) != len(p.Targets) || len(p.Via) != len(p.Targets) {
 		return nil, fmt.Errorf("its parameters do not describe all %d targets", len(p.Targets))
 	}

@@ -82,11 +82,7 @@ func Actions(hosts Hosts) (out []actions.Action) {
 		a.Build = func(ctx context.Context, env *actions.Env, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
 			return k.build(ctx, env, hosts, targets, args)
 		}
-		a.Rebuild = func(ctx context.Context, env *actions.Env, raw json.RawMessage) (*actions.Plan, error) {
-			var p params
-			if err := json.Unmarshal(raw, &p); err != nil {
-				return nil, err
-			}
+		a.Rebuild = actions.Rebuilding(func(ctx context.Context, env *actions.Env, p params) (*actions.Plan, error) {
 			if env.Now().Sub(p.Created) > ssh.JobsKept {
 				return nil, fmt.Errorf("it is older than %s, so the hosts may no longer have a record of it", human.Span(ssh.JobsKept))
 			}
@@ -95,7 +91,7 @@ func Actions(hosts Hosts) (out []actions.Action) {
 				return nil, err
 			}
 			return k.plan(env, hosts, &p, actions.ByTarget(earlier.Steps, k.ID))
-		}
+		})
 		out = append(out, a)
 	}
 	return out

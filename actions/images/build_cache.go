@@ -51,13 +51,9 @@ func PruneBuildCache(engines Engines) actions.Action {
 			}
 			return p.plan(engines)
 		},
-		Rebuild: func(_ context.Context, _ *actions.Env, raw json.RawMessage) (*actions.Plan, error) {
-			var p cacheParams
-			if err := json.Unmarshal(raw, &p); err != nil {
-				return nil, fmt.Errorf("cannot read its parameters: %w", err)
-			}
+		Rebuild: actions.Rebuilding(func(_ context.Context, _ *actions.Env, p cacheParams) (*actions.Plan, error) {
 			return p.plan(engines)
-		}}
+		})}
 }
 
 func readCache(ctx context.Context, engines Engines, t fleet.Target, before time.Time) (cachePrune, error) {

@@ -6,7 +6,6 @@ package images
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -93,13 +92,9 @@ func action(engines Engines, kind, verb, help string, args ...actions.Arg) actio
 			}
 			return p, err
 		},
-		Rebuild: func(_ context.Context, _ *actions.Env, raw json.RawMessage) (*actions.Plan, error) {
-			var p params
-			if err := json.Unmarshal(raw, &p); err != nil {
-				return nil, fmt.Errorf("cannot read its parameters: %w", err)
-			}
+		Rebuild: actions.Rebuilding(func(_ context.Context, _ *actions.Env, p params) (*actions.Plan, error) {
 			return p.plan(id, engines)
-		}}
+		})}
 }
 
 // Rule returns the rule described by a prune's arguments.

@@ -164,13 +164,9 @@ func Actions(set func() *Set) []actions.Action {
 		if Follows(a.ID) {
 			a.Next = offerRetry
 		}
-		a.Rebuild = func(ctx context.Context, env *actions.Env, raw json.RawMessage) (*actions.Plan, error) {
-			var p params
-			if err := json.Unmarshal(raw, &p); err != nil {
-				return nil, err
-			}
+		a.Rebuild = actions.Rebuilding(func(ctx context.Context, env *actions.Env, p params) (*actions.Plan, error) {
 			return set().plan(ctx, env, &p)
-		}
+		})
 	}
 	return all
 }

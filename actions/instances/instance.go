@@ -92,13 +92,9 @@ func Actions(clouds func() *cloud.Set) (out []actions.Action) {
 
 func (r planner) action(verb, help string) actions.Action {
 	return actions.Action{ID: prefix + verb, Verb: verb, Title: strings.ToUpper(verb[:1]) + verb[1:] + " instances", Help: help, Takes: fleet.KindInstance, Many: true,
-		Rebuild: func(_ context.Context, _ *actions.Env, raw json.RawMessage) (*actions.Plan, error) {
-			var p params
-			if err := json.Unmarshal(raw, &p); err != nil {
-				return nil, err
-			}
+		Rebuild: actions.Rebuilding(func(_ context.Context, _ *actions.Env, p params) (*actions.Plan, error) {
 			return r.plan(verb, p)
-		}}
+		})}
 }
 
 // needs reports whether a verb would change an instance.

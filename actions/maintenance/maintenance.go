@@ -7,7 +7,6 @@ package maintenance
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"path"
@@ -119,13 +118,9 @@ func Action(c *clients.Set) actions.Action {
 			p.ID = actions.NewID(env.Now())
 			return newRound(c, env, p).build(ctx, targets)
 		},
-		Rebuild: func(_ context.Context, env *actions.Env, raw json.RawMessage) (*actions.Plan, error) {
-			var p params
-			if err := json.Unmarshal(raw, &p); err != nil {
-				return nil, err
-			}
+		Rebuild: actions.Rebuilding(func(_ context.Context, env *actions.Env, p params) (*actions.Plan, error) {
 			return newRound(c, env, p).steps()
-		}}
+		})}
 }
 
 // Guards returns the checks for maintenance plans.

@@ -215,16 +215,12 @@ func (a act) action(c Controllers) actions.Action {
 			plan.Findings = findings
 			return plan, nil
 		},
-		Rebuild: func(ctx context.Context, env *actions.Env, raw json.RawMessage) (*actions.Plan, error) {
-			var p params
-			if err := json.Unmarshal(raw, &p); err != nil {
-				return nil, fmt.Errorf("cannot read its parameters: %w", err)
-			}
+		Rebuild: actions.Rebuilding(func(ctx context.Context, env *actions.Env, p params) (*actions.Plan, error) {
 			for _, s := range p.Targets {
 				a.retryLogin(c, s.Name)
 			}
 			return a.plan(env, c, p, findOff(ctx, c, p))
-		},
+		}),
 	}
 }
 

@@ -86,13 +86,9 @@ func runAction(r Registries) actions.Action {
 			plan.Findings = findings
 			return plan, nil
 		},
-		Rebuild: func(_ context.Context, _ *actions.Env, raw json.RawMessage) (*actions.Plan, error) {
-			var p runParams
-			if err := json.Unmarshal(raw, &p); err != nil {
-				return nil, fmt.Errorf("cannot read its parameters: %w", err)
-			}
+		Rebuild: actions.Rebuilding(func(_ context.Context, _ *actions.Env, p runParams) (*actions.Plan, error) {
 			return p.plan(r)
-		},
+		}),
 	}
 }
 

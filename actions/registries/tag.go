@@ -47,13 +47,9 @@ func copyAction(r Registries) actions.Action {
 			}
 			return plan, err
 		},
-		Rebuild: func(_ context.Context, _ *actions.Env, raw json.RawMessage) (*actions.Plan, error) {
-			var p copyParams
-			if err := json.Unmarshal(raw, &p); err != nil {
-				return nil, fmt.Errorf("cannot read its parameters: %w", err)
-			}
+		Rebuild: actions.Rebuilding(func(_ context.Context, _ *actions.Env, p copyParams) (*actions.Plan, error) {
 			return p.plan(r)
-		},
+		}),
 	}
 }
 
@@ -214,13 +210,9 @@ func deleteAction(r Registries) actions.Action {
 			}
 			return plan, err
 		},
-		Rebuild: func(_ context.Context, _ *actions.Env, raw json.RawMessage) (*actions.Plan, error) {
-			var p deleteParams
-			if err := json.Unmarshal(raw, &p); err != nil {
-				return nil, fmt.Errorf("cannot read its parameters: %w", err)
-			}
+		Rebuild: actions.Rebuilding(func(_ context.Context, _ *actions.Env, p deleteParams) (*actions.Plan, error) {
 			return p.plan(r)
-		},
+		}),
 	}
 }
 

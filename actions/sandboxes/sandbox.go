@@ -54,13 +54,9 @@ func Actions(set func() *sandbox.Set) []actions.Action {
 		a.Build = func(ctx context.Context, env *actions.Env, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
 			return v.build(&planner{ctx: ctx, env: env, set: set(), args: args}, targets)
 		}
-		a.Rebuild = func(_ context.Context, _ *actions.Env, raw json.RawMessage) (*actions.Plan, error) {
-			var p params
-			if err := json.Unmarshal(raw, &p); err != nil {
-				return nil, err
-			}
+		a.Rebuild = actions.Rebuilding(func(_ context.Context, _ *actions.Env, p params) (*actions.Plan, error) {
 			return v.assemble(set(), p)
-		}
+		})
 		out = append(out, a)
 	}
 	return out

@@ -50,13 +50,9 @@ func upAction(set func() *sandbox.Set) actions.Action {
 		Build: func(ctx context.Context, env *actions.Env, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
 			return (&planner{ctx: ctx, env: env, set: set(), args: args}).up(targets[0].Name)
 		},
-		Rebuild: func(_ context.Context, _ *actions.Env, raw json.RawMessage) (*actions.Plan, error) {
-			var o order
-			if err := json.Unmarshal(raw, &o); err != nil {
-				return nil, err
-			}
+		Rebuild: actions.Rebuilding(func(_ context.Context, _ *actions.Env, o order) (*actions.Plan, error) {
 			return o.assemble(set())
-		}}
+		})}
 }
 
 // order holds the recorded parameters of a run of the up action. Its only item is the

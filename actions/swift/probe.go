@@ -76,17 +76,13 @@ func Actions(c Clusters) []actions.Action {
 			plan.Findings = findings
 			return plan, nil
 		},
-		Rebuild: func(_ context.Context, _ *actions.Env, raw json.RawMessage) (*actions.Plan, error) {
-			var p params
-			if err := json.Unmarshal(raw, &p); err != nil {
-				return nil, fmt.Errorf("cannot read its parameters: %w", err)
-			}
+		Rebuild: actions.Rebuilding(func(_ context.Context, _ *actions.Env, p params) (*actions.Plan, error) {
 			cluster, ok := c.Cluster(p.Target.Name)
 			if !ok {
 				return nil, fmt.Errorf("cluster %s is not in the fleet any more", p.Target.Name)
 			}
 			return p.plan(cluster)
-		},
+		}),
 	}}
 }
 

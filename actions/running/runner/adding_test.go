@@ -36,13 +36,9 @@ func pause(queues func(*fleet.Fleet) map[string]*queue) actions.Action {
 		Build: func(_ context.Context, env *actions.Env, targets []fleet.Target, _ actions.Args) (*actions.Plan, error) {
 			return plan(env, targets)
 		},
-		Rebuild: func(_ context.Context, env *actions.Env, params json.RawMessage) (*actions.Plan, error) {
-			var targets []fleet.Target
-			if err := json.Unmarshal(params, &targets); err != nil {
-				return nil, err
-			}
+		Rebuild: actions.Rebuilding(func(_ context.Context, env *actions.Env, targets []fleet.Target) (*actions.Plan, error) {
 			return plan(env, targets)
-		}}
+		})}
 }
 
 // The action in docs/development/adding-a-system.md can be rolled back, unless its target is gone.

@@ -42,7 +42,7 @@ func Actions(w services.World, r syncs.Registries) []actions.Action {
 			{Name: "without", Join: actions.JoinWithCommas, Help: "skip these engines, separated by commas; they get no users until a later deploy"},
 		},
 		Why:   func(*actions.Env, []fleet.Target) string { return "" },
-		Build: d.build, Rebuild: d.rebuild,
+		Build: d.build, Rebuild: actions.Rebuilding(d.rebuild),
 	}}
 }
 
@@ -53,11 +53,7 @@ type deployment struct {
 	registries syncs.Registries
 }
 
-func (d *deployment) rebuild(_ context.Context, env *actions.Env, raw json.RawMessage) (*actions.Plan, error) {
-	var p params
-	if err := json.Unmarshal(raw, &p); err != nil {
-		return nil, fmt.Errorf("cannot read its parameters: %w", err)
-	}
+func (d *deployment) rebuild(_ context.Context, env *actions.Env, p params) (*actions.Plan, error) {
 	s, err := services.Find(env, fleet.Target{Name: p.Service})
 	if err != nil {
 		return nil, err

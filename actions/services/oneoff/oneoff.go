@@ -110,15 +110,11 @@ func asked(ctx context.Context, args actions.Args) (user User, argv []string, er
 }
 
 func rebuild(w Engines) func(context.Context, *actions.Env, json.RawMessage) (*actions.Plan, error) {
-	return func(_ context.Context, _ *actions.Env, raw json.RawMessage) (*actions.Plan, error) {
-		var p params
-		if err := json.Unmarshal(raw, &p); err != nil {
-			return nil, fmt.Errorf("cannot read its parameters: %w", err)
-		}
+	return actions.Rebuilding(func(_ context.Context, _ *actions.Env, p params) (*actions.Plan, error) {
 		return plan(w, p, func(context.Context, actions.Progress, *docker.Engine) error {
 			return actions.NothingDone(errors.New("a command cannot be resumed; run it again"))
 		})
-	}
+	})
 }
 
 // masked returns a command without its passwords. Any argument may be a script.

@@ -64,17 +64,7 @@ func retire(w services.World) actions.Action {
 			}
 			return buildRetire(ctx, env, w, s, args)
 		},
-		Rebuild: func(_ context.Context, env *actions.Env, raw json.RawMessage) (*actions.Plan, error) {
-			var p retired
-			if err := json.Unmarshal(raw, &p); err != nil {
-				return nil, fmt.Errorf("cannot read its parameters: %w", err)
-			}
-			s, err := services.Find(env, fleet.Target{Name: p.Service})
-			if err != nil {
-				return nil, err
-			}
-			return planRetire(env, w, s, p)
-		},
+		Rebuild: services.Rebuilding(w, retired.plan),
 	}
 }
 
@@ -157,7 +147,7 @@ func buildRetire(ctx context.Context, env *actions.Env, w services.World, s flee
 	t.Include(services.CheckOpenSessions(st.Service, old))
 	t.Include(workers.CheckIdleRoles(st.Service, old, nil))
 	p.Takeover = lock.Check(ctx, &t, env, w, s)
-	plan, err := planRetire(env, w, s, p)
+	plan, err := p.plan(env, w, s)
 	if err == nil {
 		plan.Findings = t
 	}
@@ -168,7 +158,7 @@ func (p *retired) add(s fleet.Service, place deployed.EngineColour, c *docker.Co
 	p.Containers = append(p.Containers, doomed{Target: services.ContainerTarget(s, place.Engine, c.ID, c.Name), Running: c.State == docker.Running, Policy: c.Policy})
 }
 
-func planRetire(env *actions.Env, w services.World, s fleet.Service, p retired) (*actions.Plan, error) {
+func (p retired) plan(env *actions.Env, w services.World, s fleet.Service) (*actions.Plan, error) {
 	raw, err := json.Marshal(p)
 	if err != nil {
 		return nil, err

@@ -87,27 +87,17 @@ func settle(w services.World) actions.Action {
 				return nil, fmt.Errorf("settle: %w: all saved configs of %s match the live colour", actions.ErrNothingToDo, s.Name)
 			}
 			p.Takeover = lock.Check(ctx, &t, env, w, s)
-			plan, err := planSettle(env, w, s, p)
+			plan, err := p.plan(env, w, s)
 			if err == nil {
 				plan.Findings = t
 			}
 			return plan, err
 		},
-		Rebuild: func(_ context.Context, env *actions.Env, raw json.RawMessage) (*actions.Plan, error) {
-			var p settled
-			if err := json.Unmarshal(raw, &p); err != nil {
-				return nil, fmt.Errorf("cannot read its parameters: %w", err)
-			}
-			s, err := services.Find(env, fleet.Target{Name: p.Service})
-			if err != nil {
-				return nil, err
-			}
-			return planSettle(env, w, s, p)
-		},
+		Rebuild: services.Rebuilding(w, settled.plan),
 	}
 }
 
-func planSettle(env *actions.Env, w services.World, s fleet.Service, p settled) (*actions.Plan, error) {
+func (p settled) plan(env *actions.Env, w services.World, s fleet.Service) (*actions.Plan, error) {
 	raw, err := json.Marshal(p)
 	if err != nil {
 		return nil, err

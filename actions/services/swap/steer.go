@@ -61,13 +61,9 @@ func steer(w services.World, a actions.Action) actions.Action {
 		}
 		return buildPromote(ctx, env, w, st)
 	}
-	a.Rebuild = func(_ context.Context, env *actions.Env, raw json.RawMessage) (*actions.Plan, error) {
-		var p steered
-		if err := json.Unmarshal(raw, &p); err != nil {
-			return nil, fmt.Errorf("cannot read its parameters: %w", err)
-		}
+	a.Rebuild = actions.Rebuilding(func(_ context.Context, env *actions.Env, p steered) (*actions.Plan, error) {
 		return p.plan(env, w, a.ID)
-	}
+	})
 	return a
 }
 

@@ -116,7 +116,7 @@ type Params struct {
 }
 
 func (a *way) action() actions.Action {
-	x := actions.Action{ID: a.id, Urgent: !a.hold, Verb: a.verb, Title: a.title, Help: a.help, Takes: fleet.KindService, Why: a.why, Build: a.build, Rebuild: a.rebuild}
+	x := actions.Action{ID: a.id, Urgent: !a.hold, Verb: a.verb, Title: a.title, Help: a.help, Takes: fleet.KindService, Why: a.why, Build: a.build, Rebuild: actions.Rebuilding(a.rebuild)}
 	x.Menu.Group = actions.GroupRelease
 	if a.hold {
 		x.Args = []actions.Arg{CanaryArg}
@@ -422,11 +422,7 @@ func holdsOn(ctx context.Context, env *actions.Env, c *deployed.ColourState) (ou
 	return out, nil
 }
 
-func (a *way) rebuild(_ context.Context, env *actions.Env, raw json.RawMessage) (*actions.Plan, error) {
-	var p Params
-	if err := json.Unmarshal(raw, &p); err != nil {
-		return nil, fmt.Errorf("cannot read its parameters: %w", err)
-	}
+func (a *way) rebuild(_ context.Context, env *actions.Env, p Params) (*actions.Plan, error) {
 	s, err := services.Find(env, fleet.Target{Name: p.Service})
 	if err != nil {
 		return nil, err

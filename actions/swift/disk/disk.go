@@ -5,7 +5,6 @@ package disk
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -60,13 +59,9 @@ func Replace(w World) actions.Action {
 			return nil
 		}}},
 		Build: w.build,
-		Rebuild: func(_ context.Context, env *actions.Env, raw json.RawMessage) (*actions.Plan, error) {
-			var p params
-			if err := json.Unmarshal(raw, &p); err != nil {
-				return nil, err
-			}
+		Rebuild: actions.Rebuilding(func(_ context.Context, env *actions.Env, p params) (*actions.Plan, error) {
 			return w.plan(env, p)
-		}}
+		})}
 }
 
 // look reads the cluster's current state and the other copies, and finds a device by label or ID.

@@ -112,7 +112,7 @@ func Actions(w World) []actions.Action {
 		a.Many, a.Local = true, true
 		a.ForwardOnly = whyForwardOnly
 		a.ResumesAfter = []string{Remove}
-		a.Rebuild = w.rebuild
+		a.Rebuild = actions.Rebuilding(w.rebuild)
 		a.Build = func(ctx context.Context, env *actions.Env, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
 			return w.build(ctx, env, *a, targets, args)
 		}
@@ -133,11 +133,7 @@ func usagef(format string, args ...any) error {
 	return &actions.ArgumentError{Err: advice.Errorf(format, args...)}
 }
 
-func (w World) rebuild(_ context.Context, env *actions.Env, raw json.RawMessage) (*actions.Plan, error) {
-	var p params
-	if err := json.Unmarshal(raw, &p); err != nil {
-		return nil, err
-	}
+func (w World) rebuild(_ context.Context, env *actions.Env, p params) (*actions.Plan, error) {
 	c, ok := w.Cluster(p.Cluster.Name)
 	if !ok {
 		return nil, fmt.Errorf("the fleet has no cluster %s", p.Cluster.Name)
