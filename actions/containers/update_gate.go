@@ -13,11 +13,11 @@ import (
 	"ringside/actions"
 	"ringside/actions/running/health"
 	"ringside/actions/running/runner"
-	"ringside/backends/answers"
 	"ringside/backends/base/human"
 	"ringside/backends/base/retry"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
+	"ringside/backends/sitecheck"
 )
 
 const keyGate = "gate"
@@ -269,7 +269,7 @@ func (g *groupGate) awaitUsers(ctx context.Context, rounds int, waiting func()) 
 		}
 
 		last, failure = now, err
-		if failure == nil || !g.mayBeStarting(ctx, lives) || g.hasEnded(ctx, now) || !retry.Rest(ctx, answers.Pause, nil) {
+		if failure == nil || !g.mayBeStarting(ctx, lives) || g.hasEnded(ctx, now) || !retry.Rest(ctx, sitecheck.MinInterval, nil) {
 			return last, failure
 		}
 	}

@@ -8,16 +8,16 @@ import (
 	"slices"
 
 	"ringside/actions/containers/proxies"
-	"ringside/backends/answers"
 	"ringside/backends/docker"
 	"ringside/backends/docker/sharing"
+	"ringside/backends/sitecheck"
 )
 
 // askedPage is what a container itself has answered to a request like its proxy's. It is stored.
 type askedPage struct {
 	proxies.Page
-	Network string         `json:"network"`
-	Answer  answers.Answer `json:"answer"`
+	Network string             `json:"network"`
+	Answer  sitecheck.Response `json:"answer"`
 }
 
 // mostPages is how many are asked of one container.
@@ -56,26 +56,26 @@ func (g *groupGate) notePage(ctx context.Context, c *docker.Container, page prox
 	for _, network := range c.Networks {
 		asked = askedPage{Page: page, Network: network}
 		if first := g.askPage(ctx, c, asked); first.Status != 0 {
-			asked.Answer, works = answers.Steady(first, g.askPage(ctx, c, asked))
+			asked.Answer, works = sitecheck.Baseline(first, g.askPage(ctx, c, asked))
 			break
 		}
 	}
 	return asked, works
 }
 
-func (g *groupGate) askPage(ctx context.Context, c *docker.Container, page askedPage) answers.Answer {
+func (g *groupGate) askPage(ctx context.Context, c *docker.Container, page askedPage) sitecheck.Response {
 	address, err := netip.ParseAddr(sharing.AddressesOf(c)[page.Network])
 	if err != nil || !g.e.CanReachInside(address) {
-		return answers.Answer{Why: "has no address on " + page.Network}
+		return sitecheck.Response{Why: "has no address on " + page.Network}
 	}
 	route, err := g.e.RouteTo(netip.AddrPortFrom(address, uint16(page.Port)))
 	if err != nil {
-		return answers.Answer{Why: "cannot be reached: " + err.Error()}
+		return sitecheck.Response{Why: "cannot be reached: " + err.Error()}
 	}
 	defer route.Close()
 
-	visitor := answers.Visitor{Address: c.Name, Dial: func(ctx context.Context, _ answers.Site) (net.Conn, error) { return route.Dial(ctx) }}
-	return visitor.AskFor(ctx, answers.Site{Name: page.Site, Port: 80}, page.Path)
+	machine := sitecheck.Machine{Address: c.Name, Dial: func(ctx context.Context, _ sitecheck.Site) (net.Conn, error) { return route.Dial(ctx) }}
+	return machine.Visit(ctx, sitecheck.Site{Name: page.Site, Port: 80}, page.Path)
 }
 
 func (g *groupGate) comparePages(ctx context.Context) error {
@@ -88,7 +88,7 @@ func (g *groupGate) comparePages(ctx context.Context) error {
 
 			now := g.askPage(ctx, c, page)
 			mayLeadElsewhere := now.Redirected && !now.IsBroken() // the proxy may give that path to another container
-			if worse := now.WorseThan(page.Answer); worse != "" && !mayLeadElsewhere {
+			if worse := sitecheck.Compare(page.Answer, now, sitecheck.Unchanged); worse != "" && !mayLeadElsewhere {
 				return memberError{c.Name, fmt.Sprintf("%s (GET %s on port %d)", worse, page.Path, page.Port)}
 			}
 		}

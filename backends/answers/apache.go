@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"ringside/backends/base/lazyregexp"
+	"ringside/backends/sitecheck"
 )
 
 // apache follows a configuration, line by line.
@@ -22,13 +23,13 @@ type apache struct {
 }
 
 type virtualHost struct {
-	listeners     []Site
+	listeners     []sitecheck.Site
 	names         []string
 	encrypted     bool
 	proxyProtocol bool
 }
 
-func readApache(c *config) (sites []Site) {
+func readApache(c *config) (sites []sitecheck.Site) {
 	file, text := c.readMain("-f", "/etc/apache2/apache2.conf", "/etc/httpd/conf/httpd.conf", "/usr/local/apache2/conf/httpd.conf", "/etc/apache2/httpd.conf")
 	a := &apache{config: c, root: path.Dir(file)}
 	a.open = &a.main
@@ -39,7 +40,7 @@ func readApache(c *config) (sites []Site) {
 	proxied, taken := map[int]bool{}, map[int]bool{}
 	for _, host := range a.hosts {
 		for _, site := range host.sites() {
-			if at := slices.IndexFunc(a.main.listeners, func(l Site) bool { return l.Port == site.Port }); at >= 0 {
+			if at := slices.IndexFunc(a.main.listeners, func(l sitecheck.Site) bool { return l.Port == site.Port }); at >= 0 {
 				site.Bind = cmp.Or(site.Bind, a.main.listeners[at].Bind)
 			}
 			taken[site.Port] = true
@@ -50,7 +51,7 @@ func readApache(c *config) (sites []Site) {
 	return append(withoutPorts(sites, proxied), withoutPorts(a.main.sites(), taken)...)
 }
 
-func (v *virtualHost) sites() []Site {
+func (v *virtualHost) sites() []sitecheck.Site {
 	sites := withNames(v.listeners, v.names)
 	for i := range sites {
 		sites[i].TLS = v.encrypted

@@ -12,9 +12,10 @@ import (
 	"strings"
 
 	"ringside/backends/base/lazyregexp"
+	"ringside/backends/sitecheck"
 )
 
-func readCaddy(c *config) []Site {
+func readCaddy(c *config) []sitecheck.Site {
 	file, text := c.readMain("--config", "/etc/caddy/Caddyfile")
 	if json.Valid([]byte(text)) {
 		return readCaddyJSON(c, text)
@@ -36,7 +37,7 @@ type caddyfile struct {
 	proxyProtocol bool
 	pool          string // of the latest reverse_proxy
 
-	sites []Site
+	sites []sitecheck.Site
 	open  int // where the sites of the current block begin
 }
 
@@ -119,7 +120,7 @@ func (f *caddyfile) addSite(address string) {
 	if site, ok := parseListener(cmp.Or(port, f.ports[scheme])); ok {
 		site.TLS = scheme == "https"
 		site.Bind = f.bind
-		f.sites = append(f.sites, withNames([]Site{site}, []string{name})...)
+		f.sites = append(f.sites, withNames([]sitecheck.Site{site}, []string{name})...)
 	}
 }
 
@@ -145,7 +146,7 @@ type caddyServer struct {
 // caddyUpstreams finds the pools, in routes of any depth.
 var caddyUpstreams = lazyregexp.New(`"upstreams"\s*:\s*(\[(?:"[^"]*"|[^"\]])*\])`)
 
-func readCaddyJSON(c *config, text string) (sites []Site) {
+func readCaddyJSON(c *config, text string) (sites []sitecheck.Site) {
 	var file struct {
 		Apps struct {
 			HTTP struct {
@@ -175,7 +176,7 @@ func readCaddyJSON(c *config, text string) (sites []Site) {
 	return sites
 }
 
-func (s caddyServer) sites(ports map[string]string) []Site {
+func (s caddyServer) sites(ports map[string]string) []sitecheck.Site {
 	if bytes.Contains(s.Wrappers, []byte("proxy_protocol")) {
 		return nil
 	}
@@ -188,7 +189,7 @@ func (s caddyServer) sites(ports map[string]string) []Site {
 	}
 	getsCertificate := slices.ContainsFunc(names, func(name string) bool { return !slices.Contains(s.Automatic.Skip, name) })
 
-	var listeners []Site
+	var listeners []sitecheck.Site
 	for _, address := range s.Listen {
 		if site, ok := parseListener(address); ok {
 			automatic := !s.Automatic.Disable && caddyScheme(getsCertificate, strconv.Itoa(site.Port), ports) == "https"

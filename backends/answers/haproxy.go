@@ -9,13 +9,14 @@ import (
 
 	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/sanitize"
+	"ringside/backends/sitecheck"
 )
 
 // haproxySection is a "defaults", a "frontend", a "listen" or any other.
 type haproxySection struct {
 	mode          string
 	proxyProtocol bool
-	listeners     []Site
+	listeners     []sitecheck.Site
 	names         []string
 
 	backend        string     // its name, if it may have servers
@@ -27,7 +28,7 @@ type haproxySection struct {
 // otherHAProxySections serve no users, though some of them bind a port.
 var otherHAProxySections = []string{"global", "peers", "log-forward", "resolvers", "userlist", "mailers", "cache", "ring", "program", "http-errors"}
 
-func readHAProxy(c *config) (sites []Site) {
+func readHAProxy(c *config) (sites []sitecheck.Site) {
 	var texts []string
 	for _, file := range c.flagValues("-f") {
 		texts = append(texts, c.read("/", file)...)

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"ringside/backends/base/lazyregexp"
+	"ringside/backends/sitecheck"
 )
 
 // nginx follows a configuration, directive by directive.
@@ -17,18 +18,18 @@ type nginx struct {
 
 	// Of the open server.
 	listens   bool
-	listeners []Site
+	listeners []sitecheck.Site
 	names     []string
 
 	upstream string   // the name of the latest upstream block
 	passes   []string // the arguments of proxy_pass and its like
 
-	sites []Site
+	sites []sitecheck.Site
 	// An option of one "listen" holds for every server on that port.
 	encrypted, notPlainHTTP map[int]bool
 }
 
-func readNginx(c *config) []Site {
+func readNginx(c *config) []sitecheck.Site {
 	file, text := c.readMain("-c", "/etc/nginx/nginx.conf", "/usr/local/nginx/conf/nginx.conf", "/usr/local/openresty/nginx/conf/nginx.conf")
 	n := &nginx{config: c, dir: path.Dir(file), encrypted: map[int]bool{}, notPlainHTTP: map[int]bool{}}
 	n.parse(text)

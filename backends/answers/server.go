@@ -11,6 +11,7 @@ import (
 
 	"ringside/backends/base/imagename"
 	"ringside/backends/base/lazyregexp"
+	"ringside/backends/sitecheck"
 )
 
 // Server is a running web server.
@@ -35,7 +36,7 @@ type Files func(ctx context.Context, pattern string) ([]string, error)
 
 // Each kind of server has one reader, for its sites, pools and logs. The servers' own commands for
 // that need root, or a shell in their container.
-var readers = map[string]func(*config) []Site{
+var readers = map[string]func(*config) []sitecheck.Site{
 	"nginx": readNginx, "openresty": readNginx,
 	"apache2": readApache, "httpd": readApache,
 	"caddy": readCaddy, "haproxy": readHAProxy, "traefik": readTraefik,
@@ -56,7 +57,7 @@ func ProgramIn(command, image string) string {
 
 // Setup is what a server's configuration says.
 type Setup struct {
-	Sites []Site
+	Sites []sitecheck.Site
 	Logs  []string // where its access logs may be; none for a container
 
 	Pools   []Pool
@@ -72,7 +73,7 @@ func (s Server) ReadSetup(ctx context.Context) (Setup, error) {
 	return Setup{Sites: sites, Logs: c.findLogs(), Pools: c.pools, Sockets: c.sockets, LocalPorts: c.listLocalPorts()}, err
 }
 
-func (c *config) findSites() (sites []Site, _ error) {
+func (c *config) findSites() (sites []sitecheck.Site, _ error) {
 	s := c.Server
 	for _, site := range readers[s.Program](c) {
 		site.Container = s.Container
@@ -85,7 +86,7 @@ func (c *config) findSites() (sites []Site, _ error) {
 			site.Bind = s.Published[at].Bind
 		}
 
-		if !slices.ContainsFunc(sites, func(known Site) bool { return known.Name == site.Name && known.Port == site.Port }) {
+		if !slices.ContainsFunc(sites, func(known sitecheck.Site) bool { return known.Name == site.Name && known.Port == site.Port }) {
 			sites = append(sites, site)
 		}
 		if len(sites) == mostSites {

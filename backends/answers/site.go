@@ -1,51 +1,18 @@
-// Package answers asks a machine what its users ask: whether a port takes connections, and what each
-// site's front page and certificate are.
+// Package answers reads a machine's web servers and balancers: their sites, pools, connections and logs.
 //
-// Asking can do harm. MariaDB and sshd lock out a client that connects and leaves, and Redis logs a GET
-// as an attack. So a port gets only a quiet connect, and bytes go only where a web server's own
+// A request can do harm: Redis logs a GET as an attack. So a port has a site only where a web server's own
 // configuration says HTTP.
 package answers
 
 import (
-	"cmp"
-	"net"
 	"net/netip"
-	"net/url"
 	"slices"
 	"strconv"
 	"strings"
 
 	"ringside/backends/base/lazyregexp"
+	"ringside/backends/sitecheck"
 )
-
-// Site is one name on one port of a web server. Runs store it.
-type Site struct {
-	Name string `json:"name,omitempty"` // "" for what answers to the bare address
-	Port int    `json:"port"`
-	TLS  bool   `json:"tls,omitempty"`
-	Bind string `json:"bind,omitempty"` // the one address that it listens on; "" for all
-
-	Container string `json:"container,omitempty"`
-}
-
-// String returns "https://shop.example", or "on port 80". It is the same on every host.
-func (s Site) String() string {
-	if s.Name == "" {
-		return "on port " + strconv.Itoa(s.Port)
-	}
-	return strings.TrimSuffix(s.frontPage("").String(), "/")
-}
-
-// frontPage returns the site's URL. address stands in for a missing name.
-func (s Site) frontPage(address string) *url.URL {
-	page := &url.URL{Scheme: "http", Path: "/"}
-	if s.TLS {
-		page.Scheme = "https"
-	}
-	host := net.JoinHostPort(cmp.Or(s.Name, address), strconv.Itoa(s.Port))
-	page.Host = strings.TrimSuffix(host, ":"+usualPorts[page.Scheme])
-	return page
-}
 
 var usualPorts = map[string]string{"http": "80", "https": "443"}
 
@@ -53,7 +20,7 @@ var plainName = lazyregexp.New(`^[a-z0-9][a-z0-9_.-]{0,252}$`)
 
 // withNames returns a site for each listener and name. Wildcards, patterns and variables name nothing
 // that can be asked.
-func withNames(listeners []Site, names []string) (sites []Site) {
+func withNames(listeners []sitecheck.Site, names []string) (sites []sitecheck.Site) {
 	for _, site := range listeners {
 		named := false
 		for _, name := range names {
@@ -71,7 +38,7 @@ func withNames(listeners []Site, names []string) (sites []Site) {
 }
 
 // parseListener reads "80", "*:80", "[::]:80" or "192.0.2.1:80".
-func parseListener(text string) (site Site, ok bool) {
+func parseListener(text string) (site sitecheck.Site, ok bool) {
 	colon := strings.LastIndexByte(text, ':')
 	port, err := strconv.ParseUint(text[colon+1:], 10, 16)
 	site.Port = int(port)
@@ -83,6 +50,6 @@ func parseListener(text string) (site Site, ok bool) {
 	return site, err == nil && port > 0
 }
 
-func withoutPorts(sites []Site, ports map[int]bool) []Site {
-	return slices.DeleteFunc(sites, func(s Site) bool { return ports[s.Port] })
+func withoutPorts(sites []sitecheck.Site, ports map[int]bool) []sitecheck.Site {
+	return slices.DeleteFunc(sites, func(s sitecheck.Site) bool { return ports[s.Port] })
 }

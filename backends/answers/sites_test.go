@@ -13,6 +13,8 @@ import (
 	"strings"
 	"testing"
 	"testing/fstest"
+
+	"ringside/backends/sitecheck"
 )
 
 func filesOf(texts map[string]string) Files {
@@ -99,7 +101,7 @@ func TestSitesOfAContainer(t *testing.T) {
 	}))
 	s.Published = parsePublished("127.0.0.1:8080-8081->80-81/tcp, 9000/tcp")
 
-	want := []Site{{Name: "a.test", Port: 8081, Bind: "127.0.0.1"}}
+	want := []sitecheck.Site{{Name: "a.test", Port: 8081, Bind: "127.0.0.1"}}
 	if got, err := s.ReadSetup(t.Context()); !slices.Equal(got.Sites, want) || err != nil {
 		t.Errorf("got %v, %v; want %v", got, err, want)
 	}

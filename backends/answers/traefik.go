@@ -11,13 +11,14 @@ import (
 	"github.com/goccy/go-yaml"
 
 	"ringside/backends/base/lazyregexp"
+	"ringside/backends/sitecheck"
 )
 
 // settings has Traefik's flags, labels and files in one form, with keys such as "http.routers.web.rule".
 // A list is joined by commas.
 type settings map[string]string
 
-func readTraefik(c *config) (sites []Site) {
+func readTraefik(c *config) (sites []sitecheck.Site) {
 	s := readTraefikSettings(c)
 	entryPoints := s.namesUnder("entrypoints.")
 	if entryPoints == nil {
@@ -37,7 +38,7 @@ func readTraefik(c *config) (sites []Site) {
 			site, isTCP := parseListener(strings.TrimSuffix(s["entrypoints."+name+".address"], "/tcp"))
 			if isTCP && s.uses(router, name) && s.isOnlyForHTTP(name) {
 				site.TLS = s.isOn(router+".tls") || s.isOn("entrypoints."+name+".http.tls")
-				sites = append(sites, withNames([]Site{site}, hostsInRule(s[router+".rule"]))...)
+				sites = append(sites, withNames([]sitecheck.Site{site}, hostsInRule(s[router+".rule"]))...)
 			}
 		}
 	}

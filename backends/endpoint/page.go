@@ -1,24 +1,21 @@
 package endpoint
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"crypto/sha256"
 	"fmt"
-	"io"
-	"maps"
 	"net/http"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
-	"ringside/backends/base/bound"
 	"ringside/backends/base/human"
 	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
+	"ringside/backends/sitecheck"
 )
 
 // Size and time limits for reading a response body, which may be a stream.
@@ -28,66 +25,60 @@ const (
 	bodyWait     = 300 * time.Millisecond
 )
 
-// get sends the request and records the response. It does not follow redirects.
+// get sends the request over an open connection, and records the response. It does not follow redirects.
 func (p *prober) get(ctx context.Context, t http.RoundTripper, method string, began time.Time, l *Leg) error {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, method, p.url.String(), nil)
+	request, err := sitecheck.NewHTTPRequest(ctx, method, p.url.String(), p.Header)
 	if err != nil {
 		return err
 	}
-	req.Header.Set("User-Agent", "ringside")
-	req.Header.Set("Cache-Control", "no-cache")
-	maps.Copy(req.Header, p.Header)
-	res, err := t.RoundTrip(req)
-	if err != nil {
-		return err
-	}
-	defer res.Body.Close()
-	l.Status, l.FirstByte = res.StatusCode, since(began)
-	l.RoundTrips++
-	if l.Status/100 == 3 {
-		l.header = res.Header
-	}
-	l.Colour, l.server = sanitize.Line(cmp.Or(res.Header.Get(fleet.ColourHeader), res.Header.Get(p.Tells))), strings.ToLower(res.Header.Get("Server"))
-	l.altSvc = altPorts(strings.Join(res.Header.Values("Alt-Svc"), ","), p.url.Hostname())
-
-	most, wait := int64(mostBody), max(bodyWait, p.Limit/10)
+	limit := sitecheck.BodyLimit{Bytes: mostBody, Timeout: max(bodyWait, p.Limit/10)}
 	if p.ExpectText != "" {
-		most, wait = mostSearched, p.patience
+		limit = sitecheck.BodyLimit{Bytes: mostSearched, Timeout: p.patience}
 	}
-	defer time.AfterFunc(wait, cancel).Stop()
-	body, err := bound.All(io.LimitReader(res.Body, most), mostSearched) // a longer body is not an error
-	if err != nil && ctx.Err() == nil {
-		l.Status = 0
-		return fmt.Errorf("the response was cut off after %s: %w", human.Count(len(body), "byte"), err)
+
+	untilSent := time.Since(began)
+	response, err := sitecheck.Exchange(t.RoundTrip, request, limit)
+	if response.Status == 0 {
+		return err
 	}
-	if l.page = pageOf(res.StatusCode, res.Header.Get("Location"), body); ctx.Err() != nil {
-		l.page.cut = true
+	l.FirstByte = toMillis(untilSent + response.Took)
+	l.RoundTrips++
+	p.noteHeader(l, response)
+	if err != nil && !response.IsCut { // a slow body may be a stream, and is no error
+		return fmt.Errorf("the response was cut off after %s: %w", human.Count(len(response.Body), "byte"), err)
 	}
-	p.judgeResponse(l, body)
+
+	l.Status = response.Status
+	l.page = pageOf(response.Status, response.Header.Get("Location"), response.Body)
+	l.page.cut = response.IsCut
+	l.expected = response.Status == p.ExpectStatus
+	l.fault = sitecheck.Expectation{Status: p.ExpectStatus, Text: p.ExpectText}.Check(response)
+	l.Why = l.fault
 	return nil
 }
 
-// judgeResponse notes what is wrong with a leg's response.
-func (p *prober) judgeResponse(l *Leg, body []byte) {
-	l.expected = l.Status == p.ExpectStatus
-
-	switch {
-	case !l.expected && p.ExpectStatus != 0:
-		l.fault = fmt.Sprintf("returns status %d instead of %d", l.Status, p.ExpectStatus)
-	case !l.isServerError() && !bytes.Contains(body, []byte(p.ExpectText)):
-		l.fault = fmt.Sprintf("lacks the text %.40q", p.ExpectText)
+func (p *prober) noteHeader(l *Leg, response sitecheck.Response) {
+	header := response.Header
+	if response.Status/100 == 3 {
+		l.header = header
 	}
-	l.Why = l.fault
+	l.Colour = sanitize.Line(cmp.Or(header.Get(fleet.ColourHeader), header.Get(p.Tells)))
+	l.server = strings.ToLower(header.Get("Server"))
+	l.altSvc = altPorts(strings.Join(header.Values("Alt-Svc"), ","), p.url.Hostname())
 }
 
-func (l *Leg) isServerError() bool { return l.Status >= 500 && !l.expected }
+// Response returns what a leg has kept of its response.
+func (l *Leg) Response() sitecheck.Response {
+	return sitecheck.Response{Status: l.Status, Header: l.header}
+}
+
+// isServerError reports whether the leg's status fails it, and is not the expected one.
+func (l *Leg) isServerError() bool {
+	return l.Answered() && !l.expected && sitecheck.Endpoint.Fails(l.Response(), nil)
+}
 
 // isThrottled reports whether the leg got one of the statuses that rate limits answer with.
-func (l *Leg) isThrottled() bool {
-	return !l.expected && (l.Status == http.StatusTooManyRequests || l.Status == http.StatusServiceUnavailable)
-}
+func (l *Leg) isThrottled() bool { return !l.expected && l.Response().MayBeRateLimited() }
 
 // answersWell reports whether the leg got a response with which nothing is wrong in itself.
 func (l *Leg) answersWell() bool {

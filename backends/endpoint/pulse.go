@@ -2,7 +2,6 @@ package endpoint
 
 import (
 	"context"
-	"net/http"
 	"net/netip"
 	"slices"
 
@@ -37,7 +36,7 @@ func (t Target) listPulses(r *Report) (pulses []pulse) {
 // refusesLogin reports whether the site answers 401 or 403. Servers ban clients that keep trying then.
 func (r *Report) refusesLogin() bool {
 	for _, l := range r.Legs() {
-		if l.Status == http.StatusUnauthorized || l.Status == http.StatusForbidden {
+		if l.Response().IsDenial() {
 			return true
 		}
 	}

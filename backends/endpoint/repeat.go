@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"net/http"
 	"time"
 
 	"ringside/backends/base/bound"
@@ -77,7 +76,7 @@ func mayBeCrowdedOut(a *Address, l *Leg) bool {
 func (l *Leg) mayBeLimited() bool { return l.isThrottled() || l.Failure == Refused }
 
 // failsVisitor reports whether a request has failed, other than by being one too many.
-func (l *Leg) failsVisitor() bool { return !l.answersWell() && l.Status != http.StatusTooManyRequests }
+func (l *Leg) failsVisitor() bool { return !l.answersWell() && !l.Response().IsRateLimited() }
 
 func (l *Leg) describeFailure() string {
 	return cmp.Or(l.Why, l.fault, fmt.Sprint("status ", l.Status))

@@ -86,7 +86,9 @@ func answer(yes bool) Answer {
 // Millis is a duration in milliseconds.
 type Millis float64
 
-func since(t time.Time) Millis { return Millis(time.Since(t).Microseconds()) / 1000 }
+func toMillis(d time.Duration) Millis { return Millis(d.Microseconds()) / 1000 }
+
+func since(t time.Time) Millis { return toMillis(time.Since(t)) }
 
 // Duration converts m.
 func (m Millis) Duration() time.Duration { return time.Duration(m * Millis(time.Millisecond)) }

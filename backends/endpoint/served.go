@@ -3,7 +3,6 @@ package endpoint
 import (
 	"crypto/sha256"
 	"fmt"
-	"net/http"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -11,6 +10,7 @@ import (
 
 	"ringside/backends/base/records"
 	"ringside/backends/fleet"
+	"ringside/backends/sitecheck"
 )
 
 // Remembering returns targets that keep in a directory whether they have ever answered well.
@@ -32,7 +32,7 @@ func (t Target) hasServed(r *Report) bool {
 	}
 
 	for _, l := range r.Legs() {
-		if l.answersWell() && l.Status < http.StatusBadRequest {
+		if l.answersWell() && l.Response().IsSuccess() {
 			_ = records.Save(t.memory, r.At) // a probe must work on a full disk too
 			break
 		}
@@ -49,7 +49,8 @@ func asksLikeGate(g fleet.Gate) bool {
 
 // isTurnedAway reports whether a leg has the status of a broken route or permission, where a page should be.
 func (r *Report) isTurnedAway(l Leg) bool {
-	isRefusal := (l.Status == http.StatusForbidden && !r.isGuarded) || l.Status == http.StatusNotFound
+	isOwnGuard := r.isGuarded && l.Response().IsDenial()
+	isRefusal := sitecheck.Endpoint.Suspects(l.Response()) && !isOwnGuard
 	if r.gate != nil {
 		return isRefusal && !r.gate.Accepts(l.Status)
 	}

@@ -10,6 +10,7 @@ import (
 
 	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
+	"ringside/backends/sitecheck"
 )
 
 const (
@@ -50,7 +51,7 @@ type entry struct {
 
 // own reports whether a User-Agent is that of test requests.
 func (l *accessLog) own(name string) bool {
-	return name == agent || strings.HasPrefix(name, agent+"/") ||
+	return name == sitecheck.UserAgent || strings.HasPrefix(name, sitecheck.UserAgent+"/") ||
 		name != "" && slices.ContainsFunc(l.gate.Headers, func(h fleet.Header) bool { return h.Name == "User-Agent" && h.Value == name })
 }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"ringside/backends/base/retry"
+	"ringside/backends/sitecheck"
 )
 
 // markPace is the pause between two readings of a log that should show a marked request.
@@ -41,10 +42,10 @@ func (p *Proxy) CatchUp(ctx context.Context, since time.Time) *Gap {
 
 // logged sends a marked request, and reports whether it appears in the log.
 func (p *Proxy) logged(ctx context.Context) bool {
-	mark := agent + "/" + rand.Text()
+	mark := sitecheck.UserAgent + "/" + rand.Text()
 	p.log.awaited.Store(mark, true)
 	defer p.log.awaited.Delete(mark)
-	_, _ = p.ask(ctx, p.gate.Path, http.Header{"User-Agent": {mark}}) // a failed request is logged too
+	_, _ = p.send(ctx, p.gate.Path, http.Header{"User-Agent": {mark}}) // a failed request is logged too
 	for {
 		_, _ = p.Look(ctx) // reads the log
 		if _, waits := p.log.awaited.Load(mark); !waits {

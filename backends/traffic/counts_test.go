@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"ringside/backends/fleet"
+	"ringside/backends/sitecheck"
 )
 
 // counting returns a function that appends text to a proxy's log and then counts it, with
@@ -65,7 +66,7 @@ func TestCaddyLog(t *testing.T) {
 	}
 	add("")
 	got := add(line(502, "WEB.example:443", "curl", "") + line(200, "www.example", "curl", "a:2") + line(500, "web.example", "curl", "a:1") +
-		line(500, "other.example", "curl", "b:2") + line(500, "web.example", agent, "a:2") + `{"msg":"reloading"}` + "\n")
+		line(500, "other.example", "curl", "b:2") + line(500, "web.example", sitecheck.UserAgent, "a:2") + `{"msg":"reloading"}` + "\n")
 	if want := "blue 1/1, green 1/2, 0 gaps, sampled false"; got != want {
 		t.Errorf("%s, want %s", got, want)
 	}

@@ -3,13 +3,12 @@ package traffic
 import (
 	"context"
 	"net"
-	"net/http"
 	"net/netip"
 	"net/url"
 	"slices"
 	"strings"
 
-	"ringside/backends/base/redirects"
+	"ringside/backends/sitecheck"
 )
 
 // Location is how a proxy relates to the domain in its URL.
@@ -23,7 +22,7 @@ type Location struct {
 // SSH, unless it serves only its CDN. Only init's proxies are known to run on their SSH host.
 func (p *Proxy) Locate(ctx context.Context) (l Location) {
 	defer func() { p.bypassesDNS.Store(l.Direct) }()
-	ctx, cancel := context.WithTimeout(ctx, AskLimit)
+	ctx, cancel := context.WithTimeout(ctx, sitecheck.Timeout)
 	defer cancel()
 
 	if l.Elsewhere = p.FindElsewhere(ctx, hostName(hostOf(p.spec.URL))); l.Elsewhere == "" {
@@ -35,12 +34,12 @@ func (p *Proxy) Locate(ctx context.Context) (l Location) {
 		return l
 	}
 
-	q := p.onItsHost(question{url: strings.TrimSuffix(p.spec.URL, "/") + p.gate.Path, host: p.hostHeader(), header: header, tls: conf})
-	a, err := q.ask(ctx)
-	l.Direct = err == nil && (p.gate.Accepts(a.Status) || a.Status >= http.StatusInternalServerError)
+	q := p.onItsHost(sitecheck.Request{URL: strings.TrimSuffix(p.spec.URL, "/") + p.gate.Path, Host: p.hostHeader(), Header: header, TLS: conf})
+	a, err := q.Send(ctx)
+	l.Direct = err == nil && (p.gate.Accepts(a.Status) || a.IsServerError())
 	if l.Direct && conf != nil {
-		q.tls = conf
-		_, err = q.ask(ctx)
+		q.TLS = conf
+		_, err = q.Send(ctx)
 	}
 	l.Certified = l.Direct && err == nil
 	return l
@@ -75,17 +74,17 @@ func (p *Proxy) FindElsewhere(ctx context.Context, domain string) string {
 
 // onItsHost sends a request to the proxy's port on its own host. SSH vouches for that host, and the
 // certificate may be one that only the CDN trusts.
-func (p *Proxy) onItsHost(q question) question {
-	q.dial = func(ctx context.Context) (net.Conn, error) {
+func (p *Proxy) onItsHost(q sitecheck.Request) sitecheck.Request {
+	q.Dial = func(ctx context.Context) (net.Conn, error) {
 		site, err := url.Parse(p.spec.URL)
 		if err != nil {
 			return nil, err
 		}
-		return p.on.dial(ctx, "tcp", net.JoinHostPort("127.0.0.1", redirects.Port(site)))
+		return p.on.dial(ctx, "tcp", net.JoinHostPort("127.0.0.1", sitecheck.Port(site)))
 	}
-	if q.tls != nil {
-		q.tls = q.tls.Clone()
-		q.tls.InsecureSkipVerify = true
+	if q.TLS != nil {
+		q.TLS = q.TLS.Clone()
+		q.TLS.InsecureSkipVerify = true
 	}
 	return q
 }

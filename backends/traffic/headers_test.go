@@ -13,6 +13,7 @@ import (
 
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
+	"ringside/backends/sitecheck"
 )
 
 // Test requests carry the gate's host and headers on both routes, and a secret one is masked.
@@ -31,8 +32,8 @@ func TestGateHeaders(t *testing.T) {
 	if err := os.WriteFile(file, []byte("gate-key-4711\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	got := func(want string) func(Answer, error) {
-		return func(a Answer, err error) {
+	got := func(want string) func(sitecheck.Response, error) {
+		return func(a sitecheck.Response, err error) {
 			t.Helper()
 			if want = "shop.example [https] [gate-key-4711] " + want; err != nil || a.Header.Get("Got") != want {
 				t.Errorf("%q, %v; want %q", a.Header.Get("Got"), err, want)
@@ -46,7 +47,7 @@ func TestGateHeaders(t *testing.T) {
 		t.Fatal(err)
 	}
 	dial := func(context.Context) (net.Conn, error) { return net.Dial("tcp", s.Listener.Addr().String()) }
-	got("[]")(At(dial, gate.Host, header)(t.Context(), "/"))
+	got("[]")(sitecheck.Direct(dial, gate.Host, header)(t.Context(), "/"))
 	if said := sanitize.Line("sent gate-key-4711 over https"); said != "sent ******** over https" {
 		t.Error(said)
 	}

@@ -14,6 +14,7 @@ import (
 	"ringside/backends/base/retry"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
+	"ringside/backends/sitecheck"
 )
 
 const (
@@ -30,7 +31,7 @@ type nginx struct {
 	file  *saved
 	names *names
 	log   *accessLog // nil if there is none
-	ask   func(context.Context, fleet.Colour) (Answer, error)
+	ask   func(context.Context, fleet.Colour) (sitecheck.Response, error)
 	ping  func(context.Context) error // a request that nginx answers by itself
 	last  atomic.Pointer[loaded]
 }

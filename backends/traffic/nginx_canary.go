@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"ringside/backends/fleet"
+	"ringside/backends/sitecheck"
 )
 
 // A canary in nginx is the body of a split_clients block in the include file:
@@ -56,7 +57,7 @@ func (n *nginx) keptShare(text string, v *View) {
 // loadedShare corrects the file's canary by a response, which may be empty. A canary that only
 // the file has still counts, because the next reload starts it. If the response came from the
 // canary, loadedShare returns the live colour, which that response does not show.
-func (n *nginx) loadedShare(a Answer, v *View) (live fleet.Colour) {
+func (n *nginx) loadedShare(a sitecheck.Response, v *View) (live fleet.Colour) {
 	value := a.Header.Get(canaryHeader)
 	if value == "" {
 		if v.NoCanary == "" {

@@ -10,6 +10,7 @@ import (
 	"ringside/backends/base/bound"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
+	"ringside/backends/sitecheck"
 )
 
 // loaded is what a set of nginx's workers was seen to route to. Workers never change their
@@ -27,10 +28,10 @@ func (n *nginx) inForce(ctx context.Context, v *View, m master) error {
 	if n.Tells == "" {
 		v.lacks(Tells, "the live colour is unknown whenever the include file has changed since the last reload", `set "tells" to a response header with $upstream_addr`)
 	}
-	var a Answer
+	var a sitecheck.Response
 	if n.Tells != "" || m.err != nil {
 		var err error
-		if a, err = n.probe(ctx, ""); timedOut(err) && ctx.Err() == nil { // nginx, or only the live colour?
+		if a, err = n.probe(ctx, ""); sitecheck.IsTimeout(err) && ctx.Err() == nil { // nginx, or only the live colour?
 			err = n.ping(ctx)
 		}
 		if err != nil && !errors.Is(err, errNoURL) {
@@ -66,7 +67,7 @@ func (n *nginx) inForce(ctx context.Context, v *View, m master) error {
 
 // probe sends a test request, but leaves half of the caller's time unused: a colour that
 // hangs must not make nginx look unreachable.
-func (n *nginx) probe(ctx context.Context, c fleet.Colour) (Answer, error) {
+func (n *nginx) probe(ctx context.Context, c fleet.Colour) (sitecheck.Response, error) {
 	limit := probeLimit
 	if end, ok := bound.Deadline(ctx); ok {
 		limit = min(limit, time.Until(end)/2)
@@ -88,7 +89,7 @@ func (n *nginx) doubt(ctx context.Context, v *View, m master, dead bool) string 
 	}
 	if dead && v.Kept != "" {
 		// Users get nothing, so only a colour that does answer is at odds with the file.
-		if a, err := n.probe(ctx, v.Kept); err != nil || a.By != v.Kept || a.Status >= 500 {
+		if a, err := n.probe(ctx, v.Kept); err != nil || a.By != v.Kept || a.IsServerError() {
 			return ""
 		}
 	}

@@ -4,20 +4,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"net"
 	"net/http"
 	"net/url"
 	"os"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
 
 	"ringside/backends/base/bound"
-	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
+	"ringside/backends/sitecheck"
 	"ringside/backends/ssh"
 )
 
@@ -88,12 +85,12 @@ func New(s fleet.Service, t fleet.Traffic, hosts ...*ssh.Host) *Proxy {
 	case t.Nginx != nil:
 		p.log = logAt(on, t.Nginx.Log, s.Gate)
 		p.drv = &nginx{Nginx: *t.Nginx, on: on, file: savedIn(on, t.Nginx.Include, "nginx"), names: p.names, log: p.log, ping: p.ping,
-			ask: func(ctx context.Context, c fleet.Colour) (Answer, error) {
+			ask: func(ctx context.Context, c fleet.Colour) (sitecheck.Response, error) {
 				header := http.Header{} // not the gate's: any status shows the colour, and a secret may be unreadable
 				if c != "" {
 					header.Set(t.Preview, string(c))
 				}
-				return p.ask(ctx, p.gate.Path, header)
+				return p.send(ctx, p.gate.Path, header)
 			}}
 	default:
 		drv := newTraefik(*t.Traefik, on)
@@ -257,25 +254,13 @@ type reason struct {
 func (r *reason) Error() string { return r.why }
 func (r *reason) Unwrap() error { return r.err }
 
-// reasons explains common connection failures.
-var reasons = []struct {
-	is        func(error) bool
-	why, hint string
-}{
-	{is(context.Canceled), "cancelled", ""},
-	{is(os.ErrNotExist), "not found", "check the path and that the proxy runs on this machine"},
-	{is(os.ErrPermission), "permission denied", "your user needs access to the proxy's socket and files"},
-	{is(syscall.ECONNREFUSED), "connection refused", "check that the proxy is running"},
-	{is(syscall.ENOSPC), "the disk is full", "free some space; nothing was changed"},
-	{is(io.EOF), "the connection closed without a response", ""},
-	{timedOut, "timed out", "check the proxy's load and the network"},
-}
-
-func is(target error) func(error) bool { return func(err error) bool { return errors.Is(err, target) } }
-
-func timedOut(err error) bool {
-	var n net.Error
-	return errors.Is(err, context.DeadlineExceeded) || errors.As(err, &n) && n.Timeout()
+// hints says what to do about the usual failures; see sitecheck.FindCause.
+var hints = map[error]string{
+	os.ErrNotExist:           "check the path and that the proxy runs on this machine",
+	os.ErrPermission:         "your user needs access to the proxy's socket and files",
+	syscall.ECONNREFUSED:     "check that the proxy is running",
+	syscall.ENOSPC:           "free some space; nothing was changed",
+	context.DeadlineExceeded: "check the proxy's load and the network",
 }
 
 // fail wraps err in a *fleet.Error, unless it is already wrapped.
@@ -300,19 +285,6 @@ func explain(err error) (why, hint string) {
 	if errors.As(err, &r) {
 		return r.why, r.hint
 	}
-	for _, row := range reasons {
-		if !row.is(err) {
-			continue
-		}
-		var path *os.PathError
-		var dial *net.OpError
-		switch {
-		case errors.As(err, &path):
-			return sanitize.Line(path.Path) + ": " + row.why, row.hint
-		case errors.As(err, &dial) && dial.Addr != nil:
-			return sanitize.Line(dial.Addr.String()) + ": " + row.why, row.hint
-		}
-		return row.why, row.hint
-	}
-	return strings.TrimSpace(sanitize.Line(err.Error())), ""
+	_, cause := sitecheck.FindCause(err)
+	return sitecheck.Explain(err).Error(), hints[cause]
 }

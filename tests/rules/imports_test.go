@@ -36,8 +36,10 @@ var layers = []layer{
 	{"backends/build", []string{".", "backends/base", "backends/fleet", "backends/watch", "backends/docker"}},
 	{"backends/sandbox", []string{".", "backends/base", "backends/fleet", "backends/watch", "backends/docker", "backends/cloud", "backends/build"}},
 	{"backends/docker", []string{".", "backends/base", "backends/fleet", "backends/watch", "backends/ssh"}},
-	{"backends/answers", []string{".", "backends/base", "backends/fleet", "backends/watch", "backends/ssh"}},
-	{"backends/traffic", []string{".", "backends/base", "backends/fleet", "backends/watch", "backends/ssh"}},
+	{"backends/sitecheck", []string{"backends/base", "backends/fleet"}},
+	{"backends/endpoint", []string{".", "backends/base", "backends/fleet", "backends/watch", "backends/sitecheck"}},
+	{"backends/answers", []string{".", "backends/base", "backends/fleet", "backends/watch", "backends/ssh", "backends/sitecheck"}},
+	{"backends/traffic", []string{".", "backends/base", "backends/fleet", "backends/watch", "backends/ssh", "backends/sitecheck"}},
 	{"backends/swift", []string{".", "backends/base", "backends/fleet", "backends/watch", "backends/ssh"}},
 	{"backends", []string{".", "backends/base", "backends/fleet", "backends/watch"}},
 	{"", []string{"backends/base/heap", "backends/lab", "views/cli", "views/command", "views/console", "views/demo"}}, // main.go

@@ -9,6 +9,7 @@ import (
 	"ringside/backends/base/lazyregexp"
 	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
+	"ringside/backends/sitecheck"
 	"ringside/backends/ssh"
 	"ringside/backends/ssh/survey"
 	"ringside/backends/watch"
@@ -18,7 +19,7 @@ import (
 type member struct {
 	fleet.Host
 	facts      *survey.Facts // nil if it was never read
-	configured []answers.Site
+	configured []sitecheck.Site
 	sites      Sites
 	latest     answers.LatestRequests
 	absent     string // why it does nothing at all
@@ -62,7 +63,7 @@ func newMember(h fleet.Host, state *watch.State) *member {
 	facts, entry := survey.Latest(state, h.Name)
 	m.facts = facts
 	m.sites, _ = watch.Get[Sites](state, SitesSource(h.Name))
-	m.configured, _ = watch.Get[[]answers.Site](state, ConfiguredSource(h.Name))
+	m.configured, _ = watch.Get[[]sitecheck.Site](state, ConfiguredSource(h.Name))
 	m.latest, _ = watch.Get[answers.LatestRequests](state, RequestsSource(h.Name))
 
 	power, ofBMC := bmcstate.Latest(state, h.Name)

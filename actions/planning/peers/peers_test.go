@@ -17,6 +17,7 @@ import (
 	"ringside/backends/answers"
 	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
+	"ringside/backends/sitecheck"
 	"ringside/backends/ssh/survey"
 	"ringside/backends/watch"
 )
@@ -64,9 +65,9 @@ func (s *site) addFront(states map[string]answers.MemberState) {
 }
 
 func (s *site) serve(host string, port int, names ...string) {
-	var sites []answers.Site
+	var sites []sitecheck.Site
 	for _, name := range names {
-		sites = append(sites, answers.Site{Name: name, Port: port})
+		sites = append(sites, sitecheck.Site{Name: name, Port: port})
 	}
 	s.store.Put(fleet.Reading{Source: peers.ConfiguredSource(host), At: time.Now(), Facts: sites})
 }

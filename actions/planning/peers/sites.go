@@ -3,36 +3,36 @@ package peers
 import (
 	"cmp"
 	"maps"
-	"net/http"
 	"slices"
 
 	"ringside/actions"
 	"ringside/backends/answers"
 	"ringside/backends/base/human"
+	"ringside/backends/sitecheck"
 )
 
 // Sites is what a host's front pages have answered, by the site's name.
-type Sites map[string]answers.Answer
+type Sites map[string]sitecheck.Response
 
 // findPage returns any answer that is a site's own page, or a zero one.
-func (s Sites) findPage() answers.Answer {
+func (s Sites) findPage() sitecheck.Response {
 	for _, answer := range s {
 		if answer.IsPage() && !answer.Stock {
 			return answer
 		}
 	}
-	return answers.Answer{}
+	return sitecheck.Response{}
 }
 
 // SitesSource names the reading of a host whose facts are Sites.
 func SitesSource(host string) string { return "sites/" + host }
 
-// ConfiguredSource names the reading of a host whose facts are a []answers.Site: all that it serves.
+// ConfiguredSource names the reading of a host whose facts are a []sitecheck.Site: all that it serves.
 func ConfiguredSource(host string) string { return "configured sites/" + host }
 
 // Visit is what asking a host's sites has shown.
 type Visit struct {
-	Configured []answers.Site
+	Configured []sitecheck.Site
 	Answers    Sites // of those that were reached
 	Latest     answers.LatestRequests
 }
@@ -73,18 +73,23 @@ func (g Group) findFailingSite(host *member, members []*member, hasBusyPeer bool
 }
 
 // describeFailure says how an answer falls short of a peer's page, or returns "".
-func (g Group) describeFailure(answer, ofPeer answers.Answer) string {
-	mayHaveOtherPages := g.Service != "" // the hosts only run the same daemon
-	hasSameUsers := g.Pool != ""
-	isRefused := answer.Status == http.StatusForbidden || answer.Status == http.StatusNotFound
+func (g Group) describeFailure(answer, ofPeer sitecheck.Response) string {
+	if !ofPeer.IsPage() || ofPeer.Stock {
+		return ""
+	}
+	if mayHaveOtherPages := g.Service != ""; mayHaveOtherPages {
+		return sitecheck.Compare(ofPeer, answer, sitecheck.DaemonPeer)
+	}
 
-	switch {
-	case !ofPeer.IsPage(), ofPeer.Stock:
-	case answer.IsBroken():
-		return answer.String()
-	case mayHaveOtherPages:
-	case isRefused, hasSameUsers && answer.Status == http.StatusBadRequest:
-		return answer.String()
+	policy := sitecheck.GroupPeer
+	hasSameUsers := g.Pool != ""
+	if hasSameUsers {
+		policy = sitecheck.PoolPeer
+	}
+
+	switch loss := sitecheck.Compare(ofPeer, answer, policy); {
+	case loss != "":
+		return loss
 	case hasSameUsers && answer.Stock:
 		return "serves the web server's default page"
 	case answer.Content.IsBlankBeside(ofPeer.Content) && (hasSameUsers || answer.Content.Size == 0):

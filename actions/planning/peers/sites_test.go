@@ -8,6 +8,7 @@ import (
 	"ringside/actions/planning/peers"
 	"ringside/backends/answers"
 	"ringside/backends/fleet"
+	"ringside/backends/sitecheck"
 )
 
 // newWebPair returns two healthy hosts whose site has answered with a status each.
@@ -67,10 +68,10 @@ func TestAFrontThatMayBeUnreadIsNoted(t *testing.T) {
 }
 
 func TestAPoolsMemberNeedsARealPage(t *testing.T) {
-	page := func(size int, loads bool) answers.Answer {
-		return answers.Answer{Status: 200, Content: answers.Content{Size: size, Type: "text/html", Loads: loads}}
+	page := func(size int, loads bool) *sitecheck.Response {
+		return &sitecheck.Response{Status: 200, Content: sitecheck.Content{Size: size, Type: "text/html", Loads: loads}}
 	}
-	for answer, want := range map[answers.Answer]bool{
+	for answer, want := range map[*sitecheck.Response]bool{
 		page(0, false):             true,
 		page(40, false):            true,
 		{Status: 200, Stock: true}: true,
@@ -80,9 +81,9 @@ func TestAPoolsMemberNeedsARealPage(t *testing.T) {
 		{Status: 302}:              false,
 	} {
 		s := newSite()
-		for host, said := range map[string]answers.Answer{"a": page(7000, false), "b": answer} {
+		for host, said := range map[string]*sitecheck.Response{"a": page(7000, false), "b": answer} {
 			s.add(fleet.Host{Name: host}, "nginx:80")
-			s.store.Put(fleet.Reading{Source: peers.SitesSource(host), At: time.Now(), Facts: peers.Sites{"http://shop": said}})
+			s.store.Put(fleet.Reading{Source: peers.SitesSource(host), At: time.Now(), Facts: peers.Sites{"http://shop": *said}})
 		}
 		s.addFront(map[string]answers.MemberState{"a": answers.Up, "b": answers.Up})
 

@@ -11,6 +11,7 @@ import (
 	"ringside/backends/base/human"
 	"ringside/backends/base/retry"
 	"ringside/backends/fleet"
+	"ringside/backends/sitecheck"
 	"ringside/backends/ssh/survey"
 )
 
@@ -34,12 +35,12 @@ func (c Comparer) AskSites(ctx context.Context, host string, facts *survey.Facts
 	}
 	visit.Configured = slices.Clone(m.sites)
 	for _, port := range proxied {
-		if !slices.ContainsFunc(m.sites, func(site answers.Site) bool { return site.Port == port }) {
-			m.sites = append(m.sites, answers.Site{Port: port})
+		if !slices.ContainsFunc(m.sites, func(site sitecheck.Site) bool { return site.Port == port }) {
+			m.sites = append(m.sites, sitecheck.Site{Port: port})
 		}
 	}
 
-	v := firstVisit{machine: m, budget: &requestBudget{memory: c.Memory, place: host}, asksInside: map[answers.Site]bool{}}
+	v := firstVisit{machine: m, budget: &requestBudget{memory: c.Memory, place: host}, asksInside: map[sitecheck.Site]bool{}}
 	for _, site := range m.sites {
 		v.asksInside[site] = !m.isOwnAddress(ctx, site.Bind)
 	}
@@ -57,7 +58,7 @@ func (c Comparer) AskSites(ctx context.Context, host string, facts *survey.Facts
 }
 
 // askAsPeer believes a failure only if it is repeated. It leaves most denials to the comparison.
-func (v *firstVisit) askAsPeer(ctx context.Context, site answers.Site) (_ answers.Answer, isKnown bool) {
+func (v *firstVisit) askAsPeer(ctx context.Context, site sitecheck.Site) (_ sitecheck.Response, isKnown bool) {
 	const gap = 300 * time.Millisecond
 
 	denialsLeft, latest := v.budget.recallDenials(site)

@@ -14,6 +14,7 @@ import (
 	"ringside/backends/base/safe"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
+	"ringside/backends/sitecheck"
 	"ringside/backends/watch"
 )
 
@@ -77,7 +78,7 @@ func (n *neighbourhood) noteUsers(ctx context.Context, p *actions.Plan, place ac
 	// The rest is read during the pause between the two requests to each site.
 	visit := &firstVisit{machine: m, budget: w.prober.budget, judgesStyles: w.want.isCanary}
 	if !w.want.isRollback {
-		visit.pause = answers.Pause
+		visit.pause = sitecheck.MinInterval
 	}
 	if !n.fleet.NoProbes {
 		s.Unknown = append(s.Unknown, m.unknown...)

@@ -8,9 +8,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"ringside/backends/answers"
 	"ringside/backends/base/records"
 	"ringside/backends/base/retry"
+	"ringside/backends/sitecheck"
 )
 
 // Budgets of requests, for one host and run.
@@ -35,8 +35,8 @@ type requestBudget struct {
 
 // denials is what is remembered of a place that has denied requests. It is stored.
 type denials struct {
-	Times  []time.Time               `json:"times"`
-	Latest map[string]answers.Answer `json:"latest"` // by site, the good ones too
+	Times  []time.Time                   `json:"times"`
+	Latest map[string]sitecheck.Response `json:"latest"` // by site, the good ones too
 }
 
 func (b *requestBudget) isSpent() bool { return b.requests.Load() >= mostRequests }
@@ -56,7 +56,7 @@ func (b *requestBudget) load() denials {
 		_ = records.Load(b.file(), &d) // most places have none
 	}
 	if d.Latest == nil {
-		d.Latest = map[string]answers.Answer{}
+		d.Latest = map[string]sitecheck.Response{}
 	}
 	d.Times = slices.DeleteFunc(d.Times, func(at time.Time) bool { return time.Since(at) > denialWindow })
 	b.memory.denials[b.place] = d
@@ -64,7 +64,7 @@ func (b *requestBudget) load() denials {
 }
 
 // recallDenials returns how many more denials the place may give, and a site's latest answer if that is known.
-func (b *requestBudget) recallDenials(site answers.Site) (denialsLeft int, latest answers.Answer) {
+func (b *requestBudget) recallDenials(site sitecheck.Site) (denialsLeft int, latest sitecheck.Response) {
 	b.memory.mu.Lock()
 	defer b.memory.mu.Unlock()
 	d := b.load()
@@ -72,19 +72,19 @@ func (b *requestBudget) recallDenials(site answers.Site) (denialsLeft int, lates
 }
 
 // ask requests a site's front page, and remembers a denial.
-func (b *requestBudget) ask(ctx context.Context, visitor answers.Visitor, site answers.Site) answers.Answer {
-	return b.noteDenial(site, visitor.Ask(ctx, site))
+func (b *requestBudget) ask(ctx context.Context, visitor sitecheck.Machine, site sitecheck.Site) sitecheck.Response {
+	return b.noteDenial(site, visitor.Visit(ctx, site, "/"))
 }
 
 // askForStylesheet adds that to a page's answer.
-func (b *requestBudget) askForStylesheet(ctx context.Context, visitor answers.Visitor, site answers.Site, page answers.Answer) answers.Answer {
-	if page = visitor.AskForStylesheet(ctx, page); page.IsStylesheetDenied {
+func (b *requestBudget) askForStylesheet(ctx context.Context, visitor sitecheck.Machine, site sitecheck.Site, page sitecheck.Response) sitecheck.Response {
+	if page = visitor.CheckStylesheet(ctx, page); page.IsStylesheetDenied {
 		b.noteDenial(site, page)
 	}
 	return page
 }
 
-func (b *requestBudget) noteDenial(site answers.Site, answer answers.Answer) answers.Answer {
+func (b *requestBudget) noteDenial(site sitecheck.Site, answer sitecheck.Response) sitecheck.Response {
 	b.memory.mu.Lock()
 	defer b.memory.mu.Unlock()
 	d := b.load()
@@ -102,12 +102,12 @@ func (b *requestBudget) noteDenial(site answers.Site, answer answers.Answer) ans
 }
 
 // askInTurn asks a site until each server behind it has had its turn, or one answers worse than was.
-func (b *requestBudget) askInTurn(ctx context.Context, visitor answers.Visitor, was component) answers.Answer {
+func (b *requestBudget) askInTurn(ctx context.Context, visitor sitecheck.Machine, was component) sitecheck.Response {
 	const gap = 150 * time.Millisecond
 
 	for turn := 1; ; turn++ {
 		answer := b.ask(ctx, visitor, was.Site)
-		isLast := turn >= was.Turns || answer.IsDenial() || answer.WorseThan(was.Answer) != ""
+		isLast := turn >= was.Turns || answer.IsDenial() || sitecheck.Compare(was.Answer, answer, sitecheck.Unchanged) != ""
 		if isLast || retry.Sleep(ctx, gap) != nil {
 			return answer
 		}

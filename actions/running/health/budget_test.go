@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/backends/answers"
 	"ringside/backends/fleet"
+	"ringside/backends/sitecheck"
 )
 
 func TestThreeRunsStayUnderABan(t *testing.T) {
@@ -29,7 +29,7 @@ func TestThreeRunsStayUnderABan(t *testing.T) {
 	}))
 	defer server.Close()
 
-	m := &machine{sites: []answers.Site{{Port: 80}, {Name: "admin.test", Port: 80}, {Name: "wiki.test", Port: 80}, {Name: "shop.test", Port: 80}}}
+	m := &machine{sites: []sitecheck.Site{{Port: 80}, {Name: "admin.test", Port: 80}, {Name: "wiki.test", Port: 80}, {Name: "shop.test", Port: 80}}}
 	m.inside = func(context.Context, netip.AddrPort) (net.Conn, error) {
 		return net.Dial("tcp", server.Listener.Addr().String())
 	}

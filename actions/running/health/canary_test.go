@@ -7,6 +7,7 @@ import (
 
 	"ringside/actions"
 	"ringside/backends/answers"
+	"ringside/backends/sitecheck"
 )
 
 func TestOnlyACanaryWaitsForItsBusyPages(t *testing.T) {
@@ -76,7 +77,7 @@ func TestWhatWasAcceptedIsNotWatchedAgain(t *testing.T) {
 
 func TestEarlierAnswersSaveThePauseButNoCheck(t *testing.T) {
 	at := func(second, status int) datedAnswer {
-		return datedAnswer{Answer: answers.Answer{Status: status}, at: started.Add(time.Duration(second) * time.Second)}
+		return datedAnswer{Response: sitecheck.Response{Status: status}, at: started.Add(time.Duration(second) * time.Second)}
 	}
 	for name, c := range map[string]struct {
 		recent []datedAnswer
@@ -88,16 +89,16 @@ func TestEarlierAnswersSaveThePauseButNoCheck(t *testing.T) {
 		"they disagree":  {[]datedAnswer{at(0, 404), at(10, 200)}, false},
 		"nothing recent": {nil, false},
 	} {
-		if _, got := findSteadyPair(c.recent, answers.Pause, started.Add(11*time.Second)); got != c.want {
+		if _, got := findSteadyPair(c.recent, sitecheck.MinInterval, started.Add(11*time.Second)); got != c.want {
 			t.Errorf("%s: got %v, want %v", name, got, c.want)
 		}
 	}
 }
 
 func TestAGatesAnswersCountWhileNoContainerChanges(t *testing.T) {
-	site := component{Kind: kindSite, Site: answers.Site{Port: 8080}, Answer: answers.Answer{Status: 200}}
+	site := component{Kind: kindSite, Site: sitecheck.Site{Port: 8080}, Answer: sitecheck.Response{Status: 200}}
 	answer := func(status int, lives string) datedAnswer {
-		return datedAnswer{Answer: answers.Answer{Status: status}, lives: lives}
+		return datedAnswer{Response: sitecheck.Response{Status: status}, lives: lives}
 	}
 	for name, c := range map[string]struct {
 		answers []datedAnswer
@@ -117,9 +118,9 @@ func TestAGatesAnswersCountWhileNoContainerChanges(t *testing.T) {
 		}
 
 		web := component{Kind: kindContainer, Name: "web", Life: "2"}
-		now := snapshot{At: time.Now().Add(answers.Pause), Components: map[string]component{web.key(): web}}
+		now := snapshot{At: time.Now().Add(sitecheck.MinInterval), Components: map[string]component{web.key(): web}}
 		p.ageContainers(&now)
-		if age := now.Components[web.key()].Age; (age >= answers.Pause) != c.want {
+		if age := now.Components[web.key()].Age; (age >= sitecheck.MinInterval) != c.want {
 			t.Errorf("%s: got the age %v, want the gate's time counted: %v", name, age, c.want)
 		}
 	}

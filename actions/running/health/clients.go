@@ -12,6 +12,7 @@ import (
 	"ringside/backends/answers"
 	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
+	"ringside/backends/sitecheck"
 	"ringside/backends/ssh/survey"
 )
 
@@ -69,7 +70,7 @@ func (n *neighbourhood) noteClient(ctx context.Context, p *actions.Plan, name st
 			s.Unknown = unknownBefore
 
 			turns := min(len(n.hostsAmong(m.pools)), mostTurns)
-			visit := &firstVisit{machine: m, budget: n.Memory.budgetFor(place, p), pause: answers.Pause / 2, turns: turns}
+			visit := &firstVisit{machine: m, budget: n.Memory.budgetFor(place, p), pause: sitecheck.MinInterval / 2, turns: turns}
 			visit.askFirst(ctx, &s)
 			visit.addSteadySites(ctx, &s)
 		}

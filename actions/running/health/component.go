@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/backends/answers"
+	"ringside/backends/sitecheck"
 )
 
 // Kinds of components, causes before their consequences.
@@ -55,10 +55,10 @@ type component struct {
 	LeftBroken bool `json:"left,omitempty"`    // another kind of run has left it broken
 
 	// Of a site. A connection has only Site.Port.
-	Site        answers.Site   `json:"site,omitzero"`
-	Answer      answers.Answer `json:"answer,omitzero"`
-	AskedInside bool           `json:"inside,omitempty"` // it is asked through SSH or its engine
-	Turns       int            `json:"turns,omitempty"`  // how many requests in a row reach all servers behind it
+	Site        sitecheck.Site     `json:"site,omitzero"`
+	Answer      sitecheck.Response `json:"answer,omitzero"`
+	AskedInside bool               `json:"inside,omitempty"` // it is asked through SSH or its engine
+	Turns       int                `json:"turns,omitempty"`  // how many requests in a row reach all servers behind it
 
 	Member   poolMember      `json:"member,omitzero"`          // of a server
 	Evidence trafficEvidence `json:"trafficEvidence,omitzero"` // of traffic and work
@@ -122,7 +122,7 @@ func (part component) worksAsWellAs(good component) bool {
 	runsSteadily := part.State == works && part.Lifetime != crashLooping
 	isDegraded := good.WorksFully && !part.WorksFully
 	hasLostStylesheet := good.Answer.HasStylesheet && !part.Answer.HasStylesheet
-	answersWorse := part.Answer.WorseThan(good.Answer) != "" || part.Answer.DescribeMove(good.Answer) != "" || hasLostStylesheet
+	answersWorse := sitecheck.Compare(good.Answer, part.Answer, sitecheck.Unchanged) != "" || sitecheck.DescribeMove(good.Answer, part.Answer) != "" || hasLostStylesheet
 	return runsSteadily && !isDegraded && !answersWorse
 }
 

@@ -3,7 +3,7 @@ package health
 import (
 	"testing"
 
-	"ringside/backends/answers"
+	"ringside/backends/sitecheck"
 )
 
 func TestWhichEndsAreHarmless(t *testing.T) {
@@ -32,7 +32,7 @@ func TestWhichEndsAreHarmless(t *testing.T) {
 }
 
 func TestWhatCountsAsRecovered(t *testing.T) {
-	good := component{WorksFully: true, Answer: answers.Answer{Status: 200}}
+	good := component{WorksFully: true, Answer: sitecheck.Response{Status: 200}}
 	if !good.worksAsWellAs(good) {
 		t.Error("an unchanged component counts as worse")
 	}
@@ -41,7 +41,7 @@ func TestWhatCountsAsRecovered(t *testing.T) {
 		"stopped":        {WorksFully: true, Answer: good.Answer, State: stopped},
 		"crashing":       {WorksFully: true, Answer: good.Answer, Lifetime: crashLooping},
 		"degraded":       {Answer: good.Answer},
-		"a server error": {WorksFully: true, Answer: answers.Answer{Status: 500}},
+		"a server error": {WorksFully: true, Answer: sitecheck.Response{Status: 500}},
 	} {
 		if now.worksAsWellAs(good) {
 			t.Errorf("%s counts as recovered", name)

@@ -10,10 +10,10 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/reading/deployed"
-	"ringside/backends/answers"
 	"ringside/backends/base/safe"
 	"ringside/backends/endpoint"
 	"ringside/backends/fleet"
+	"ringside/backends/sitecheck"
 	"ringside/backends/swift"
 	"ringside/backends/watch"
 )
@@ -217,16 +217,16 @@ func (d *dependents) addEndpoints(s *snapshot, want *expectation) {
 }
 
 func endpointComponent(leg endpoint.Leg) component {
-	part := component{Kind: kindEndpoint, Symptom: fmt.Sprint("answers ", leg.Status), Answer: answers.Answer{Status: leg.Status}}
+	part := component{Kind: kindEndpoint, Symptom: fmt.Sprint("answers ", leg.Status), Answer: sitecheck.Response{Status: leg.Status}}
 	switch {
 	case leg.Status == 0:
 		part.setState(missing, "does not answer: "+leg.Why)
-	case leg.Status >= 500:
+	case sitecheck.Serving.Fails(part.Answer, nil):
 		part.State = missing
 	case leg.EndsBadly:
 		part.setState(missing, leg.Why)
 	default:
-		part.WorksFully = leg.Status < 400
+		part.WorksFully = part.Answer.IsSuccess()
 	}
 	return part
 }

@@ -13,6 +13,7 @@ import (
 	"ringside/backends/base/safe"
 	"ringside/backends/endpoint"
 	"ringside/backends/fleet"
+	"ringside/backends/sitecheck"
 )
 
 // sharedSite is something that users get from a host and from its peers alike.
@@ -32,7 +33,7 @@ func (c Comparer) WatchSharedSites(ctx context.Context, env *actions.Env, host f
 	}
 	sites, _ = askSharedSites(ctx, sites)
 
-	pause := cmp.Or(c.LongestSettle, answers.Pause)
+	pause := cmp.Or(c.LongestSettle, sitecheck.MinInterval)
 	return func(ctx context.Context) string {
 		const (
 			looks         = 2
@@ -127,15 +128,15 @@ func (m *machine) listSharedSites(front string, budget *requestBudget, noted sna
 			continue
 		}
 		sites = append(sites, sharedSite{key + " on " + front, func(ctx context.Context) bool {
-			visitor := m.newVisitor(budget, func(answers.Site) bool { return was.AskedInside })
-			return budget.ask(ctx, visitor, site).WorseThan(was.Answer) == ""
+			visitor := m.newVisitor(budget, func(sitecheck.Site) bool { return was.AskedInside })
+			return sitecheck.Compare(was.Answer, budget.ask(ctx, visitor, site), sitecheck.Unchanged) == ""
 		}})
 	}
 	return sites
 }
 
 // servesSomeRequests asks until one of the servers behind a site answers well.
-func (m *machine) servesSomeRequests(ctx context.Context, budget *requestBudget, site answers.Site) bool {
+func (m *machine) servesSomeRequests(ctx context.Context, budget *requestBudget, site sitecheck.Site) bool {
 	const tries = 6
 	isInside := !m.isOwnAddress(ctx, site.Bind)
 	for range tries {
@@ -145,9 +146,8 @@ func (m *machine) servesSomeRequests(ctx context.Context, budget *requestBudget,
 			return false
 		}
 
-		answer := budget.ask(ctx, m.newVisitor(budget, func(answers.Site) bool { return isInside }), site)
-		isGood := !answer.IsBroken() && answer.Status < http.StatusBadRequest
-		if isGood || answer.ProvesNothing() {
+		answer := budget.ask(ctx, m.newVisitor(budget, func(sitecheck.Site) bool { return isInside }), site)
+		if answer.IsSuccess() || answer.IsRateLimited() {
 			return true
 		}
 		isInside = isInside || answer.DialErr != nil

@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"ringside/backends/answers"
+	"ringside/backends/sitecheck"
 )
 
 func TestADepoolIsWatchedBesideABrokenPeer(t *testing.T) {
@@ -25,7 +25,7 @@ func TestADepoolIsWatchedBesideABrokenPeer(t *testing.T) {
 			}))
 			t.Cleanup(front.Close)
 
-			m := &machine{sites: []answers.Site{{Port: 80}}}
+			m := &machine{sites: []sitecheck.Site{{Port: 80}}}
 			m.inside = func(context.Context, netip.AddrPort) (net.Conn, error) {
 				return net.Dial("tcp", front.Listener.Addr().String())
 			}

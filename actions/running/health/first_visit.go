@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/backends/answers"
 	"ringside/backends/base/human"
 	"ringside/backends/base/retry"
+	"ringside/backends/sitecheck"
 )
 
 func (s *snapshot) addConnections(ctx context.Context, m *machine) {
@@ -21,7 +21,7 @@ func (s *snapshot) addConnections(ctx context.Context, m *machine) {
 	case m.address == "":
 		s.Unknown = append(s.Unknown, actions.LimitJumpHost)
 		return
-	case !answers.CanConnectQuietly:
+	case !sitecheck.CanConnectQuietly:
 		s.Unknown = append(s.Unknown, actions.LimitNotLinux)
 		return
 	}
@@ -34,7 +34,7 @@ func (s *snapshot) addConnections(ctx context.Context, m *machine) {
 			closed = append(closed, name)
 			continue
 		}
-		s.add(component{Kind: kindConnection, Name: name, Site: answers.Site{Port: ports[i]}, Needs: []string{m.ports[ports[i]]}})
+		s.add(component{Kind: kindConnection, Name: name, Site: sitecheck.Site{Port: ports[i]}, Needs: []string{m.ports[ports[i]]}})
 	}
 	if closed == nil {
 		return
@@ -56,8 +56,8 @@ type firstVisit struct {
 
 	judgesStyles bool
 
-	asksInside map[answers.Site]bool // through SSH or the engine
-	answering  []component           // by their first answers
+	asksInside map[sitecheck.Site]bool // through SSH or the engine
+	answering  []component             // by their first answers
 
 	began, askedAt time.Time // the first round
 }
@@ -71,10 +71,10 @@ func (v *firstVisit) askFirst(ctx context.Context, s *snapshot) {
 		s.Unknown = append(s.Unknown, human.Count(more, "more site")+": list the important ones as endpoints")
 	}
 
-	v.asksInside = map[answers.Site]bool{}
+	v.asksInside = map[sitecheck.Site]bool{}
 	for _, site := range v.sites {
 		_, connects := s.Components[connectionKey(site)]
-		isFirewalled := answers.CanConnectQuietly && !connects
+		isFirewalled := sitecheck.CanConnectQuietly && !connects
 		v.asksInside[site] = !v.isOwnAddress(ctx, site.Bind) || isFirewalled
 	}
 
@@ -113,16 +113,16 @@ func describeBroken(site component) string {
 }
 
 // recall returns the answers that may stand in for requests. A rollback has none.
-func (v *firstVisit) recall(site answers.Site) []datedAnswer {
+func (v *firstVisit) recall(site sitecheck.Site) []datedAnswer {
 	if v.pause == 0 {
 		return nil
 	}
 	return v.budget.recall(site, v.asksInside[site])
 }
 
-func (v *firstVisit) recallOrAsk(ctx context.Context, site answers.Site) (_ answers.Answer, unasked string) {
+func (v *firstVisit) recallOrAsk(ctx context.Context, site sitecheck.Site) (_ sitecheck.Response, unasked string) {
 	if recent := v.recall(site); len(recent) > 0 {
-		return recent[len(recent)-1].Answer, ""
+		return recent[len(recent)-1].Response, ""
 	}
 	return v.askOnce(ctx, site)
 }
@@ -152,7 +152,7 @@ func (v *firstVisit) addSteadySites(ctx context.Context, s *snapshot) {
 
 // confirm returns what two answers agree on. If a recalled one is out of date, it replaces that in part, and
 // asks once more.
-func (v *firstVisit) confirm(ctx context.Context, part *component) (agreed answers.Answer, isSteady bool) {
+func (v *firstVisit) confirm(ctx context.Context, part *component) (agreed sitecheck.Response, isSteady bool) {
 	recent := v.recall(part.Site)
 	if agreed, isSteady = findSteadyPair(recent, v.pause, time.Now()); isSteady && v.turns <= 1 {
 		return agreed, true
@@ -167,22 +167,22 @@ func (v *firstVisit) confirm(ctx context.Context, part *component) (agreed answe
 			return agreed, false
 		}
 		second := v.budget.askInTurn(ctx, v.newVisitor(), *part)
-		v.budget.remember(part.Site, part.AskedInside, datedAnswer{Answer: second})
+		v.budget.remember(part.Site, part.AskedInside, datedAnswer{Response: second})
 
 		wasRecalled := askedAt.Before(v.began)
-		if agreed, isSteady = answers.Steady(part.Answer, second); isSteady || !wasRecalled || second.IsDenial() {
+		if agreed, isSteady = sitecheck.Baseline(part.Answer, second); isSteady || !wasRecalled || second.IsDenial() {
 			return agreed, isSteady
 		}
 		part.Answer, askedAt = second, time.Now()
 	}
 }
 
-func (v *firstVisit) newVisitor() answers.Visitor {
-	return v.machine.newVisitor(v.budget, func(site answers.Site) bool { return v.asksInside[site] })
+func (v *firstVisit) newVisitor() sitecheck.Machine {
+	return v.machine.newVisitor(v.budget, func(site sitecheck.Site) bool { return v.asksInside[site] })
 }
 
 // askOnce returns a site's answer, or why it was not asked. It saves some denials for after the wave.
-func (v *firstVisit) askOnce(ctx context.Context, site answers.Site) (_ answers.Answer, unasked string) {
+func (v *firstVisit) askOnce(ctx context.Context, site sitecheck.Site) (_ sitecheck.Response, unasked string) {
 	denialsLeft, latest := v.budget.recallDenials(site)
 	switch {
 	case v.budget.isSpent():
@@ -198,11 +198,11 @@ func (v *firstVisit) askOnce(ctx context.Context, site answers.Site) (_ answers.
 		v.asksInside[site] = true
 		answer = v.budget.ask(ctx, v.newVisitor(), site)
 	}
-	v.budget.remember(site, v.asksInside[site], datedAnswer{Answer: answer})
+	v.budget.remember(site, v.asksInside[site], datedAnswer{Response: answer})
 	return answer, ""
 }
 
-func connectionKey(site answers.Site) string {
+func connectionKey(site sitecheck.Site) string {
 	return fmt.Sprint(kindConnection, " ", kindPort, " ", site.Port)
 }
 
@@ -215,7 +215,7 @@ func (m *machine) isOwnAddress(ctx context.Context, bind string) bool {
 		return true
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, answers.Pause)
+	ctx, cancel := context.WithTimeout(ctx, sitecheck.MinInterval)
 	defer cancel()
 	addresses, _ := net.DefaultResolver.LookupHost(ctx, m.address) // otherwise it is asked through SSH
 	return slices.Contains(addresses, bind)

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"ringside/backends/answers"
 	"ringside/backends/base/human"
+	"ringside/backends/sitecheck"
 )
 
 // How long a watch waits.
@@ -77,7 +77,7 @@ func judgeReading(now snapshot, want *expectation, past *history, needsMoreAnswe
 
 	isTooEarly := j.isTooEarly()
 	if j.waitsFor == "" && (j.isSettling || isTooEarly) {
-		j.waitsFor = "everything must keep working for " + human.Span(max(want.Settle, answers.Pause))
+		j.waitsFor = "everything must keep working for " + human.Span(max(want.Settle, sitecheck.MinInterval))
 	}
 	j.decided = !isTooEarly && (j.waitsFor == "" || j.lost != nil)
 	return j.judgement

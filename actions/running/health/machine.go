@@ -15,6 +15,7 @@ import (
 	"ringside/backends/base/safe"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
+	"ringside/backends/sitecheck"
 	"ringside/backends/ssh"
 	"ringside/backends/ssh/survey"
 )
@@ -32,7 +33,7 @@ type machine struct {
 	inside  func(ctx context.Context, to netip.AddrPort) (net.Conn, error)
 
 	ports   map[int]string // those for other machines, each with the key of what has bound it
-	sites   []answers.Site
+	sites   []sitecheck.Site
 	pools   []answers.Pool
 	logs    []string
 	unknown []string
@@ -85,9 +86,9 @@ func (m *machine) addProxiedPorts(ctx context.Context, h answers.Shell, containe
 
 	for _, container := range containers {
 		for _, p := range container.Published {
-			isKnown := slices.ContainsFunc(m.sites, func(s answers.Site) bool { return s.Port == p.Public })
+			isKnown := slices.ContainsFunc(m.sites, func(s sitecheck.Site) bool { return s.Port == p.Public })
 			if !isKnown && slices.Contains(proxied(), p.Public) {
-				m.sites = append(m.sites, answers.Site{Port: p.Public, Bind: p.Bind, Container: container.Container})
+				m.sites = append(m.sites, sitecheck.Site{Port: p.Public, Bind: p.Bind, Container: container.Container})
 			}
 		}
 	}
@@ -224,9 +225,9 @@ func (s *snapshot) runningLabels() (labels []map[string]string) {
 }
 
 // newVisitor returns one for a round of requests, in which a dead port is dialled only once.
-func (m *machine) newVisitor(budget *requestBudget, isInside func(answers.Site) bool) answers.Visitor {
+func (m *machine) newVisitor(budget *requestBudget, isInside func(sitecheck.Site) bool) sitecheck.Machine {
 	dead := map[int]error{}
-	dial := func(ctx context.Context, site answers.Site) (conn net.Conn, err error) {
+	dial := func(ctx context.Context, site sitecheck.Site) (conn net.Conn, err error) {
 		budget.requests.Add(1)
 		if dead[site.Port] != nil {
 			return nil, dead[site.Port]
@@ -236,12 +237,12 @@ func (m *machine) newVisitor(budget *requestBudget, isInside func(answers.Site) 
 			bind, _ := netip.ParseAddr(cmp.Or(site.Bind, "0.0.0.0"))
 			conn, err = m.inside(ctx, netip.AddrPortFrom(bind, uint16(site.Port)))
 		} else {
-			conn, err = answers.DialOutside(ctx, m.address, site.Port)
+			conn, err = sitecheck.DialOutside(ctx, m.address, site.Port)
 		}
 		dead[site.Port] = err
 		return conn, err
 	}
-	return answers.Visitor{Address: cmp.Or(m.address, "localhost"), Sites: m.sites, Dial: dial, IsBalancer: slices.ContainsFunc(m.pools, spansHosts)}
+	return sitecheck.Machine{Address: cmp.Or(m.address, "localhost"), Sites: m.sites, Dial: dial, IsBalancer: slices.ContainsFunc(m.pools, spansHosts)}
 }
 
 func spansHosts(pool answers.Pool) bool {
@@ -251,6 +252,6 @@ func spansHosts(pool answers.Pool) bool {
 // connect returns the result of a quiet connect to each port.
 func (m *machine) connect(ctx context.Context, ports []int) []error {
 	results := make([]error, len(ports))
-	safe.Each("connect to a port", ports, connectsAtOnce, func(i, port int) { results[i] = answers.ConnectQuietly(ctx, m.address, port) })
+	safe.Each("connect to a port", ports, connectsAtOnce, func(i, port int) { results[i] = sitecheck.ConnectQuietly(ctx, m.address, port) })
 	return results
 }

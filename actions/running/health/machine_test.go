@@ -7,6 +7,7 @@ import (
 
 	"ringside/backends/answers"
 	"ringside/backends/fleet"
+	"ringside/backends/sitecheck"
 	"ringside/backends/ssh"
 )
 
@@ -27,7 +28,7 @@ func TestAPortBehindTheHostsProxyIsASite(t *testing.T) {
 		{Container: "wiki", Published: []answers.Published{{Public: 8090, Private: 80}}},
 		{Container: "db", Published: []answers.Published{{Public: 5432, Private: 5432}}},
 	})
-	if want := []answers.Site{{Port: 8090, Container: "wiki"}}; !slices.Equal(m.sites, want) || m.unknown != nil {
+	if want := []sitecheck.Site{{Port: 8090, Container: "wiki"}}; !slices.Equal(m.sites, want) || m.unknown != nil {
 		t.Errorf("got %v and %v, want %v", m.sites, m.unknown, want)
 	}
 }

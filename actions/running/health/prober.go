@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"ringside/backends/answers"
 	"ringside/backends/fleet"
+	"ringside/backends/sitecheck"
 	"ringside/backends/ssh"
 )
 
@@ -91,9 +91,9 @@ func (p *prober) isDue(was component, now time.Time) bool {
 		isRoutine := was.Kind == kindSite && p.want.ofChangedPlace().isRecheck && !was.Unresolved
 		return !isRoutine || p.budget.requests.Load() < routineRequests
 	case was.Kind == kindConnection:
-		return now.Sub(last.at) >= answers.Pause
+		return now.Sub(last.at) >= sitecheck.MinInterval
 	case !last.hasFailed():
-		return last.answersNeeded > 0 && now.Sub(last.at) >= answers.Pause && p.history.hasSettled(p.want, now)
+		return last.answersNeeded > 0 && now.Sub(last.at) >= sitecheck.MinInterval && p.history.hasSettled(p.want, now)
 	}
 	return p.isRetryDue(was, last, now)
 }
@@ -101,7 +101,7 @@ func (p *prober) isDue(was component, now time.Time) bool {
 // isRetryDue spaces out the requests to a site that fails. If it denies them, the few that cannot get this
 // machine banned are spread over its time.
 func (p *prober) isRetryDue(was component, last *probeResult, now time.Time) bool {
-	pause := max(answers.Pause, now.Sub(p.history.began)/4)
+	pause := max(sitecheck.MinInterval, now.Sub(p.history.began)/4)
 	if last.denied {
 		denialsLeft, _ := p.budget.recallDenials(was.Site)
 		if denialsLeft <= 0 {
@@ -153,7 +153,7 @@ func (p *prober) connectAgain(ctx context.Context, due []component) {
 		ports = append(ports, part.Site.Port)
 	}
 
-	if m := p.machine; m.address != "" && answers.CanConnectQuietly {
+	if m := p.machine; m.address != "" && sitecheck.CanConnectQuietly {
 		for i, err := range m.connect(ctx, ports) {
 			if err != nil {
 				due[i].fail("fails from outside: " + err.Error())
@@ -174,7 +174,7 @@ func (p *prober) connectAgain(ctx context.Context, due []component) {
 // requests, once one site has failed again, the other failing sites keep their last result until their deadline.
 func (p *prober) visitAgain(ctx context.Context, due, earlier []component) {
 	var asked component
-	visitor := p.machine.newVisitor(p.budget, func(site answers.Site) bool {
+	visitor := p.machine.newVisitor(p.budget, func(site sitecheck.Site) bool {
 		if i := slices.IndexFunc(earlier, func(part component) bool { return part.Kind == kindSite && part.Site == site }); i >= 0 {
 			return earlier[i].AskedInside
 		}
@@ -215,15 +215,15 @@ func (p *prober) whyUnasked(was component) string {
 	return ""
 }
 
-func (p *prober) visit(ctx context.Context, visitor answers.Visitor, part component, earlier []component) *probeResult {
+func (p *prober) visit(ctx context.Context, visitor sitecheck.Machine, part component, earlier []component) *probeResult {
 	m := p.machine
-	isConfigured := slices.ContainsFunc(m.sites, func(s answers.Site) bool {
+	isConfigured := slices.ContainsFunc(m.sites, func(s sitecheck.Site) bool {
 		anyNameWillDo := !p.want.isRollback || part.Unresolved // a rollback may remove a name that its run has added
 		return s.Port == part.Site.Port && (anyNameWillDo || s.Name == part.Site.Name)
 	})
 	denialsLeft, _ := p.budget.recallDenials(part.Site)
 
-	var answer answers.Answer
+	var answer sitecheck.Response
 	why := p.whyUnasked(part)
 	switch {
 	case !isConfigured && m.unknown == nil:
@@ -235,13 +235,13 @@ func (p *prober) visit(ctx context.Context, visitor answers.Visitor, part compon
 		// Its earlier denial stands, and the last ones are kept for a site that breaks.
 	default:
 		answer = p.budget.askInTurn(ctx, visitor, part)
-		p.budget.remember(part.Site, part.AskedInside, datedAnswer{Answer: answer, lives: p.lives})
+		p.budget.remember(part.Site, part.AskedInside, datedAnswer{Response: answer, lives: p.lives})
 		if part.Answer.HasStylesheet && p.isStylesheetDue(part) {
 			answer = p.budget.askForStylesheet(ctx, visitor, part.Site, answer)
 		}
 
 		part.judgeAnswer(answer, earlier)
-		if move := answer.DescribeMove(part.Answer); move != "" && p.mindsMoveOf(part.Site) {
+		if move := sitecheck.DescribeMove(part.Answer, answer); move != "" && p.mindsMoveOf(part.Site) {
 			part.Remark = ""
 			part.fail(move)
 		}
@@ -272,14 +272,14 @@ func (p *prober) isStylesheetDue(was component) bool {
 
 // mindsMoveOf is false where a redirect says little: an engine does not know its names, and no visitor
 // asks for the bare address beside named sites.
-func (p *prober) mindsMoveOf(site answers.Site) bool {
-	hasNamedSites := slices.ContainsFunc(p.machine.sites, func(s answers.Site) bool { return s.Name != "" })
+func (p *prober) mindsMoveOf(site sitecheck.Site) bool {
+	hasNamedSites := slices.ContainsFunc(p.machine.sites, func(s sitecheck.Site) bool { return s.Name != "" })
 	return p.want.place.Kind == fleet.KindHost && (site.Name != "" || !hasNamedSites)
 }
 
 // describeMissing is for a site that the configuration no longer has.
-func (m *machine) describeMissing(site answers.Site) string {
-	hasOtherSite := slices.ContainsFunc(m.sites, func(s answers.Site) bool { return s.Port == site.Port })
+func (m *machine) describeMissing(site sitecheck.Site) string {
+	hasOtherSite := slices.ContainsFunc(m.sites, func(s sitecheck.Site) bool { return s.Port == site.Port })
 	if m.ports[site.Port] != "" && !hasOtherSite {
 		return "is no longer set up for ordinary HTTP requests, although its port is open; look for http2 or proxy_protocol there"
 	}
@@ -287,23 +287,23 @@ func (m *machine) describeMissing(site answers.Site) string {
 }
 
 // judgeAnswer compares a site's answer with its earlier one, and with the pages of the other sites.
-func (part *component) judgeAnswer(current answers.Answer, others []component) {
+func (part *component) judgeAnswer(current sitecheck.Response, others []component) {
 	hasItsPage := func(other component) bool {
 		isAnotherSite := part.Site.Name != "" && other.Site.Name != part.Site.Name
-		hasNewPage := current.Page != "" && current.Page != part.Answer.Page
-		return isAnotherSite && hasNewPage && current.Page == other.Answer.Page
+		hasNewPage := current.Digest != "" && current.Digest != part.Answer.Digest
+		return isAnotherSite && hasNewPage && current.Digest == other.Answer.Digest
 	}
 
 	part.Altered = !current.IsBroken() && (current.Certificate == nil || current.Certificate.Current)
 
-	worse := current.WorseThan(part.Answer)
+	worse := sitecheck.Compare(part.Answer, current, sitecheck.Unchanged)
 	owner := slices.IndexFunc(others, hasItsPage)
 	switch {
 	case errors.Is(current.DialErr, ssh.ErrNoForwarding):
 		part.setState(unread, "cannot be checked without SSH forwarding")
 	case worse != "":
 		part.fail(worse)
-	case current.ProvesNothing():
+	case current.IsRateLimited():
 		part.setState(unread, "limits its requests")
 	case owner >= 0 && part.Answer.Status < http.StatusMultipleChoices && !part.Answer.Redirected:
 		part.fail("serves the page of " + others[owner].key())

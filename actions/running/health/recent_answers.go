@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/backends/answers"
 	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
+	"ringside/backends/sitecheck"
 	"ringside/backends/ssh/survey"
 )
 
@@ -21,7 +21,7 @@ const (
 
 // datedAnswer is what a site has said to this process.
 type datedAnswer struct {
-	answers.Answer
+	sitecheck.Response
 	at    time.Time // when it was complete
 	lives string    // of the place's containers then, if it was asked after a wave
 }
@@ -29,12 +29,12 @@ type datedAnswer struct {
 // way is a site of a place, and the side from which it is asked.
 type way struct {
 	place    string
-	site     answers.Site
+	site     sitecheck.Site
 	isInside bool
 }
 
 // remember notes an answer. One that proves nothing good ends the series.
-func (b *requestBudget) remember(site answers.Site, isInside bool, answer datedAnswer) {
+func (b *requestBudget) remember(site sitecheck.Site, isInside bool, answer datedAnswer) {
 	answer.at = time.Now()
 	m, key := b.memory, way{b.place, site, isInside}
 	m.mu.Lock()
@@ -43,7 +43,7 @@ func (b *requestBudget) remember(site answers.Site, isInside bool, answer datedA
 	if m.recent == nil {
 		m.recent = map[way][]datedAnswer{}
 	}
-	if answer.IsBroken() || answer.IsDenial() || answer.ProvesNothing() {
+	if answer.IsBroken() || answer.IsDenial() || answer.IsRateLimited() {
 		delete(m.recent, key)
 		return
 	}
@@ -53,25 +53,25 @@ func (b *requestBudget) remember(site answers.Site, isInside bool, answer datedA
 }
 
 // recall returns a site's recent answers, oldest first.
-func (b *requestBudget) recall(site answers.Site, isInside bool) []datedAnswer {
+func (b *requestBudget) recall(site sitecheck.Site, isInside bool) []datedAnswer {
 	b.memory.mu.Lock()
 	defer b.memory.mu.Unlock()
 	return slices.DeleteFunc(slices.Clone(b.memory.recent[way{b.place, site, isInside}]), func(a datedAnswer) bool { return time.Since(a.at) > recentFor })
 }
 
 // findSteadyPair returns what the latest answer, if it is fresh, and one from a pause before it agree on.
-func findSteadyPair(recent []datedAnswer, pause time.Duration, now time.Time) (_ answers.Answer, isFound bool) {
+func findSteadyPair(recent []datedAnswer, pause time.Duration, now time.Time) (_ sitecheck.Response, isFound bool) {
 	if len(recent) == 0 {
-		return answers.Answer{}, false
+		return sitecheck.Response{}, false
 	}
 
 	latest := recent[len(recent)-1]
 	for _, earlier := range slices.Backward(recent) {
 		if latest.at.Sub(earlier.at) >= pause && now.Sub(latest.at) < pause {
-			return answers.Steady(earlier.Answer, latest.Answer)
+			return sitecheck.Baseline(earlier.Response, latest.Response)
 		}
 	}
-	return answers.Answer{}, false
+	return sitecheck.Response{}, false
 }
 
 // describeLives returns a text that changes when a container starts or stops.
@@ -113,7 +113,7 @@ func (p *prober) takeGateAnswers(part component, earlier []component) bool {
 		return false
 	}
 	for _, answer := range recent[len(recent)-2:] {
-		if part.judgeAnswer(answer.Answer, earlier); part.State != works {
+		if part.judgeAnswer(answer.Response, earlier); part.State != works {
 			return false
 		}
 	}
@@ -154,7 +154,7 @@ func (c Comparer) askNextWave(ctx context.Context, env *actions.Env, p *actions.
 		c.readHost(ctx, env.Fleet, host.Name, survey.Detail{Containers: true}, &s)
 		if m := c.findMachine(ctx, host, &s); m != nil && m.sites != nil {
 			s.addConnections(ctx, m)
-			(&firstVisit{machine: m, budget: budget, pause: answers.Pause}).askFirst(ctx, &s)
+			(&firstVisit{machine: m, budget: budget, pause: sitecheck.MinInterval}).askFirst(ctx, &s)
 		}
 	})
 }

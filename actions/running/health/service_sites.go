@@ -4,16 +4,14 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"net/http"
 	"slices"
 	"strings"
 	"time"
 
 	"ringside/actions"
-	"ringside/backends/answers"
 	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
-	"ringside/backends/traffic"
+	"ringside/backends/sitecheck"
 )
 
 // askServices adds the sites of the services whose containers are compared. A database that runs says
@@ -25,7 +23,7 @@ func (c Comparer) askServices(ctx context.Context, f *fleet.Fleet, p *actions.Pl
 
 	safe.Each("ask a service", watches, safe.AllAtOnce, func(i int, w *placeWatch) {
 		s := &snapshots[i]
-		isFresh := s.At.Sub(w.services.at) < answers.Pause
+		isFresh := s.At.Sub(w.services.at) < sitecheck.MinInterval
 		hasPassed := !w.services.at.IsZero() && !slices.ContainsFunc(w.services.pages, func(part component) bool { return part.State == missing })
 		isDue := !isFresh && (!hasPassed || w.history.hasSettled(w.want, s.At))
 		if isDue {
@@ -99,21 +97,28 @@ func (c Comparer) askService(ctx context.Context, want *expectation, service fle
 	return pages
 }
 
-func (part *component) takeResponse(a traffic.Answer, err error) {
-	part.Answer = answers.Answer{Status: a.Status}
+// takeResponse judges a page of a service.
+func (part *component) takeResponse(response sitecheck.Response, err error) {
+	part.Answer = sitecheck.Response{Status: response.Status}
 	switch {
-	case errors.Is(err, traffic.ErrLoop):
-		part.fail(err.Error())
-	case err != nil:
-		part.fail("does not answer: " + fleet.Reason(err))
-	case part.Answer.IsBroken():
-		part.fail(part.Answer.String())
-	case part.Answer.ProvesNothing():
+	case sitecheck.Serving.Fails(response, err):
+		part.fail(describeFailedVisit(response, err))
+	case response.IsRateLimited():
 		part.setState(unread, "limits its requests")
 	default:
-		part.WorksFully = a.Status < http.StatusBadRequest
-		part.Symptom = part.Answer.String()
+		part.WorksFully = response.IsSuccess()
+		part.Symptom = response.String()
 	}
+}
+
+func describeFailedVisit(response sitecheck.Response, err error) string {
+	switch {
+	case errors.Is(err, sitecheck.ErrLoop):
+		return err.Error()
+	case err != nil:
+		return "does not answer: " + fleet.Reason(err)
+	}
+	return response.String()
 }
 
 // describeBrokenPages names the pages that fail, and are no loss only because they did before.

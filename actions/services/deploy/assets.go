@@ -84,7 +84,7 @@ var ownAsset = lazyregexp.New(`(?:src|href)=["']?(/?[\w.-]+(?:/[\w.-]+)*?[/._-](
 var hashLike = lazyregexp.New(`^[0-9a-f]+$|\d\D+\d|^(?:[a-z_]{0,3}[A-Z\d]){3,}[a-z_]{0,3}$`)
 
 func noteUnsharedAssets(t *services.Findings, s fleet.Service, front gate.FrontPage) {
-	if file := findHashedAsset(string(front.Page)); file != "" && s.Assets == "" {
+	if file := findHashedAsset(front.HTML()); file != "" && s.Assets == "" {
 		t.Lead("assets/unshared", s.Name, "after a swap, pages open in a browser may fail to load files such as %s; set assets: to their directory in the image", file)
 	}
 }

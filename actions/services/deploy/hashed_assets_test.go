@@ -30,7 +30,7 @@ func TestHashedAssetsAreFoundOnAPage(t *testing.T) {
 		"//cdn.example/app-8b441ae0.js":          false,
 	} {
 		answer, err := proxy.Visit(t.Context(), "", "/?"+file)
-		if got := findHashedAsset(string(answer.Page)); err != nil || (got != "") != want {
+		if got := findHashedAsset(answer.HTML()); err != nil || (got != "") != want {
 			t.Errorf("%s: got %q and %v, want it found: %v", file, got, err, want)
 		}
 	}

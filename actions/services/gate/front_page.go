@@ -8,6 +8,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/services"
 	"ringside/backends/fleet"
+	"ringside/backends/sitecheck"
 	"ringside/backends/traffic"
 )
 
@@ -16,7 +17,7 @@ const frontPageLimit = 5 * time.Second
 
 // FrontPage is what users get at "/". It is zero if that is unknown.
 type FrontPage struct {
-	traffic.Answer
+	sitecheck.Response
 	Proxy *traffic.Proxy
 }
 
@@ -41,7 +42,7 @@ func VisitFrontPage(ctx context.Context, t *services.Findings, env *actions.Env,
 
 // WorksAt returns the name of the proxy if the answer was a page, or "".
 func (f FrontPage) WorksAt() string {
-	if f.Status/100 != 2 {
+	if !f.IsPage() {
 		return ""
 	}
 	return f.Proxy.Spec().Name

@@ -20,6 +20,7 @@ import (
 	"ringside/backends/base/safe"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
+	"ringside/backends/sitecheck"
 	"ringside/backends/traffic"
 )
 
@@ -58,7 +59,7 @@ func (g Gate) Step(stage int) actions.Step {
 	}
 	// Every part has its own limit: the start, the warm-up, each request and the command.
 	c := g.Service.Gate
-	limit := 2*c.Within + c.Warmup + time.Duration(g.sampleSize()+1)*(min(c.Interval, time.Hour)+traffic.AskLimit)
+	limit := 2*c.Within + c.Warmup + time.Duration(g.sampleSize()+1)*(min(c.Interval, time.Hour)+sitecheck.Timeout)
 	return services.Check(actions.Step{Target: g.Service.Target(), Stage: stage, Timeout: limit, Key: services.StepGate, Name: name}, g.run)
 }
 

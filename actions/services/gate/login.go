@@ -7,7 +7,7 @@ import (
 	"ringside/actions/services"
 	"ringside/backends/base/bound"
 	"ringside/backends/fleet"
-	"ringside/backends/traffic"
+	"ringside/backends/sitecheck"
 )
 
 // Login says who has answered a test request with 401 or 403.
@@ -50,12 +50,12 @@ func AskDirectly(ctx context.Context, w services.World, s fleet.Service, c fleet
 	return answer.Status
 }
 
-type askFunc = func(context.Context) (traffic.Answer, error)
+type askFunc = func(context.Context) (sitecheck.Response, error)
 
 // excusingLogins makes a 401 or 403 count as a good response, unless the release has brought it about.
 func (g Gate) excusingLogins(ask askFunc, way Way) askFunc {
 	isExcused := false
-	return func(ctx context.Context) (traffic.Answer, error) {
+	return func(ctx context.Context) (sitecheck.Response, error) {
 		answer, err := ask(ctx)
 		if err != nil || !fleet.WantsLogin(answer.Status) || g.Service.Gate.Accepts(answer.Status) {
 			return answer, err

@@ -16,7 +16,7 @@ import (
 	"ringside/backends/base/retry"
 	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
-	"ringside/backends/traffic"
+	"ringside/backends/sitecheck"
 )
 
 // warmPace is the shortest pause after a failed request during the warm-up.
@@ -161,7 +161,7 @@ func (g Gate) awaitGoodAnswers(ctx context.Context, x asker, need int) error {
 	hint := services.SlowStartHint
 	for row := 0; row < need; {
 		a, err := x.ask(ctx)
-		why := judgeAnswer(g.Service.Gate, a, err)
+		why := sitecheck.CheckGate(g.Service.Gate, a, err)
 		if why == "" {
 			why = g.reachPage(ctx, x, a)
 		}
@@ -183,21 +183,21 @@ func (g Gate) awaitGoodAnswers(ctx context.Context, x asker, need int) error {
 }
 
 // reachPage follows a redirect that the gate accepts, and returns what is wrong at its end, or "".
-func (g Gate) reachPage(ctx context.Context, x asker, first traffic.Answer) (why string) {
+func (g Gate) reachPage(ctx context.Context, x asker, first sitecheck.Response) (why string) {
 	if x.visit == nil || first.Status < http.StatusMultipleChoices {
 		return ""
 	}
 
 	last := first
 	path := g.Service.Gate.Path
-	if first.Status < http.StatusBadRequest {
+	if first.IsSuccess() {
 		var err error
 		switch last, err = x.visit(ctx); {
-		case errors.Is(err, traffic.ErrLoop):
+		case errors.Is(err, sitecheck.ErrLoop):
 			return fmt.Sprintf("GET %s %v", path, err)
 		case err != nil:
 			return fmt.Sprintf("GET %s redirects to a page that fails: %v", path, err)
-		case last.Status >= http.StatusInternalServerError:
+		case sitecheck.Serving.Fails(last, nil):
 			return fmt.Sprintf("GET %s redirects to a page that returned %d", path, last.Status)
 		}
 	}
@@ -210,7 +210,7 @@ func (g Gate) reachPage(ctx context.Context, x asker, first traffic.Answer) (why
 
 // warmHint returns the advice for a release whose last response was a, or err. inside is the
 // container's port, or 0.
-func warmHint(a traffic.Answer, err error, inside uint16) string {
+func warmHint(a sitecheck.Response, err error, inside uint16) string {
 	switch {
 	case err != nil && inside > 0:
 		return fmt.Sprintf("%s; if it has started, check that it listens on port %d, and not only on 127.0.0.1", services.SlowStartHint, inside)
@@ -234,7 +234,7 @@ func (g Gate) sendSample(ctx context.Context, x asker, good func()) (slowest tim
 		for end := time.Now().Add(g.Service.Gate.Within); a.Untried && time.Now().Before(end) && retry.Rest(ctx, warmPace, nil); {
 			a, err = x.ask(ctx)
 		}
-		if why := judgeAnswer(g.Service.Gate, a, err); why != "" {
+		if why := sitecheck.CheckGate(g.Service.Gate, a, err); why != "" {
 			return 0, wayFailure{why, "; it answered correctly before: if it needs time to warm up, set gate.warmup"}
 		}
 		good()
@@ -244,21 +244,4 @@ func (g Gate) sendSample(ctx context.Context, x asker, good func()) (slowest tim
 		}
 	}
 	return slowest, nil
-}
-
-// judgeAnswer returns what is wrong with a response, or "" if it is good.
-func judgeAnswer(g fleet.Gate, a traffic.Answer, err error) string {
-	switch {
-	case err != nil:
-		return err.Error()
-	case a.Cached:
-		return fmt.Sprintf("GET %s was served from a cache", g.Path)
-	case !g.Accepts(a.Status) && fleet.WantsLogin(a.Status):
-		return fmt.Sprintf("GET %s returned %d, expected %s; if that is right, set \"status: %[2]d\" under gate: in ringside.yaml", g.Path, a.Status, g.Expected())
-	case !g.Accepts(a.Status):
-		return fmt.Sprintf("GET %s returned %d, expected %s", g.Path, a.Status, g.Expected())
-	case g.Latency > 0 && a.Took > g.Latency:
-		return fmt.Sprintf("GET %s took %s, over the limit of %s", g.Path, human.Span(a.Took), human.Span(g.Latency))
-	}
-	return ""
 }

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"ringside/backends/fleet"
-	"ringside/backends/traffic"
+	"ringside/backends/sitecheck"
 )
 
 // sampled runs the warm-up and the sample against a release whose nth response has the given
@@ -19,12 +19,12 @@ import (
 func sampled(t *testing.T, status func(n int) int) (asked int, err error) {
 	synctest.Test(t, func(t *testing.T) {
 		g := Gate{Times: 3, Service: fleet.Service{Gate: fleet.Gate{Path: "/", Status: 200, StatusTo: 204, Within: time.Minute, Interval: 50 * time.Millisecond}}}
-		x := asker{inside: 8080, ask: func(context.Context) (traffic.Answer, error) {
+		x := asker{inside: 8080, ask: func(context.Context) (sitecheck.Response, error) {
 			asked++
 			if s := status(asked); s != 0 {
-				return traffic.Answer{Status: s}, nil
+				return sitecheck.Response{Status: s}, nil
 			}
-			return traffic.Answer{}, errors.New("connection refused")
+			return sitecheck.Response{}, errors.New("connection refused")
 		}}
 		starting, cancel := context.WithTimeout(t.Context(), g.Service.Gate.Within)
 		defer cancel()

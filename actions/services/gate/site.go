@@ -3,11 +3,10 @@ package gate
 import (
 	"context"
 	"errors"
-	"net/http"
 
 	"ringside/actions/services"
 	"ringside/backends/fleet"
-	"ringside/backends/traffic"
+	"ringside/backends/sitecheck"
 )
 
 // AwaitSite waits until the live release answers as its gate demands. If no request reaches it, that is no
@@ -28,7 +27,7 @@ func AwaitSite(ctx context.Context, w services.World, s fleet.Service, live flee
 
 // askSite asks through the proxies. If they give no answer of the application's, as behind a login, it asks that itself.
 func askSite(ctx context.Context, w services.World, s fleet.Service, live fleet.Colour) (fault string, unreached error) {
-	ctx, cancel := context.WithTimeout(ctx, 3*traffic.AskLimit)
+	ctx, cancel := context.WithTimeout(ctx, 3*sitecheck.Timeout)
 	defer cancel()
 
 	s.Gate.Latency = 0
@@ -38,7 +37,7 @@ func askSite(ctx context.Context, w services.World, s fleet.Service, live fleet.
 		}
 		x.Locate(ctx)
 		a, err := x.Probe(ctx, s.Gate.Path)
-		if fault := judgeAnswer(s.Gate, a, err); fault == "" || a.Status >= http.StatusInternalServerError {
+		if fault := sitecheck.CheckGate(s.Gate, a, err); fault == "" || a.IsServerError() {
 			return fault, nil
 		}
 	}
@@ -53,5 +52,5 @@ func askSite(ctx context.Context, w services.World, s fleet.Service, live fleet.
 	if err != nil {
 		return "", err
 	}
-	return judgeAnswer(s.Gate, a, nil), nil
+	return sitecheck.CheckGate(s.Gate, a, nil), nil
 }

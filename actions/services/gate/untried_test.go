@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"ringside/backends/fleet"
-	"ringside/backends/traffic"
+	"ringside/backends/sitecheck"
 )
 
 // A request that the proxy never passed on counts neither for nor against a release.
@@ -16,12 +16,12 @@ func TestUntriedRequests(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			g := Gate{Service: fleet.Service{Gate: fleet.Gate{Status: 200, Within: time.Minute}}}
 			asked, answered := 0, 0
-			_, err := g.sendSample(t.Context(), asker{ask: func(context.Context) (traffic.Answer, error) {
+			_, err := g.sendSample(t.Context(), asker{ask: func(context.Context) (sitecheck.Response, error) {
 				if asked++; asked%every == 0 {
-					return traffic.Answer{Status: 502, Untried: true}, nil
+					return sitecheck.Response{Status: 502, Untried: true}, nil
 				}
 				answered++
-				return traffic.Answer{Status: 200}, nil
+				return sitecheck.Response{Status: 200}, nil
 			}}, func() {})
 			if passes != (err == nil) || passes && answered != g.sampleSize() {
 				t.Errorf("one in %d untried: %d answered, %v", every, answered, err)

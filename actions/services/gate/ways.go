@@ -20,6 +20,7 @@ import (
 	"ringside/backends/base/safe"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
+	"ringside/backends/sitecheck"
 	"ringside/backends/ssh"
 	"ringside/backends/traffic"
 )
@@ -44,13 +45,13 @@ func (w Way) String() string {
 
 // asker sends test requests to one colour over one Way.
 type asker struct {
-	ask    func(context.Context) (traffic.Answer, error)
+	ask    func(context.Context) (sitecheck.Response, error)
 	close  func()
 	inside uint16       // the container's port, if the requests go straight to a published one
 	ahead  *aheadDialer // nil unless connecting is slow
 
 	// visit is like ask, but follows the redirects within the site.
-	visit func(context.Context) (traffic.Answer, error)
+	visit func(context.Context) (sitecheck.Response, error)
 }
 
 // open returns an asker for w.
@@ -68,9 +69,9 @@ func (w Way) openThroughProxy(world services.World, s fleet.Service, c fleet.Col
 	}
 
 	x := world.Proxies(s.Name)[i]
-	ask := func(ctx context.Context) (traffic.Answer, error) {
+	ask := func(ctx context.Context) (sitecheck.Response, error) {
 		a, err := x.Preview(ctx, c, s.Gate.Path)
-		if err == nil && a.By == "" && a.Status >= 500 {
+		if err == nil && a.By == "" && a.IsServerError() {
 			return a, fmt.Errorf("GET %s returned %d; the container may be missing", s.Gate.Path, a.Status)
 		}
 		if err == nil && a.By != c {
@@ -78,7 +79,7 @@ func (w Way) openThroughProxy(world services.World, s fleet.Service, c fleet.Col
 		}
 		return a, err
 	}
-	visit := func(ctx context.Context) (traffic.Answer, error) { return x.Visit(ctx, c, s.Gate.Path) }
+	visit := func(ctx context.Context) (sitecheck.Response, error) { return x.Visit(ctx, c, s.Gate.Path) }
 	return asker{ask: ask, visit: visit, close: func() {}}, nil
 }
 
@@ -113,13 +114,12 @@ func (w Way) openOnEngine(ctx context.Context, world services.World, s fleet.Ser
 	}
 
 	host := cmp.Or(s.Gate.Host, UserHost(s, at.String()))
-	ask := traffic.At(route.Dial, host, header)
+	ask := sitecheck.Direct(route.Dial, host, header)
 	x := asker{close: route.Close, inside: inside, ahead: ahead}
-	x.ask = func(ctx context.Context) (traffic.Answer, error) { return ask(ctx, s.Gate.Path) }
-	x.visit = func(ctx context.Context) (traffic.Answer, error) {
+	x.ask = func(ctx context.Context) (sitecheck.Response, error) { return ask(ctx, s.Gate.Path) }
+	x.visit = func(ctx context.Context) (sitecheck.Response, error) {
 		site := cmp.Or(header.Get("X-Forwarded-Proto"), "http") + "://" + host
-		seen, err := traffic.Visitor{Site: site, Header: header, Dial: route.Dial}.Visit(ctx, s.Gate.Path)
-		return seen.Answer, err
+		return sitecheck.Server{Site: site, Header: header, Dial: route.Dial}.Visit(ctx, s.Gate.Path)
 	}
 	return x, nil
 }
@@ -240,7 +240,7 @@ func tryEngine(ctx context.Context, w services.World, st deployed.Service, engin
 	}
 	defer x.close()
 	a, err := x.ask(ctx)
-	if err == nil && !st.Gate.Accepts(a.Status) && a.Status < 500 { // a 5xx status would only mean an unhealthy server
+	if err == nil && !st.Gate.Accepts(a.Status) && !a.IsServerError() { // a 5xx status would only mean an unhealthy server
 		err = fmt.Errorf("GET %s returns %d when sent directly to live %s: users probably reach it by a different route, or it needs gate.host or gate.headers", st.Gate.Path, a.Status, st.Live)
 	}
 	return err
@@ -308,13 +308,13 @@ func tryProxy(ctx context.Context, x *traffic.Proxy, st deployed.Service) error 
 	limited, cancel := bound.Silence(ctx, services.ReadLimit)
 	defer cancel()
 	a, err := x.Probe(limited, st.Gate.Path)
-	isLiveDown := a.By == "" && (err != nil || a.Status >= 500)
+	isLiveDown := a.By == "" && sitecheck.Serving.Fails(a, err)
 	switch {
 	case isLiveDown && !st.Colour(st.Live.Other()).Empty() && preview() == st.Live.Other():
 		return nil
 	case err != nil:
 		return err
-	case a.By == "" && a.Status >= 500:
+	case a.By == "" && a.IsServerError():
 		return fmt.Errorf("GET %s returns %d; the %s container may be missing", st.Gate.Path, a.Status, st.Live)
 	case a.By == "":
 		return fmt.Errorf("its responses do not identify the colour (header %s)", fleet.ColourHeader)
@@ -373,7 +373,7 @@ func CheckPortFree(ctx context.Context, e *docker.Engine, s fleet.Service, c fle
 	defer route.Close()
 	ctx, cancel := bound.Silence(ctx, services.ReadLimit)
 	defer cancel()
-	if _, err := traffic.At(route.Dial, at.String(), nil)(ctx, s.Gate.Path); err == nil {
+	if _, err := sitecheck.Direct(route.Dial, at.String(), nil)(ctx, s.Gate.Path); err == nil {
 		return fmt.Errorf("another program is already listening on %s: stop it, or give %s a different port", at, c)
 	}
 	return nil

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"net/http"
 	"slices"
 	"time"
 
@@ -12,7 +11,7 @@ import (
 	"ringside/actions/reading/record"
 	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
-	"ringside/backends/traffic"
+	"ringside/backends/sitecheck"
 )
 
 // logins says where the live release answers the gate's request with 401 or 403. The next one may do the same.
@@ -83,10 +82,12 @@ func mustFrontPageWork(live int, isRollback bool) bool {
 	if live == 0 {
 		return !isRollback
 	}
-	return live < http.StatusInternalServerError
+	return !sitecheck.Release.Fails(sitecheck.Response{Status: live}, nil)
 }
 
-func wantsLogin(seen traffic.Visited) bool { return fleet.WantsLogin(cmp.Or(seen.Secure, seen.First)) }
+func wantsLogin(seen sitecheck.Response) bool {
+	return fleet.WantsLogin(cmp.Or(seen.HTTPSStatus, seen.FirstStatus))
+}
 
 // describeFrontPage returns a line for the verdict if users get a server error at "/".
 func (f *finisher) describeFrontPage(ctx context.Context) []string {
@@ -96,13 +97,13 @@ func (f *finisher) describeFrontPage(ctx context.Context) []string {
 	ctx, cancel := context.WithTimeout(ctx, frontPageLimit)
 	defer cancel()
 
-	var seen traffic.Visited
+	var seen sitecheck.Response
 	if f.service.OwnProxy.Part != "" {
 		seen, _ = f.visitOwnProxy(ctx, "/")
 	} else {
 		seen, _ = f.visitWeb(ctx, f.plan.To, "/")
 	}
-	if seen.Status < http.StatusInternalServerError {
+	if !sitecheck.Release.Fails(seen, nil) {
 		return nil
 	}
 	return []string{fmt.Sprintf("The home page fails: GET / returns %d.", seen.Status)}

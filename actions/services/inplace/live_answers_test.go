@@ -6,7 +6,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/services/gate"
 	"ringside/backends/fleet"
-	"ringside/backends/traffic"
+	"ringside/backends/sitecheck"
 )
 
 func TestWhenTheHomePageMustWork(t *testing.T) {
@@ -34,8 +34,8 @@ func TestWhichLoginsFailARelease(t *testing.T) {
 		c.plan.Was.Run = "1"
 		v := newRun(server{service: fleet.Service{Gate: fleet.Gate{Path: "/", Status: 200}}}, c.plan).launcher.visitor
 
-		var seen traffic.Visited
-		seen.First = c.status
+		var seen sitecheck.Response
+		seen.FirstStatus = c.status
 		seen.Status = c.status
 		if err := v.judgeOwnProxy(seen, nil); (err == nil) != c.passes {
 			t.Errorf("%s: got %v, want it to pass: %v", name, err, c.passes)

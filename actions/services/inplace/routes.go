@@ -14,7 +14,7 @@ import (
 	"ringside/backends/base/retry"
 	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
-	"ringside/backends/traffic"
+	"ringside/backends/sitecheck"
 )
 
 // askPart returns the status that a route's part gives at its own port. Any status shows that it listens.
@@ -24,7 +24,7 @@ func (srv server) askPart(ctx context.Context, route fleet.FurtherRoute) (int, e
 
 	address := net.JoinHostPort(srv.service.Ports.On(srv.service.Engines[0]).IP, strconv.Itoa(route.Publish))
 	dial := func(ctx context.Context) (net.Conn, error) { return ways.dial(ctx, address) }
-	status, err := traffic.StatusOf(ctx, dial, cmp.Or(route.Host, gate.UserHost(srv.service, address)), cmp.Or(route.Path, "/"))
+	status, err := sitecheck.StatusOf(ctx, dial, cmp.Or(route.Host, gate.UserHost(srv.service, address)), cmp.Or(route.Path, "/"))
 	if err != nil {
 		return 0, fmt.Errorf("the route %s gets no answer from port %d of %s (%s); check its port under routes: in ringside.yaml", route, route.Port, route.Part, fleet.Reason(err))
 	}

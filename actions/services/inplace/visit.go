@@ -17,6 +17,7 @@ import (
 	"ringside/backends/docker"
 	"ringside/backends/docker/compose"
 	"ringside/backends/fleet"
+	"ringside/backends/sitecheck"
 	"ringside/backends/traffic"
 )
 
@@ -27,11 +28,11 @@ var errRefuses = errors.New("check gate.path, gate.host, gate.headers and gate.s
 const frontPageLimit = 5 * time.Second
 
 // visit requests a page at an address of the server. Only the service's own proxy has a further port for HTTPS.
-func (srv server) visit(ctx context.Context, address, scheme, path string) (traffic.Visited, error) {
+func (srv server) visit(ctx context.Context, address, scheme, path string) (sitecheck.Response, error) {
 	routes := serverRoutes{engine: srv.engine}
 	defer routes.close()
 
-	v := traffic.Visitor{Site: scheme + "://" + cmp.Or(srv.service.Gate.Host, gate.UserHost(srv.service, address))}
+	v := sitecheck.Server{Site: scheme + "://" + cmp.Or(srv.service.Gate.Host, gate.UserHost(srv.service, address))}
 	v.Header, _ = traffic.GateHeaders(ctx, srv.service.Gate) // only a rollback gets here without them
 	v.Dial = func(ctx context.Context) (net.Conn, error) { return routes.dial(ctx, address) }
 
@@ -43,15 +44,15 @@ func (srv server) visit(ctx context.Context, address, scheme, path string) (traf
 	return v.Visit(ctx, path)
 }
 
-func (srv server) visitWeb(ctx context.Context, colour fleet.Colour, path string) (traffic.Visited, error) {
+func (srv server) visitWeb(ctx context.Context, colour fleet.Colour, path string) (sitecheck.Response, error) {
 	return srv.visit(ctx, srv.service.Ports.On(srv.service.Engines[0]).Address(colour), "http", path)
 }
 
 // visitOwnProxy goes to the server itself, wherever DNS leads.
-func (srv server) visitOwnProxy(ctx context.Context, path string) (traffic.Visited, error) {
+func (srv server) visitOwnProxy(ctx context.Context, path string) (sitecheck.Response, error) {
 	u, port, err := fleet.ParseEndpointURL(srv.service.OwnProxy.URL)
 	if err != nil {
-		return traffic.Visited{}, err
+		return sitecheck.Response{}, err
 	}
 	return srv.visit(ctx, fmt.Sprint("127.0.0.1:", port), u.Scheme, path)
 }
@@ -85,31 +86,20 @@ func (s *serverRoutes) close() {
 	}
 }
 
-// isAccepted reports whether the gate accepts a visit's status. After a redirect to HTTPS it may accept
-// either answer, but the redirect only if that does not lead to an error.
-func isAccepted(gate fleet.Gate, seen traffic.Visited) bool {
-	if wasRedirected := seen.Secure != 0; !wasRedirected {
-		return gate.Accepts(seen.First)
-	}
-
-	leadsToError := seen.Secure >= http.StatusBadRequest && !fleet.WantsLogin(seen.Secure)
-	return gate.Accepts(seen.Secure) || (gate.Accepts(seen.First) && !leadsToError)
-}
-
 // judgeVisit says what is wrong with the gate's page. Only the application's own answers wrap errRefuses:
 // a status above 500 usually comes from the proxy, while the application starts.
-func judgeVisit(gate fleet.Gate, seen traffic.Visited, err error) error {
+func judgeVisit(gate fleet.Gate, seen sitecheck.Response, err error) error {
 	switch {
-	case errors.Is(err, traffic.ErrLoop):
+	case sitecheck.VisitPassesGate(gate, seen, err):
+		return nil
+	case errors.Is(err, sitecheck.ErrLoop):
 		return fmt.Errorf("GET %s %w; %w", gate.Path, err, errRefuses)
 	case err != nil:
 		return fmt.Errorf("GET %s gets no answer: %s", gate.Path, fleet.Reason(err))
 	case seen.Status > http.StatusInternalServerError:
 		return fmt.Errorf("GET %s returned %d", gate.Path, seen.Status)
-	case seen.Status == http.StatusInternalServerError, !isAccepted(gate, seen):
-		return fmt.Errorf("GET %s returned %d; %w", gate.Path, seen.Status, errRefuses)
 	}
-	return nil
+	return fmt.Errorf("GET %s returned %d; %w", gate.Path, seen.Status, errRefuses)
 }
 
 // siteVisitor requests the gate's page for a run, and decides whether a login may stand in for it.
@@ -135,7 +125,7 @@ func (v *siteVisitor) tolerateLogin(status int) {
 // askWeb only waits for the application; the gate judges its answers.
 func (l launch) askWeb(ctx context.Context) error {
 	seen, err := l.visitWeb(ctx, l.colour, l.service.Gate.Path)
-	l.visitor.tolerateLogin(cmp.Or(seen.Secure, seen.First))
+	l.visitor.tolerateLogin(cmp.Or(seen.HTTPSStatus, seen.FirstStatus))
 	if err := judgeVisit(l.service.Gate, seen, err); !errors.Is(err, errRefuses) {
 		return err
 	}
@@ -148,7 +138,7 @@ func (srv server) askFrontPage(ctx context.Context, colour fleet.Colour) error {
 	defer cancel()
 
 	seen, _ := srv.visitWeb(ctx, colour, "/")
-	if seen.Status >= http.StatusInternalServerError {
+	if sitecheck.Release.Fails(seen, nil) {
 		return fmt.Errorf("GET / returned %d; %w", seen.Status, errFrontPage)
 	}
 	return nil
@@ -158,8 +148,8 @@ var errFrontPage = errors.New(`if that page works only once users can reach the 
 
 // judgeOwnProxy accepts a login that the live site has too, and a new password before a web part that has passed
 // its test. A new 403 fails, since this proxy is a part of the release, and may have lost its files.
-func (v *siteVisitor) judgeOwnProxy(seen traffic.Visited, err error) error {
-	status := cmp.Or(seen.Secure, seen.First)
+func (v *siteVisitor) judgeOwnProxy(seen sitecheck.Response, err error) error {
+	status := cmp.Or(seen.HTTPSStatus, seen.FirstStatus)
 	v.tolerateLogin(status)
 
 	wanted := v.service.Gate
@@ -182,8 +172,8 @@ func (v *siteVisitor) askOwnProxy(ctx context.Context) error {
 	}
 
 	plain, _ := v.visit(ctx, "127.0.0.1:80", "http", v.service.Gate.Path)
-	answers := plain.Status/100 == 2 || fleet.WantsLogin(plain.Status)
-	if answers && plain.Secure == 0 {
+	answers := plain.IsPage() || plain.IsDenial()
+	if answers && plain.HTTPSStatus == 0 {
 		return fmt.Errorf("%w; %w", err, errOnlyHTTP)
 	}
 	return err

@@ -10,7 +10,7 @@ import (
 
 	"ringside/actions/reading/deployed"
 	"ringside/backends/fleet"
-	"ringside/backends/traffic"
+	"ringside/backends/sitecheck"
 )
 
 func TestTheSiteIsJudgedBehindItsRedirectToHTTPS(t *testing.T) {
@@ -21,7 +21,7 @@ func TestTheSiteIsJudgedBehindItsRedirectToHTTPS(t *testing.T) {
 	for status, works := range map[int]bool{200: true, 401: true, 404: false, 502: false} {
 		secure := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(status) }))
 		defer secure.Close()
-		v := traffic.Visitor{
+		v := sitecheck.Server{
 			Site: "http://shop.example",
 			Dial: func(context.Context) (net.Conn, error) { return net.Dial("tcp", plain.Listener.Addr().String()) },
 			DialHTTPS: func(context.Context, string) (net.Conn, error) {

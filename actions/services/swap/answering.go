@@ -12,7 +12,7 @@ import (
 	"ringside/actions/services"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/safe"
-	"ringside/backends/traffic"
+	"ringside/backends/sitecheck"
 )
 
 // answering asks a colour at its own ports, for when its engines cannot be read: containers
@@ -22,7 +22,7 @@ import (
 func answering(ctx context.Context, w services.World, st services.Present, c *deployed.ColourState) (up []string, dead bool) {
 	type port struct {
 		name  string
-		ask   func(context.Context, string) (traffic.Answer, error)
+		ask   func(context.Context, string) (sitecheck.Response, error)
 		users bool // users take this route
 	}
 	var ports []port
@@ -34,7 +34,7 @@ func answering(ctx context.Context, w services.World, st services.Present, c *de
 		}
 		if route, err := e.RouteTo(at); err == nil {
 			defer route.Close()
-			ports = append(ports, port{p.Engine, traffic.At(route.Dial, at.String(), nil), false})
+			ports = append(ports, port{p.Engine, sitecheck.Direct(route.Dial, at.String(), nil), false})
 		}
 	}
 	engines := len(ports)
@@ -52,7 +52,7 @@ func answering(ctx context.Context, w services.World, st services.Present, c *de
 	serves, fails := make([]bool, len(ports)), make([]bool, len(ports))
 	safe.Each("probe a service", ports, safe.AllAtOnce, func(i int, p port) {
 		a, err := p.ask(ctx, st.Gate.Path)
-		serves[i] = err == nil && a.Status < 500
+		serves[i] = !sitecheck.Serving.Fails(a, err)
 		fails[i] = err == nil && !serves[i] || errors.Is(err, syscall.ECONNREFUSED)
 	})
 	named := slices.Contains(serves[:engines], true) // the engines' names say more than addresses

@@ -2,9 +2,7 @@ package swap
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"net/http"
 	"slices"
 	"time"
 
@@ -14,6 +12,7 @@ import (
 	"ringside/actions/services/gate"
 	"ringside/backends/base/retry"
 	"ringside/backends/fleet"
+	"ringside/backends/sitecheck"
 	"ringside/backends/traffic"
 )
 
@@ -82,7 +81,7 @@ func (p Params) testFrontPage(ctx context.Context, w services.World, s fleet.Ser
 		return nil
 	}
 	loss := confirmFault(ctx, func() string {
-		return findLoss(p.To, "/", func(c fleet.Colour) []int { return pages.read(ctx, c, "/") })
+		return findLoss(p.To, "/", func(c fleet.Colour) []sitecheck.Response { return pages.read(ctx, c, "/") })
 	})
 	if loss == "" {
 		return ctx.Err()
@@ -111,10 +110,10 @@ func (v *verifying) describeFailingFrontPage(ctx context.Context) []string {
 	ctx, cancel := context.WithTimeout(ctx, pageLimit)
 	defer cancel()
 
-	var answer traffic.Answer
+	var answer sitecheck.Response
 	for range patience {
 		answer, _ = v.proxies[at].Visit(ctx, "", "/") // silence is left to the watch's own requests
-		if !isServerError(answer.Status) {
+		if !sitecheck.Release.Fails(answer, nil) {
 			return nil
 		}
 	}
@@ -128,20 +127,20 @@ func (v *verifying) judgeFrontPage(ctx context.Context) error {
 		return nil
 	}
 
-	loss := confirmFault(ctx, func() string { return describeLoss(v.proxies[at].Visit(ctx, "", "/")) })
+	loss := confirmFault(ctx, func() string { return describeFrontPageFailure(v.proxies[at].Visit(ctx, "", "/")) })
 	if loss == "" {
 		return ctx.Err()
 	}
 	return fmt.Errorf("GET / through %s %s, but returned a page before; if that is intended, deploy once with \"no_probes: true\" in ringside.yaml", v.p.FrontPageAt, loss)
 }
 
-// describeLoss leaves silence to the watch's own requests. A release may well ask for a login.
-func describeLoss(a traffic.Answer, err error) string {
+// describeFrontPageFailure says how "/" fails for users, or returns "".
+func describeFrontPageFailure(response sitecheck.Response, err error) string {
 	switch {
-	case errors.Is(err, traffic.ErrLoop):
-		return traffic.ErrLoop.Error()
-	case err == nil && (a.Status == http.StatusNotFound || a.Status >= http.StatusInternalServerError):
-		return fmt.Sprint("returns ", a.Status)
+	case !sitecheck.SwappedFrontPage.Fails(response, err):
+		return ""
+	case err != nil:
+		return err.Error()
 	}
-	return ""
+	return fmt.Sprint("returns ", response.Status)
 }

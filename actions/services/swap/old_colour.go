@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"net/http"
 	"slices"
 	"time"
 
@@ -16,6 +15,7 @@ import (
 	"ringside/actions/services/gate"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
+	"ringside/backends/sitecheck"
 )
 
 // oldContainer is a web container that stops once its users have left.
@@ -117,7 +117,7 @@ func awaitAnswer(ctx context.Context, w services.World, s fleet.Service, c fleet
 			}
 			for _, address := range proxies[i].Addresses(v, c) {
 				a, err := proxies[i].Direct(address)(ctx, s.Gate.Path)
-				if err == nil && a.Status < http.StatusInternalServerError && (!v.Side(c).Checked() || v.Side(c).Serves()) {
+				if !sitecheck.Serving.Fails(a, err) && (!v.Side(c).Checked() || v.Side(c).Serves()) {
 					return nil
 				}
 				failure = fmt.Errorf("%s has started, but does not serve requests", c)

@@ -19,6 +19,7 @@ import (
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
+	"ringside/backends/sitecheck"
 	"ringside/backends/traffic"
 )
 
@@ -45,19 +46,18 @@ func findLossOnReturn(ctx context.Context, x *traffic.Proxy, v *traffic.View, ga
 	paths := slices.Compact([]string{"/", gatePath})
 	losses := make([]string, len(paths))
 	safe.Each("ask "+string(old), paths, safe.AllAtOnce, func(i int, path string) {
-		losses[i] = findLoss(old, path, func(c fleet.Colour) []int { return askServers(ctx, x, x.Addresses(v, c), path) })
+		losses[i] = findLoss(old, path, func(c fleet.Colour) []sitecheck.Response { return visitServers(ctx, x, x.Addresses(v, c), path) })
 	})
 	return cmp.Or(losses...)
 }
 
-// askServers returns the status of each, or 0 for no answer.
-func askServers(ctx context.Context, x *traffic.Proxy, addresses []string, path string) []int {
-	statuses := make([]int, len(addresses))
+// visitServers returns the response of each. One that has given none has no status.
+func visitServers(ctx context.Context, x *traffic.Proxy, addresses []string, path string) []sitecheck.Response {
+	responses := make([]sitecheck.Response, len(addresses))
 	safe.Each("ask a server of "+x.Name(), addresses, safe.AllAtOnce, func(i int, address string) {
-		seen, _ := x.VisitorOf(address).Visit(ctx, path)
-		statuses[i] = seen.Status
+		responses[i], _ = x.ServerAt(address).Visit(ctx, path)
 	})
-	return statuses
+	return responses
 }
 
 // judgeReturn asks the same for the rollback of a run.

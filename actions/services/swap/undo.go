@@ -14,6 +14,7 @@ import (
 	"ringside/backends/base/safe"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
+	"ringside/backends/sitecheck"
 	"ringside/backends/traffic"
 )
 
@@ -95,7 +96,7 @@ func (m *moving) whyOnlyNewAnswers(ctx context.Context, x *traffic.Proxy, v *tra
 			switch a, err := x.Direct(address)(ctx, m.s.Gate.Path); {
 			case err != nil:
 				whys[i] = "GET " + m.s.Gate.Path + " gets no answer"
-			case a.Status >= 500:
+			case sitecheck.Serving.Fails(a, nil):
 				whys[i] = fmt.Sprintf("GET %s returns %d", m.s.Gate.Path, a.Status)
 			default:
 				cancel()

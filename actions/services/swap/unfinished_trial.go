@@ -3,7 +3,6 @@ package swap
 import (
 	"context"
 	"fmt"
-	"net/http"
 	"slices"
 
 	"ringside/actions"
@@ -11,6 +10,7 @@ import (
 	"ringside/actions/services"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
+	"ringside/backends/sitecheck"
 )
 
 // colourTest finds out which colours of an unfinished swap work.
@@ -28,7 +28,7 @@ func newColourTest(ctx context.Context, env *actions.Env, w services.World, st d
 
 	t.paths = []string{st.Gate.Path}
 	if !env.Fleet.NoProbes && st.Gate.Path != "/" {
-		failsIn := func(c fleet.Colour) bool { return isServerError(slices.Min(t.pages.read(ctx, c, "/"))) }
+		failsIn := func(c fleet.Colour) bool { return allServersFail(t.pages.read(ctx, c, "/")) }
 		if !failsIn(fleet.Blue) || !failsIn(fleet.Green) { // otherwise the page is no evidence
 			t.paths = append(t.paths, "/")
 		}
@@ -46,8 +46,8 @@ func (t colourTest) testUnproven(ctx context.Context, c fleet.Colour) (fault str
 	for _, path := range t.paths {
 		fault := confirmFault(ctx, func() string {
 			own := t.pages.read(ctx, c, path)
-			isTested = isTested || slices.ContainsFunc(own, isAnswer)
-			return comparePage(path, own, func() []int { return t.pages.read(ctx, c.Other(), path) })
+			isTested = isTested || slices.ContainsFunc(own, hasStatus)
+			return comparePage(path, own, func() []sitecheck.Response { return t.pages.read(ctx, c.Other(), path) })
 		})
 		if fault != "" {
 			return fault, true
@@ -56,20 +56,22 @@ func (t colourTest) testUnproven(ctx context.Context, c fleet.Colour) (fault str
 	return "", isTested
 }
 
-// comparePage returns how the servers of a release fail a page, or "". Silence, and a missing home page, count
-// only if the other colour does better.
-func comparePage(path string, own []int, askOther func() []int) string {
-	isPage := func(status int) bool { return status/100 == 2 }
-
-	switch worst := slices.Max(own); {
-	case isServerError(worst):
-		return fmt.Sprintf("GET %s returns %d", path, worst)
-	case !isAnswer(worst) && slices.ContainsFunc(askOther(), isWorking):
-		return fmt.Sprintf("GET %s gets no answer", path)
-	case worst == http.StatusNotFound && path == "/" && slices.ContainsFunc(askOther(), isPage):
-		return "GET / returns 404"
+// comparePage returns how the servers of a release fail a page, or "". It asks the other colour only if that decides.
+func comparePage(path string, own []sitecheck.Response, getOther func() []sitecheck.Response) string {
+	policy := sitecheck.UnprovenRelease
+	if path == "/" {
+		policy = sitecheck.UnprovenFrontPage
 	}
-	return ""
+
+	worst := slices.MaxFunc(own, byStatus)
+	hasFailed := policy.Fails(worst, nil) || (policy.Suspects(worst) && isWorseThanAny(worst, getOther(), policy))
+	switch {
+	case !hasFailed:
+		return ""
+	case !hasStatus(worst):
+		return fmt.Sprintf("GET %s gets no answer", path)
+	}
+	return fmt.Sprintf("GET %s returns %d", path, worst.Status)
 }
 
 // findFailedContainer leaves out the workers that the swap has not started yet.
@@ -103,7 +105,7 @@ func (t colourTest) canTakeUsers(ctx context.Context, old fleet.Colour) bool {
 			if slices.ContainsFunc(own, isWorking) {
 				return ""
 			}
-			return comparePage(path, own, func() []int { return t.pages.read(ctx, old.Other(), path) })
+			return comparePage(path, own, func() []sitecheck.Response { return t.pages.read(ctx, old.Other(), path) })
 		})
 		if fault != "" {
 			return false

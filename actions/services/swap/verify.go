@@ -20,6 +20,7 @@ import (
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
+	"ringside/backends/sitecheck"
 	"ringside/backends/traffic"
 )
 
@@ -272,7 +273,7 @@ func (v *verifying) probe(ctx context.Context, x *traffic.Proxy) error {
 		v.bad = 0
 		return nil
 	}
-	if m := v.meters[x.Spec().Name]; err == nil && a.Status < 500 && m.last != nil && x.CountsProbes() {
+	if m := v.meters[x.Spec().Name]; err == nil && !a.IsServerError() && m.last != nil && x.CountsProbes() {
 		m.probes++
 	}
 	switch {
@@ -296,7 +297,7 @@ func (v *verifying) probe(ctx context.Context, x *traffic.Proxy) error {
 }
 
 // excuseLogin reports whether a probe has got a 401 or 403 that is no failure of the release.
-func (v *verifying) excuseLogin(ctx context.Context, x *traffic.Proxy, a traffic.Answer) bool {
+func (v *verifying) excuseLogin(ctx context.Context, x *traffic.Proxy, a sitecheck.Response) bool {
 	if !fleet.WantsLogin(a.Status) || v.s.Gate.Accepts(a.Status) {
 		return false
 	}

@@ -1,4 +1,4 @@
-package answers
+package sitecheck
 
 import (
 	"cmp"
@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"ringside/backends/base/lazyregexp"
-	"ringside/backends/base/redirects"
 )
 
 // stylesheet is one that a page names on its own host.
@@ -50,17 +49,17 @@ func findStylesheet(body []byte, page *url.URL) *url.URL {
 	return nil
 }
 
-// AskForStylesheet requests the first stylesheet that an answer's page names on its own host, and returns the
-// answer with the result. One that redirects, or meets a rate limit, is not judged.
-func (v Visitor) AskForStylesheet(ctx context.Context, page Answer) Answer {
+// CheckStylesheet requests the first stylesheet that a page names on its own host, and returns the page's
+// response with the result. One that redirects, or meets a rate limit, is not judged.
+func (m Machine) CheckStylesheet(ctx context.Context, page Response) Response {
 	if page.stylesheet.url == nil {
 		return page
 	}
 
-	sheet, _ := v.getPatiently(ctx, page.stylesheet.site, redirects.From(page.stylesheet.url))
+	sheet := m.getWithRetry(ctx, page.stylesheet.site, page.stylesheet.url, "")
 	page.IsStylesheetDenied = sheet.IsDenial()
 	switch {
-	case sheet.ProvesNothing(), sheet.Status/100 == 3:
+	case sheet.IsRateLimited(), sheet.Status/100 == 3:
 	case sheet.Status != http.StatusOK:
 		page.stylesheetFault = "has a stylesheet that " + sheet.String()
 	case sheet.Content.Type != "text/css":

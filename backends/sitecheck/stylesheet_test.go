@@ -1,4 +1,4 @@
-package answers
+package sitecheck
 
 import (
 	"context"
@@ -32,17 +32,17 @@ func TestTheFirstStylesheetOnTheSameHostIsFound(t *testing.T) {
 }
 
 // visit asks shop.test and its stylesheet, on a machine that also serves www.shop.test.
-func visit(t *testing.T, handle http.HandlerFunc) Answer {
+func visit(t *testing.T, handle http.HandlerFunc) Response {
 	server := httptest.NewServer(handle)
 	defer server.Close()
 
-	visitor := Visitor{Sites: []Site{{Name: "shop.test", Port: 80}, {Name: "www.shop.test", Port: 80}}}
-	visitor.Dial = func(context.Context, Site) (net.Conn, error) { return net.Dial("tcp", server.Listener.Addr().String()) }
-	return visitor.AskForStylesheet(t.Context(), visitor.Ask(t.Context(), visitor.Sites[0]))
+	machine := Machine{Sites: []Site{{Name: "shop.test", Port: 80}, {Name: "www.shop.test", Port: 80}}}
+	machine.Dial = func(context.Context, Site) (net.Conn, error) { return net.Dial("tcp", server.Listener.Addr().String()) }
+	return machine.CheckStylesheet(t.Context(), machine.Visit(t.Context(), machine.Sites[0], "/"))
 }
 
 func TestAStylesheetMustStillBeServedAsOne(t *testing.T) {
-	serve := func(name, kind string, status int) Answer {
+	serve := func(name, kind string, status int) Response {
 		return visit(t, func(w http.ResponseWriter, r *http.Request) {
 			switch r.URL.Path {
 			case "/":
@@ -58,7 +58,7 @@ func TestAStylesheetMustStillBeServedAsOne(t *testing.T) {
 
 	good, alreadyWrong := serve("/a1.css", "text/css", 200), serve("/a1.css", "text/plain", 200)
 	for _, c := range []struct {
-		was, is Answer
+		was, is Response
 		want    string
 	}{
 		{good, serve("/b2.css", "text/css; charset=utf-8", 200), ""},
@@ -68,7 +68,7 @@ func TestAStylesheetMustStillBeServedAsOne(t *testing.T) {
 		{good, alreadyWrong, "serves its stylesheet as text/plain, which browsers reject"},
 		{good, serve("/a1.css", "text/html", 404), "has a stylesheet that answers 404"},
 	} {
-		if got := c.is.WorseThan(c.was); got != c.want {
+		if got := Compare(c.was, c.is, Unchanged); got != c.want {
 			t.Errorf("got %q, want %q", got, c.want)
 		}
 	}
@@ -81,10 +81,10 @@ func TestOnlyARedirectToAForeignNameIsAMove(t *testing.T) {
 				http.Redirect(w, r, to, http.StatusMovedPermanently)
 			}
 		})
-		if got := answer.DescribeMove(Answer{Status: 200}); (got != "") != isMove {
+		if got := DescribeMove(Response{Status: 200}, answer); (got != "") != isMove {
 			t.Errorf("to %s: got %q, want a move: %v", to, got, isMove)
 		}
-		if got := answer.DescribeMove(Answer{Status: 301}); got != "" {
+		if got := DescribeMove(Response{Status: 301}, answer); got != "" {
 			t.Errorf("to %s, as before: got %q, want nothing", to, got)
 		}
 	}

@@ -1,4 +1,4 @@
-package answers
+package sitecheck
 
 import (
 	"context"
@@ -9,25 +9,25 @@ import (
 	"testing"
 )
 
-func TestWhichAnswersAreWorse(t *testing.T) {
+func TestWhichResponsesAreWorse(t *testing.T) {
 	selfSigned := &Certificate{Current: true, Named: true}
 	for _, c := range []struct {
-		was, is Answer
+		was, is Response
 		want    string
 	}{
-		{Answer{Status: 200, Page: "a"}, Answer{Status: 200, Page: "b"}, ""},
-		{Answer{Status: 200}, Answer{Status: 301}, ""},
-		{Answer{Status: 200, Forwarded: true}, Answer{Status: 301, bounces: true}, "redirects in a loop"},
-		{Answer{Status: 200}, Answer{Status: 429}, ""},
-		{Answer{Status: 404}, Answer{Status: 200}, ""},
-		{Answer{Status: 401}, Answer{Status: 200, Redirected: true}, ""},
-		{Answer{Status: 200}, Answer{Status: 404}, "answers 404"},
-		{Answer{Status: 404}, Answer{Status: 502}, "answers 502"},
-		{Answer{Status: 401}, Answer{Status: 200}, "no longer asks for a password"},
-		{Answer{Status: 200, Certificate: selfSigned}, Answer{Status: 200, Certificate: selfSigned}, ""},
-		{Answer{Status: 200, Certificate: selfSigned}, Answer{Status: 200, Certificate: &Certificate{Current: true}}, "has a certificate for another name"},
+		{Response{Status: 200, Digest: "a"}, Response{Status: 200, Digest: "b"}, ""},
+		{Response{Status: 200}, Response{Status: 301}, ""},
+		{Response{Status: 200, Forwarded: true}, Response{Status: 301, bounces: true}, "redirects in a loop"},
+		{Response{Status: 200}, Response{Status: 429}, ""},
+		{Response{Status: 404}, Response{Status: 200}, ""},
+		{Response{Status: 401}, Response{Status: 200, Redirected: true}, ""},
+		{Response{Status: 200}, Response{Status: 404}, "answers 404"},
+		{Response{Status: 404}, Response{Status: 502}, "answers 502"},
+		{Response{Status: 401}, Response{Status: 200}, "no longer asks for a password"},
+		{Response{Status: 200, Certificate: selfSigned}, Response{Status: 200, Certificate: selfSigned}, ""},
+		{Response{Status: 200, Certificate: selfSigned}, Response{Status: 200, Certificate: &Certificate{Current: true}}, "has a certificate for another name"},
 	} {
-		if got := c.is.WorseThan(c.was); got != c.want {
+		if got := Compare(c.was, c.is, Unchanged); got != c.want {
 			t.Errorf("%v after %v: got %q, want %q", c.is, c.was, got, c.want)
 		}
 	}
@@ -44,15 +44,15 @@ func TestRedirectsStayOnTheMachine(t *testing.T) {
 	}))
 	defer server.Close()
 
-	visitor := Visitor{Sites: []Site{{Name: "dead.test", Port: 443, TLS: true}}}
-	visitor.Dial = func(context.Context, Site) (net.Conn, error) { return net.Dial("tcp", server.Listener.Addr().String()) }
+	machine := Machine{Sites: []Site{{Name: "dead.test", Port: 443, TLS: true}}}
+	machine.Dial = func(context.Context, Site) (net.Conn, error) { return net.Dial("tcp", server.Listener.Addr().String()) }
 	for name, want := range map[string]string{
 		"example.com": "answers 200 &{true true false}",
 		"loop.test":   "redirects in a loop &{true false false}",
 		"away.test":   "answers 302 &{true false false}",
 		"www.test":    "answers 502 &{true false false}",
 	} {
-		answer := visitor.Ask(t.Context(), Site{Name: name, Port: 443, TLS: true})
+		answer := machine.Visit(t.Context(), Site{Name: name, Port: 443, TLS: true}, "/")
 		if got := fmt.Sprint(answer, answer.Certificate); got != want {
 			t.Errorf("%s: got %s, want %s", name, got, want)
 		}
@@ -106,17 +106,17 @@ func TestASiteBehindABalancerIsReached(t *testing.T) {
 	}))
 	defer server.Close()
 
-	visitor := Visitor{Dial: func(context.Context, Site) (net.Conn, error) { return net.Dial("tcp", server.Listener.Addr().String()) }}
+	machine := Machine{Dial: func(context.Context, Site) (net.Conn, error) { return net.Dial("tcp", server.Listener.Addr().String()) }}
 	for name, want := range map[string]int{"shop.test": 502, "strict.test": 301} {
-		if got := visitor.Ask(t.Context(), Site{Name: name, Port: 80}); got.Status != want {
+		if got := machine.Visit(t.Context(), Site{Name: name, Port: 80}, "/"); got.Status != want {
 			t.Errorf("%s %v, want %d", name, got, want)
 		}
 	}
 
-	visitor.IsBalancer = true
-	got := visitor.Ask(t.Context(), Site{Name: "shop.test", Port: 80})
+	machine.IsBalancer = true
+	got := machine.Visit(t.Context(), Site{Name: "shop.test", Port: 80}, "/")
 	for was, want := range map[bool]string{false: "now redirects to HTTPS, which this host does not serve", true: ""} {
-		if move := got.DescribeMove(Answer{Status: 200, Forwarded: was}); move != want {
+		if move := DescribeMove(Response{Status: 200, Forwarded: was}, got); move != want {
 			t.Errorf("on a balancer that redirected before (%v): got %q, want %q", was, move, want)
 		}
 	}

@@ -1,6 +1,6 @@
 //go:build !linux
 
-package answers
+package sitecheck
 
 import (
 	"errors"

@@ -1,4 +1,4 @@
-package answers
+package sitecheck
 
 import (
 	"bytes"
@@ -12,7 +12,7 @@ import (
 	"ringside/backends/base/lazyregexp"
 )
 
-// Content is what a page with a good status was like. It is zero for any other answer. Runs store it.
+// Content is what a page with a good status was like. It is zero for any other response. Runs store it.
 type Content struct {
 	Size  int           `json:"size,omitempty"`
 	Type  string        `json:"type,omitempty"`

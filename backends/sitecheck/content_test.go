@@ -1,4 +1,4 @@
-package answers
+package sitecheck
 
 import (
 	"net/http"
@@ -8,14 +8,14 @@ import (
 )
 
 func TestAGoodStatusCanBeALoss(t *testing.T) {
-	page := func(body, kind string, took time.Duration) Answer {
-		return Answer{Status: 200, Content: describeContent([]byte(body), http.Header{"Content-Type": {kind}}, took)}
+	page := func(body, kind string, took time.Duration) Response {
+		return Response{Status: 200, Content: describeContent([]byte(body), http.Header{"Content-Type": {kind}}, took)}
 	}
 	shop := strings.Repeat("<p>shoes", 1000)
 	was := page(shop, "text/html", 3*time.Millisecond)
 
 	for name, c := range map[string]struct {
-		is   Answer
+		is   Response
 		lost bool
 	}{
 		"blank":                {page("\n", "text/html", 0), true},
@@ -25,12 +25,12 @@ func TestAGoodStatusCanBeALoss(t *testing.T) {
 		"a little slower":      {page(shop, "text/html", time.Second), false},
 		"redesigned":           {page(shop[:400], "text/html; charset=utf-8", 0), false},
 		"a script":             {page(`<script src="/app.js"></script>`, "text/html", 0), false},
-		"a redirect elsewhere": {Answer{Status: 302}, false},
+		"a redirect elsewhere": {Response{Status: 302}, false},
 	} {
-		if got := c.is.WorseThan(was); (got != "") != c.lost {
+		if got := Compare(was, c.is, Unchanged); (got != "") != c.lost {
 			t.Errorf("%s: got %q, want a loss: %v", name, got, c.lost)
 		}
-		if got := c.is.WorseThan(Answer{Status: 200}); got != "" {
+		if got := Compare(Response{Status: 200}, c.is, Unchanged); got != "" {
 			t.Errorf("%s, against an answer that was stored without its content: got %q", name, got)
 		}
 	}
