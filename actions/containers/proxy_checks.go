@@ -9,13 +9,13 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/containers/proxies"
-	"ringside/backends/answers"
 	"ringside/backends/base/safe"
 	"ringside/backends/docker"
 	"ringside/backends/docker/sharing"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh/survey"
 	"ringside/backends/watch"
+	"ringside/backends/webserver"
 )
 
 const (
@@ -120,7 +120,7 @@ func proxiesGuard(engines Engines) actions.Guard {
 
 func judgeReturningProxies(ctx context.Context, env *actions.Env, e *docker.Engine, all sharing.Picture) (found []actions.Finding) {
 	servers := all.Where(func(c *docker.Container) bool {
-		return c.Policy != docker.NoRestart && answers.ProgramIn(c.Command, c.Image) != ""
+		return c.Policy != docker.NoRestart && webserver.ProgramIn(c.Command, c.Image) != ""
 	})
 	for _, p := range proxies.Around(ctx, e, sharing.Picture{Containers: servers}, servers) {
 		x := p.Examine(ctx).AtNextStart(ctx, env.ReadOnly)

@@ -38,7 +38,7 @@ var layers = []layer{
 	{"backends/docker", []string{".", "backends/base", "backends/fleet", "backends/watch", "backends/ssh"}},
 	{"backends/sitecheck", []string{"backends/base", "backends/fleet"}},
 	{"backends/endpoint", []string{".", "backends/base", "backends/fleet", "backends/watch", "backends/sitecheck"}},
-	{"backends/answers", []string{".", "backends/base", "backends/fleet", "backends/watch", "backends/ssh", "backends/sitecheck"}},
+	{"backends/webserver", []string{".", "backends/base", "backends/fleet", "backends/watch", "backends/ssh", "backends/sitecheck"}},
 	{"backends/traffic", []string{".", "backends/base", "backends/fleet", "backends/watch", "backends/ssh", "backends/sitecheck"}},
 	{"backends/swift", []string{".", "backends/base", "backends/fleet", "backends/watch", "backends/ssh"}},
 	{"backends", []string{".", "backends/base", "backends/fleet", "backends/watch"}},

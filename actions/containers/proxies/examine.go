@@ -9,11 +9,11 @@ import (
 	"strings"
 	"time"
 
-	"ringside/backends/answers"
 	"ringside/backends/base/human"
 	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/docker"
+	"ringside/backends/webserver"
 )
 
 // examineLimit allows for a test that waits for a name server.
@@ -82,12 +82,12 @@ func (p Proxy) mayLackRights(ctx context.Context, exit *exitError) bool {
 
 // readSetup notes the sites, and returns the text of all files, or "" if some are unknown.
 func (x *Examination) readSetup(ctx context.Context) string {
-	read := answers.FilesIn(func(ctx context.Context, file string, limit int64) ([]byte, error) {
+	read := webserver.FilesIn(func(ctx context.Context, file string, limit int64) ([]byte, error) {
 		return x.e.ReadArchive(ctx, x.ID, file, limit)
 	})
 
 	var all []string
-	server := answers.Server{Container: x.Name, Program: cmp.Or(answers.ProgramIn(x.argv[0], ""), "nginx"), Args: x.argv}
+	server := webserver.Server{Container: x.Name, Program: cmp.Or(webserver.ProgramIn(x.argv[0], ""), "nginx"), Args: x.argv}
 	server.Files = func(ctx context.Context, pattern string) ([]string, error) {
 		texts, err := read(ctx, pattern)
 		all = append(all, texts...)

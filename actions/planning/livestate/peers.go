@@ -9,13 +9,13 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/planning/peers"
-	"ringside/backends/answers"
 	"ringside/backends/base/safe"
 	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh"
 	"ringside/backends/ssh/survey"
 	"ringside/backends/watch"
+	"ringside/backends/webserver"
 )
 
 // Limits on the search for a host's peers.
@@ -59,7 +59,7 @@ type PeerReader struct {
 }
 
 type datedFront struct {
-	answers.Front
+	webserver.Front
 	at time.Time
 }
 
@@ -186,22 +186,22 @@ func (r *PeerReader) askPeers(ctx context.Context, hosts []string, chosen []*sur
 
 func mayBeFront(f *survey.Facts) bool {
 	return slices.ContainsFunc(f.LastingPorts(), func(p survey.Port) bool {
-		return p.Number == 80 || p.Number == 443 || answers.ProgramIn(p.Unit+" "+p.Process, "") != ""
+		return p.Number == 80 || p.Number == 443 || webserver.ProgramIn(p.Unit+" "+p.Process, "") != ""
 	})
 }
 
-func (r *PeerReader) readFront(ctx context.Context, h *survey.Host) *answers.Front {
+func (r *PeerReader) readFront(ctx context.Context, h *survey.Host) *webserver.Front {
 	stored, _ := r.fronts.Load(h.Source)
 	front, _ := stored.(datedFront)
 	if time.Since(front.at) > poolsLast {
-		front = datedFront{answers.FindFront(ctx, h.Host), time.Now()}
+		front = datedFront{webserver.FindFront(ctx, h.Host), time.Now()}
 		if ctx.Err() == nil {
 			r.fronts.Store(h.Source, front)
 		}
 	}
 
 	if front.HasStates() {
-		front.States, _ = answers.ReadPoolStates(ctx, h.Host, front.Sockets) // the hosts' own readings decide then
+		front.States, _ = webserver.ReadPoolStates(ctx, h.Host, front.Sockets) // the hosts' own readings decide then
 	}
 	return &front.Front
 }

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"ringside/backends/answers"
 	"ringside/backends/base/lazyregexp"
 	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
@@ -13,6 +12,7 @@ import (
 	"ringside/backends/ssh"
 	"ringside/backends/ssh/survey"
 	"ringside/backends/watch"
+	"ringside/backends/webserver"
 )
 
 // member is what one reading says of a host, without SSH and agents.
@@ -21,7 +21,7 @@ type member struct {
 	facts      *survey.Facts // nil if it was never read
 	configured []sitecheck.Site
 	sites      Sites
-	latest     answers.LatestRequests
+	latest     webserver.LatestRequests
 	absent     string // why it does nothing at all
 
 	offers    map[string]offer  // by Group.Service
@@ -64,7 +64,7 @@ func newMember(h fleet.Host, state *watch.State) *member {
 	m.facts = facts
 	m.sites, _ = watch.Get[Sites](state, SitesSource(h.Name))
 	m.configured, _ = watch.Get[[]sitecheck.Site](state, ConfiguredSource(h.Name))
-	m.latest, _ = watch.Get[answers.LatestRequests](state, RequestsSource(h.Name))
+	m.latest, _ = watch.Get[webserver.LatestRequests](state, RequestsSource(h.Name))
 
 	power, ofBMC := bmcstate.Latest(state, h.Name)
 	isOff := power != nil && (power.Power == bmcstate.Off || power.Power == bmcstate.TurningOff)

@@ -14,12 +14,12 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/planning/peers"
-	"ringside/backends/answers"
 	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
 	"ringside/backends/sitecheck"
 	"ringside/backends/ssh/survey"
 	"ringside/backends/watch"
+	"ringside/backends/webserver"
 )
 
 // site is a fleet with its readings.
@@ -55,13 +55,13 @@ func (s *site) add(h fleet.Host, daemons string) {
 	s.store.Put(reading)
 }
 
-func (s *site) addFront(states map[string]answers.MemberState) {
+func (s *site) addFront(states map[string]webserver.MemberState) {
 	s.add(fleet.Host{Name: "lb"}, "nginx:80")
-	pool := answers.Pool{Name: "shop"}
+	pool := webserver.Pool{Name: "shop"}
 	for host := range states {
-		pool.Members = append(pool.Members, answers.Member{Name: host, Host: host, Port: 80, Interval: time.Second, Backup: host == "sorry"})
+		pool.Members = append(pool.Members, webserver.Member{Name: host, Host: host, Port: 80, Interval: time.Second, Backup: host == "sorry"})
 	}
-	s.store.Put(fleet.Reading{Source: peers.FrontSource("lb"), At: time.Now(), Facts: &answers.Front{Pools: []answers.Pool{pool}, States: answers.PoolStates{ByName: states}}})
+	s.store.Put(fleet.Reading{Source: peers.FrontSource("lb"), At: time.Now(), Facts: &webserver.Front{Pools: []webserver.Pool{pool}, States: webserver.PoolStates{ByName: states}}})
 }
 
 func (s *site) serve(host string, port int, names ...string) {
@@ -90,7 +90,7 @@ func TestWhoCanStandIn(t *testing.T) {
 	for name, c := range map[string]struct {
 		a, b  string
 		roles [2]string
-		front map[string]answers.MemberState
+		front map[string]webserver.MemberState
 		want  string // the working members of each group
 	}{
 		"the same daemon":                  {a: "nginx:80", b: "nginx:80", want: "[a b]"},
@@ -103,9 +103,9 @@ func TestWhoCanStandIn(t *testing.T) {
 		"something else has failed":        {a: "nginx:80 fail2ban:local", b: "nginx:80 old:failed fail2ban:failed", want: "[a b]"},
 		"each lacks something":             {a: "nginx:80 x:local y:failed", b: "nginx:80 x:failed y:local", want: "[a b]"},
 		"a role without its daemon":        {a: "nginx:80", roles: [2]string{"web", "web"}, want: "[a]"},
-		"drained":                          {a: "nginx:80", b: "nginx:80", front: map[string]answers.MemberState{"a": answers.Up, "b": answers.Drained}, want: "[a]"},
-		"only SSH fails":                   {a: "nginx:80", b: "silent", front: map[string]answers.MemberState{"a": answers.Up, "b": answers.Up}, want: "[a b]"},
-		"a front is no peer of its server": {a: "nginx:80", front: map[string]answers.MemberState{"a": answers.Up}},
+		"drained":                          {a: "nginx:80", b: "nginx:80", front: map[string]webserver.MemberState{"a": webserver.Up, "b": webserver.Drained}, want: "[a]"},
+		"only SSH fails":                   {a: "nginx:80", b: "silent", front: map[string]webserver.MemberState{"a": webserver.Up, "b": webserver.Up}, want: "[a b]"},
+		"a front is no peer of its server": {a: "nginx:80", front: map[string]webserver.MemberState{"a": webserver.Up}},
 	} {
 		s := newSite()
 		s.add(fleet.Host{Name: "a", Role: c.roles[0]}, c.a)
@@ -183,7 +183,7 @@ func TestARunsOwnStopIsNoFault(t *testing.T) {
 // drawSite also returns the truth: the hosts of each job and place, and those that work.
 func drawSite(r *rand.Rand) (s *site, jobs map[string][]string, works map[string]bool) {
 	s, jobs, works = newSite(), map[string][]string{}, map[string]bool{}
-	pool := map[string]answers.MemberState{}
+	pool := map[string]webserver.MemberState{}
 	faultRate := r.IntN(3) * 20
 
 	for i := range 2 + r.IntN(30) {
@@ -195,9 +195,9 @@ func drawSite(r *rand.Rand) (s *site, jobs map[string][]string, works map[string
 		switch job {
 		case "pool":
 			healthy, broken = "nginx:80", "nginx:80"
-			pool[h.Name] = answers.Up
+			pool[h.Name] = webserver.Up
 			if !works[h.Name] {
-				pool[h.Name] = []answers.MemberState{answers.Down, answers.Drained}[r.IntN(2)]
+				pool[h.Name] = []webserver.MemberState{webserver.Down, webserver.Drained}[r.IntN(2)]
 			}
 		case "role":
 			h.Role = "db"
@@ -229,7 +229,7 @@ func drawSite(r *rand.Rand) (s *site, jobs map[string][]string, works map[string
 	}
 
 	s.add(fleet.Host{Name: "sorry", Environment: "production"}, "nginx:80")
-	pool["sorry"] = answers.Up
+	pool["sorry"] = webserver.Up
 	s.addFront(pool)
 	maps.DeleteFunc(jobs, func(_ string, hosts []string) bool { return len(hosts) < 2 })
 	return s, jobs, works

@@ -5,20 +5,20 @@ import (
 	"fmt"
 	"slices"
 
-	"ringside/backends/answers"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
+	"ringside/backends/webserver"
 )
 
-// FrontSource names the reading of a host's pools, whose facts are an *answers.Front.
+// FrontSource names the reading of a host's pools, whose facts are an *webserver.Front.
 func FrontSource(host string) string { return "front/" + host }
 
-func (v *View) frontOn(host string) *answers.Front {
-	front, _ := watch.Get[*answers.Front](v.state, FrontSource(host))
-	return cmp.Or(front, &answers.Front{})
+func (v *View) frontOn(host string) *webserver.Front {
+	front, _ := watch.Get[*webserver.Front](v.state, FrontSource(host))
+	return cmp.Or(front, &webserver.Front{})
 }
 
-func (v *View) hostOf(m answers.Member, front string) *member {
+func (v *View) hostOf(m webserver.Member, front string) *member {
 	if fleet.IsLocalhost(m.Host) {
 		return v.hosts[front]
 	}
@@ -26,7 +26,7 @@ func (v *View) hostOf(m answers.Member, front string) *member {
 }
 
 // eachServer calls visit for every server of every pool that is a host of the fleet.
-func (v *View) eachServer(visit func(front, pool string, server answers.Member, host *member)) {
+func (v *View) eachServer(visit func(front, pool string, server webserver.Member, host *member)) {
 	for _, front := range v.fleet.Hosts {
 		for _, pool := range v.frontOn(front.Name).Pools {
 			for _, server := range pool.Members {
@@ -40,7 +40,7 @@ func (v *View) eachServer(visit func(front, pool string, server answers.Member, 
 
 // notePools tells each host at which ports proxies send it requests.
 func (v *View) notePools() {
-	v.eachServer(func(front, _ string, server answers.Member, host *member) {
+	v.eachServer(func(front, _ string, server webserver.Member, host *member) {
 		port := cmp.Or(server.Port, 80)
 		if host.Name == front {
 			host.passedPorts = append(host.passedPorts, port)
@@ -51,13 +51,13 @@ func (v *View) notePools() {
 }
 
 func (v *View) gatherPools(all *gathering) {
-	v.eachServer(func(front, pool string, _ answers.Member, host *member) {
+	v.eachServer(func(front, pool string, _ webserver.Member, host *member) {
 		all.join(host.Host, Group{Name: "pool " + pool + " on " + front, Front: front, Pool: pool})
 	})
 }
 
 // listServers returns a host's entries in a group's pool.
-func (v *View) listServers(g Group, host *member) (servers []answers.Member) {
+func (v *View) listServers(g Group, host *member) (servers []webserver.Member) {
 	for _, pool := range v.frontOn(g.Front).Pools {
 		for _, server := range pool.Members {
 			if pool.Name == g.Pool && v.hostOf(server, g.Front) == host {
@@ -71,7 +71,7 @@ func (v *View) listServers(g Group, host *member) (servers []answers.Member) {
 // isBackup reports whether a host gets a pool's users only when no other server works.
 func (v *View) isBackup(g Group, host *member) bool {
 	servers := v.listServers(g, host)
-	return servers != nil && !slices.ContainsFunc(servers, func(server answers.Member) bool { return !server.Backup })
+	return servers != nil && !slices.ContainsFunc(servers, func(server webserver.Member) bool { return !server.Backup })
 }
 
 // findServingDaemons returns the daemons through which a pool's requests pass on the members. It returns nil
@@ -112,11 +112,11 @@ func (v *View) lookInPool(g Group, host *member, members []*member) (a Absence, 
 		state := v.frontOn(g.Front).States.ByName[server.Name]
 		peerListens := slices.ContainsFunc(members, func(peer *member) bool { return peer.listensOn(server.Port) })
 		switch {
-		case state == answers.Drained, state == answers.Unlisted && server.Off:
+		case state == webserver.Drained, state == webserver.Unlisted && server.Off:
 			a = Absence{Why: "drained", Drained: true}
-		case state == answers.Down:
+		case state == webserver.Down:
 			a = Absence{Why: "down in the load balancer"}
-		case state == answers.Up && server.Interval > 0:
+		case state == webserver.Up && server.Interval > 0:
 			return Absence{}, true
 		case peerListens && host.hasKnownPorts() && !host.listensOn(server.Port):
 			a = Absence{Why: fmt.Sprint("nothing listens on port ", server.Port)}

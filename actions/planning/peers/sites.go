@@ -6,9 +6,9 @@ import (
 	"slices"
 
 	"ringside/actions"
-	"ringside/backends/answers"
 	"ringside/backends/base/human"
 	"ringside/backends/sitecheck"
+	"ringside/backends/webserver"
 )
 
 // Sites is what a host's front pages have answered, by the site's name.
@@ -34,10 +34,10 @@ func ConfiguredSource(host string) string { return "configured sites/" + host }
 type Visit struct {
 	Configured []sitecheck.Site
 	Answers    Sites // of those that were reached
-	Latest     answers.LatestRequests
+	Latest     webserver.LatestRequests
 }
 
-// RequestsSource names the reading of a host whose facts are answers.LatestRequests.
+// RequestsSource names the reading of a host whose facts are webserver.LatestRequests.
 func RequestsSource(host string) string { return "requests/" + host }
 
 // findFailingRequests is like findFailingSite, for the pages behind a front page that works.

@@ -6,9 +6,9 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/planning/peers"
-	"ringside/backends/answers"
 	"ringside/backends/fleet"
 	"ringside/backends/sitecheck"
+	"ringside/backends/webserver"
 )
 
 // newWebPair returns two healthy hosts whose site has answered with a status each.
@@ -45,7 +45,7 @@ func TestAPeerWhoseSiteFailsIsNoSpare(t *testing.T) {
 
 func TestAHealthCheckDoesNotVouchForAFailingSite(t *testing.T) {
 	s := newWebPair("", 200, 502)
-	s.addFront(map[string]answers.MemberState{"a": answers.Up, "b": answers.Up})
+	s.addFront(map[string]webserver.MemberState{"a": webserver.Up, "b": webserver.Up})
 
 	for want, waves := range map[string][][]string{"peers/last": {{"a"}, {"b"}}, "peers/waits": {{"b"}, {"a"}}} {
 		if found := s.groups().Warn(restartsOf(waves, "app", true)); !actions.HasFinding(found, want) {
@@ -61,7 +61,7 @@ func TestAFrontThatMayBeUnreadIsNoted(t *testing.T) {
 		t.Errorf("got %v, want one note", found)
 	}
 
-	s.addFront(map[string]answers.MemberState{"a": answers.Up, "b": answers.Up})
+	s.addFront(map[string]webserver.MemberState{"a": webserver.Up, "b": webserver.Up})
 	if found := s.groups().NoteUnreadFronts(); found != nil {
 		t.Errorf("with a known front: got %v, want nothing", found)
 	}
@@ -85,7 +85,7 @@ func TestAPoolsMemberNeedsARealPage(t *testing.T) {
 			s.add(fleet.Host{Name: host}, "nginx:80")
 			s.store.Put(fleet.Reading{Source: peers.SitesSource(host), At: time.Now(), Facts: peers.Sites{"http://shop": *said}})
 		}
-		s.addFront(map[string]answers.MemberState{"a": answers.Up, "b": answers.Up})
+		s.addFront(map[string]webserver.MemberState{"a": webserver.Up, "b": webserver.Up})
 
 		if groups := s.groups(); groups.IsOut("a") || groups.IsOut("b") != want {
 			t.Errorf("%#v: got %q, want b out: %t", answer, groups[0].DescribeOut(), want)
@@ -99,7 +99,7 @@ func TestAFailingSiteIsNoSpareForABusyHost(t *testing.T) {
 		s.add(fleet.Host{Name: "a"}, "silent")
 		s.add(fleet.Host{Name: "b"}, "nginx:80")
 		s.store.Put(fleet.Reading{Source: peers.SitesSource("b"), At: time.Now(), Facts: peers.Sites{"http://shop": {Status: status}}})
-		s.addFront(map[string]answers.MemberState{"a": answers.Up, "b": answers.Up})
+		s.addFront(map[string]webserver.MemberState{"a": webserver.Up, "b": webserver.Up})
 
 		if got := s.groups().IsOut("b"); got != want {
 			t.Errorf("with %d: b is out: got %t, want %t", status, got, want)
@@ -110,7 +110,7 @@ func TestAFailingSiteIsNoSpareForABusyHost(t *testing.T) {
 func TestAPoolsSiteMayBeKnownOnlyByItsPort(t *testing.T) {
 	s := newWebPair("", 200, 502)
 	s.store.Put(fleet.Reading{Source: peers.SitesSource("a"), At: time.Now(), Facts: peers.Sites{"on port 80": {Status: 200}}})
-	s.addFront(map[string]answers.MemberState{"a": answers.Up, "b": answers.Up})
+	s.addFront(map[string]webserver.MemberState{"a": webserver.Up, "b": webserver.Up})
 
 	if groups := s.groups(); groups.IsOut("a") || !groups.IsOut("b") {
 		t.Errorf("got %q, want only b out", groups[0].DescribeOut())
@@ -121,7 +121,7 @@ func TestAPeerWhoseVisitorsFailIsNoSpare(t *testing.T) {
 	for errors, want := range map[[2]int]bool{{0, 20}: true, {1, 5}: false, {8, 12}: false} {
 		s := newWebPair("web", 200, 200)
 		for i, host := range []string{"a", "b"} {
-			s.store.Put(fleet.Reading{Source: peers.RequestsSource(host), At: time.Now(), Facts: answers.LatestRequests{1: {Total: 30, Failed: errors[i]}}})
+			s.store.Put(fleet.Reading{Source: peers.RequestsSource(host), At: time.Now(), Facts: webserver.LatestRequests{1: {Total: 30, Failed: errors[i]}}})
 		}
 		if got := s.groups().IsOut("b"); got != want {
 			t.Errorf("with %v errors of 30: got %t, want %t", errors, got, want)
@@ -132,7 +132,7 @@ func TestAPeerWhoseVisitorsFailIsNoSpare(t *testing.T) {
 func TestErrorsOnTheLastHostMakeNoSpareOfABrokenPeer(t *testing.T) {
 	s := newWebPair("web", 200, 404)
 	for host, errors := range map[string]int{"a": 12, "b": 0} {
-		s.store.Put(fleet.Reading{Source: peers.RequestsSource(host), At: time.Now(), Facts: answers.LatestRequests{1: {Total: 30, Failed: errors}}})
+		s.store.Put(fleet.Reading{Source: peers.RequestsSource(host), At: time.Now(), Facts: webserver.LatestRequests{1: {Total: 30, Failed: errors}}})
 	}
 
 	if groups := s.groups(); groups.IsOut("a") || !groups.IsOut("b") {

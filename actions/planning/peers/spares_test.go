@@ -6,9 +6,9 @@ import (
 	"testing"
 
 	"ringside/actions"
-	"ringside/backends/answers"
 	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
+	"ringside/backends/webserver"
 )
 
 // warn returns the IDs of the warnings about restarting hosts together, or a unit of theirs.
@@ -82,16 +82,16 @@ func TestTagsSlowARunAndRaiseNoWarning(t *testing.T) {
 
 func TestABackupServerIsNoSpare(t *testing.T) {
 	for _, c := range []struct {
-		a, b       answers.MemberState
+		a, b       webserver.MemberState
 		down, want string
 	}{
-		{answers.Up, answers.Up, "a", ""},
-		{answers.Up, answers.Down, "a", "peers/last"},
-		{answers.Up, answers.Down, "sorry", ""},
-		{answers.Down, answers.Down, "sorry", "peers/last"},
+		{webserver.Up, webserver.Up, "a", ""},
+		{webserver.Up, webserver.Down, "a", "peers/last"},
+		{webserver.Up, webserver.Down, "sorry", ""},
+		{webserver.Down, webserver.Down, "sorry", "peers/last"},
 	} {
 		s := newWebHosts("a shop.test", "b shop.test", "sorry shop.test")
-		s.addFront(map[string]answers.MemberState{"a": c.a, "b": c.b, "sorry": answers.Up})
+		s.addFront(map[string]webserver.MemberState{"a": c.a, "b": c.b, "sorry": webserver.Up})
 		if got := s.warn("", c.down); got != c.want {
 			t.Errorf("%+v: got %q", c, got)
 		}
@@ -109,7 +109,7 @@ func TestInAPoolOnlyItsDaemonsCount(t *testing.T) {
 			s := newSite()
 			s.add(fleet.Host{Name: "a", Role: role}, "nginx:80 "+daemons[0])
 			s.add(fleet.Host{Name: "b", Role: role}, "nginx:80 "+daemons[1])
-			s.addFront(map[string]answers.MemberState{"a": answers.Up, "b": answers.Up})
+			s.addFront(map[string]webserver.MemberState{"a": webserver.Up, "b": webserver.Up})
 			if got := s.warn("nginx", "a"); got != want {
 				t.Errorf("role %q with %v: got %q, want %q", role, daemons, got, want)
 			}

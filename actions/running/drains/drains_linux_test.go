@@ -22,10 +22,10 @@ import (
 	"ringside/actions/running/runner"
 	"ringside/actions/running/runner/runnertest"
 	"ringside/actions/store/ledger"
-	"ringside/backends/answers"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh"
 	"ringside/backends/watch"
+	"ringside/backends/webserver"
 )
 
 // site is a real HAProxy before web1 and web2, and a runner whose action restarts them. It is also that
@@ -128,15 +128,15 @@ func (s *site) tell(command string) string {
 
 // settings returns those of web1 and web2, such as "drain ready".
 func (s *site) settings() string {
-	b, err := answers.ReadBalancer(s.t.Context(), s, []string{s.socket})
+	b, err := webserver.ReadBalancer(s.t.Context(), s, []string{s.socket})
 	if err != nil {
 		return err.Error()
 	}
 	return fmt.Sprint(b.Servers["shop/web1"].Setting, " ", b.Servers["shop/web2"].Setting)
 }
 
-func (s *site) Shell(string) answers.Shell { return s }
-func (*site) Spec() fleet.Host             { return fleet.Host{SSH: &fleet.SSH{}} }
+func (s *site) Shell(string) webserver.Shell { return s }
+func (*site) Spec() fleet.Host               { return fleet.Host{SSH: &fleet.SSH{}} }
 
 // Output lists only this site's HAProxy among the machine's web servers.
 func (s *site) Output(ctx context.Context, script ssh.Script) ([]byte, error) {
@@ -362,7 +362,7 @@ func TestAnUntouchedHostGoesBack(t *testing.T) {
 func TestAServerThatHasHadVisitorsIsNoLongerTheRuns(t *testing.T) {
 	drained := actions.DrainedServer{Picks: new(int64(40))}
 	for picks, want := range map[int64]bool{40: true, 0: true, 41: false} {
-		if got := isStillOut(drained, answers.BalancedServer{Setting: answers.Draining, Picks: picks}); got != want {
+		if got := isStillOut(drained, webserver.BalancedServer{Setting: webserver.Draining, Picks: picks}); got != want {
 			t.Errorf("after %d picks: got %v, want %v", picks, got, want)
 		}
 	}
@@ -370,7 +370,7 @@ func TestAServerThatHasHadVisitorsIsNoLongerTheRuns(t *testing.T) {
 
 func TestASocketThatTakesNoCommandsIsNamed(t *testing.T) {
 	s := newSite(t)
-	_, err := answers.ReadBalancer(t.Context(), s, []string{filepath.Join(filepath.Dir(s.socket), "user")})
+	_, err := webserver.ReadBalancer(t.Context(), s, []string{filepath.Join(filepath.Dir(s.socket), "user")})
 	if err == nil || !strings.Contains(err.Error(), "level admin") {
 		t.Errorf("got %v, want the missing level", err)
 	}

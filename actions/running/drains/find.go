@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/backends/answers"
 	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
+	"ringside/backends/webserver"
 )
 
 // Server is an entry of an HAProxy that leads to a host. Runs store it.
@@ -28,7 +28,7 @@ type Server struct {
 	// FrontRestarts means that the run also restarts something on the HAProxy's host, which may then be away.
 	FrontRestarts bool `json:"front_restarts,omitempty"`
 
-	IsSticky bool `json:"sticky,omitempty"` // see answers.Member
+	IsSticky bool `json:"sticky,omitempty"` // see webserver.Member
 	IsLeft   bool `json:"-"`                // an earlier run has left it drained
 }
 
@@ -62,11 +62,11 @@ func (all Servers) Describe() []actions.Finding {
 
 // shells is the part of health.Comparer that reaches hosts.
 type shells interface {
-	Shell(host string) answers.Shell
+	Shell(host string) webserver.Shell
 }
 
 // shellOf returns nil if no script can run on the host.
-func shellOf(env *actions.Env, host string) answers.Shell {
+func shellOf(env *actions.Env, host string) webserver.Shell {
 	if s, canReach := env.Comparer.(shells); canReach {
 		return s.Shell(host)
 	}
@@ -80,10 +80,10 @@ var errNoSSH = errors.New("it has no SSH address")
 
 // front is what a plan knows of one HAProxy.
 type front struct {
-	answers.Front
+	webserver.Front
 	host     string
 	isTarget bool
-	now      *answers.Balancer
+	now      *webserver.Balancer
 	err      error
 }
 
@@ -136,16 +136,16 @@ func readFronts(ctx context.Context, env *actions.Env, hosts []string) (fronts [
 	return fronts
 }
 
-func (f *front) read(ctx context.Context, h answers.Shell) (err error) {
+func (f *front) read(ctx context.Context, h webserver.Shell) (err error) {
 	if h == nil {
 		return errNoSSH
 	}
 
-	if f.Front = answers.FindFront(ctx, h); f.HasStates() {
-		f.now, err = answers.ReadBalancer(ctx, h, f.Sockets)
+	if f.Front = webserver.FindFront(ctx, h); f.HasStates() {
+		f.now, err = webserver.ReadBalancer(ctx, h, f.Sockets)
 		return err
 	}
-	if _, err := answers.ServersOn(ctx, h); err != nil {
+	if _, err := webserver.ServersOn(ctx, h); err != nil {
 		return err
 	}
 	return errors.New("none runs there, or the SSH user cannot read its configuration")
@@ -156,12 +156,12 @@ func learnAddresses(ctx context.Context, env *actions.Env, hosts []string, front
 	const limit = 5 * time.Second // one of them may be hung
 
 	hostAt = env.Fleet.Addresses()
-	isUnexplained := func(m answers.Member) bool {
+	isUnexplained := func(m webserver.Member) bool {
 		_, err := netip.ParseAddr(m.Host)
 		return err == nil && !fleet.IsLocalhost(m.Host) && hostAt[m.Host] == ""
 	}
 	hasUnexplained := func(f *front) bool {
-		return slices.ContainsFunc(f.Pools, func(p answers.Pool) bool { return slices.ContainsFunc(p.Members, isUnexplained) })
+		return slices.ContainsFunc(f.Pools, func(p webserver.Pool) bool { return slices.ContainsFunc(p.Members, isUnexplained) })
 	}
 	if env.Read == nil || !slices.ContainsFunc(fronts, hasUnexplained) {
 		return hostAt
@@ -179,8 +179,8 @@ func learnAddresses(ctx context.Context, env *actions.Env, hosts []string, front
 }
 
 // addServers leaves out a pool with only one host, and the servers that somebody else has taken out.
-func (f *front) addServers(found Servers, pool answers.Pool, hostAt map[string]string, left map[string][]actions.DrainedServer) {
-	hostOf := func(m answers.Member) string {
+func (f *front) addServers(found Servers, pool webserver.Pool, hostAt map[string]string, left map[string][]actions.DrainedServer) {
+	hostOf := func(m webserver.Member) string {
 		if fleet.IsLocalhost(m.Host) {
 			return f.host
 		}
@@ -190,14 +190,14 @@ func (f *front) addServers(found Servers, pool answers.Pool, hostAt map[string]s
 	for _, m := range pool.Members {
 		host := hostOf(m)
 		now, isListed := f.now.Servers[m.Name]
-		isShared := slices.ContainsFunc(pool.Members, func(other answers.Member) bool { return hostOf(other) != host })
+		isShared := slices.ContainsFunc(pool.Members, func(other webserver.Member) bool { return hostOf(other) != host })
 		if !isListed || !isShared {
 			continue
 		}
 
 		s := Server{Front: f.host, Name: m.Name, Sockets: f.Sockets, FrontRestarts: f.isTarget, IsSticky: m.IsSticky}
 		s.IsLeft = slices.ContainsFunc(left[host], func(d actions.DrainedServer) bool { return s.is(d) && isStillOut(d, now) })
-		if s.IsLeft || now.Setting == answers.Ready {
+		if s.IsLeft || now.Setting == webserver.Ready {
 			found[host] = append(found[host], s)
 		}
 	}
@@ -206,9 +206,9 @@ func (f *front) addServers(found Servers, pool answers.Pool, hostAt map[string]s
 func (s Server) is(d actions.DrainedServer) bool { return s.Front == d.Front && s.Name == d.Name }
 
 // isStillOut reports whether a server is as a run has left it. If not, its setting is somebody else's.
-func isStillOut(d actions.DrainedServer, now answers.BalancedServer) bool {
+func isStillOut(d actions.DrainedServer, now webserver.BalancedServer) bool {
 	hasHadVisitors := d.Picks != nil && now.Picks > *d.Picks
-	hasRunsSetting := now.Setting == answers.Draining || (now.Setting == answers.Disabled && d.Disabled)
+	hasRunsSetting := now.Setting == webserver.Draining || (now.Setting == webserver.Disabled && d.Disabled)
 	return hasRunsSetting && !hasHadVisitors
 }
 

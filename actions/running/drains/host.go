@@ -12,10 +12,10 @@ import (
 	"ringside/actions"
 	"ringside/actions/planning/livestate"
 	"ringside/actions/planning/peers"
-	"ringside/backends/answers"
 	"ringside/backends/base/human"
 	"ringside/backends/base/retry"
 	"ringside/backends/fleet"
+	"ringside/backends/webserver"
 )
 
 // How long a host waits for its HAProxies.
@@ -37,11 +37,11 @@ type Host struct {
 }
 
 // balancers is a reading of a host's HAProxies, by their hosts. It lacks those that did not answer.
-type balancers map[string]*answers.Balancer
+type balancers map[string]*webserver.Balancer
 
-func (all balancers) stateOf(s Server) (_ answers.BalancedServer, isListed bool) {
+func (all balancers) stateOf(s Server) (_ webserver.BalancedServer, isListed bool) {
 	if all[s.Front] == nil {
-		return answers.BalancedServer{}, false
+		return webserver.BalancedServer{}, false
 	}
 	now, isListed := all[s.Front].Servers[s.Name]
 	return now, isListed
@@ -61,7 +61,7 @@ func (h Host) read(ctx context.Context) (all balancers, failure error) {
 
 		err := errNoSSH
 		if shell := shellOf(h.Env, s.Front); shell != nil {
-			all[s.Front], err = answers.ReadBalancer(ctx, shell, s.Sockets)
+			all[s.Front], err = webserver.ReadBalancer(ctx, shell, s.Sockets)
 		}
 		if err != nil && !s.FrontRestarts {
 			failure = fmt.Errorf("cannot ask HAProxy on %s: %s", s.Front, fleet.Reason(err))
@@ -171,7 +171,7 @@ func (h Host) drain(ctx context.Context, pr actions.Progress, lone []Server) (ou
 			out = append(out, noted[at])
 		case !isListed:
 			pr.Log("not drained: HAProxy does not report %s", s)
-		case now.Setting != answers.Ready:
+		case now.Setting != webserver.Ready:
 			pr.Log("somebody else has taken %s out of service, so Ringside leaves it as it is", s)
 		case isLone || !h.hasSpare(s, all):
 			pr.Log("not drained: %s is the last server of its pool that works", s)
@@ -185,7 +185,7 @@ func (h Host) drain(ctx context.Context, pr actions.Progress, lone []Server) (ou
 	}
 
 	for _, s := range chosen {
-		if err := set(ctx, all, s, answers.Draining); err != nil {
+		if err := set(ctx, all, s, webserver.Draining); err != nil {
 			return nil, err
 		}
 		pr.Detail("drained %s", s)
@@ -193,7 +193,7 @@ func (h Host) drain(ctx context.Context, pr actions.Progress, lone []Server) (ou
 	return out, nil
 }
 
-func set(ctx context.Context, all balancers, s Server, to answers.Setting) error {
+func set(ctx context.Context, all balancers, s Server, to webserver.Setting) error {
 	ctx, cancel := context.WithTimeout(ctx, readLimit)
 	defer cancel()
 	if err := all[s.Front].Set(ctx, s.Name, to); err != nil {
@@ -242,7 +242,7 @@ func (h Host) disableSticky(ctx context.Context, all balancers, out []actions.Dr
 	var sticky []Server
 	for _, s := range h.Servers {
 		now, _ := all.stateOf(s)
-		if at := slices.IndexFunc(out, s.is); at >= 0 && now.Setting == answers.Draining {
+		if at := slices.IndexFunc(out, s.is); at >= 0 && now.Setting == webserver.Draining {
 			out[at].Picks = &now.Picks
 			out[at].Disabled = s.IsSticky
 			if s.IsSticky {
@@ -255,7 +255,7 @@ func (h Host) disableSticky(ctx context.Context, all balancers, out []actions.Dr
 	}
 
 	for _, s := range sticky {
-		if err := set(ctx, all, s, answers.Disabled); err != nil {
+		if err := set(ctx, all, s, webserver.Disabled); err != nil {
 			return false, err
 		}
 	}
@@ -291,7 +291,7 @@ func (h Host) putBack(ctx context.Context, pr actions.Progress, known proof, ser
 		}
 
 		switch now, isListed := all.stateOf(s); {
-		case !isListed, now.Setting == answers.Ready: // HAProxy has reloaded, or somebody has put it back
+		case !isListed, now.Setting == webserver.Ready: // HAProxy has reloaded, or somebody has put it back
 		case !isStillOut(out[at], now):
 			pr.Log("somebody else has taken %s out of service, so Ringside leaves it as it is", s)
 		default:
@@ -314,9 +314,9 @@ func (h Host) putBack(ctx context.Context, pr actions.Progress, known proof, ser
 
 func (h Host) enable(ctx context.Context, all balancers, s Server, known proof) error {
 	now, _ := all.stateOf(s)
-	mayBeBroken := known == unproven || now.Setting == answers.Disabled // a disabled server is not checked
+	mayBeBroken := known == unproven || now.Setting == webserver.Disabled // a disabled server is not checked
 	if !mayBeBroken || !now.IsChecked || !h.hasSpare(s, all) {
-		return set(ctx, all, s, answers.Ready)
+		return set(ctx, all, s, webserver.Ready)
 	}
 
 	ctx, cancel := context.WithTimeout(ctx, readLimit)

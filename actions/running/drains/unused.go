@@ -8,9 +8,9 @@ import (
 	"ringside/actions"
 	"ringside/actions/planning/livestate"
 	"ringside/actions/planning/peers"
-	"ringside/backends/answers"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
+	"ringside/backends/webserver"
 )
 
 // Guard returns the check that says where a plan could drain, but has not been asked to.
@@ -44,15 +44,15 @@ func checkUnused(ctx context.Context, env *actions.Env, p *actions.Plan) actions
 // state has a reading of their peers.
 func NoteUnused(f *fleet.Fleet, state *watch.State, hosts []string) []actions.Finding {
 	hostAt := f.Addresses()
-	isAffected := func(m answers.Member) bool { return m.Name != "" && slices.Contains(hosts, m.HostIn(hostAt)) }
-	couldDrain := func(p answers.Pool) bool {
-		hasSeveralHosts := slices.ContainsFunc(p.Members, func(m answers.Member) bool { return m.Host != p.Members[0].Host })
+	isAffected := func(m webserver.Member) bool { return m.Name != "" && slices.Contains(hosts, m.HostIn(hostAt)) }
+	couldDrain := func(p webserver.Pool) bool {
+		hasSeveralHosts := slices.ContainsFunc(p.Members, func(m webserver.Member) bool { return m.Host != p.Members[0].Host })
 		return hasSeveralHosts && slices.ContainsFunc(p.Members, isAffected) && !isColour(f, p.Name)
 	}
 
 	var fronts []string
 	for _, h := range f.Hosts {
-		front, _ := watch.Get[*answers.Front](state, peers.FrontSource(h.Name))
+		front, _ := watch.Get[*webserver.Front](state, peers.FrontSource(h.Name))
 		if front != nil && !h.Drain && slices.ContainsFunc(front.Pools, couldDrain) {
 			fronts = append(fronts, h.Name)
 		}

@@ -7,12 +7,12 @@ import (
 	"time"
 
 	"ringside/actions/planning/peers"
-	"ringside/backends/answers"
 	"ringside/backends/base/human"
 	"ringside/backends/base/retry"
 	"ringside/backends/fleet"
 	"ringside/backends/sitecheck"
 	"ringside/backends/ssh/survey"
+	"ringside/backends/webserver"
 )
 
 // Limits on asking a host whether it can stand in for another.
@@ -52,7 +52,7 @@ func (c Comparer) AskSites(ctx context.Context, host string, facts *survey.Facts
 		}
 	}
 	if len(visit.Answers) > 0 && m.logs != nil {
-		visit.Latest = answers.ReadLatestRequests(ctx, c.shellOf(place), m.logs[:min(len(m.logs), mostLogs)])
+		visit.Latest = webserver.ReadLatestRequests(ctx, c.shellOf(place), m.logs[:min(len(m.logs), mostLogs)])
 	}
 	return visit
 }

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
-	"ringside/backends/answers"
 	"ringside/backends/fleet"
+	"ringside/backends/webserver"
 )
 
 // poolMember says where to ask about a server. Runs store it.
@@ -15,7 +15,7 @@ type poolMember struct {
 	Front   string        `json:"front"`
 	Name    string        `json:"name"`
 	Sockets []string      `json:"sockets,omitempty"`
-	Lag     time.Duration `json:"lag,omitempty"` // see answers.PoolStates.Lag
+	Lag     time.Duration `json:"lag,omitempty"` // see webserver.PoolStates.Lag
 }
 
 // longestLag limits the wait for a load balancer that seldom checks.
@@ -35,7 +35,7 @@ func (n *neighbourhood) noteServers(ctx context.Context, place fleet.Target, s *
 
 		for _, pool := range client.front.Pools {
 			for _, m := range pool.Members {
-				isUp := m.Name != "" && states.Of(m.Name) == answers.Up
+				isUp := m.Name != "" && states.Of(m.Name) == webserver.Up
 				if !isUp || m.HostIn(n.hostAt) != place.Name {
 					continue
 				}
@@ -50,15 +50,15 @@ func (n *neighbourhood) noteServers(ctx context.Context, place fleet.Target, s *
 	}
 }
 
-func (c Comparer) readPoolStates(ctx context.Context, front string, sockets []string) (answers.PoolStates, error) {
+func (c Comparer) readPoolStates(ctx context.Context, front string, sockets []string) (webserver.PoolStates, error) {
 	h := c.shellOf(fleet.Target{Kind: fleet.KindHost, Name: front})
 	if h == nil {
-		return answers.PoolStates{}, errors.New("it has no SSH address")
+		return webserver.PoolStates{}, errors.New("it has no SSH address")
 	}
 
 	ctx, cancel := context.WithTimeout(ctx, 2*shortReadLimit)
 	defer cancel()
-	return answers.ReadPoolStates(ctx, h, sockets)
+	return webserver.ReadPoolStates(ctx, h, sockets)
 }
 
 // readServers adds what the proxies think now of the servers of before.
@@ -67,7 +67,7 @@ func (c Comparer) readServers(ctx context.Context, w *placeWatch, s *snapshot) {
 		return
 	}
 
-	states := map[string]answers.PoolStates{}
+	states := map[string]webserver.PoolStates{}
 	errs := map[string]error{}
 	for _, part := range w.want.before.filter(func(part component) bool { return part.Kind == kindServer }) {
 		s.markRead(kindServer)
@@ -92,12 +92,12 @@ func (c Comparer) readServers(ctx context.Context, w *placeWatch, s *snapshot) {
 }
 
 // judgeServer believes that a canary is up only once its proxy has had the time to check it.
-func (want *expectation) judgeServer(part *component, state answers.MemberState, watched time.Duration) {
+func (want *expectation) judgeServer(part *component, state webserver.MemberState, watched time.Duration) {
 	isFirstLook := !want.isRecheck && !want.isGlance // one that was drained has been checked all along
 	switch {
-	case state == answers.Unlisted:
+	case state == webserver.Unlisted:
 		part.setState(unread, "is no longer in the configuration")
-	case state != answers.Up:
+	case state != webserver.Up:
 		part.fail("is " + string(state) + " in the load balancer")
 	case want.isCanary && isFirstLook && watched < part.Member.Lag+part.Member.Lag/10:
 		part.setState(pending, "must pass its next health check")

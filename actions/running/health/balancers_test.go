@@ -4,20 +4,20 @@ import (
 	"testing"
 	"time"
 
-	"ringside/backends/answers"
+	"ringside/backends/webserver"
 )
 
 func TestACanaryWaitsForItsHealthCheck(t *testing.T) {
 	for _, c := range []struct {
-		state   answers.MemberState
+		state   webserver.MemberState
 		watched time.Duration
 		want    condition
 	}{
-		{answers.Up, time.Second, pending},
-		{answers.Up, 3 * time.Second, works},
-		{answers.Failing, time.Second, missing},
-		{answers.Drained, time.Minute, missing},
-		{answers.Unlisted, time.Second, unread},
+		{webserver.Up, time.Second, pending},
+		{webserver.Up, 3 * time.Second, works},
+		{webserver.Failing, time.Second, missing},
+		{webserver.Drained, time.Minute, missing},
+		{webserver.Unlisted, time.Second, unread},
 	} {
 		server := component{Member: poolMember{Lag: 2 * time.Second}}
 		(&expectation{isCanary: true}).judgeServer(&server, c.state, c.watched)

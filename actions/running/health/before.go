@@ -10,12 +10,12 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/planning/livestate"
-	"ringside/backends/answers"
 	"ringside/backends/base/safe"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/sitecheck"
 	"ringside/backends/watch"
+	"ringside/backends/webserver"
 )
 
 // Note implements actions.Comparer.
@@ -102,7 +102,7 @@ func (n *neighbourhood) noteUsers(ctx context.Context, p *actions.Plan, place ac
 }
 
 // noteUse adds the evidence of a host's use, and returns the hosts that have connected to it.
-func (n *neighbourhood) noteUse(ctx context.Context, place fleet.Target, m *machine, s *snapshot) []answers.Contact {
+func (n *neighbourhood) noteUse(ctx context.Context, place fleet.Target, m *machine, s *snapshot) []webserver.Contact {
 	h := n.shellOf(place)
 	if h == nil {
 		return nil
@@ -110,7 +110,7 @@ func (n *neighbourhood) noteUse(ctx context.Context, place fleet.Target, m *mach
 	ctx, cancel := context.WithTimeout(ctx, findLimit)
 	defer cancel()
 
-	connections, err := answers.ReadConnections(ctx, h, n.addresses)
+	connections, err := webserver.ReadConnections(ctx, h, n.addresses)
 	if err != nil {
 		s.Unknown = append(s.Unknown, "connections: "+fleet.Reason(err))
 	}

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/backends/answers"
 	"ringside/backends/sitecheck"
+	"ringside/backends/webserver"
 )
 
 func TestOnlyACanaryWaitsForItsBusyPages(t *testing.T) {
@@ -29,11 +29,11 @@ func TestOnlyACanaryWaitsForItsBusyPages(t *testing.T) {
 		got := inquire(q, func(second int) {
 			from := int(q.current.Evidence.From.Size)
 			checkouts := second/c.every - from/c.every
-			r := answers.Requests{Earlier: 180, Total: 3 * (second - from), UnseenPages: 1 - min(1, checkouts)}
+			r := webserver.Requests{Earlier: 180, Total: 3 * (second - from), UnseenPages: 1 - min(1, checkouts)}
 			if c.fails {
 				r.Errors, r.OnDeadNoticeablePage = checkouts, checkouts
 			}
-			newPlaceWatch(&c.want, nil).logs.judgeTraffic(q, answers.LogReading{End: answers.Mark{Inode: 1, Size: int64(second)}, Requests: r})
+			newPlaceWatch(&c.want, nil).logs.judgeTraffic(q, webserver.LogReading{End: webserver.Mark{Inode: 1, Size: int64(second)}, Requests: r})
 		})
 		if got != c.outcome {
 			t.Errorf("%s: got %q, want %q", name, got, c.outcome)
@@ -49,8 +49,8 @@ func TestACanarysNewRedirectIsSaidAndPausesNothing(t *testing.T) {
 		q := &inquiry{}
 		w := newPlaceWatch(&expectation{isCanary: isCanary}, nil)
 		outcome := inquire(q, func(int) {
-			r := answers.Requests{Earlier: 180, Total: 30, MovedPages: 1}
-			w.logs.judgeTraffic(q, answers.LogReading{End: answers.Mark{Inode: 1, Size: 1}, Requests: r})
+			r := webserver.Requests{Earlier: 180, Total: 30, MovedPages: 1}
+			w.logs.judgeTraffic(q, webserver.LogReading{End: webserver.Mark{Inode: 1, Size: 1}, Requests: r})
 		})
 		if outcome != "works at 10" || !slices.Equal(w.logs.unknown, want) {
 			t.Errorf("canary %t: got %q and %q, want it to work at 10, and %q", isCanary, outcome, w.logs.unknown, want)
@@ -66,8 +66,8 @@ func TestWhatWasAcceptedIsNotWatchedAgain(t *testing.T) {
 		q := &inquiry{current: log}
 		got := inquire(q, func(second int) {
 			seconds := second - int(q.current.Evidence.From.Size)
-			r := answers.Requests{Earlier: 480, Total: 5 * seconds, Refused: 3 * seconds, Errors: errorsPerSecond * seconds}
-			newPlaceWatch(&expectation{consent: consent}, nil).logs.judgeTraffic(q, answers.LogReading{End: answers.Mark{Inode: 1, Size: int64(second)}, Requests: r})
+			r := webserver.Requests{Earlier: 480, Total: 5 * seconds, Refused: 3 * seconds, Errors: errorsPerSecond * seconds}
+			newPlaceWatch(&expectation{consent: consent}, nil).logs.judgeTraffic(q, webserver.LogReading{End: webserver.Mark{Inode: 1, Size: int64(second)}, Requests: r})
 		})
 		if got != want {
 			t.Errorf("with %d errors a second: got %q, want %q", errorsPerSecond, got, want)

@@ -9,16 +9,16 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/backends/answers"
 	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
 	"ringside/backends/sitecheck"
 	"ringside/backends/ssh/survey"
+	"ringside/backends/webserver"
 )
 
 // noteClients returns what works on the hosts that use a place. Those that an earlier run has cut off
 // come first, since they may have no connection left to be found by.
-func (n *neighbourhood) noteClients(ctx context.Context, p *actions.Plan, place actions.Place, facts *survey.Facts, from []answers.Contact) (clients map[string]*snapshot, unknown []string) {
+func (n *neighbourhood) noteClients(ctx context.Context, p *actions.Plan, place actions.Place, facts *survey.Facts, from []webserver.Contact) (clients map[string]*snapshot, unknown []string) {
 	found, unread := n.findClients(ctx, place.Target, facts, from)
 	if unread != nil {
 		unknown = append(unknown, "whether it has clients on "+fleet.Fold(unread)+", which did not answer")

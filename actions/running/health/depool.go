@@ -8,12 +8,12 @@ import (
 	"slices"
 
 	"ringside/actions"
-	"ringside/backends/answers"
 	"ringside/backends/base/retry"
 	"ringside/backends/base/safe"
 	"ringside/backends/endpoint"
 	"ringside/backends/fleet"
 	"ringside/backends/sitecheck"
+	"ringside/backends/webserver"
 )
 
 // sharedSite is something that users get from a host and from its peers alike.
@@ -158,14 +158,14 @@ func (m *machine) servesSomeRequests(ctx context.Context, budget *requestBudget,
 // findSharedPools covers what does not speak HTTP. A pool fails if it is seen to have no server left.
 func (n *neighbourhood) findSharedPools(client upstreams, host string) (sites []sharedSite) {
 	for _, pool := range client.front.Pools {
-		hosts := n.hostsAmong([]answers.Pool{pool})
+		hosts := n.hostsAmong([]webserver.Pool{pool})
 		if !hosts[host] || len(hosts) < 2 || pool.Members[0].Name == "" {
 			continue
 		}
 
 		sites = append(sites, sharedSite{"pool " + pool.Name + " on " + client.host, func(ctx context.Context) bool {
 			states, err := n.readPoolStates(ctx, client.host, client.front.Sockets)
-			return err != nil || slices.ContainsFunc(pool.Members, func(m answers.Member) bool { return states.Of(m.Name) == answers.Up })
+			return err != nil || slices.ContainsFunc(pool.Members, func(m webserver.Member) bool { return states.Of(m.Name) == webserver.Up })
 		}})
 	}
 	return sites

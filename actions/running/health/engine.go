@@ -10,11 +10,11 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/backends/answers"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
+	"ringside/backends/webserver"
 )
 
 // engineLimit is the timeout for reading an engine.
@@ -114,7 +114,7 @@ func (c Comparer) withServerCommand(ctx context.Context, container *docker.Conta
 			continue
 		}
 		command := strings.TrimPrefix(row[len(row)-1], "nginx: master process ")
-		if program, _, _ := strings.Cut(command, " "); answers.ProgramIn(program, "") != "" {
+		if program, _, _ := strings.Cut(command, " "); webserver.ProgramIn(program, "") != "" {
 			server := *container
 			server.Command = command
 			return &server

@@ -8,11 +8,11 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/backends/answers"
 	"ringside/backends/base/human"
 	"ringside/backends/base/safe"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
+	"ringside/backends/webserver"
 )
 
 // Evidence is what visitors and daemons leave in logs. It is read once the place has settled. Only if it
@@ -37,11 +37,11 @@ const (
 
 // trafficEvidence says where a component's log stood before the run. Runs store it.
 type trafficEvidence struct {
-	At      time.Time        `json:"at,omitzero"`
-	Sockets []answers.Socket `json:"sockets,omitempty"` // of a unit
+	At      time.Time          `json:"at,omitzero"`
+	Sockets []webserver.Socket `json:"sockets,omitempty"` // of a unit
 
-	Before answers.Mark `json:"before,omitzero"` // of an access log
-	From   answers.Mark `json:"from,omitzero"`   // where the requests begin that have not passed yet
+	Before webserver.Mark `json:"before,omitzero"` // of an access log
+	From   webserver.Mark `json:"from,omitzero"`   // where the requests begin that have not passed yet
 }
 
 // logWatch follows the evidence at one place.
@@ -59,8 +59,8 @@ type inquiry struct {
 	current       component
 	openedAt      time.Time
 	readAt        time.Time
-	decidingSince time.Time        // when the seconds began that decide
-	sockets       []answers.Socket // at the previous reading
+	decidingSince time.Time          // when the seconds began that decide
+	sockets       []webserver.Socket // at the previous reading
 
 	hasVisitors  bool
 	hadDeadPage  bool // when the deciding seconds began
@@ -68,7 +68,7 @@ type inquiry struct {
 }
 
 // noteEvidence adds a host's access logs, and the units that hold connections.
-func (s *snapshot) noteEvidence(ctx context.Context, h answers.Shell, m *machine, held map[string][]answers.Socket) {
+func (s *snapshot) noteEvidence(ctx context.Context, h webserver.Shell, m *machine, held map[string][]webserver.Socket) {
 	daemons := s.filter(func(part component) bool {
 		isSteady := part.State == works && (part.Lifetime == always || part.Lifetime == onDemand)
 		return part.Kind == kindUnit && isSteady && held[part.Alias] != nil
@@ -86,17 +86,17 @@ func (s *snapshot) noteEvidence(ctx context.Context, h answers.Shell, m *machine
 // unreadVisitors begins the reason why no log says what they get.
 const unreadVisitors = "visitors' requests, since "
 
-func (s *snapshot) noteLogs(ctx context.Context, h answers.Shell, files []string) {
+func (s *snapshot) noteLogs(ctx context.Context, h webserver.Shell, files []string) {
 	if len(files) > mostLogs {
 		s.Unknown = append(s.Unknown, "visitors' requests in "+human.Count(len(files)-mostLogs, "more log"))
 		files = files[:mostLogs]
 	}
 
-	var queries []answers.LogQuery
+	var queries []webserver.LogQuery
 	for _, file := range files {
-		queries = append(queries, answers.LogQuery{File: file})
+		queries = append(queries, webserver.LogQuery{File: file})
 	}
-	readings, err := answers.ReadLogs(ctx, h, queries)
+	readings, err := webserver.ReadLogs(ctx, h, queries)
 
 	why := "no access log with requests was found"
 	if err != nil {
@@ -126,7 +126,7 @@ func (c Comparer) openInquiries(ctx context.Context, w *placeWatch) {
 
 	w.logs.inquiries = map[string]*inquiry{}
 	var logs []*inquiry
-	var queries []answers.LogQuery
+	var queries []webserver.LogQuery
 	for _, part := range w.want.before.filter(component.isEvidence) {
 		if part.needsVisitors() && w.want.leavesVisitorsOut() {
 			continue
@@ -136,14 +136,14 @@ func (c Comparer) openInquiries(ctx context.Context, w *placeWatch) {
 		w.logs.inquiries[part.key()] = &inquiry{current: part, openedAt: time.Now()}
 		if part.Kind == kindTraffic && !w.want.isGlance && !w.want.hasSeenVisitors() {
 			logs = append(logs, w.logs.inquiries[part.key()])
-			queries = append(queries, answers.LogQuery{File: part.Name})
+			queries = append(queries, webserver.LogQuery{File: part.Name})
 		}
 	}
 
 	if h := c.shellOf(w.want.place); h != nil && logs != nil {
 		ctx, cancel := context.WithTimeout(ctx, shortReadLimit)
 		defer cancel()
-		readings, _ := answers.ReadLogs(ctx, h, queries) // otherwise the earlier marks stand
+		readings, _ := webserver.ReadLogs(ctx, h, queries) // otherwise the earlier marks stand
 		for i, q := range logs {
 			q.current.Evidence.From = cmp.Or(readings[i].End, q.current.Evidence.From)
 		}
@@ -151,12 +151,12 @@ func (c Comparer) openInquiries(ctx context.Context, w *placeWatch) {
 }
 
 // Shell returns nil unless scripts may run on the host.
-func (c Comparer) Shell(host string) answers.Shell {
+func (c Comparer) Shell(host string) webserver.Shell {
 	return c.shellOf(fleet.Target{Kind: fleet.KindHost, Name: host})
 }
 
 // shellOf returns nil unless the place is a host whose sites may be asked.
-func (c Comparer) shellOf(place fleet.Target) answers.Shell {
+func (c Comparer) shellOf(place fleet.Target) webserver.Shell {
 	if c.Asked != nil && place.Kind == fleet.KindHost {
 		if h, hasSSH := c.Asked.Host(place.Name); hasSSH {
 			return h
@@ -202,19 +202,19 @@ func (w *logWatch) isBurstOver(q *inquiry) bool {
 	return q.readAt.Sub(q.openedAt) >= burstTime && q.readAt.Sub(w.history.lastStarting) >= burstTime
 }
 
-func (w *logWatch) readTraffic(ctx context.Context, h answers.Shell, due []*inquiry) {
-	var queries []answers.LogQuery
+func (w *logWatch) readTraffic(ctx context.Context, h webserver.Shell, due []*inquiry) {
+	var queries []webserver.LogQuery
 	for _, q := range due {
-		queries = append(queries, answers.LogQuery{File: q.current.Name, Before: q.current.Evidence.Before, From: q.current.Evidence.From})
+		queries = append(queries, webserver.LogQuery{File: q.current.Name, Before: q.current.Evidence.Before, From: q.current.Evidence.From})
 	}
 
-	readings, _ := answers.ReadLogs(ctx, h, queries) // each reading then says so
+	readings, _ := webserver.ReadLogs(ctx, h, queries) // each reading then says so
 	for i, q := range due {
 		w.judgeTraffic(q, readings[i])
 	}
 }
 
-func (w *logWatch) judgeTraffic(q *inquiry, r answers.LogReading) {
+func (w *logWatch) judgeTraffic(q *inquiry, r webserver.LogReading) {
 	current := &q.current
 	current.Symptom = fmt.Sprintf("has server errors: %d of %s for pages that worked before", r.Errors, human.Count(r.Total, "request"))
 	current.Altered = r.Refused > r.Errors // pages may be closed on purpose
@@ -227,7 +227,7 @@ func (w *logWatch) judgeTraffic(q *inquiry, r answers.LogReading) {
 	}
 
 	switch {
-	case r.End == answers.Mark{}:
+	case r.End == webserver.Mark{}:
 		current.setState(unread, "cannot be read")
 	case r.AreSuspect() && w.isAccepted(*current, r.Requests):
 		current.State = failed
@@ -274,17 +274,17 @@ func (w *logWatch) judgeTraffic(q *inquiry, r answers.LogReading) {
 }
 
 // isAccepted reports whether a resume has accepted what the requests show. Accepted refusals do not cover errors.
-func (w *logWatch) isAccepted(current component, r answers.Requests) bool {
-	errorsAlone := answers.Requests{Earlier: r.Earlier, EarlierErrors: r.EarlierErrors, Total: r.Total, Errors: r.Errors, SinceError: r.SinceError}
+func (w *logWatch) isAccepted(current component, r webserver.Requests) bool {
+	errorsAlone := webserver.Requests{Earlier: r.Earlier, EarlierErrors: r.EarlierErrors, Total: r.Total, Errors: r.Errors, SinceError: r.SinceError}
 	return w.want.isAccepted(current) && !(current.Altered && errorsAlone.AreSuspect())
 }
 
 // hasOutlivedBurst reports whether all has been well for a while, also on the pages that had failed.
-func (q *inquiry) hasOutlivedBurst(r answers.Requests) bool {
+func (q *inquiry) hasOutlivedBurst(r webserver.Requests) bool {
 	return r.SinceError >= streakAfterBurst && r.Refused == 0 && !q.mayHaveDeadPage(r)
 }
 
-func (q *inquiry) mayHaveDeadPage(r answers.Requests) bool {
+func (q *inquiry) mayHaveDeadPage(r webserver.Requests) bool {
 	return r.OnDeadPage > 0 || (q.hadDeadPage && r.UnseenPages > 0)
 }
 
@@ -292,7 +292,7 @@ func (q *inquiry) mayHaveDeadPage(r answers.Requests) bool {
 func (w *logWatch) judgesPages() bool { return w.want.isFirstLookAtCanary() && w.want.server == nil }
 
 // noteUnjudgedPages adds the busy pages of a canary of which its log cannot say whether they work.
-func (w *logWatch) noteUnjudgedPages(r answers.Requests) {
+func (w *logWatch) noteUnjudgedPages(r webserver.Requests) {
 	if !w.judgesPages() {
 		return
 	}
@@ -306,18 +306,18 @@ func (w *logWatch) noteUnjudgedPages(r answers.Requests) {
 }
 
 // awaitsPages is false for a canary that has no visitors now, unless it has only just been put back.
-func (w *logWatch) awaitsPages(q *inquiry, r answers.Requests) bool {
+func (w *logWatch) awaitsPages(q *inquiry, r webserver.Requests) bool {
 	hasVisitors := r.Total > 0 || w.awaitsVisitors(q, r)
 	return w.judgesPages() && hasVisitors && r.UnseenPages > 0 && q.readAt.Sub(q.openedAt) < pagesPatience
 }
 
 // awaitsDeadPage reports whether a canary's page has failed, and has been requested too seldom since.
-func (w *logWatch) awaitsDeadPage(q *inquiry, r answers.Requests) bool {
+func (w *logWatch) awaitsDeadPage(q *inquiry, r webserver.Requests) bool {
 	return w.want.isFirstLookAtCanary() && q.mayHaveDeadPage(r) && q.readAt.Sub(q.decidingSince) < deadPagePatience
 }
 
 // awaitsVisitors gives a host that was drained up to its time to settle, in which any other has gathered requests.
-func (w *logWatch) awaitsVisitors(q *inquiry, r answers.Requests) bool {
+func (w *logWatch) awaitsVisitors(q *inquiry, r webserver.Requests) bool {
 	changed := w.want.ofChangedPlace()
 	isExpected := changed.IsBackInPool && r.Earlier > 0
 	return isExpected && r.AreTooFew() && q.readAt.Sub(q.openedAt) < changed.Settle
@@ -329,7 +329,7 @@ const ShunTime = 11 * time.Second
 // awaitsRotation reports whether a proxy's good requests may all have gone to other servers, since this
 // one has just been restarted. That matters for a canary, for a rollback, and after a slow start, which
 // the time to settle has not covered.
-func (w *logWatch) awaitsRotation(q *inquiry, r answers.LogReading) bool {
+func (w *logWatch) awaitsRotation(q *inquiry, r webserver.LogReading) bool {
 	const (
 		soonest        = ShunTime + 1500*time.Millisecond
 		latest         = ShunTime + 5*time.Second
@@ -364,13 +364,13 @@ func (want *expectation) isBalancer() bool {
 	return want.before.hasAny(func(part component) bool { return part.Turns > 1 })
 }
 
-func (w *logWatch) readWork(ctx context.Context, h answers.Shell, due []*inquiry) {
-	now, unlisted := answers.ReadConnections(ctx, h, nil)
+func (w *logWatch) readWork(ctx context.Context, h webserver.Shell, due []*inquiry) {
+	now, unlisted := webserver.ReadConnections(ctx, h, nil)
 	for _, q := range due {
 		err := unlisted
 		if err == nil {
 			err = w.judgeWork(q, now.Held[q.current.Alias], func(from, until time.Duration) (int, error) {
-				return answers.CountErrors(ctx, h, q.current.Journal, from, until)
+				return webserver.CountErrors(ctx, h, q.current.Journal, from, until)
 			})
 		}
 		if err != nil {
@@ -381,7 +381,7 @@ func (w *logWatch) readWork(ctx context.Context, h answers.Shell, due []*inquiry
 
 // judgeWork fails a unit that has lost a connection, and keeps logging errors. Either alone is common.
 // countErrors takes the ages at which to begin and to end.
-func (w *logWatch) judgeWork(q *inquiry, sockets []answers.Socket, countErrors func(from, until time.Duration) (int, error)) error {
+func (w *logWatch) judgeWork(q *inquiry, sockets []webserver.Socket, countErrors func(from, until time.Duration) (int, error)) error {
 	const (
 		lately      = 8 * time.Second
 		leastErrors = 3
@@ -438,12 +438,12 @@ func (w *logWatch) judgeWork(q *inquiry, sockets []answers.Socket, countErrors f
 }
 
 // findLostPeer returns a peer of before to which no connection has lasted for two readings, or "".
-func (q *inquiry) findLostPeer(now []answers.Socket) string {
+func (q *inquiry) findLostPeer(now []webserver.Socket) string {
 	seen := slices.Concat(q.current.Evidence.Sockets, q.sockets)
 	q.sockets = now
 
 	for _, was := range q.current.Evidence.Sockets {
-		if !slices.ContainsFunc(now, func(s answers.Socket) bool { return s.Peer == was.Peer && slices.Contains(seen, s) }) {
+		if !slices.ContainsFunc(now, func(s webserver.Socket) bool { return s.Peer == was.Peer && slices.Contains(seen, s) }) {
 			return was.Peer
 		}
 	}

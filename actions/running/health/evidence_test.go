@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/backends/answers"
+	"ringside/backends/webserver"
 )
 
 // inquire calls judge every two seconds from the tenth on, and returns the result and its second.
@@ -42,8 +42,8 @@ func TestOnlyLastingErrorsOfVisitorsAreALoss(t *testing.T) {
 	} {
 		q := &inquiry{}
 		got := inquire(q, func(second int) {
-			r := answers.LogReading{End: answers.Mark{Inode: 1, Size: int64(second * c.perMinute / 60)}}
-			r.Requests = answers.Requests{Earlier: c.perMinute, EarlierErrors: c.errorsBefore}
+			r := webserver.LogReading{End: webserver.Mark{Inode: 1, Size: int64(second * c.perMinute / 60)}}
+			r.Requests = webserver.Requests{Earlier: c.perMinute, EarlierErrors: c.errorsBefore}
 			for n := q.current.Evidence.From.Size; n < r.End.Size; n++ {
 				r.Total++
 				if r.SinceError++; c.fails(int(n)) {
@@ -72,11 +72,11 @@ func TestALostConnectionNeedsLastingErrors(t *testing.T) {
 		"it is idle":         {nil, func(second int) bool { return second == 0 }, "works at 10"},
 		"it always logs":     {nil, func(int) bool { return true }, "works at 10"},
 	} {
-		q := &inquiry{current: component{Evidence: trafficEvidence{Sockets: []answers.Socket{{Peer: "db", Port: 1}}}}}
+		q := &inquiry{current: component{Evidence: trafficEvidence{Sockets: []webserver.Socket{{Peer: "db", Port: 1}}}}}
 		got := inquire(q, func(second int) {
-			var sockets []answers.Socket
+			var sockets []webserver.Socket
 			if c.port != nil {
-				sockets = []answers.Socket{{Peer: "db", Port: c.port(second)}}
+				sockets = []webserver.Socket{{Peer: "db", Port: c.port(second)}}
 			}
 			_ = newPlaceWatch(&expectation{}, nil).logs.judgeWork(q, sockets, func(from, until time.Duration) (count int, _ error) {
 				for ago := until; ago < from; ago += time.Second {
@@ -118,8 +118,8 @@ func TestAFrontClearsAServerOnlyOnceItIsUsedAgain(t *testing.T) {
 		q := &inquiry{}
 		got := inquire(q, func(second int) {
 			from := int(q.current.Evidence.From.Size)
-			counts := answers.Requests{Earlier: 480, Total: 8 * (second - from), Errors: c.errorsPerSecond * max(0, second-max(from, c.usedFrom))}
-			front.judgeTraffic(q, answers.LogReading{End: answers.Mark{Inode: 1, Size: int64(second)}, Requests: counts})
+			counts := webserver.Requests{Earlier: 480, Total: 8 * (second - from), Errors: c.errorsPerSecond * max(0, second-max(from, c.usedFrom))}
+			front.judgeTraffic(q, webserver.LogReading{End: webserver.Mark{Inode: 1, Size: int64(second)}, Requests: counts})
 		})
 		if got != c.want {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)

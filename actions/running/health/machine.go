@@ -11,13 +11,13 @@ import (
 	"sync"
 	"time"
 
-	"ringside/backends/answers"
 	"ringside/backends/base/safe"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/sitecheck"
 	"ringside/backends/ssh"
 	"ringside/backends/ssh/survey"
+	"ringside/backends/webserver"
 )
 
 // Limits on asking one place.
@@ -34,7 +34,7 @@ type machine struct {
 
 	ports   map[int]string // those for other machines, each with the key of what has bound it
 	sites   []sitecheck.Site
-	pools   []answers.Pool
+	pools   []webserver.Pool
 	logs    []string
 	unknown []string
 }
@@ -70,9 +70,9 @@ func (c Comparer) findMachine(ctx context.Context, place fleet.Target, s *snapsh
 
 // addProxiedPorts makes a site of each published port that gets HTTP from a web server of the host. Asking that
 // server instead would judge the containers by its other sites too.
-func (m *machine) addProxiedPorts(ctx context.Context, h answers.Shell, containers []answers.Server) {
+func (m *machine) addProxiedPorts(ctx context.Context, h webserver.Shell, containers []webserver.Server) {
 	proxied := sync.OnceValue(func() (ports []int) {
-		fronts, err := answers.ServersOn(ctx, h)
+		fronts, err := webserver.ServersOn(ctx, h)
 		for _, front := range fronts {
 			setup, unread := front.ReadSetup(ctx)
 			ports = append(ports, setup.LocalPorts...)
@@ -94,15 +94,15 @@ func (m *machine) addProxiedPorts(ctx context.Context, h answers.Shell, containe
 	}
 }
 
-func (c Comparer) serversAmong(containers []*docker.Container) (servers []answers.Server) {
+func (c Comparer) serversAmong(containers []*docker.Container) (servers []webserver.Server) {
 	for _, container := range containers {
 		e, configured := c.Engines.Engine(container.Engine)
 		if !configured || container.State != docker.Running {
 			continue
 		}
 
-		s := answers.Server{Container: container.Name, Program: answers.ProgramIn(container.Command, container.Image), Args: strings.Fields(container.Command)}
-		s.Files = answers.FilesIn(func(ctx context.Context, file string, limit int64) ([]byte, error) {
+		s := webserver.Server{Container: container.Name, Program: webserver.ProgramIn(container.Command, container.Image), Args: strings.Fields(container.Command)}
+		s.Files = webserver.FilesIn(func(ctx context.Context, file string, limit int64) ([]byte, error) {
 			return e.ReadArchive(ctx, container.ID, file, limit)
 		})
 		if !slices.Contains(container.Networks, "host") {
@@ -113,10 +113,10 @@ func (c Comparer) serversAmong(containers []*docker.Container) (servers []answer
 	return servers
 }
 
-func publishedPorts(c *docker.Container) []answers.Published {
-	ports := []answers.Published{}
+func publishedPorts(c *docker.Container) []webserver.Published {
+	ports := []webserver.Published{}
 	for _, p := range c.Ports {
-		port := answers.Published{Public: int(p.Public), Private: int(p.Private)}
+		port := webserver.Published{Public: int(p.Public), Private: int(p.Private)}
 		if p.IP.IsValid() && !p.IP.IsUnspecified() {
 			port.Bind = p.IP.String()
 		}
@@ -138,7 +138,7 @@ func (c Comparer) dialEngine(ctx context.Context, engine string, to netip.AddrPo
 }
 
 // addHost notes a host's ports and the ways to them, and returns the servers that no engine has listed.
-func (m *machine) addHost(ctx context.Context, h *ssh.Host, s *snapshot) (servers []answers.Server) {
+func (m *machine) addHost(ctx context.Context, h *ssh.Host, s *snapshot) (servers []webserver.Server) {
 	m.inside = func(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
 		if to.Addr().IsUnspecified() {
 			return h.Dial(ctx, "tcp", fmt.Sprint("localhost:", to.Port()))
@@ -162,7 +162,7 @@ func (m *machine) addHost(ctx context.Context, h *ssh.Host, s *snapshot) (server
 		}
 	}
 
-	find := func(list func(context.Context, answers.Shell) ([]answers.Server, error)) {
+	find := func(list func(context.Context, webserver.Shell) ([]webserver.Server, error)) {
 		found, err := list(ctx, h)
 		servers = append(servers, found...)
 		if err != nil {
@@ -170,10 +170,10 @@ func (m *machine) addHost(ctx context.Context, h *ssh.Host, s *snapshot) (server
 		}
 	}
 	if len(lasting) > 0 {
-		find(answers.ServersOn)
+		find(webserver.ServersOn)
 	}
 	if s.containers == nil && len(s.facts.Containers.Items) > 0 {
-		find(answers.ContainersOn)
+		find(webserver.ContainersOn)
 	}
 	return servers
 }
@@ -181,9 +181,9 @@ func (m *machine) addHost(ctx context.Context, h *ssh.Host, s *snapshot) (server
 // firstRandomPort is where the ports begin that Docker picks again at each start.
 const firstRandomPort = 32768
 
-func (m *machine) addServer(ctx context.Context, server answers.Server, s *snapshot) {
+func (m *machine) addServer(ctx context.Context, server webserver.Server, s *snapshot) {
 	owner := s.Components[kindContainer+" "+server.Container]
-	server.Published = slices.DeleteFunc(slices.Clone(server.Published), func(p answers.Published) bool { return p.Public >= firstRandomPort })
+	server.Published = slices.DeleteFunc(slices.Clone(server.Published), func(p webserver.Published) bool { return p.Public >= firstRandomPort })
 	unpublished := server.Published != nil && len(server.Published) == 0
 	if unpublished || owner.Lifetime == oneShot {
 		return
@@ -245,8 +245,8 @@ func (m *machine) newVisitor(budget *requestBudget, isInside func(sitecheck.Site
 	return sitecheck.Machine{Address: cmp.Or(m.address, "localhost"), Sites: m.sites, Dial: dial, IsBalancer: slices.ContainsFunc(m.pools, spansHosts)}
 }
 
-func spansHosts(pool answers.Pool) bool {
-	return slices.ContainsFunc(pool.Members, func(m answers.Member) bool { return m.Host != pool.Members[0].Host })
+func spansHosts(pool webserver.Pool) bool {
+	return slices.ContainsFunc(pool.Members, func(m webserver.Member) bool { return m.Host != pool.Members[0].Host })
 }
 
 // connect returns the result of a quiet connect to each port.

@@ -5,10 +5,10 @@ import (
 	"slices"
 	"testing"
 
-	"ringside/backends/answers"
 	"ringside/backends/fleet"
 	"ringside/backends/sitecheck"
 	"ringside/backends/ssh"
+	"ringside/backends/webserver"
 )
 
 // scriptedHost has the output of each script, by name.
@@ -24,9 +24,9 @@ func TestAPortBehindTheHostsProxyIsASite(t *testing.T) {
 	host := scriptedHost{"web-servers": "nginx nginx\n", "web-files": "\x00 proxy_pass http://127.0.0.1:8090; proxy_pass http://127.0.0.1:8091;"}
 
 	var m machine
-	m.addProxiedPorts(t.Context(), host, []answers.Server{
-		{Container: "wiki", Published: []answers.Published{{Public: 8090, Private: 80}}},
-		{Container: "db", Published: []answers.Published{{Public: 5432, Private: 5432}}},
+	m.addProxiedPorts(t.Context(), host, []webserver.Server{
+		{Container: "wiki", Published: []webserver.Published{{Public: 8090, Private: 80}}},
+		{Container: "db", Published: []webserver.Published{{Public: 5432, Private: 5432}}},
 	})
 	if want := []sitecheck.Site{{Port: 8090, Container: "wiki"}}; !slices.Equal(m.sites, want) || m.unknown != nil {
 		t.Errorf("got %v and %v, want %v", m.sites, m.unknown, want)

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/backends/answers"
 	"ringside/backends/base/evidence"
 	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/sanitize"
@@ -17,6 +16,7 @@ import (
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
 	"ringside/backends/ssh/survey"
+	"ringside/backends/webserver"
 )
 
 // Limits on the logs in a report.
@@ -81,7 +81,7 @@ func (want *expectation) adviseFailingPaths(part component) string {
 	if part.Kind != kindTraffic {
 		return ""
 	}
-	return ". To see the paths: " + advice.Command("hosts run", want.place.Name).String() + " -- " + shellquote.Join(answers.ListFailingPaths(part.Name))
+	return ". To see the paths: " + advice.Command("hosts run", want.place.Name).String() + " -- " + shellquote.Join(webserver.ListFailingPaths(part.Name))
 }
 
 // aboutVisitor matches what nginx and Apache add to an error about the request that met it.

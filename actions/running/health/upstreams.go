@@ -10,10 +10,10 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/planning/livestate"
-	"ringside/backends/answers"
 	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh/survey"
+	"ringside/backends/webserver"
 )
 
 // Limits on the search for a host's clients.
@@ -29,7 +29,7 @@ type upstreams struct {
 	host     string
 	connects map[string][]int // by host: the ports
 	proxies  map[string]bool
-	front    answers.Front
+	front    webserver.Front
 	unread   bool
 }
 
@@ -101,7 +101,7 @@ func (n *neighbourhood) readUpstreams(ctx context.Context, host fleet.Host) upst
 	defer cancel()
 
 	h := n.shellOf(host.Target())
-	connections, err := answers.ReadConnections(ctx, h, n.addresses)
+	connections, err := webserver.ReadConnections(ctx, h, n.addresses)
 	client := upstreams{host: host.Name, connects: map[string][]int{}, unread: err != nil}
 	if client.unread {
 		return client
@@ -111,13 +111,13 @@ func (n *neighbourhood) readUpstreams(ctx context.Context, host fleet.Host) upst
 	}
 
 	// What this login may not read is left to the connections.
-	client.front = answers.FindFront(ctx, h)
+	client.front = webserver.FindFront(ctx, h)
 	client.proxies = n.hostsAmong(client.front.Pools)
 	client.unread = ctx.Err() != nil
 	return client
 }
 
-func (n *neighbourhood) hostsAmong(pools []answers.Pool) map[string]bool {
+func (n *neighbourhood) hostsAmong(pools []webserver.Pool) map[string]bool {
 	hosts := map[string]bool{}
 	for _, pool := range pools {
 		for _, m := range pool.Members {
@@ -130,7 +130,7 @@ func (n *neighbourhood) hostsAmong(pools []answers.Pool) map[string]bool {
 }
 
 // findClients returns the monitored hosts outside the wave that use a place, and those that did not say.
-func (n *neighbourhood) findClients(ctx context.Context, place fleet.Target, facts *survey.Facts, from []answers.Contact) (clients []fleet.Host, unread []string) {
+func (n *neighbourhood) findClients(ctx context.Context, place fleet.Target, facts *survey.Facts, from []webserver.Contact) (clients []fleet.Host, unread []string) {
 	ports := facts.LastingPorts()
 	if len(ports) == 0 {
 		return nil, nil

@@ -1,8 +1,8 @@
-// Package answers reads a machine's web servers and balancers: their sites, pools, connections and logs.
+// Package webserver reads a machine's web servers and balancers: their sites, pools, connections and logs.
 //
 // A request can do harm: Redis logs a GET as an attack. So a port has a site only where a web server's own
 // configuration says HTTP.
-package answers
+package webserver
 
 import (
 	"net/netip"

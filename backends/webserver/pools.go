@@ -1,4 +1,4 @@
-package answers
+package webserver
 
 import (
 	"cmp"
