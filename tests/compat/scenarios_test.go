@@ -174,6 +174,11 @@ func (d describer) value(path, key string, v any) {
 // laterKeys matches what the starter file has that the first release would refuse.
 var laterKeys = regexp.MustCompile(`, interval: [^,}]+`)
 
+const receivers = `notify:
+  - {name: log, type: command, command: [cat]}
+  - {name: broken, type: command, command: ["false"]}
+`
+
 // startLab starts a small fleet in which time stands still, writes its configuration to
 // home, and returns the directory of its rings. Recordings depend on it: to test something
 // that it lacks, add a different fleet.
@@ -212,5 +217,6 @@ func startLab(t *testing.T, home string, withSwift bool, edits ...func(*fleet.Fl
 	write(t, filepath.Join(home, "ringside.yaml"), laterKeys.ReplaceAllString(string(fleet.Starter(f)), ""))
 	write(t, filepath.Join(home, "invalid.yaml"), "nonsense: true\n")
 	write(t, filepath.Join(home, "silent.yaml"), "engines: [{name: gone, address: '"+f.Engines[0].Address+".none'}]\n")
+	write(t, filepath.Join(home, "notify.yaml"), "engines: [{name: prod, address: '"+f.Engines[0].Address+"'}]\n"+receivers)
 	return rings
 }
