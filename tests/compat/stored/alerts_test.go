@@ -227,8 +227,8 @@ func raiseOutage(w *world) {
 	w.saveAlerts("shop", "e/cart", "f/queue")
 }
 
-// keepsOutage checks that an alert of the release resolves, while the others go on. Its acknowledgement
-// had no --for, and still outlasts the recovery: the store's listings show that.
+// keepsOutage checks that an alert of the release resolves, while the others go on. An acknowledgement
+// of 0.7 without --for still outlasts the recovery: the store's listings show that.
 func keepsOutage(w *world) {
 	upgrade := time.Now()
 	w.lab.Engine("f").Remove("queue")
@@ -238,4 +238,17 @@ func keepsOutage(w *world) {
 		return slices.ContainsFunc(p.findAlerts("f/queue"), func(a alert) bool { return a.EndsAt.Before(time.Now()) })
 	})
 	w.checkStillFiring(after, upgrade, map[string]bool{"shop": false, "e/cart": true})
+}
+
+// endsAckWithOutage is keepsOutage for a release whose acknowledgements end with their problem.
+func endsAckWithOutage(w *world) {
+	if !lists("ack list", "subject=f/queue", "until_recovery=true")(w) {
+		w.t.Errorf("got %v, want an acknowledgement until the recovery of f/queue", w.rows("", "ack list"))
+	}
+
+	keepsOutage(w)
+	w.rows("", "status") // serve may have been killed before it ended the acknowledgement
+	if got := w.rows("", "ack list"); len(got) != 0 {
+		w.t.Errorf("after the recovery: %v, want no acknowledgement", got)
+	}
 }

@@ -92,7 +92,7 @@ func wikiRuns(tag string, files ...string) func(*world) bool {
 
 var (
 	isWikiAsBefore = wikiRuns("1", wikiUpload, wikiSettings, wikiNotes, wikiKey)
-	isWikiUpdated  = wikiRuns("2", wikiUpload, wikiSettings, wikiNotes) // with all that the release's plan promised
+	isWikiUpdated  = wikiRuns("2", wikiUpload, wikiSettings, wikiNotes) // with all that the plan of 0.7 promised
 )
 
 // keepsOnlyCopy checks that the old container outlasts its day, since no other has its key.
@@ -101,6 +101,18 @@ func keepsOnlyCopy(w *world) {
 	r := w.succeed("", "containers recreate wiki --verify 10ms")
 	if !isWikiUpdated(w) || countKept(w) != 1 {
 		w.t.Fatalf("the next update: %+v, want the wiki with its files, and the old container", r)
+	}
+
+	if r := w.succeed("", "containers rollback wiki"); !isWikiAsBefore(w) {
+		w.t.Errorf("the rollback: %+v, want tag 1 with all its files", r)
+	}
+}
+
+// returnsToOldCopy checks that status tells of the files that only the old container has, and that a
+// rollback brings them back.
+func returnsToOldCopy(w *world) {
+	if !wikiRuns("2", wikiUpload)(w) || !lists("status", "kind=kept")(w) {
+		w.t.Errorf("got %v, want the updated wiki, and a row for its old container", w.rows("", "status"))
 	}
 
 	if r := w.succeed("", "containers rollback wiki"); !isWikiAsBefore(w) {

@@ -4,6 +4,7 @@ package stored
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -46,7 +47,8 @@ func TestKilledRuns(t *testing.T) {
 func finishKilled(t *testing.T, kinds []killed) {
 	for _, release := range sampleReleases(t) {
 		for _, k := range kinds {
-			if k.since > slices.Index(releases, release) {
+			index := slices.Index(releases, release)
+			if index < k.since || index > cmp.Or(k.until, index) {
 				continue
 			}
 			t.Run(release+"/"+k.name(), func(t *testing.T) {

@@ -15,6 +15,7 @@ import (
 type killed struct {
 	kind, variant string
 	since         int // the first release that has it, as an index into releases
+	until         int // the last one; 0 if the newest still has it
 	shape         func(*world)
 	setup         []string     // commands that run to their end first
 	history       func(*world) // what the release does first; a new lab gets it from the snapshot
@@ -157,7 +158,8 @@ var kinds = []killed{
 	{kind: "container.restart", variant: "project", since: 3, shape: project("running"), learn: containers, line: "projects restart shop", at: "db", done: container("name=shop-app-1", "state=running"), final: true},
 	{kind: "container.recreate", variant: "project", since: 3, shape: project("running"), learn: containers, line: "projects recreate shop --image team/app:2 --verify 10ms", at: "start", done: container("name=shop-app-1", "tag=2")},
 	{kind: "container.recreate", variant: "halfway", since: 5, shape: updatable, history: withSnapshot, line: updateShop, at: "start", done: shopRuns("2"), undone: shopRuns("1")},
-	{kind: "container.recreate", variant: "files", since: 6, shape: wikiWithFiles, history: withSnapshot, line: updateWiki, at: "stop the old", done: isWikiUpdated, undone: isWikiAsBefore},
+	{kind: "container.recreate", variant: "files", since: 6, until: 6, shape: wikiWithFiles, history: withSnapshot, line: updateWiki, at: "stop the old", done: isWikiUpdated, undone: isWikiAsBefore},
+	{kind: "container.recreate", variant: "uploads", since: 7, shape: wikiWithFiles, history: withSnapshot, line: updateWiki, at: "stop the old", done: wikiRuns("2", wikiUpload), undone: isWikiAsBefore},
 	{kind: "container.rollback", since: 5, shape: updatable, history: runUpdate, line: "projects rollback shop", done: shopRuns("1"), final: true},
 	{kind: "container.start", variant: "paused", since: 3, shape: project("exited"), learn: containers, line: "projects start shop", pausedBy: crashBystander, afterStop: mendBystander, done: container("name=shop-app-1", "state=running")},
 	{kind: "engines.prune-cache", since: 3, shape: engines, line: "engines prune-cache e", final: true,
@@ -189,6 +191,7 @@ var kinds = []killed{
 	{kind: "service.deploy", shape: services, learn: containers, line: "deploy web 2", at: "stop", done: lists("services show web", "colour=green", "version=2", "state=running")},
 	{kind: "service.deploy", variant: "swap", shape: services, learn: containers, line: "deploy web 2 --swap", at: "keep", done: green("web")},
 	unwatchedDeploy,
+	deployInWatch,
 	{kind: "service.swap", shape: services, learn: containers, line: "swap web", at: "watch", done: green("web")},
 	{kind: "service.swap", variant: "canary", since: 2, shape: visited, learn: containers, line: "swap web --canary 25,50,100", at: "compare", left: startCanary, done: usersOnGreen},
 	{kind: "service.abort", since: 2, shape: abandonedCanary, line: "services abort web", left: startCanary, done: not(usersOnGreen), final: true},

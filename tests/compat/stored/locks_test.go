@@ -24,6 +24,7 @@ var unwatchedDeploy = killed{
 	kind:      "service.deploy",
 	variant:   "unwatched",
 	since:     6,
+	until:     6,
 	shape:     lockableServices,
 	history:   withSnapshot,
 	line:      "deploy web 2 --swap",
@@ -33,6 +34,22 @@ var unwatchedDeploy = killed{
 	meanwhile: protectsLastGoodRelease,
 	done:      green("web"),
 	undone:    lists("services show web", "colour=blue", "version=1", "state=running"),
+}
+
+// deployInWatch is unwatchedDeploy for a release whose record tells whether the watch has passed. So it
+// is killed at once, in a watch that lasts.
+var deployInWatch = killed{
+	kind:      "service.deploy",
+	variant:   "in-watch",
+	since:     7,
+	shape:     func(w *world) { lockableServices(w); w.fleet.Services[0].Verify = 10 * time.Second },
+	history:   withSnapshot,
+	line:      unwatchedDeploy.line,
+	at:        "watch",
+	left:      sendUsersToGreen,
+	meanwhile: protectsLastGoodRelease,
+	done:      unwatchedDeploy.done,
+	undone:    unwatchedDeploy.undone,
 }
 
 func lockableServices(w *world) {

@@ -23,7 +23,7 @@ import (
 )
 
 // releases are in order, oldest first. docs/reference/upgrading.md has their commits.
-var releases = []string{"0.1", "0.2", "0.3", "0.4", "0.5", "0.6", "0.7"}
+var releases = []string{"0.1", "0.2", "0.3", "0.4", "0.5", "0.6", "0.7", "0.8"}
 
 var (
 	binary        = flag.String("binary", "", "a release's binary: run it now, instead of reading what it left in testdata")

@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 )
@@ -24,6 +25,7 @@ var siteKinds = []killed{
 		done: isShopGone, undone: allowsConnections("20"), final: true},
 	{kind: "service.deploy", variant: "in-place", since: 5, shape: composeServer, history: deployInPlace, line: "deploy shop --swap", at: "with Compose",
 		done: servesVersion("2"), undone: servesVersion("1")},
+	drainedRestart,
 }
 
 var siteStores = []store{
@@ -32,6 +34,8 @@ var siteStores = []store{
 	{name: "in-place", since: 5, shape: composeServer, file: "server/ringside/.ringside-releases/shop/*/compose.json", leaves: deployTwiceInPlace, opens: rollsBackInPlace},
 	{name: "routes", since: 6, shape: composeServer, file: "routes/shop.further.yaml", leaves: deployAndEditRoutes, opens: keepsRoutes},
 	{name: "retention", since: 6, shape: withNightlyBackups, file: "nightly/shop-*/VERIFIED", leaves: backUpThreeNights, opens: continuesRetention},
+	{name: "offsite", since: 7, shape: composeServer, file: "offsite/snapshots/*", leaves: backUpOffsite, opens: restoresOffsite},
+	{name: "names", since: 7, shape: composeServer, file: "routes/shop.shipped.yaml", leaves: deployWithNamesAndPassword, opens: keepsNamesAndPassword},
 }
 
 func TestRealSite(t *testing.T) {
@@ -112,13 +116,18 @@ func (w *world) onServer(script string) string {
 	return w.rig("server", "in", "server", "bash", "-e", "-o", "pipefail", "-c", dataTools+script)
 }
 
-// bareServer has Traefik and busybox, and runs all commands at its desk.
-func bareServer(w *world) {
-	w.rig("server", "up")
+// startServers starts bare servers, and runs all commands at their desk.
+func (w *world) startServers(count int) {
+	w.rig("server", "up", strconv.Itoa(count))
 	w.t.Cleanup(func() { w.rig("server", "down") })
 	w.must(os.MkdirAll(w.path(initDir), 0o700))
 	w.rig("server", "desk", "mount", "--bind", w.dir, deskDir)
 	w.wrapper = []string{w.ciScript("server"), "desk", w.path("rig"), "env", "-C", deskDir + initDir, "-u", "RINGSIDE_CONFIG", "XDG_STATE_HOME=" + deskDir + "state"}
+}
+
+// bareServer has Traefik and busybox.
+func bareServer(w *world) {
+	w.startServers(1)
 
 	pid, err := os.ReadFile(w.path("rig/server/pid"))
 	w.must(err)

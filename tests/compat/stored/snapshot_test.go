@@ -55,9 +55,12 @@ func (w *world) readEngine() (s snapshot) {
 func (w *world) saveSnapshot() {
 	s := w.readEngine()
 	for i, v := range s.Volumes {
-		if strings.HasPrefix(v.Name, claimPrefix) { // plain JSON, and as silent as its run
+		switch {
+		case strings.HasPrefix(v.Name, claimPrefix): // plain JSON, and as silent as its run
 			v.Labels[recordLabel] = moveText(string(w.hideMachine([]byte(v.Labels[recordLabel]))), nil, -silentFor)
-		} else {
+		case strings.HasPrefix(v.Name, declarationPrefix): // plain JSON
+			v.Labels[recordLabel] = string(w.hideMachine([]byte(v.Labels[recordLabel])))
+		default:
 			w.unpackRecord(&s.Volumes[i])
 		}
 	}

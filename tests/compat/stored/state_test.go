@@ -122,7 +122,7 @@ func moveText(text string, pairs []string, later time.Duration) string {
 }
 
 // verbatim matches the files that are no text, or have a checksum.
-var verbatim = regexp.MustCompile(`^backups/|\.(db|builder|gz)$`)
+var verbatim = regexp.MustCompile(`^(backups|offsite)/|\.(db|builder|gz)$`)
 
 // restore replaces the state directory by s, with this lab's names. It also moves all
 // times, as if the release had just run, and returns by how much.

@@ -3,6 +3,7 @@
 package stored
 
 import (
+	"cmp"
 	"encoding/json"
 	"maps"
 	"os"
@@ -20,6 +21,7 @@ import (
 type store struct {
 	name   string
 	since  int // as in killed
+	until  int // the last release that wrote it; 0 if the newest still does
 	shape  func(*world)
 	writes []string
 	leaves func(*world) // for what takes more than a command line
@@ -27,12 +29,14 @@ type store struct {
 	reads  []string     // MONTH stands for that of the recording, EARLIER for that of two days before, and RUN for the newest run
 	opens  func(*world) // for a file that no command lists
 
+	oldFormats []string // releases that stay in the sample, since later ones write another format
+
 	keepsTimes bool                // its files are named after the month of the recording
 	compare    func(*world, state) // instead of compareListings
 }
 
 var stores = []store{
-	{name: "ledger", shape: pulled(services), file: "ledger.db", leaves: (*world).saveSnapshot,
+	{name: "ledger", shape: pulled(services), file: "ledger.db", leaves: (*world).saveSnapshot, oldFormats: []string{"0.1", "0.2", "0.3"},
 		writes: []string{"swap web", "containers stop api-green", "hold add e/api-blue", "deploy web 2"},
 		reads:  []string{"runs list", "runs show RUN", "hold list", "services history web"}},
 	{name: "logs", since: 1, shape: engines, file: "ledger.db", writes: []string{"containers remove app --force"}, reads: []string{"runs show RUN"}},
@@ -70,8 +74,14 @@ var stores = []store{
 	{name: "claims", since: 6, shape: lockableServices, file: snapshotFile, leaves: leaveClaim, opens: obeysClaim},
 	{name: "holds", since: 6, shape: services, file: "ledger.db", opens: obeysHolds,
 		writes: []string{"hold add web --reason repairing-web", "hold add e --for 2d --reason repairing-e"}},
-	{name: "carried-files", since: 6, shape: wikiWithFiles, file: snapshotFile, writes: []string{updateWiki}, leaves: (*world).saveSnapshot, opens: keepsOnlyCopy},
-	{name: "outage", since: 6, shape: failingSite, file: "alerts-lab.json", leaves: raiseOutage, opens: keepsOutage, reads: []string{"ack list", "hold list"}},
+	{name: "carried-files", since: 6, until: 6, shape: wikiWithFiles, file: snapshotFile, writes: []string{updateWiki}, leaves: (*world).saveSnapshot, opens: keepsOnlyCopy},
+	{name: "outage", since: 6, until: 6, shape: failingSite, file: "alerts-lab.json", leaves: raiseOutage, opens: keepsOutage, reads: []string{"ack list", "hold list"}},
+	{name: "recovery", since: 7, shape: failingSite, file: "alerts-lab.json", leaves: raiseOutage, opens: endsAckWithOutage, reads: []string{"hold list"}},
+	{name: "old-copy", since: 7, shape: wikiWithFiles, file: snapshotFile, writes: []string{updateWiki}, leaves: (*world).saveSnapshot, opens: returnsToOldCopy},
+	{name: "declared-holds", since: 7, shape: pulled(services), file: snapshotFile, leaves: declareHolds, opens: obeysDeclaredHolds},
+	{name: "declared-downtime", since: 7, shape: engines, file: snapshotFile, leaves: declareDowntime, opens: silencesDowntime},
+	{name: "messages", since: 7, shape: emptyEngines, file: "messages/*/to-hook.json", leaves: leaveUnsentMessage, opens: sendsUnsentMessage},
+	{name: "absences", since: 7, shape: cluster, file: "swift-objects-*-placement.json", leaves: seeAbsence, opens: remembersAbsence},
 }
 
 // knowsMachine checks that this version finds and reads a host's identity: it would otherwise store it anew.
@@ -129,11 +139,8 @@ func TestStores(t *testing.T) {
 }
 
 func openStores(t *testing.T, stores []store) {
-	for _, release := range tested(t) {
-		for _, st := range stores {
-			if st.since > slices.Index(releases, release) {
-				continue
-			}
+	for _, st := range stores {
+		for _, release := range st.sampleReleases(t) {
 			t.Run(release+"/"+st.name, func(t *testing.T) {
 				t.Parallel()
 				if *binary != "" {
@@ -144,6 +151,18 @@ func openStores(t *testing.T, stores []store) {
 			})
 		}
 	}
+}
+
+// sampleReleases returns the releases whose state to open: the last two that wrote it and those with an
+// old format, or all in a whole sweep.
+func (st store) sampleReleases(t *testing.T) []string {
+	last := cmp.Or(st.until, len(releases)-1)
+	return slices.DeleteFunc(slices.Clone(tested(t)), func(release string) bool {
+		index := slices.Index(releases, release)
+		hasWritten := st.since <= index && index <= last
+		isWanted := labtest.Exhaustive() || index >= last-1 || slices.Contains(st.oldFormats, release)
+		return !hasWritten || !isWanted
+	})
 }
 
 func (st store) record(t *testing.T) state {

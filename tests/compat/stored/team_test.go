@@ -188,10 +188,8 @@ func (w team) load(s state) {
 
 func TestTeamDatabase(t *testing.T) {
 	t.Parallel()
-	for _, release := range tested(t) {
-		if slices.Index(releases, release) < 2 {
-			continue
-		}
+	database := store{since: 2, oldFormats: []string{"0.3"}}
+	for _, release := range database.sampleReleases(t) {
 		t.Run(release, func(t *testing.T) {
 			t.Parallel()
 			w := newTeam(t)
