@@ -28,9 +28,15 @@ func tested(t *testing.T) []string {
 	return []string{*binaryRelease}
 }
 
-// sampleReleases returns the releases whose unfinished runs to test: the newest, or all in a whole sweep.
-func sampleReleases(t *testing.T) []string {
-	all := tested(t)
+// testedBetween returns those from since to until, which are as in killed.
+func testedBetween(t *testing.T, since, until int) []string {
+	span := releases[since : cmp.Or(until, len(releases)-1)+1]
+	return slices.DeleteFunc(slices.Clone(tested(t)), func(release string) bool { return !slices.Contains(span, release) })
+}
+
+// sampleReleases returns the releases whose unfinished run to test: the last that has it, or all in a whole sweep.
+func (k killed) sampleReleases(t *testing.T) []string {
+	all := testedBetween(t, k.since, k.until)
 	if labtest.Exhaustive() {
 		return all
 	}
@@ -45,12 +51,8 @@ func TestKilledRuns(t *testing.T) {
 }
 
 func finishKilled(t *testing.T, kinds []killed) {
-	for _, release := range sampleReleases(t) {
-		for _, k := range kinds {
-			index := slices.Index(releases, release)
-			if index < k.since || index > cmp.Or(k.until, index) {
-				continue
-			}
+	for _, k := range kinds {
+		for _, release := range k.sampleReleases(t) {
 			t.Run(release+"/"+k.name(), func(t *testing.T) {
 				t.Parallel()
 				if *binary != "" {

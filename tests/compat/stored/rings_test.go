@@ -5,7 +5,6 @@ package stored
 import (
 	"os"
 	"os/exec"
-	"slices"
 	"strings"
 	"testing"
 )
@@ -15,7 +14,7 @@ const ringNet = "127.121.0"
 
 // ringChange pauses when only some nodes have the new ring. It needs a real Swift, since the lab has no
 // swift-ring-builder. rings.drain and rings.remove store the same parameters, step and rounds.
-var ringChange = killed{kind: "rings.add", line: "swift rings add n4 --zone r1z4 --step 100 --ring gold",
+var ringChange = killed{kind: "rings.add", since: 4, line: "swift rings add n4 --zone r1z4 --step 100 --ring gold",
 	pausedBy: failPushes, meanwhile: allowPushes, done: hasNewNode, final: true}
 
 // A ring change has no rollback.
@@ -24,10 +23,8 @@ func TestRealRingChange(t *testing.T) {
 		t.Skip("needs root and what .ci/swift lists: run .ci/run swift")
 	}
 	t.Parallel()
-	for _, release := range sampleReleases(t) {
-		if slices.Index(releases, release) >= 4 {
-			t.Run(release, func(t *testing.T) { resumeRingChange(t, release) })
-		}
+	for _, release := range ringChange.sampleReleases(t) {
+		t.Run(release, func(t *testing.T) { resumeRingChange(t, release) })
 	}
 }
 

@@ -3,7 +3,6 @@
 package stored
 
 import (
-	"cmp"
 	"encoding/json"
 	"maps"
 	"os"
@@ -29,7 +28,7 @@ type store struct {
 	reads  []string     // MONTH stands for that of the recording, EARLIER for that of two days before, and RUN for the newest run
 	opens  func(*world) // for a file that no command lists
 
-	oldFormats []string // releases that stay in the sample, since later ones write another format
+	oldFormats []string // releases before the last two that stay in the sample, since later ones write another format
 
 	keepsTimes bool                // its files are named after the month of the recording
 	compare    func(*world, state) // instead of compareListings
@@ -156,13 +155,11 @@ func openStores(t *testing.T, stores []store) {
 // sampleReleases returns the releases whose state to open: the last two that wrote it and those with an
 // old format, or all in a whole sweep.
 func (st store) sampleReleases(t *testing.T) []string {
-	last := cmp.Or(st.until, len(releases)-1)
-	return slices.DeleteFunc(slices.Clone(tested(t)), func(release string) bool {
-		index := slices.Index(releases, release)
-		hasWritten := st.since <= index && index <= last
-		isWanted := labtest.Exhaustive() || index >= last-1 || slices.Contains(st.oldFormats, release)
-		return !hasWritten || !isWanted
-	})
+	all := testedBetween(t, st.since, st.until)
+	if labtest.Exhaustive() {
+		return all
+	}
+	return slices.Concat(st.oldFormats, all[max(0, len(all)-2):])
 }
 
 func (st store) record(t *testing.T) state {
