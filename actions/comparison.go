@@ -82,6 +82,8 @@ type Awaiting struct {
 
 	// IsBackInPool means that the place has passed while it was Drained, and now has visitors again.
 	IsBackInPool bool
+	// VisitorsHaveMoved means that its visitors stick to other hosts now, so that it need not wait for them.
+	VisitorsHaveMoved bool
 }
 
 // Comparison is how a place differs from before.

@@ -70,7 +70,7 @@ func (s StepRecord) OnlyChangesPools() bool {
 	return len(s.Effects) > 0 && !slices.ContainsFunc(s.Effects, isOther)
 }
 
-// DrainNotes returns the notes of the StepDrain in the running step's lane.
+// DrainNotes returns the notes of the StepDrain in the running step's lane, or else that step's own.
 func DrainNotes(ctx context.Context) Notes { return conductorOf(ctx).DrainNotes() }
 
 // SaveDrainNotes replaces them, and returns once they are on disk.

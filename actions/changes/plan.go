@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -55,10 +54,12 @@ type params struct {
 
 	Owed map[string][]string `json:"owed,omitempty"` // by host: the units that needed a restart before the run, and that it leaves alone
 
-	Drains   drains.Servers `json:"drains,omitempty"`
-	PutsBack []string       `json:"puts_back,omitempty"` // the hosts that earlier runs have left drained
+	Drains drains.Servers `json:"drains,omitempty"`
 
 	peers       peers.Groups
+	drainRule   drainRule // only in a new plan
+	drainNotes  []actions.Finding
+	restarts    *undoRestarts
 	broken      []string // the hosts that earlier runs have broken
 	brokeClient bool     // an earlier execution of the run has
 	nested      bool     // the steps run within a step of another run, so the runner does not judge them
@@ -183,7 +184,7 @@ func (s *Set) buildOn(ctx context.Context, env *actions.Env, name string, args a
 	if len(ready) > 1 {
 		p.peers = livestate.Peers(ctx, env, ready, env.State())
 	}
-	undrained := p.findDrains(ctx, env, ready)
+	undrained := s.findDrains(ctx, env, p, ready)
 	owed := p.noteOwedRestarts(b, f, namesOf(hosts))
 
 	var order []actions.Finding
@@ -197,7 +198,7 @@ func (s *Set) buildOn(ctx context.Context, env *actions.Env, name string, args a
 		return nil, err
 	}
 
-	order = slices.Concat(order, p.checkBroken(f, hosts, ready, at.Holds), owed, p.Drains.Describe(), undrained)
+	order = slices.Concat(order, p.checkBroken(f, hosts, ready, at.Holds), owed, p.Drains.Describe(), p.drainNotes, undrained)
 	if why := s.unverified(ctx, f); why != "" {
 		order = append(order, actions.NewFinding("verification", actions.Block, name, why))
 	} else if b.Change.NoStaging && fleet.IsProduction(b.Change.Environment) {
@@ -210,36 +211,25 @@ func (s *Set) buildOn(ctx context.Context, env *actions.Env, name string, args a
 	return plan, nil
 }
 
-// findDrains looks for the servers of the hosts on which the change restarts something. A host that an
-// earlier run has left drained goes first, and is put back even if nothing restarts. A reload keeps its
-// servers too, in case its host becomes a canary.
-func (p *params) findDrains(ctx context.Context, env *actions.Env, ready []string) (warnings []actions.Finding) {
-	if p.nested { // its maintenance drains
+// findDrains looks for the servers of the hosts. A host that an earlier run has left drained goes first,
+// and is put back even if nothing restarts.
+func (s *Set) findDrains(ctx context.Context, env *actions.Env, p *params, ready []string) (warnings []actions.Finding) {
+	if p.nested { // its maintenance or its install drains
 		return nil
 	}
 
-	restarts := func(host string) bool { return slices.ContainsFunc(p.effects(host), interrupts) }
-	p.Drains, warnings = drains.Find(ctx, env, ready)
+	p.drainRule, warnings = s.readDrainRule(ctx, env, ready, p.effects)
+	p.Drains = p.drainRule.servers
 	for _, host := range ready {
 		if p.Drains.IsLeft(host) {
-			p.PutsBack = append(p.PutsBack, host)
-		} else if !restarts(host) && !p.mayDrainForReload(host) {
-			delete(p.Drains, host)
+			p.broken = append(p.broken, host)
 		}
 	}
 
-	p.broken = append(p.broken, p.PutsBack...)
-	if !slices.ContainsFunc(ready, restarts) {
-		return nil
+	if !slices.ContainsFunc(ready, func(host string) bool { return slices.ContainsFunc(p.effects(host), interrupts) }) {
+		return drains.AsNotes(warnings)
 	}
 	return warnings
-}
-
-// mayDrainForReload is false where a drain would cost visitors their sessions, which a reload does not.
-func (p *params) mayDrainForReload(host string) bool {
-	reloadsServer := func(e change.Effect) bool { return e.Reload && e.Host == "" && peers.MayServe(e.Name) }
-	isSticky := func(s drains.Server) bool { return s.IsSticky }
-	return slices.ContainsFunc(p.effects(host), reloadsServer) && !slices.ContainsFunc(p.Drains[host], isSticky)
 }
 
 // Course returns a plan with only the findings that its preview does not show: in which order and as whom
@@ -375,6 +365,7 @@ func (s *Set) plan(env *actions.Env, p *params, earlier []actions.StepRecord) (*
 		return nil, err
 	}
 
+	p.restarts = &undoRestarts{byStage: map[int]time.Time{}}
 	steps := s.hostSteps
 	if p.Batches != nil {
 		steps = s.playbookSteps
@@ -388,13 +379,10 @@ func (s *Set) plan(env *actions.Env, p *params, earlier []actions.StepRecord) (*
 		addToVerdict(&plan.Steps[0], "Not in the plan: "+fleet.Fold(p.LeftOut)+".")
 	}
 
-	p.Drains.AddSteps(env, plan, func(step actions.Step) bool {
-		isReloadedCanary := step.Stage < max(1, p.Canaries) && p.mayDrainForReload(step.Target.Name)
-		return drains.Interrupts(step) || isReloadedCanary || slices.Contains(p.PutsBack, step.Target.Name)
-	})
-	maps.DeleteFunc(p.Drains, func(host string, _ []drains.Server) bool {
-		return !slices.ContainsFunc(plan.Steps, func(s actions.Step) bool { return s.Key == actions.StepDrain && s.Target.Name == host })
-	})
+	if p.drainRule.servers != nil {
+		p.Drains, p.drainNotes = p.Drains.ChooseWaves(plan.Steps, p.stepNeedsDrain)
+	}
+	p.Drains.InRecordedWaves(earlier).AddSteps(env, plan)
 
 	effects := plan.EffectsAhead()
 	changesHost := func(e actions.Effect) bool { return e.Is(actions.Changes, fleet.KindHost) }
@@ -436,6 +424,7 @@ func (s *Set) hostSteps(env *actions.Env, b *change.Store, p *params, earlier []
 				return nil, err
 			}
 			x.canary, x.was = stage < max(1, p.Canaries), records[host]
+			x.stage = stage
 			if p.Change.Playbook != "" {
 				w.add(x)
 			}

@@ -74,6 +74,7 @@ func (s *Set) batchStep(w *wave, host string, was actions.StepRecord, restored *
 		}
 		x.wave, w.steps[host] = w, x
 		x.canary, x.was, x.restored, x.play = batch.Canary, was, restored, batch.Play
+		x.stage = w.batch
 		x.midway = p.changesLater(host, w.batch)
 		x.continues = slices.ContainsFunc(p.Batches[w.batch+1:], func(b change.Batch) bool { return slices.Contains(b.Hosts, host) })
 		x.strict = p.Strict && len(x.ownEffects()) > 0 && len(w.run.attempts) == 1

@@ -29,6 +29,7 @@ type hostStep struct {
 	run     change.Run
 	effects []change.Effect // as previewed
 	canary  bool
+	stage   int
 	was     actions.StepRecord // the step's record before the run was resumed
 
 	settle      time.Duration
@@ -50,6 +51,7 @@ type hostStep struct {
 	boot      string
 	restored  *atomic.Bool
 	isUndoing bool
+	restarts  *undoRestarts // shared by the plan's steps
 }
 
 func (s *Set) newHostStep(env *actions.Env, b *change.Store, p *params, host string, effects []change.Effect) (*hostStep, error) {
@@ -60,7 +62,7 @@ func (s *Set) newHostStep(env *actions.Env, b *change.Store, p *params, host str
 
 	run := NewRun(b, h.Host, p.Revision, p.ID, p.effects(host)) // the first play may touch the files of any
 	run.Change = p.Change
-	return &hostStep{set: s, env: env, store: b, run: run, effects: effects, settle: p.Settle, strict: p.Strict, owedBefore: p.Owed[host], nested: p.nested, brokeClient: p.brokeClient, restored: new(atomic.Bool)}, nil
+	return &hostStep{set: s, env: env, store: b, run: run, effects: effects, settle: p.Settle, strict: p.Strict, owedBefore: p.Owed[host], nested: p.nested, brokeClient: p.brokeClient, restored: new(atomic.Bool), restarts: p.restarts}, nil
 }
 
 // step returns x as the runner sees it.

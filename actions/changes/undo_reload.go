@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"time"
 
 	"ringside/actions"
 	"ringside/actions/hosts"
@@ -33,8 +34,7 @@ func (x *hostStep) reloadedUnits() (reloaded []fleet.Unit) {
 }
 
 // hasBroken reports whether the run has broken something on the host, or on a client, which any of its
-// hosts may have caused. Only then does a rollback restart a daemon: it does not wait between its waves, so
-// restarts elsewhere could take a whole pool down.
+// hosts may have caused. Only then does a rollback start a daemon that is down.
 func (x *hostStep) hasBroken() bool {
 	r, err := x.store.Record(x.name())
 	return err == nil && r.Run == x.run.ID && (r.Lost != "" || x.brokeClient)
@@ -45,7 +45,7 @@ func (x *hostStep) describeReloads() []actions.Finding {
 	for _, u := range x.reloadedUnits() {
 		if x.onlyReloads(u) {
 			commands = append(commands, "reloads "+u.Name)
-		} else if x.hasBroken() {
+		} else {
 			commands = append(commands, "restarts "+u.Name)
 		}
 	}
@@ -78,23 +78,84 @@ func (x *hostStep) reloadRestored(ctx context.Context, progress actions.Progress
 		case !x.ranBefore(u.Name):
 		case x.onlyReloads(u) && !isDown:
 			failed = cmp.Or(failed, x.load(ctx, progress, reload, u, facts))
-		case x.hasBroken() && (isDown || mayBeStale):
-			if !isDown {
-				awaitPeers()
-			}
-			failed = cmp.Or(failed, x.load(ctx, progress, restart, u, facts))
+		case isDown && x.hasBroken():
+			failed = cmp.Or(failed, x.restartAgain(ctx, progress, u, facts))
+		case !isDown && (mayBeStale || x.hasRestarted(now)):
+			awaitPeers()
+			failed = cmp.Or(failed, x.restartAgain(ctx, progress, u, facts))
 		}
 	}
 	return failed
 }
 
-// awaitRestartedPeers keeps a host that has passed in service until a front uses again those that the
-// rollback restarted before it. Otherwise the front would have no server left.
-func (x *hostStep) awaitRestartedPeers(ctx context.Context, progress actions.Progress) {
-	if r, err := x.store.Record(x.name()); err == nil && r.Lost == "" {
-		progress.Detail("waiting %s, so that its proxies always have a working server", human.Span(health.ShunTime))
-		_ = retry.Sleep(ctx, health.ShunTime) // the restart fails too
+// hasRestarted reports whether a daemon has started since the run came to its host, or may have.
+func (x *hostStep) hasRestarted(now survey.Unit) bool {
+	r, err := x.store.Record(x.name())
+	life, isKnown := r.Before[now.Name]
+	return err != nil || r.Run != x.run.ID || !isKnown || life != now.Life()
+}
+
+// undoRestarts is when each wave of a rollback last restarted a daemon.
+type undoRestarts struct {
+	mu      sync.Mutex
+	byStage map[int]time.Time
+}
+
+func (r *undoRestarts) note(stage int) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.byStage[stage] = time.Now()
+}
+
+func (r *undoRestarts) findLatestOutside(stage int) (latest time.Time) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for other, at := range r.byStage {
+		if other != stage && at.After(latest) {
+			latest = at
+		}
 	}
+	return latest
+}
+
+// awaitRestartedPeers keeps a host that works in service until those of the rollback's previous wave have
+// had their time to settle, and a front uses them again. A drained host's pool has been seen to have them.
+func (x *hostStep) awaitRestartedPeers(ctx context.Context, progress actions.Progress) {
+	r, err := x.store.Record(x.name())
+	isBroken := err == nil && r.Lost != ""
+	if isBroken || actions.DrainNotes(ctx)[actions.NoteDrained] != nil {
+		return
+	}
+
+	wait := time.Until(x.restarts.findLatestOutside(x.stage).Add(x.settle))
+	if x.brokeClient {
+		wait = max(wait, health.ShunTime)
+	}
+	if wait > 0 {
+		progress.Detail("waiting %s, so that its proxies always have a working server", human.Span(wait))
+		_ = retry.Sleep(ctx, wait) // the restart fails too
+	}
+}
+
+// restartAgain returns once the daemon has its ports again, so that the next wave has a working peer.
+func (x *hostStep) restartAgain(ctx context.Context, progress actions.Progress, u fleet.Unit, before *survey.Facts) error {
+	const startLimit = 2 * time.Minute
+	if err := x.load(ctx, progress, restart, u, before); err != nil {
+		return err
+	}
+	defer x.restarts.note(x.stage)
+
+	countPorts := func(f *survey.Facts) int {
+		return len(slices.DeleteFunc(slices.Clone(f.LastingPorts()), func(p survey.Port) bool { return p.Unit == "" || !u.Is(p.Unit) }))
+	}
+	for began := time.Now(); countPorts(before) > 0 && time.Since(began) < startLimit; {
+		now, err := x.set.readUnits(ctx, x.name(), []fleet.Unit{u})
+		isOver := err != nil || countPorts(now) > 0 || now.Units[0].State == survey.Stopped // the judge reports a failure
+		if isOver || retry.Sleep(ctx, time.Second) != nil {
+			break
+		}
+	}
+	return nil
 }
 
 // ranBefore is false for a daemon that the run itself has first started, and whose files may be gone again.

@@ -60,6 +60,9 @@ type unitParams struct {
 	Tolerant bool `json:"tolerant,omitempty"` // see actions.Comparing
 
 	Drains drains.Servers `json:"drains,omitempty"`
+
+	drainRule  drainRule // only in a new plan
+	drainNotes []actions.Finding
 }
 
 func (v unitVerb) action(set func() *Set) actions.Action {
@@ -80,18 +83,13 @@ func (v unitVerb) action(set func() *Set) actions.Action {
 				return nil, err
 			}
 
-			var undrained []actions.Finding
-			if v == restart {
-				serving := slices.DeleteFunc(namesOf(hosts), func(host string) bool { return !slices.ContainsFunc(p.Units[host], peers.MayServe) })
-				p.Drains, undrained = drains.Find(ctx, env, serving)
-			}
-
+			undrained := v.findDrains(ctx, set(), env, namesOf(hosts), p)
 			p.Waves = v.planWaves(ctx, env, hosts, p, args)
 			plan, err := v.plan(set(), env, p, nil)
 			if err != nil {
 				return nil, err
 			}
-			plan.Findings = slices.Concat(plan.Findings, p.Drains.Describe(), undrained)
+			plan.Findings = slices.Concat(plan.Findings, p.Drains.Describe(), p.drainNotes, undrained)
 			if v == stop {
 				plan.Findings = append(plan.Findings, findClosedSites(env.Fleet, targets)...)
 			}
@@ -106,12 +104,33 @@ func (v unitVerb) action(set func() *Set) actions.Action {
 		})}
 }
 
+// findDrains only warns of an HAProxy that cannot drain if a daemon that may serve users restarts.
+func (v unitVerb) findDrains(ctx context.Context, s *Set, env *actions.Env, hosts []string, p *unitParams) (warnings []actions.Finding) {
+	if v != restart && v != reload {
+		return nil
+	}
+
+	p.drainRule, warnings = s.readDrainRule(ctx, env, hosts, func(host string) []change.Effect { return v.asWork(p.Units[host]) })
+	p.Drains = p.drainRule.servers
+	if !slices.ContainsFunc(hosts, func(host string) bool { return v.interrupts(p.Units[host]) }) {
+		return drains.AsNotes(warnings)
+	}
+	return warnings
+}
+
+func (v unitVerb) interrupts(units []string) bool {
+	return v == restart && slices.ContainsFunc(units, peers.MayServe)
+}
+
 // planWaves begins a restart where its daemon or a site is down, so that this host can stand in for the next.
 func (v unitVerb) planWaves(ctx context.Context, env *actions.Env, hosts []fleet.Host, p *unitParams, args actions.Args) [][]string {
 	units := p.Units
-	goesDown := func(host string) bool { return slices.ContainsFunc(units[host], peers.MayServe) }
-	if v != restart || len(hosts) < 2 || !slices.ContainsFunc(namesOf(hosts), goesDown) {
-		return pace(env, hosts, args, v == restart || v == stop)
+	stopsDaemons := v == restart || v == stop
+	goesDown := func(host string) bool {
+		return v.interrupts(units[host]) || p.drainRule.takesOutOfPool(host, v.asWork(units[host]))
+	}
+	if len(hosts) < 2 || !slices.ContainsFunc(namesOf(hosts), goesDown) {
+		return pace(env, hosts, args, stopsDaemons)
 	}
 
 	groups := livestate.Peers(ctx, env, namesOf(hosts), env.State())
@@ -121,13 +140,13 @@ func (v unitVerb) planWaves(ctx context.Context, env *actions.Env, hosts []fleet
 		mayBeMended := func(g peers.Group) bool {
 			return g.Out[h.Name].BySite || slices.ContainsFunc(g.Out[h.Name].Daemons, isRestarted)
 		}
-		if slices.ContainsFunc(groups, mayBeMended) || p.Drains.IsLeft(h.Name) {
+		if (v == restart && slices.ContainsFunc(groups, mayBeMended)) || p.Drains.IsLeft(h.Name) {
 			down = append(down, h)
 		} else {
 			others = append(others, h)
 		}
 	}
-	return partPeers(groups, pace(env, append(down, others...), args, true), args, goesDown)
+	return partPeers(groups, pace(env, append(down, others...), args, stopsDaemons), args, goesDown)
 }
 
 // noteDown tells the verdict which units are known to be down after a failure.
@@ -192,7 +211,13 @@ func (v unitVerb) plan(s *Set, env *actions.Env, p *unitParams, earlier map[stri
 		plan.Compare = &actions.Comparing{Settle: settle, Tolerant: p.Tolerant}
 	}
 
-	p.Drains.AddSteps(env, plan, drains.Interrupts)
+	if p.drainRule.servers != nil {
+		p.Drains, p.drainNotes = p.Drains.ChooseWaves(plan.Steps, func(step actions.Step) bool {
+			host := step.Target.Name
+			return p.drainRule.needsDrain(host, v.asWork(p.Units[host]), turnOf(step.Stage == 0))
+		})
+	}
+	p.Drains.AddSteps(env, plan)
 
 	slices.Sort(names)
 	plan.ID, plan.Kind, plan.StopAt = p.ID, v.id, p.StopAt

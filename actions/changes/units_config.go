@@ -28,31 +28,15 @@ func testConfigurations(ctx context.Context, _ *actions.Env, p *actions.Plan) ac
 
 	daemons := actions.DetailsOf[*rereading](p)
 	answers := make([]actions.Answer, len(daemons))
-	reloads := make([]bool, len(daemons))
-	var wg safe.Group
-	for i, d := range daemons {
-		wg.Go("test "+d.unit.Name, func() { answers[i], reloads[i] = d.test(ctx) })
-	}
-	wg.Wait()
-
-	var reloadable []fleet.Target
-	for i, d := range daemons {
-		if reloads[i] && d.verb == restart {
-			reloadable = append(reloadable, UnitTarget(d.host.Spec(), d.unit.Name))
-		}
-	}
+	safe.Each("test a configuration", daemons, safe.AllAtOnce, func(i int, d *rereading) { answers[i] = d.test(ctx) })
 
 	all := actions.Join("configuration", answers...)
 	all.Checks = all.Checks[:min(1, len(all.Checks))]
-	if reloadable != nil {
-		note := actions.NewFinding("configuration/reload", actions.Note, "", "to read the configuration without an outage")
-		all.Findings = append(all.Findings, note.Advise(": ", advice.Action(reloadID, reloadable...)))
-	}
 	return all
 }
 
 // test only notes a host that does not answer, since the step cannot reach it either.
-func (d *rereading) test(ctx context.Context) (_ actions.Answer, canReload bool) {
+func (d *rereading) test(ctx context.Context) actions.Answer {
 	host := d.host.Spec()
 	untested := func(reason string) actions.Answer {
 		f := actions.NewFinding("configuration/untested", actions.Note, host.Name, "the configuration of "+d.unit.Name+" is not tested first: "+reason)
@@ -62,21 +46,21 @@ func (d *rereading) test(ctx context.Context) (_ actions.Answer, canReload bool)
 
 	switch t, err := d.host.TestConfig(ctx, d.unit, d.set.usesSudo(host)); {
 	case failedAfterLogin(err):
-		return actions.Found(actions.NotChecked("configuration/unanswered", host.Name, "the configuration of "+d.unit.Name+" could not be tested: "+why(err))), false
+		return actions.Found(actions.NotChecked("configuration/unanswered", host.Name, "the configuration of "+d.unit.Name+" could not be tested: "+why(err)))
 	case err != nil:
-		return untested(why(err)), false
+		return untested(why(err))
 	case t.LacksReload && d.verb == reload:
 		block := actions.NewFinding("configuration/no-reload", actions.Block, host.Name, d.unit.Name+" cannot be reloaded")
-		return actions.Found(block.Advise("; to restart it: ", advice.Action(RestartID, UnitTarget(host, d.unit.Name)))), false
+		return actions.Found(block.Advise("; to restart it: ", advice.Action(RestartID, UnitTarget(host, d.unit.Name))))
 	case t.Command == "":
-		return untested(`it has no "test:" under "units:"`), t.CanReload
+		return untested(`it has no "test:" under "units:"`)
 	case t.Untested != "":
-		return untested(t.Untested), t.CanReload
+		return untested(t.Untested)
 	case t.Complaint != "":
 		text := "the configuration of " + d.unit.Name + " is broken; " + t.Command + " says: " + t.Complaint
-		return actions.Found(actions.NewFinding("configuration/broken", actions.Block, host.Name, text).Affecting(d.unit.Name)), false
+		return actions.Found(actions.NewFinding("configuration/broken", actions.Block, host.Name, text).Affecting(d.unit.Name))
 	default:
-		return actions.Found().Or("configuration/passed", "the configuration passes the daemon's own test", time.Now()), t.CanReload
+		return actions.Found().Or("configuration/passed", "the configuration passes the daemon's own test", time.Now())
 	}
 }
 

@@ -77,7 +77,9 @@ func (p *params) paceByPreview(env *actions.Env, hosts []fleet.Host, args action
 		unsure := having(wave, mayReboot)
 		return len(having(wave, reboots)) > 1 || harmsSwift(env, append(having(wave, takesDown), unsure...))
 	}
-	goesDown := func(host string) bool { return slices.ContainsFunc(effectsOn(host), interrupts) }
+	goesDown := func(host string) bool {
+		return slices.ContainsFunc(effectsOn(host), interrupts) || p.drainRule.takesOutOfPool(host, effectsOn(host))
+	}
 	return append(waves, partPeers(p.peers, paceRest(rest, args, tooLarge), args, goesDown)...), len(waves)
 }
 

@@ -53,6 +53,9 @@ func (j *job) boot(ctx context.Context) error {
 	return j.follow(ctx, logs)
 }
 
+// checksLast is how long the answer of stillAllowed counts.
+const checksLast = time.Second
+
 // stillAllowed checks, just before a host is erased, what may have changed while it waited.
 func (j *job) stillAllowed(ctx context.Context, logs *install.Evidence, on bool) error {
 	if err := actions.Admit(ctx); err != nil {
@@ -121,15 +124,30 @@ func (j *job) powerOn(ctx context.Context, logs *install.Evidence) error {
 		r.Reach(install.DHCP, j.env.Now())
 		return nil
 	}
-	if err := j.stillAllowed(ctx, logs, f.Power != bmcstate.Off); err != nil {
+
+	isOn := f.Power != bmcstate.Off
+	if err := j.stillAllowed(ctx, logs, isOn); err != nil {
 		return err
+	}
+	if isOn && j.Round > 0 {
+		waitBegan := time.Now()
+		if err := j.takeDown(ctx); err != nil {
+			return err
+		}
+		if time.Since(waitBegan) > checksLast {
+			if err := j.stillAllowed(ctx, logs, isOn); err != nil {
+				return err
+			}
+		}
 	}
 	if err := j.sameMachine(ctx); errors.As(err, new(stuck)) {
 		return err
 	} else if err != nil {
 		return failed(err)
 	}
-	if f.Power != bmcstate.Off {
+
+	if isOn {
+		j.wasCut = true
 		if err := j.power(ctx, bmcstate.ForceOff, bmcstate.Off); err != nil {
 			return failed(err)
 		}

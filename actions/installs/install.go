@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/planning/peers"
+	"ringside/actions/running/drains"
 	"ringside/actions/store/ledger"
 	"ringside/backends/base/human"
 	"ringside/backends/bmc"
@@ -83,6 +85,8 @@ type params struct {
 	Wave   int       `json:"wave"`
 	StopAt int       `json:"stop_at"`
 	Made   time.Time `json:"made,omitzero"` // a later hold withdraws a host that is still waiting
+
+	Drains drains.Servers `json:"drains,omitempty"`
 }
 
 // entry describes what a plan does with one host.
@@ -99,6 +103,8 @@ type entry struct {
 
 	Round  int  `json:"round,omitempty"` // from 1; 0 for a host that waits for no other
 	Unread bool `json:"-"`               // its BMC did not answer
+
+	Served peers.Served `json:"served,omitzero"` // before it was erased
 
 	Identity machineIdentity `json:"identity,omitzero"`
 
@@ -285,7 +291,7 @@ const stepLimit = 7 * 24 * time.Hour
 
 func (s *Set) plan(ctx context.Context, env *actions.Env, p *params) (plan *actions.Plan, err error) {
 	plan = &actions.Plan{ID: p.ID, Kind: p.Kind, Waiting: true, Parallel: cmp.Or(p.Wave, len(p.Hosts)), StopAt: cmp.Or(p.StopAt, len(p.Hosts)), Harmless: p.Kind == AsideID}
-	shared := &run{set: s, env: env, params: p, turns: make(chan struct{}, plan.Parallel), evidence: map[string]*install.Evidence{}}
+	shared := &run{plan: plan, set: s, env: env, params: p, turns: make(chan struct{}, plan.Parallel), evidence: map[string]*install.Evidence{}}
 	var names, erased, kept, finished, aside, begun []string
 	for _, e := range p.Hosts {
 		j, err := shared.job(e)
@@ -293,7 +299,7 @@ func (s *Set) plan(ctx context.Context, env *actions.Env, p *params) (plan *acti
 			return nil, err
 		}
 		shared.jobs = append(shared.jobs, j)
-		step := actions.Step{Target: j.host.Target(), Name: "install " + e.Name, Timeout: stepLimit, Detached: true, Done: j.done, Undone: j.untouched, Do: j.do, Release: sync.OnceFunc(j.release), Final: "a stage that has run is not reversed"}
+		step := actions.Step{Target: j.host.Target(), Name: "install " + e.Name, Timeout: stepLimit, Detached: true, Done: j.isFinished, Undone: j.untouched, Do: j.do, Release: sync.OnceFunc(j.release), Final: "a stage that has run is not reversed"}
 		if e.Lent || p.Kind == AsideID {
 			step.Target = Target(j.host)
 		}
@@ -342,6 +348,7 @@ func (s *Set) plan(ctx context.Context, env *actions.Env, p *params) (plan *acti
 	plan.Title = map[string]string{RunID: "install " + p.Hosts[0].Profile + " on ", RetryID: "retry the install of ", SkipID: "skip a stage of the install of ", AsideID: "set aside the install of "}[p.Kind] + where
 	plan.Pace, plan.Outcome = p.describePace(erased)
 	plan.Findings = append(actions.Fold(plan.Findings), s.expectNewKeys(ctx, erased)...)
+	plan.Findings = append(plan.Findings, warnOfRepurposing(env, p)...)
 	for _, f := range []actions.Finding{
 		{Guard: "erase", Key: "erased", Level: actions.Warn, Subject: fleet.Fold(erased), Text: "everything on the disks will be erased"},
 		{Guard: "erase", Key: "kept", Level: actions.Note, Subject: fleet.Fold(kept), Text: "keeps its operating system, and repeats the stage that failed"},

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/running/runner"
 	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
 	"ringside/backends/install"
@@ -19,6 +20,7 @@ import (
 
 // run holds the state shared by all hosts in a plan.
 type run struct {
+	plan    *actions.Plan
 	set     *Set
 	env     *actions.Env
 	params  *params
@@ -48,6 +50,7 @@ type job struct {
 	progress      actions.Progress
 	endTurn       func()
 	ended         chan struct{} // closed with its lane
+	wasCut        bool          // the run has tried to cut its power
 	console       *console      // nil until the host has its turn
 }
 
@@ -138,6 +141,17 @@ func (j *job) done(context.Context) (bool, error) {
 	return r.Run != j.After && r.Stage == install.Done, err
 }
 
+// isFinished is false for an installed host that an earlier execution has not brought back to its peers.
+func (j *job) isFinished(ctx context.Context) (bool, error) {
+	isDone, err := j.done(ctx)
+	r, _ := j.set.Store.Record(j.Name) // done has the error
+	wasCutShort := func(s actions.StepRecord) bool {
+		return s.Target.Name == j.Name && s.Ran() && s.Status != actions.Succeeded
+	}
+	owesReturn := j.owesReturn() && r.Run == j.params.ID && slices.ContainsFunc(j.plan.Recorded, wasCutShort)
+	return isDone && !owesReturn, err
+}
+
 // untouched prevents a rollback from reporting that it has undone an unfinished install.
 func (j *job) untouched(context.Context) (bool, error) {
 	r, err := j.set.Store.Record(j.Name)
@@ -162,11 +176,16 @@ func (j *job) do(ctx context.Context, progress actions.Progress) error {
 	r := &j.record
 	err := j.stages(ctx)
 	if err == nil {
-		return j.save()
+		if err := j.save(); err != nil || !j.owesReturn() {
+			return err
+		}
+		return j.bringBack(ctx)
 	}
+	j.putBackIfUntouched(ctx)
+
 	cancelled := errors.Is(context.Cause(ctx), context.Canceled)
 	exiting := ctx.Err() != nil && !cancelled // the host continues without Ringside
-	if exiting || errors.Is(err, actions.ErrPaused) {
+	if exiting || errors.Is(err, actions.ErrPaused) || errors.As(err, new(runner.Pause)) {
 		return errors.Join(err, j.save())
 	}
 	if errors.Is(err, actions.ErrSpared) {

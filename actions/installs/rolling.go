@@ -13,6 +13,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/planning/livestate"
 	"ringside/actions/planning/peers"
+	"ringside/actions/running/drains"
 	"ringside/backends/fleet"
 	"ringside/backends/install"
 )
@@ -46,14 +47,13 @@ func (s *Set) planRounds(ctx context.Context, env *actions.Env, p *params) []act
 	}
 
 	// A second attempt begins with the hosts that the first has left unfinished.
-	groups := livestate.Peers(ctx, env, slices.Concat(unfinished, running), env.State())
+	hosts := slices.Concat(unfinished, running)
+	groups := livestate.Peers(ctx, env, hosts, env.State())
 	for _, host := range wiped {
 		groups.MarkOut(host, peers.Absence{Why: "its last install has not finished"})
 	}
-	first := cmp.Or(wiped...)
-	if first == "" {
-		first = cmp.Or(cmp.Or(unfinished...), groups.PlanReboots(slices.Concat(unfinished, running), 1)[0][0])
-	}
+	unserved := p.noteServed(ctx, env, hosts)
+	first := slices.Concat(wiped, unfinished, unserved, groups.PlanReboots(hosts, 1)[0])[0]
 	isFirst := func(host string) bool { return host == first }
 	rounds := slices.Concat([][]string{{first}},
 		groups.PlanReboots(slices.DeleteFunc(unfinished, isFirst), p.Wave),
@@ -62,7 +62,12 @@ func (s *Set) planRounds(ctx context.Context, env *actions.Env, p *params) []act
 	for i, e := range p.Hosts {
 		p.Hosts[i].Round = 1 + slices.IndexFunc(rounds, func(round []string) bool { return slices.Contains(round, e.Name) })
 	}
-	return warnOfLastPeers(groups, rounds)
+
+	var undrained []actions.Finding
+	p.Drains, undrained = drains.Find(ctx, env, hosts)
+
+	unmatched := drains.NoteUnmatched(env.Fleet, livestate.SharedPeerReading(ctx, env, hosts), hosts)
+	return slices.Concat(warnOfLastPeers(groups, rounds), p.Drains.Describe(), drains.AsNotes(undrained), unmatched)
 }
 
 func warnOfLastPeers(groups peers.Groups, rounds [][]string) []actions.Finding {

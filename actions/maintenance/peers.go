@@ -34,6 +34,7 @@ func (b *builder) findPeers(ctx context.Context) {
 
 	if b.Depool == "" {
 		b.findings = append(b.findings, drains.NoteUnused(b.env.Fleet, state, b.names())...)
+		b.findings = append(b.findings, drains.NoteUnmatched(b.env.Fleet, state, b.names())...)
 	}
 
 	b.absent = map[string][]string{}

@@ -272,7 +272,7 @@ func (a act) plan(env *actions.Env, c Controllers, p params, off map[string]bool
 		plan.WhyUncompared = "the run does not wait for the boot"
 	}
 
-	p.Drains.AddSteps(env, plan, func(actions.Step) bool { return true })
+	p.Drains.AddSteps(env, plan)
 
 	plan.Title = a.does + " " + subject(plan.Targets)
 	if a.text != nil {

@@ -292,3 +292,15 @@ func (t Traffic) String() string {
 	}
 	return fmt.Sprintf("%s (%s)", t.Name, at)
 }
+
+// IsColourPool reports whether a backend of HAProxy belongs to a colour of a service.
+func (f *Fleet) IsColourPool(pool string) bool {
+	for _, s := range f.Services {
+		for _, t := range s.Traffic {
+			if t.HAProxy != nil && (t.HAProxy.Backend(Blue) == pool || t.HAProxy.Backend(Green) == pool) {
+				return true
+			}
+		}
+	}
+	return false
+}

@@ -12,10 +12,31 @@ import (
 	"ringside/backends/base/shellquote"
 )
 
-// Mark is a place in a log. Runs store it.
+// Mark is a place in a log, or in HAProxy's counts. Runs store it.
 type Mark struct {
-	Inode uint64 `json:"inode"`
-	Size  int64  `json:"size"`
+	Inode  uint64 `json:"inode"`
+	Size   int64  `json:"size"` // bytes, or requests
+	Errors int64  `json:"errors,omitempty"`
+}
+
+// Mark returns where the counts stand. It is never zero.
+func (c Counts) Mark() Mark { return Mark{Inode: 1, Size: c.Requests, Errors: c.Errors} }
+
+// AsLog gives the reading that a log of the counted requests would give. lastError is where the errors
+// were last seen to rise, since counts do not show in which order the requests came.
+func (c Counts) AsLog(q LogQuery, lastError Mark) LogReading {
+	wasReset := c.Requests < q.From.Size || c.Errors < q.From.Errors // by a reload
+	if wasReset {
+		q.From = Mark{}
+	}
+
+	r := LogReading{End: c.Mark()}
+	r.Earlier = int(q.Before.Size)
+	r.EarlierErrors = int(min(q.Before.Errors, q.Before.Size))
+	r.Total = int(c.Requests - q.From.Size)
+	r.Errors = min(int(c.Errors-q.From.Errors), r.Total)
+	r.SinceError = min(max(0, int(c.Requests-lastError.Size)), r.Total)
+	return r
 }
 
 // LogQuery asks how visitors have fared since From, on the pages that worked at Before. Without marks,

@@ -5,6 +5,7 @@ import (
 	_ "embed"
 	"errors"
 	"fmt"
+	"net/netip"
 	"strconv"
 	"strings"
 
@@ -23,15 +24,28 @@ type Balancer struct {
 
 // BalancedServer is a server as its HAProxy has it now.
 type BalancedServer struct {
+	Address  string // its IP address; "" for an empty slot or a Unix socket
+	HostName string // from which HAProxy has that, if any
+	Port     int
+
 	Setting Setting
+	State   MemberState
 	Serves  bool // it passes its checks, if it has any, and nothing keeps visitors from it
 
-	IsDown    bool
-	IsBackup  bool
-	IsChecked bool
+	IsDown        bool
+	IsBackup      bool
+	IsChecked     bool
+	IsOffInConfig bool // the configuration has disabled it
 
 	Sessions int   // open or queued
 	Picks    int64 // how often HAProxy has chosen it; that stands still while it is drained
+	Counts   Counts
+}
+
+// Counts is what HAProxy has counted for a server since it was started or reloaded.
+type Counts struct {
+	Requests int64
+	Errors   int64 // failed connections and responses
 }
 
 // Setting is what somebody has told HAProxy to do with a server.
@@ -55,11 +69,11 @@ func ReadBalancer(ctx context.Context, h Shell, sockets []string) (*Balancer, er
 	}
 
 	first, tables, _ := strings.Cut(out, "\n")
-	socket, isFound := strings.CutPrefix(first, "socket ")
+	level, socket, _ := strings.Cut(first, " ")
 	switch {
-	case first == "read-only":
+	case level == "read-only":
 		return nil, errors.New(`HAProxy's "stats socket" lacks "level admin"`)
-	case !isFound:
+	case level != "admin":
 		return nil, errors.New(`the SSH user can open no "stats socket" of HAProxy`)
 	}
 
@@ -70,53 +84,73 @@ func ReadBalancer(ctx context.Context, h Shell, sockets []string) (*Balancer, er
 	return &Balancer{Servers: servers, host: h, socket: socket}, nil
 }
 
-// parseBalancedServers leaves out a server that only one of the tables has.
+// parseBalancedServers joins a server's rows of "show stat" and of "show servers state". It leaves out a
+// server that only one of the tables has.
 func parseBalancedServers(tables string) map[string]BalancedServer {
-	// Bits of srv_admin_state and of srv_check_state.
-	const (
-		forcedMaintenance = 0x01
-		forcedDrain       = 0x08
-		checksEnabled     = 0x04
-	)
-	number := func(text string) int { n, _ := strconv.Atoi(text); return n }
-
 	counted, servers := map[string]BalancedServer{}, map[string]BalancedServer{}
-	for line := range strings.SplitSeq(tables, "\n") {
-		if cells := strings.Split(line, ","); len(cells) == 7 {
-			picks, _ := strconv.ParseInt(cells[6], 10, 64)
-			counted[cells[0]+"/"+cells[1]] = BalancedServer{
-				Sessions: number(cells[2]) + number(cells[3]),
-				Serves:   cells[4] == "UP" || cells[4] == "no check",
-				IsBackup: cells[5] == "1",
-				Picks:    picks,
+	for line := range strings.SplitSeq(sanitize.Lines(tables), "\n") {
+		if cells := strings.Split(line, ","); len(cells) == 10 {
+			counted[cells[0]+"/"+cells[1]] = parseStatRow(cells[2:])
+		} else if cells := strings.Fields(line); len(cells) == 9 {
+			name := cells[0] + "/" + cells[1]
+			if s, isCounted := counted[name]; isCounted {
+				servers[name] = s.withStateRow(cells[2:])
 			}
-			continue
 		}
-
-		cells := strings.Fields(line)
-		if len(cells) != 6 {
-			continue
-		}
-		name := cells[0] + "/" + cells[1]
-		s, isCounted := counted[name]
-		if !isCounted {
-			continue
-		}
-
-		switch admin := number(cells[3]); {
-		case admin&forcedMaintenance != 0:
-			s.Setting = Disabled
-		case admin&forcedDrain != 0:
-			s.Setting = Draining
-		default:
-			s.Setting = Ready
-		}
-		s.IsDown = cells[2] == "0"
-		s.Serves = s.Serves && s.Setting == Ready && number(cells[4]) > 0
-		s.IsChecked = number(cells[5])&checksEnabled != 0
-		servers[name] = s
 	}
 	return servers
+}
+
+func parseCount(text string) int64 {
+	n, _ := strconv.ParseInt(text, 10, 64) // HAProxy leaves a cell empty where it counts nothing
+	return n
+}
+
+// parseStatRow reads qcur, scur, stot, econ, eresp, status, bck and lbtot, as in "0,2,950,0,1,UP,0,948".
+func parseStatRow(cells []string) BalancedServer {
+	status := cells[5]
+	return BalancedServer{
+		Sessions: int(parseCount(cells[0]) + parseCount(cells[1])),
+		Counts:   Counts{Requests: parseCount(cells[2]), Errors: parseCount(cells[3]) + parseCount(cells[4])},
+		State:    parseMemberState(status),
+		Serves:   status == "UP" || status == "no check",
+		IsBackup: cells[6] == "1",
+		Picks:    parseCount(cells[7]),
+	}
+}
+
+// withStateRow adds address, state, admin state, weight, check state, name and port, as in
+// "10.0.0.2 2 8 1 6 app.internal 80".
+func (s BalancedServer) withStateRow(cells []string) BalancedServer {
+	const checksEnabled = 0x04
+
+	if address, err := netip.ParseAddr(cells[0]); err == nil && !address.IsUnspecified() {
+		s.Address = address.String()
+	}
+	if cells[5] != "-" {
+		s.HostName = strings.ToLower(cells[5])
+	}
+	s.Port = int(parseCount(cells[6]))
+
+	admin := survey.AdminState(parseCount(cells[2]))
+	switch {
+	case admin&survey.ForcedMaintenance != 0:
+		s.Setting = Disabled
+	case admin&survey.ForcedDrain != 0:
+		s.Setting = Draining
+	default:
+		s.Setting = Ready
+	}
+	s.IsOffInConfig = admin&survey.ConfiguredMaintenance != 0
+
+	hasWeight := parseCount(cells[3]) > 0
+	if !hasWeight { // it gets no visitors, though its status is UP
+		s.State = Drained
+	}
+	s.Serves = s.Serves && s.Setting == Ready && hasWeight
+	s.IsDown = cells[1] == "0"
+	s.IsChecked = parseCount(cells[4])&checksEnabled != 0
+	return s
 }
 
 // Set gives a server a setting. That lasts until HAProxy reloads.

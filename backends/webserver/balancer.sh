@@ -1,15 +1,16 @@
 # shellcheck shell=sh
-# Prints the first of HAProxy's sockets that takes commands, and its two tables of servers. It only reads.
-# Its arguments are the stats sockets. It continues haproxy_client.sh of package survey.
+# Prints a socket of HAProxy with its level, and its two tables of servers. It only reads, and prefers a
+# socket that takes commands. Its arguments are the stats sockets. It continues haproxy_client.sh of package survey.
 for socket; do
-	case $(ask_haproxy "$socket" 'show cli level') in
-	admin*)
-		printf 'socket %s\n' "$socket"
-		ask_haproxy "$socket" 'show stat -1 4 -1' | cut -d, -f1,2,3,5,18,21,31
-		ask_haproxy "$socket" 'show servers state' | cut -d' ' -f2,4,6,7,8,14
-		exit
-		;;
-	?*) answered=yes ;;
+	answer=$(ask_haproxy "$socket" 'show cli level; show stat -1 4 -1; show servers state')
+	case $answer in
+	admin*) chosen="admin $socket" tables=$answer && break ;;
+	*'# pxname'*) chosen="read-only $socket" tables=$answer ;;
 	esac
 done
-echo "${answered:+read-only}"
+if [ -n "${chosen-}" ]; then
+	printf '%s\n' "$chosen"
+	printf '%s\n' "$tables" | grep , | cut -d, -f1,2,3,5,8,14,15,18,21,31
+	printf '%s\n' "$tables" | grep -v , | cut -s -d' ' -f2,4,5,6,7,8,14,18,19
+	exit
+fi

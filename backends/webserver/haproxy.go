@@ -22,6 +22,7 @@ type haproxySection struct {
 	backend        string     // its name, if it may have servers
 	servers        [][]string // each with the default options in front of its own
 	serverDefaults []string
+	template       []string // the options of its last server-template
 	isSticky       bool
 }
 
@@ -66,6 +67,7 @@ func readHAProxy(c *config) (sites []sitecheck.Site) {
 		}
 	}
 
+	c.serverOptions = map[string]Member{}
 	for _, f := range proxies {
 		f.addServersTo(c)
 		if f.mode == "http" && !f.proxyProtocol {
@@ -87,6 +89,8 @@ func (s *haproxySection) apply(words []string) {
 		s.serverDefaults = slices.Concat(s.serverDefaults, words[1:])
 	case words[0] == "server" && len(words) > 2:
 		s.servers = append(s.servers, slices.Concat(words[1:3], s.serverDefaults, words[3:]))
+	case words[0] == "server-template" && len(words) > 3:
+		s.template = words[4:]
 	case slices.Contains(words, "expect-proxy"):
 		s.proxyProtocol = true
 	case words[0] == "bind" && !slices.Contains(words, "accept-proxy") && wordAfter(words, "proto") != "h2":
@@ -105,15 +109,24 @@ func (s *haproxySection) apply(words []string) {
 }
 
 func (s *haproxySection) addServersTo(c *config) {
+	c.serverOptions[sanitize.Line(s.backend)] = s.withOptions(Member{}, slices.Concat(s.serverDefaults, s.template))
+
 	for _, words := range s.servers {
-		if m, ok := parseMember(words[1]); ok {
-			m.Name = sanitize.Line(s.backend + "/" + words[0])
-			m.PlainHTTP = s.mode == "http"
-			m.IsSticky = s.isSticky
-			m.applyHAProxyOptions(words[2:])
+		m, hasAddress := parseMember(words[1])
+		m = s.withOptions(m, words[2:])
+		m.Name = sanitize.Line(s.backend + "/" + words[0])
+		c.serverOptions[m.Name] = m
+		if hasAddress {
 			c.addMember(s.backend, m)
 		}
 	}
+}
+
+func (s *haproxySection) withOptions(m Member, options []string) Member {
+	m.PlainHTTP = s.mode == "http"
+	m.IsSticky = s.isSticky
+	m.applyHAProxyOptions(options)
+	return m
 }
 
 // applyHAProxyOptions lets the last of each option win.
@@ -131,6 +144,8 @@ func (m *Member) applyHAProxyOptions(options []string) {
 			m.Backup = option == "backup"
 		case option == "weight":
 			hasNoWeight = value == "0"
+		case option == "on-marked-down":
+			m.EndsSessions = value == "shutdown-sessions"
 		case option == "fall":
 			m.Fall, _ = strconv.Atoi(value)
 		case option == "inter":

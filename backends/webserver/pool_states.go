@@ -1,15 +1,12 @@
 package webserver
 
 import (
-	"cmp"
 	"context"
 	_ "embed"
 	"errors"
-	"slices"
 	"strings"
 	"time"
 
-	"ringside/backends/fleet"
 	"ringside/backends/ssh/survey"
 )
 
@@ -28,7 +25,8 @@ const (
 // PoolStates is one reading of HAProxy's servers. The other proxies do not report on theirs.
 type PoolStates struct {
 	ByName      map[string]MemberState
-	FromJournal bool // which has only the changes
+	FromJournal bool                      // which has only the changes
+	Servers     map[string]BalancedServer // by name; nil from the journal
 }
 
 // Of returns the state of the server with a Member.Name.
@@ -47,12 +45,12 @@ func (s PoolStates) Lag(m Member) time.Duration {
 	return m.Interval
 }
 
-//go:embed pool_states.sh
-var printPoolStates string
+//go:embed pool_journal.sh
+var printPoolJournal string
 
 // ReadPoolStates asks the HAProxy on a host through one of its sockets, or else reads its journal.
 func ReadPoolStates(ctx context.Context, h Shell, sockets []string) (PoolStates, error) {
-	out, err := runScript(ctx, h, "web-pools", survey.HAProxyClient+printPoolStates, sockets...)
+	out, err := runScript(ctx, h, "web-pools", survey.HAProxyClient+printBalancer+printPoolJournal, sockets...)
 	if err != nil {
 		return PoolStates{}, err
 	}
@@ -66,17 +64,19 @@ func parsePoolStates(out string) (PoolStates, error) {
 	}
 
 	s := PoolStates{ByName: map[string]MemberState{}, FromJournal: source == "journal"}
+	if !s.FromJournal {
+		s.Servers = parseBalancedServers(rest)
+		for name, server := range s.Servers {
+			s.ByName[name] = server.State
+		}
+		return s, nil
+	}
+
 	for line := range strings.SplitSeq(rest, "\n") {
-		fields := strings.Split(line, ",")
-		switch message, isOfServer := strings.CutPrefix(line, "Server "); {
-		case len(fields) == 4 && fields[3] == "0": // without weight it gets no visitors, though its status is UP
-			s.ByName[fields[0]+"/"+fields[1]] = Drained
-		case len(fields) == 4:
-			s.ByName[fields[0]+"/"+fields[1]] = parseMemberState(fields[2])
-		case isOfServer:
+		if message, isOfServer := strings.CutPrefix(line, "Server "); isOfServer {
 			name, news, _ := strings.Cut(message, " ")
 			s.ByName[name] = parseMemberState(news)
-		case line == "New worker": // it begins with all servers up
+		} else if line == "New worker" { // it begins with all servers up
 			clear(s.ByName)
 		}
 	}
@@ -94,36 +94,4 @@ func parseMemberState(text string) MemberState {
 		return Failing
 	}
 	return Up
-}
-
-// Front is the pools of the proxies on one host.
-type Front struct {
-	Pools   []Pool
-	Sockets []string
-	States  PoolStates // zero until they are read
-}
-
-// FindFront reads the configuration of a host's proxies. It leaves out what this login may not read.
-func FindFront(ctx context.Context, h Shell) (f Front) {
-	servers, _ := ServersOn(ctx, h)
-	for _, server := range servers {
-		setup, _ := server.ReadSetup(ctx)
-		f.Pools = append(f.Pools, setup.Pools...)
-		f.Sockets = append(f.Sockets, setup.Sockets...)
-	}
-	return f
-}
-
-// HasStates reports whether one of the proxies is an HAProxy with servers.
-func (f Front) HasStates() bool {
-	return slices.ContainsFunc(f.Pools, func(p Pool) bool { return p.Members[0].Name != "" })
-}
-
-// HostIn returns the server's host, given the result of Fleet.Addresses, or "".
-func (m Member) HostIn(hostAt map[string]string) string {
-	if fleet.IsLocalhost(m.Host) {
-		return ""
-	}
-	short, _, _ := strings.Cut(m.Host, ".")
-	return cmp.Or(hostAt[m.Host], hostAt[short])
 }

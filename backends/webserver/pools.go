@@ -19,10 +19,11 @@ type Pool struct {
 
 // Member is one server of a pool.
 type Member struct {
-	Name string // in HAProxy, with its backend: "shop/web1"
-	Host string
-	Port int  // 0 if it is not given
-	Off  bool // the configuration sends it nothing
+	Name    string // in HAProxy, with its backend: "shop/web1"
+	Host    string
+	Address string // its IP address, if HAProxy has reported one
+	Port    int    // 0 if it is not given
+	Off     bool   // the configuration sends it nothing
 
 	Backup bool // it gets requests only while no ordinary server works
 
@@ -30,8 +31,9 @@ type Member struct {
 	Interval time.Duration
 	Fall     int
 
-	PlainHTTP bool
-	IsSticky  bool // HAProxy sends some visitors there even while it is drained
+	PlainHTTP    bool
+	IsSticky     bool // HAProxy sends some visitors there even while it is drained
+	EndsSessions bool // HAProxy closes its open sessions when it is disabled
 }
 
 var memberAddress = lazyregexp.New(`^(?:\w+://|ipv[46]@)?(?:\[([0-9a-f:]+)\]|([\w.-]*))(?::(\d+))?(?:[/$]|$)`)

@@ -66,14 +66,17 @@ func TestEachProxyNamesItsPools(t *testing.T) {
 }
 
 func TestAServersStateComesFromSocketOrJournal(t *testing.T) {
+	fromSocket := func(name, status string, weight int) string {
+		return fmt.Sprintf("admin /run/sock\nshop,%s,0,0,9,0,0,%s,0,9\nshop %[1]s 10.0.0.1 2 0 %[3]d 6 - 80", name, status, weight)
+	}
 	for out, want := range map[string]MemberState{
-		"socket\nshop,a,UP,1":                                  Up,
-		"socket\nshop,a,no check,1":                            Up,
-		"socket\nshop,a,UP 2/3,1":                              Failing,
-		"socket\nshop,a,DOWN 1/2,1":                            Down,
-		"socket\nshop,a,MAINT,1":                               Drained,
-		"socket\nshop,b,UP,1":                                  Unlisted,
-		"socket\nshop,a,UP,0":                                  Drained,
+		fromSocket("a", "UP", 1):                               Up,
+		fromSocket("a", "no check", 1):                         Up,
+		fromSocket("a", "UP 2/3", 1):                           Failing,
+		fromSocket("a", "DOWN 1/2", 1):                         Down,
+		fromSocket("a", "MAINT", 1):                            Drained,
+		fromSocket("b", "UP", 1):                               Unlisted,
+		fromSocket("a", "UP", 0):                               Drained,
 		"journal\n":                                            Up,
 		"journal\nServer shop/a is DOWN":                       Down,
 		"journal\nServer shop/a is DOWN\nServer shop/a is UP":  Up,
@@ -111,6 +114,25 @@ func TestBackupServersAreKnown(t *testing.T) {
 		setup, _ := serverWith(command, func(context.Context, string) ([]string, error) { return []string{text}, nil }).ReadSetup(t.Context())
 		if m := setup.Pools[0].Members; m[0].Backup || !m[1].Backup {
 			t.Errorf("%s: got %+v, want only b as a backup", command, m)
+		}
+	}
+}
+
+func TestHAProxysCountsAreJudgedLikeALog(t *testing.T) {
+	before := Counts{Requests: 5000, Errors: 5}.Mark()
+	for name, c := range map[string]struct {
+		now, lastError     Counts
+		isSuspect, isWorse bool
+	}{
+		"no new errors":          {now: Counts{5100, 5}},
+		"a sixth fails":          {now: Counts{5120, 25}, lastError: Counts{5120, 25}, isSuspect: true, isWorse: true},
+		"too few to tell":        {now: Counts{5004, 6}, lastError: Counts{5004, 6}, isSuspect: true},
+		"a burst that has ended": {now: Counts{5100, 15}, lastError: Counts{5010, 15}},
+		"a reload":               {now: Counts{30, 0}},
+	} {
+		r := c.now.AsLog(LogQuery{Before: before, From: before}, c.lastError.Mark())
+		if r.AreSuspect() != c.isSuspect || r.AreWorse() != c.isWorse {
+			t.Errorf("%s: got suspect %t and worse %t, want %t and %t", name, r.AreSuspect(), r.AreWorse(), c.isSuspect, c.isWorse)
 		}
 	}
 }

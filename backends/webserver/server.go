@@ -63,6 +63,10 @@ type Setup struct {
 	Pools   []Pool
 	Sockets []string // where HAProxy reports on its pools
 
+	// ServerOptions has those of HAProxy's servers by Member.Name. Under a pool's name, it has those of the
+	// servers that the configuration does not list one by one.
+	ServerOptions map[string]Member
+
 	LocalPorts []int // those of its own machine to which it speaks plain HTTP
 }
 
@@ -70,7 +74,7 @@ type Setup struct {
 func (s Server) ReadSetup(ctx context.Context) (Setup, error) {
 	c := &config{Server: s, ctx: ctx, known: map[string][]string{}}
 	sites, err := c.findSites()
-	return Setup{Sites: sites, Logs: c.findLogs(), Pools: c.pools, Sockets: c.sockets, LocalPorts: c.listLocalPorts()}, err
+	return Setup{Sites: sites, Logs: c.findLogs(), Pools: c.pools, Sockets: c.sockets, ServerOptions: c.serverOptions, LocalPorts: c.listLocalPorts()}, err
 }
 
 func (c *config) findSites() (sites []sitecheck.Site, _ error) {
@@ -114,6 +118,7 @@ type config struct {
 
 	// What the reader has found besides sites.
 	pools         []Pool
+	serverOptions map[string]Member
 	logs, sockets []string
 }
 

@@ -15,7 +15,7 @@ func TestRollbackKeepsLaterEdits(t *testing.T) {
 
 	b.in("h1", "echo key >>etc/swiftd.conf")
 	b.want(cli.ExitPlanned, "runs rollback "+run+" --dry-run", "swiftd.conf changed since the run", "rolls back /proc/self/cwd/etc/swiftd.conf")
-	b.want(cli.ExitFailed, "runs rollback "+run+" -y --reason test", "h1: later edits are undone too", "is kept as")
+	b.want(0, "runs rollback "+run+" -y --reason test", "h1: later edits are undone too", "is kept as", "restarted swiftd")
 	b.is("h1", "workers = 4 running")
 	b.has("h1", ".ringside/kept/*/proc/self/cwd/etc/swiftd.conf", "workers = 8 key")
 	b.has("h2", ".ringside/kept/*/proc/self/cwd/etc/swiftd.conf", "workers = 8")

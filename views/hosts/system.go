@@ -28,7 +28,9 @@ func System(source *survey.Source, readOnly bool) screen.System {
 		Extend: func(page screen.Screen, touch func()) screen.Screen { return New(page, source.Hosts, readOnly, touch) },
 		Problems: func(s *screen.Snapshot) []problem.Problem {
 			reports := reportsOf(watched, s)
+			drained, _ := hostrules.DrainedServers(s.Fleet, reports, s.Quiet, s.Runs)
 			return slices.Concat(
+				drained,
 				hostrules.Problems(reports, s.Quiet),
 				hostrules.DroppedServers(s.Picture(), reports, s.Quiet),
 				hostrules.OwnClockProblems(s.Fleet, s.State),

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"ringside/actions/problem"
 	"ringside/actions/reading/deployed"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
@@ -35,7 +36,8 @@ const (
 	Stopped Kind = "stopped"
 	Hidden  Kind = "hidden"
 	Unread  Kind = "unread"
-	Kept    Kind = "kept" // an old container with files of its own
+	Drained Kind = "drained" // a server that has not been out of its pool for long
+	Kept    Kind = "kept"    // an old container with files of its own
 )
 
 // Count returns words such as "2 hidden" for each kind that there is.
@@ -45,7 +47,7 @@ func Count(notices []Notice) (counts []string) {
 		total[n.Kind] += n.Count
 	}
 
-	for _, kind := range []Kind{Hidden, Unread, Stopped, Kept} {
+	for _, kind := range []Kind{Hidden, Unread, Stopped, Drained, Kept} {
 		if total[kind] > 0 {
 			counts = append(counts, fmt.Sprint(total[kind], " ", kind))
 		}
@@ -110,6 +112,22 @@ func DescribeUnread(w deployed.Picture) []Notice {
 	n.Subject = foldTargets(n.Targets)
 	n.Count = len(n.Targets)
 	return []Notice{n}
+}
+
+// DescribeDrained takes the problems that drained servers will be if they stay so.
+func DescribeDrained(recent []problem.Problem) (notices []Notice) {
+	for _, p := range recent {
+		notices = append(notices, Notice{
+			Kind:    Drained,
+			Subject: p.Subject.Name,
+			Targets: []fleet.Target{p.Subject},
+			Text:    p.Text,
+			Do:      p.Do,
+			Since:   p.Since,
+			Count:   1,
+		})
+	}
+	return notices
 }
 
 func foldTargets(targets []fleet.Target) string {

@@ -10,6 +10,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/planning/livestate"
 	"ringside/actions/planning/peers"
+	"ringside/backends/watch"
 )
 
 // checkPeers objects to a plan that takes out the last working host of a group of peers. What other runs
@@ -50,6 +51,17 @@ func checkPeers(ctx context.Context, env *actions.Env, p *actions.Plan) actions.
 		}
 	}
 	return actions.FoundIfAny(append(found, groups.NoteUnreadFronts()...))
+}
+
+// AskPeersAgain is that guard for a step that takes its host down long after its run began.
+func AskPeersAgain(ctx context.Context, env *actions.Env, p *actions.Plan) []actions.Finding {
+	fresh := *env
+	if env.ReadPeers != nil {
+		fresh.ReadPeers = func(ctx context.Context, hosts []string, _ *watch.State) *watch.State {
+			return env.ReadPeers(ctx, hosts, nil)
+		}
+	}
+	return checkPeers(actions.OneReading(ctx), &fresh, p).Findings
 }
 
 // listWavesToCheck returns all waves of a new plan, and the next one of a run.

@@ -193,15 +193,13 @@ func mayBeFront(f *survey.Facts) bool {
 func (r *PeerReader) readFront(ctx context.Context, h *survey.Host) *webserver.Front {
 	stored, _ := r.fronts.Load(h.Source)
 	front, _ := stored.(datedFront)
-	if time.Since(front.at) > poolsLast {
-		front = datedFront{webserver.FindFront(ctx, h.Host), time.Now()}
-		if ctx.Err() == nil {
-			r.fronts.Store(h.Source, front)
-		}
+	if time.Since(front.at) <= poolsLast {
+		return new(front.AskHAProxy(ctx, h.Host))
 	}
 
-	if front.HasStates() {
-		front.States, _ = webserver.ReadPoolStates(ctx, h.Host, front.Sockets) // the hosts' own readings decide then
+	front = datedFront{webserver.FindFront(ctx, h.Host), time.Now()}
+	if ctx.Err() == nil {
+		r.fronts.Store(h.Source, front)
 	}
 	return &front.Front
 }

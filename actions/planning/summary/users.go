@@ -66,7 +66,12 @@ func OfOutage(findings []actions.Finding) string {
 	return noHarmKnown
 }
 
-func raisesDoubt(f actions.Finding) bool { return f.Level > actions.Note || f.Unchecked }
+// doubtingNotes are about a harm to users that must not stop a script.
+var doubtingNotes = []string{"drain/unmatched", "drain/sticky"}
+
+func raisesDoubt(f actions.Finding) bool {
+	return f.Level > actions.Note || f.Unchecked || slices.Contains(doubtingNotes, f.ID())
+}
 
 // describeHarm returns a sentence for each kind of harm, or "".
 func describeHarm(findings []actions.Finding, end string) string {

@@ -15,10 +15,12 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/planning/peers"
 	"ringside/actions/running/runner"
 	"ringside/actions/running/runner/runnertest"
 	"ringside/actions/store/ledger"
@@ -37,6 +39,9 @@ type site struct {
 	env    *actions.Env
 	reg    *actions.Registry
 	runner *runnertest.Runner
+
+	stop      func() // ends HAProxy
+	isStopped atomic.Bool
 
 	inOneWave  bool
 	whileDown  func(host string) error
@@ -82,7 +87,12 @@ func newSite(t *testing.T, more ...string) *site {
 	if err := proxy.Start(); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { _ = proxy.Wait() })
+	s.stop = sync.OnceFunc(func() {
+		_ = proxy.Process.Kill()
+		_ = proxy.Wait()
+		s.isStopped.Store(true)
+	})
+	t.Cleanup(s.stop)
 	for began := time.Now(); strings.Count(s.tell("show stat -1 4 -1"), ",UP,") < 2; time.Sleep(20 * time.Millisecond) {
 		if time.Since(began) > time.Minute {
 			t.Fatal("HAProxy has not started")
@@ -140,6 +150,9 @@ func (*site) Spec() fleet.Host               { return fleet.Host{SSH: &fleet.SSH
 
 // Output lists only this site's HAProxy among the machine's web servers.
 func (s *site) Output(ctx context.Context, script ssh.Script) ([]byte, error) {
+	if script.Name == "web-servers" && s.isStopped.Load() {
+		return []byte("ringside:answers\n"), nil
+	}
 	if script.Name == "web-servers" {
 		return []byte("ringside:answers\nhaproxy haproxy -f " + s.config + "\n"), nil
 	}
@@ -199,7 +212,7 @@ func (s *site) plan(servers Servers) (_ *actions.Plan, err error) {
 			}})
 	}
 
-	servers.AddSteps(s.env, p, Interrupts)
+	servers.AddSteps(s.env, p)
 	p.Params, err = json.Marshal(servers)
 	return p, err
 }
@@ -373,5 +386,55 @@ func TestASocketThatTakesNoCommandsIsNamed(t *testing.T) {
 	_, err := webserver.ReadBalancer(t.Context(), s, []string{filepath.Join(filepath.Dir(s.socket), "user")})
 	if err == nil || !strings.Contains(err.Error(), "level admin") {
 		t.Errorf("got %v, want the missing level", err)
+	}
+}
+
+func TestMembersComeFromTheSocket(t *testing.T) {
+	s := newSite(t, "backend api", "server-template slot 3 0.0.0.0:80 disabled", "server alias localhost:80")
+	s.tell("set server api/slot1 addr 127.0.1.1; set server api/slot1 state ready")
+	s.tell("set server api/alias addr 127.0.1.2")
+
+	servers, _ := Find(t.Context(), s.env, []string{"web1", "web2"})
+	got := fmt.Sprint(servers["web1"], servers["web2"])
+	if want := "[api/slot1 on lb shop/web1 on lb] [api/alias on lb shop/web2 on lb]"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+func TestAHostInNoPoolIsInDoubtOnlyBesideAServerWithoutAHost(t *testing.T) {
+	for line, want := range map[string]bool{
+		"server unknown 192.0.2.9:80":                true,
+		"server sorry 127.0.0.1:81 backup":           false,
+		"server-template slot 2 0.0.0.0:80 disabled": false,
+	} {
+		s := newSite(t, line)
+		s.env.Fleet.Hosts = append(s.env.Fleet.Hosts, fleet.Host{Name: "web3"})
+		store := watch.NewStore()
+		store.Put(fleet.Reading{Source: peers.FrontSource("lb"), At: time.Now(), Facts: new(webserver.FindFront(t.Context(), s))})
+
+		notes := NoteUnmatched(s.env.Fleet, store.State(), []string{"web1", "web3"})
+		if got := len(notes) == 1 && notes[0].Subject == "web3"; got != want || len(notes) > 1 {
+			t.Errorf("%s: got %v, want a note about web3: %t", line, notes, want)
+		}
+	}
+}
+
+func TestARunThatFindsItsHostDrainedSaysSo(t *testing.T) {
+	s := newSite(t)
+	s.tell("set server shop/web1 state drain")
+	run := s.restart()
+	if said := run.Steps[0].Notes[actions.NoteVerdict]; len(said) != 1 || !strings.Contains(said[0], "shop/web1") {
+		t.Errorf("got %q for the verdict, want a line about shop/web1", said)
+	}
+}
+
+func TestAStoppedHAProxyTrapsNoRun(t *testing.T) {
+	s := newSite(t)
+	s.whileDown = func(string) error { s.stop(); return nil }
+	run := s.restart()
+
+	left, err := readLeft(t.Context(), s.env)
+	if run.Status != actions.Succeeded || len(left) > 0 || err != nil {
+		t.Errorf("got %s, with %v left drained (%v); want a success that leaves nothing", run.Status, left, err)
 	}
 }

@@ -9,7 +9,6 @@ import (
 	"context"
 	"errors"
 	"maps"
-	"net/netip"
 	"slices"
 	"time"
 
@@ -28,11 +27,23 @@ type Server struct {
 	// FrontRestarts means that the run also restarts something on the HAProxy's host, which may then be away.
 	FrontRestarts bool `json:"front_restarts,omitempty"`
 
-	IsSticky bool `json:"sticky,omitempty"` // see webserver.Member
-	IsLeft   bool `json:"-"`                // an earlier run has left it drained
+	// See webserver.Member.
+	IsSticky     bool `json:"sticky,omitempty"`
+	EndsSessions bool `json:"ends_sessions,omitempty"`
+
+	// Waves has the stages in which a change drains it. It is nil in a plan that takes the whole host down.
+	Waves []int `json:"waves,omitempty"`
+
+	// How a new plan has found it.
+	IsLeft        bool `json:"-"` // an earlier run has left it drained
+	isTakenOut    bool // by somebody else
+	isWorking     bool
+	workingInPool int
 }
 
 func (s Server) String() string { return s.Name + " on " + s.Front }
+
+func (s Server) equals(other Server) bool { return s.Front == other.Front && s.Name == other.Name }
 
 // Servers has the servers of a plan's hosts, by host. Runs store it.
 type Servers map[string][]Server
@@ -43,21 +54,38 @@ func (all Servers) IsLeft(host string) bool {
 	return slices.ContainsFunc(all[host], func(s Server) bool { return s.IsLeft })
 }
 
-// Describe returns the note of a plan that drains, or nil.
-func (all Servers) Describe() []actions.Finding {
-	var fronts []string
-	for _, servers := range all {
+// AreSticky reports whether a drain moves some of a host's visitors who would otherwise stay.
+func (all Servers) AreSticky(host string) bool {
+	return slices.ContainsFunc(all[host], func(s Server) bool { return s.IsSticky })
+}
+
+// Describe returns the notes of a plan that drains, or nil.
+func (all Servers) Describe() (notes []actions.Finding) {
+	fronts, hosts, sticky := map[string]bool{}, map[string]bool{}, map[string]bool{}
+	for host, servers := range all {
 		for _, s := range servers {
-			fronts = append(fronts, s.Front)
+			if s.isTakenOut {
+				continue
+			}
+			fronts[s.Front] = true
+			hosts[host] = true
+			if s.IsSticky {
+				sticky[host] = true
+			}
 		}
 	}
-	if fronts == nil {
-		return nil
-	}
 
-	slices.Sort(fronts)
-	text := "drained in HAProxy on " + fleet.Fold(slices.Compact(fronts)) + " first, and put back when it works"
-	return []actions.Finding{actions.NewFinding("drain/planned", actions.Note, fleet.Fold(slices.Sorted(maps.Keys(all))), text)}
+	fold := func(names map[string]bool) string { return fleet.Fold(slices.Sorted(maps.Keys(names))) }
+	if len(hosts) > 0 {
+		text := "drained in HAProxy on " + fold(fronts) + " first, and put back when it works"
+		notes = append(notes, actions.NewFinding("drain/planned", actions.Note, fold(hosts), text))
+	}
+	if len(sticky) > 0 {
+		note := actions.NewFinding("drain/sticky", actions.Note, fold(sticky), "its sticky visitors move to another host, and lose any session that only this host has")
+		note.Leads = true
+		notes = append(notes, note)
+	}
+	return notes
 }
 
 // shells is the part of health.Comparer that reaches hosts.
@@ -76,7 +104,10 @@ func shellOf(env *actions.Env, host string) webserver.Shell {
 // readLimit bounds the requests to one HAProxy that belong together.
 const readLimit = 15 * time.Second
 
-var errNoSSH = errors.New("it has no SSH address")
+var (
+	errNoSSH   = errors.New("it has no SSH address")
+	errStopped = errors.New("none runs there outside containers")
+)
 
 // front is what a plan knows of one HAProxy.
 type front struct {
@@ -97,7 +128,12 @@ func Find(ctx context.Context, env *actions.Env, hosts []string) (found Servers,
 	left, _ := readLeft(ctx, env) // the guard of peers reports a ledger that cannot be read
 
 	found = Servers{}
+	hasWorkingFront := slices.ContainsFunc(fronts, func(f *front) bool { return f.err == nil })
 	for _, f := range fronts {
+		if errors.Is(f.err, errStopped) && hasWorkingFront { // a standby
+			warnings = append(warnings, actions.NewFinding("drain/stopped", actions.Note, f.host, "its HAProxy does not run, so nothing is drained there"))
+			continue
+		}
 		if f.err != nil {
 			text := "requests may fail: Ringside cannot drain hosts in its HAProxy: " + fleet.Reason(f.err)
 			warnings = append(warnings, actions.NewFinding("drain/unread", actions.Warn, f.host, text))
@@ -110,6 +146,15 @@ func Find(ctx context.Context, env *actions.Env, hosts []string) (found Servers,
 
 	maps.DeleteFunc(found, func(host string, _ []Server) bool { return !slices.Contains(hosts, host) })
 	return found, warnings
+}
+
+// AsNotes lowers the warnings of Find, for work of which scripts do not expect them.
+func AsNotes(warnings []actions.Finding) []actions.Finding {
+	for i := range warnings {
+		warnings[i].Level = actions.Note
+		warnings[i].Leads = true
+	}
+	return warnings
 }
 
 // readFronts reads the HAProxies that drain in the environments of the hosts.
@@ -145,10 +190,13 @@ func (f *front) read(ctx context.Context, h webserver.Shell) (err error) {
 		f.now, err = webserver.ReadBalancer(ctx, h, f.Sockets)
 		return err
 	}
+	if webserver.IsHAProxyStopped(ctx, h) {
+		return errStopped
+	}
 	if _, err := webserver.ServersOn(ctx, h); err != nil {
 		return err
 	}
-	return errors.New("none runs there, or the SSH user cannot read its configuration")
+	return errors.New("the SSH user cannot read its configuration")
 }
 
 // learnAddresses reads the hosts if a pool has an IP address that the configuration does not explain.
@@ -157,8 +205,7 @@ func learnAddresses(ctx context.Context, env *actions.Env, hosts []string, front
 
 	hostAt = env.Fleet.Addresses()
 	isUnexplained := func(m webserver.Member) bool {
-		_, err := netip.ParseAddr(m.Host)
-		return err == nil && !fleet.IsLocalhost(m.Host) && hostAt[m.Host] == ""
+		return m.Address != "" && !fleet.IsLocalhost(m.Host) && m.HostIn(hostAt) == ""
 	}
 	hasUnexplained := func(f *front) bool {
 		return slices.ContainsFunc(f.Pools, func(p webserver.Pool) bool { return slices.ContainsFunc(p.Members, isUnexplained) })
@@ -178,7 +225,7 @@ func learnAddresses(ctx context.Context, env *actions.Env, hosts []string, front
 	return env.Fleet.Addresses()
 }
 
-// addServers leaves out a pool with only one host, and the servers that somebody else has taken out.
+// addServers leaves out a pool with only one host, and the servers that the configuration has disabled.
 func (f *front) addServers(found Servers, pool webserver.Pool, hostAt map[string]string, left map[string][]actions.DrainedServer) {
 	hostOf := func(m webserver.Member) string {
 		if fleet.IsLocalhost(m.Host) {
@@ -187,6 +234,7 @@ func (f *front) addServers(found Servers, pool webserver.Pool, hostAt map[string
 		return m.HostIn(hostAt)
 	}
 
+	working := listWorking(f.now, pool.Name)
 	for _, m := range pool.Members {
 		host := hostOf(m)
 		now, isListed := f.now.Servers[m.Name]
@@ -195,9 +243,19 @@ func (f *front) addServers(found Servers, pool webserver.Pool, hostAt map[string
 			continue
 		}
 
-		s := Server{Front: f.host, Name: m.Name, Sockets: f.Sockets, FrontRestarts: f.isTarget, IsSticky: m.IsSticky}
+		s := Server{
+			Front:         f.host,
+			Name:          m.Name,
+			Sockets:       f.Sockets,
+			FrontRestarts: f.isTarget,
+			IsSticky:      m.IsSticky,
+			EndsSessions:  m.EndsSessions,
+			isWorking:     slices.Contains(working, m.Name),
+			workingInPool: len(working),
+		}
 		s.IsLeft = slices.ContainsFunc(left[host], func(d actions.DrainedServer) bool { return s.is(d) && isStillOut(d, now) })
-		if s.IsLeft || now.Setting == webserver.Ready {
+		s.isTakenOut = !s.IsLeft && now.Setting != webserver.Ready
+		if !s.isTakenOut || !now.IsOffInConfig {
 			found[host] = append(found[host], s)
 		}
 	}

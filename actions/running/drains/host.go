@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -29,11 +30,13 @@ const (
 // each count on the others.
 var choosing sync.Mutex
 
-// Host drains one host. Its methods need the context of a step whose lane has an actions.StepDrain.
+// Host drains one host. Its methods need the context of a step, whose lane keeps the notes.
 type Host struct {
 	Env     *actions.Env
 	Target  fleet.Target
 	Servers []Server
+
+	wave []Server // of all hosts that a change drains together; nil if the host goes down anyway
 }
 
 // balancers is a reading of a host's HAProxies, by their hosts. It lacks those that did not answer.
@@ -62,6 +65,9 @@ func (h Host) read(ctx context.Context) (all balancers, failure error) {
 		err := errNoSSH
 		if shell := shellOf(h.Env, s.Front); shell != nil {
 			all[s.Front], err = webserver.ReadBalancer(ctx, shell, s.Sockets)
+			if err != nil && webserver.IsHAProxyStopped(ctx, shell) { // it has nothing drained
+				all[s.Front], err = &webserver.Balancer{}, nil
+			}
 		}
 		if err != nil && !s.FrontRestarts {
 			failure = fmt.Errorf("cannot ask HAProxy on %s: %s", s.Front, fleet.Reason(err))
@@ -74,11 +80,10 @@ func (h Host) read(ctx context.Context) (all balancers, failure error) {
 // an ordinary server.
 func (h Host) hasSpare(s Server, all balancers) bool {
 	own, _ := all.stateOf(s)
-	pool, _, _ := strings.Cut(s.Name, "/")
 	for name, other := range all[s.Front].Servers {
-		isOwn := slices.ContainsFunc(h.Servers, func(o Server) bool { return o.Front == s.Front && o.Name == name })
+		isOwn := slices.ContainsFunc(h.Servers, Server{Front: s.Front, Name: name}.equals)
 		canStandIn := other.Serves && (own.IsBackup || !other.IsBackup)
-		if strings.HasPrefix(name, pool+"/") && !isOwn && canStandIn {
+		if strings.HasPrefix(name, s.pool().name+"/") && !isOwn && canStandIn {
 			return true
 		}
 	}
@@ -161,11 +166,11 @@ func (h Host) drain(ctx context.Context, pr actions.Progress, lone []Server) (ou
 	}
 
 	var chosen []Server
+	var foreign []string // lines for the verdict
 	noted := actions.DrainNotes(ctx).DrainedServers()
 	for _, s := range h.Servers {
 		now, isListed := all.stateOf(s)
 		at := slices.IndexFunc(noted, s.is)
-		isLone := slices.ContainsFunc(lone, func(o Server) bool { return o.String() == s.String() })
 		switch {
 		case at >= 0 && (all[s.Front] == nil || isStillOut(noted[at], now)):
 			out = append(out, noted[at])
@@ -173,14 +178,22 @@ func (h Host) drain(ctx context.Context, pr actions.Progress, lone []Server) (ou
 			pr.Log("not drained: HAProxy does not report %s", s)
 		case now.Setting != webserver.Ready:
 			pr.Log("somebody else has taken %s out of service, so Ringside leaves it as it is", s)
-		case isLone || !h.hasSpare(s, all):
+			foreign = append(foreign, fmt.Sprintf("%s gets no visitors: %s was out of service before this run, and still is.", h.Target.Name, s))
+		case slices.ContainsFunc(lone, s.equals), !h.hasSpare(s, all):
 			pr.Log("not drained: %s is the last server of its pool that works", s)
+		case h.wouldTakeOverHalf(s, all):
+			pr.Log("not drained: without %s, its pool would have less than half of its working servers", s)
 		default:
 			chosen = append(chosen, s)
 			out = append(out, actions.DrainedServer{Front: s.Front, Name: s.Name})
 		}
 	}
-	if err := note(ctx, out); err != nil {
+
+	notes := actions.DrainNotes(ctx).WithDrainedServers(out)
+	if foreign != nil {
+		notes = notes.With(actions.NoteVerdict, foreign...)
+	}
+	if err := actions.SaveDrainNotes(ctx, notes); err != nil {
 		return nil, err
 	}
 
@@ -202,64 +215,81 @@ func set(ctx context.Context, all balancers, s Server, to webserver.Setting) err
 	return nil
 }
 
-// awaitSessions does not wait for a server that is down. Afterwards it disables those to which visitors stick.
+// awaitSessions lets the open requests end. Sticky visitors keep coming to a drained server, so that is
+// disabled first, unless HAProxy would then close its sessions.
 func (h Host) awaitSessions(ctx context.Context, pr actions.Progress, out []actions.DrainedServer) error {
+	all, err := h.read(ctx)
+	if err != nil {
+		return err
+	}
+	answering := slices.DeleteFunc(slices.Clone(h.Servers), func(s Server) bool {
+		now, _ := all.stateOf(s)
+		return !slices.ContainsFunc(out, s.is) || now.IsDown
+	})
+
+	if err := h.disable(ctx, all, out, func(s Server) bool { return s.IsSticky && !s.EndsSessions }); err != nil {
+		return err
+	}
 	for began := time.Now(); ; {
-		all, err := h.read(ctx)
-		if err != nil {
-			return err
-		}
-
 		sessions := 0
-		for _, s := range h.Servers {
-			if now, _ := all.stateOf(s); slices.ContainsFunc(out, s.is) && !now.IsDown {
-				sessions += now.Sessions
-			}
+		for _, s := range answering {
+			now, _ := all.stateOf(s)
+			sessions += now.Sessions
 		}
 
-		if sessions > 0 && time.Since(began) < sessionsLimit {
-			actions.ReportWait(ctx, human.Count(sessions, "open session")+" must end, for up to "+human.Span(sessionsLimit))
-			if err := retry.Sleep(ctx, pace); err != nil {
-				return err
-			}
-			continue
-		}
-		if sessions > 0 {
+		isOverdue := time.Since(began) >= sessionsLimit
+		if sessions > 0 && isOverdue {
 			pr.Log("%s still open after %s", human.Count(sessions, "session"), human.Span(sessionsLimit))
 		}
+		if sessions == 0 || isOverdue {
+			return h.disable(ctx, all, out, func(s Server) bool { return s.IsSticky })
+		}
 
-		disabled, err := h.disableSticky(ctx, all, out)
-		if err != nil || !disabled || sessions > 0 {
+		actions.ReportWait(ctx, human.Count(sessions, "open session")+" must end, for up to "+human.Span(sessionsLimit))
+		if err := retry.Sleep(ctx, pace); err != nil {
 			return err
 		}
-		// A visitor may have come meanwhile.
+		if all, err = h.read(ctx); err != nil {
+			return err
+		}
 	}
 }
 
-// disableSticky also notes the counts. Other servers are only drained, so that one which somebody
-// disables meanwhile can be told from ours.
-func (h Host) disableSticky(ctx context.Context, all balancers, out []actions.DrainedServer) (hasDisabled bool, _ error) {
-	var sticky []Server
+// disable notes the counts of the drained servers, disables the chosen ones, and then reads all again.
+// Others are only drained, so that one which somebody disables meanwhile can be told from ours.
+func (h Host) disable(ctx context.Context, all balancers, out []actions.DrainedServer, isChosen func(Server) bool) error {
+	var chosen []Server
 	for _, s := range h.Servers {
 		now, _ := all.stateOf(s)
 		if at := slices.IndexFunc(out, s.is); at >= 0 && now.Setting == webserver.Draining {
 			out[at].Picks = &now.Picks
-			out[at].Disabled = s.IsSticky
-			if s.IsSticky {
-				sticky = append(sticky, s)
+			out[at].Disabled = isChosen(s)
+			if isChosen(s) {
+				chosen = append(chosen, s)
 			}
 		}
 	}
-	if err := note(ctx, out); err != nil {
-		return false, err
+	if err := note(ctx, out); err != nil || chosen == nil {
+		return err
 	}
 
-	for _, s := range sticky {
+	for _, s := range chosen {
 		if err := set(ctx, all, s, webserver.Disabled); err != nil {
-			return false, err
+			return err
 		}
 	}
-	return sticky != nil, nil
+	fresh, err := h.read(ctx) // a visitor may have come meanwhile
+	maps.Copy(all, fresh)
+	return err
+}
+
+// IsDownEverywhere reports whether the host fails the health check of each of its servers.
+func (h Host) IsDownEverywhere(ctx context.Context) bool {
+	all, err := h.read(ctx)
+	return err == nil && !slices.ContainsFunc(h.Servers, func(s Server) bool {
+		now, isListed := all.stateOf(s)
+		return isListed && !(now.IsChecked && now.IsDown)
+	})
 }
 
 // proof is what is known of a host that is put back.
@@ -354,7 +384,8 @@ func (h Host) Return(ctx context.Context, pr actions.Progress) (actions.Comparis
 		return actions.Comparison{}, err
 	}
 
-	result, err := actions.AwaitHealth(ctx, actions.Awaiting{IsBackInPool: true})
+	hasStickyVisitors := slices.ContainsFunc(h.Servers, func(s Server) bool { return s.IsSticky })
+	result, err := actions.AwaitHealth(ctx, actions.Awaiting{IsBackInPool: true, VisitorsHaveMoved: hasStickyVisitors})
 	if result.Lost == nil {
 		return result, err
 	}

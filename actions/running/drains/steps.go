@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/peers"
 )
 
 const keyReturn = "put-back"
@@ -14,16 +13,16 @@ const keyReturn = "put-back"
 // returnLimit allows for the longest watch of a host's visitors and clients.
 const returnLimit = 15 * time.Minute
 
-// Interrupts reports whether a step restarts something that may serve the visitors of its own host.
-func Interrupts(s actions.Step) bool {
-	return slices.ContainsFunc(s.Effects, func(e actions.Effect) bool { return e.Restarts() && peers.HostTakenBy(e) == s.Target.Name })
-}
-
-// AddSteps puts a drain before and a return after each lane that has servers, and a step that needs them
-// drained. The steps of a lane must follow each other.
-func (all Servers) AddSteps(env *actions.Env, p *actions.Plan, needsDrain func(actions.Step) bool) {
+// AddSteps puts a drain before and a return after each lane whose wave drains one of its host's servers.
+// The steps of a lane must follow each other.
+func (all Servers) AddSteps(env *actions.Env, p *actions.Plan) {
 	if len(all) == 0 {
 		return
+	}
+
+	waves := map[int][]Server{}
+	for _, s := range p.Steps {
+		waves[s.Stage] = append(waves[s.Stage], inWave(all[s.Target.Name], s.Stage)...)
 	}
 
 	var steps []actions.Step
@@ -36,11 +35,16 @@ func (all Servers) AddSteps(env *actions.Env, p *actions.Plan, needsDrain func(a
 		work := rest[:length]
 		rest = rest[length:]
 
-		if all[first.Target.Name] == nil || !slices.ContainsFunc(work, needsDrain) {
+		host := Host{Env: env, Target: first.Target, Servers: inWave(all[first.Target.Name], first.Stage)}
+		if len(host.Servers) == 0 {
 			steps = append(steps, work...)
 			continue
 		}
-		l := &lane{Host: Host{Env: env, Target: first.Target, Servers: all[first.Target.Name]}, plan: p, stage: first.Stage}
+		if !slices.ContainsFunc(work, takesHostDown) {
+			host.wave = waves[first.Stage]
+		}
+
+		l := &lane{Host: host, plan: p, stage: first.Stage}
 		l.undoInterrupts = slices.ContainsFunc(work, func(s actions.Step) bool { return s.Undo != nil && !s.Looks })
 		steps = slices.Concat(steps, []actions.Step{l.drainStep()}, work, []actions.Step{l.returnStep()})
 	}

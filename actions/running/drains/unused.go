@@ -1,19 +1,21 @@
 package drains
 
 import (
+	"cmp"
 	"context"
 	"slices"
-	"strings"
 
 	"ringside/actions"
 	"ringside/actions/planning/livestate"
 	"ringside/actions/planning/peers"
+	"ringside/backends/base/human"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
 	"ringside/backends/webserver"
 )
 
-// Guard returns the check that says where a plan could drain, but has not been asked to.
+// Guard returns the check that says where a plan could drain, but has not been asked to,
+// and where it cannot tell whether a host is in a pool.
 func Guard() actions.Guard {
 	return actions.Guard{Name: "drain", Asked: actions.AtPlanning, Check: checkUnused}
 }
@@ -32,12 +34,49 @@ func checkUnused(ctx context.Context, env *actions.Env, p *actions.Plan) actions
 			}
 		}
 	}
-	if restarted == nil {
+	if taken == nil {
 		return actions.DoesNotApply
 	}
 
 	slices.Sort(taken)
-	return actions.FoundIfAny(NoteUnused(env.Fleet, livestate.SharedPeerReading(ctx, env, slices.Compact(taken)), restarted))
+	taken = slices.Compact(taken)
+	state := livestate.SharedPeerReading(ctx, env, taken)
+	return actions.FoundIfAny(slices.Concat(NoteUnused(env.Fleet, state, restarted), NoteUnmatched(env.Fleet, state, taken)))
+}
+
+// NoteUnmatched returns a note if some of the hosts are in no pool, and may be servers that match no host.
+// state has a reading of their peers.
+func NoteUnmatched(f *fleet.Fleet, state *watch.State, hosts []string) []actions.Finding {
+	hostAt := f.Addresses()
+	hasPlace := map[string]bool{}
+	var unmatched []string
+	for _, h := range f.Hosts {
+		front, _ := watch.Get[*webserver.Front](state, peers.FrontSource(h.Name))
+		if front == nil || !front.HasStates() {
+			continue
+		}
+
+		hasPlace[h.Name] = true
+		for _, pool := range front.Pools {
+			for _, m := range pool.Members {
+				host := m.HostIn(hostAt)
+				hasPlace[host] = true
+				if host == "" && pool.IsOfHAProxy() && !fleet.IsLocalhost(m.Host) {
+					unmatched = append(unmatched, m.Name+" at "+cmp.Or(m.Address, m.Host))
+				}
+			}
+		}
+	}
+
+	unplaced := slices.DeleteFunc(slices.Clone(hosts), func(host string) bool { return hasPlace[host] })
+	if unmatched == nil || len(unplaced) == 0 {
+		return nil
+	}
+
+	text := "Ringside cannot tell whether it is in a pool, since no host matches HAProxy's " + human.Few(unmatched, 2) + `; list such an address under its host's "ip:"`
+	note := actions.NewFinding("drain/unmatched", actions.Note, fleet.Fold(unplaced), text)
+	note.Leads = true
+	return []actions.Finding{note}
 }
 
 // NoteUnused returns one note for the HAProxies that could drain some of the hosts, but lack the setting.
@@ -47,7 +86,7 @@ func NoteUnused(f *fleet.Fleet, state *watch.State, hosts []string) []actions.Fi
 	isAffected := func(m webserver.Member) bool { return m.Name != "" && slices.Contains(hosts, m.HostIn(hostAt)) }
 	couldDrain := func(p webserver.Pool) bool {
 		hasSeveralHosts := slices.ContainsFunc(p.Members, func(m webserver.Member) bool { return m.Host != p.Members[0].Host })
-		return hasSeveralHosts && slices.ContainsFunc(p.Members, isAffected) && !isColour(f, p.Name)
+		return hasSeveralHosts && slices.ContainsFunc(p.Members, isAffected) && !f.IsColourPool(p.Name)
 	}
 
 	var fronts []string
@@ -66,19 +105,4 @@ func NoteUnused(f *fleet.Fleet, state *watch.State, hosts []string) []actions.Fi
 }
 
 // IsOfService reports whether the server is in the pool of a service's colour.
-func (s Server) IsOfService(f *fleet.Fleet) bool {
-	pool, _, _ := strings.Cut(s.Name, "/")
-	return isColour(f, pool)
-}
-
-// isColour reports whether a pool is a service's, whose servers a maintenance drains anyway.
-func isColour(f *fleet.Fleet, pool string) bool {
-	for _, s := range f.Services {
-		for _, t := range s.Traffic {
-			if t.HAProxy != nil && slices.ContainsFunc(fleet.Colours[:], func(c fleet.Colour) bool { return t.HAProxy.Backend(c) == pool }) {
-				return true
-			}
-		}
-	}
-	return false
-}
+func (s Server) IsOfService(f *fleet.Fleet) bool { return f.IsColourPool(s.pool().name) }

@@ -21,10 +21,12 @@ type poolMember struct {
 // longestLag limits the wait for a load balancer that seldom checks.
 const longestLag = 30 * time.Second
 
-// noteServers adds the servers on a host that its proxies have up.
-func (n *neighbourhood) noteServers(ctx context.Context, place fleet.Target, s *snapshot) {
-	for _, client := range n.readUpstreamsAround(ctx, place) {
-		if !client.proxies[place.Name] || !client.front.HasStates() {
+// noteServers adds the servers on a host that its proxies have up. A canary is also judged by their counts,
+// since its own log lacks the connections that it drops.
+func (n *neighbourhood) noteServers(ctx context.Context, want *expectation) {
+	s, host := &want.before, want.place.Name
+	for _, client := range n.readUpstreamsAround(ctx, want.place) {
+		if !client.proxies[host] || !client.front.HasStates() {
 			continue
 		}
 		states, err := n.readPoolStates(ctx, client.host, client.front.Sockets)
@@ -36,18 +38,40 @@ func (n *neighbourhood) noteServers(ctx context.Context, place fleet.Target, s *
 		for _, pool := range client.front.Pools {
 			for _, m := range pool.Members {
 				isUp := m.Name != "" && states.Of(m.Name) == webserver.Up
-				if !isUp || m.HostIn(n.hostAt) != place.Name {
+				if !isUp || m.HostIn(n.hostAt) != host {
 					continue
 				}
-				s.add(component{
-					Kind:   kindServer,
-					Name:   m.Name + " on " + client.host,
-					Needs:  []string{fmt.Sprint(kindPort, " ", m.Port)},
-					Member: poolMember{Front: client.host, Name: m.Name, Sockets: client.front.Sockets, Lag: min(states.Lag(m), longestLag)},
-				})
+
+				name := m.Name + " on " + client.host
+				member := poolMember{Front: client.host, Name: m.Name, Sockets: client.front.Sockets, Lag: min(states.Lag(m), longestLag)}
+				s.add(component{Kind: kindServer, Name: name, Needs: []string{fmt.Sprint(kindPort, " ", m.Port)}, Member: member})
+
+				if counts := states.Servers[m.Name].Counts; want.isCanary && counts.Requests > 0 {
+					s.add(component{Kind: kindTraffic, Name: name, Member: member, Evidence: trafficEvidence{Before: counts.Mark(), From: counts.Mark()}})
+				}
 			}
 		}
 	}
+}
+
+// isCountedByProxy tells traffic that HAProxy counts from that in an access log.
+func (part component) isCountedByProxy() bool {
+	return part.Kind == kindTraffic && part.Member.Front != ""
+}
+
+// readCounts returns the reading for an inquiry into a server's traffic. It is zero if HAProxy does not say.
+func (c Comparer) readCounts(ctx context.Context, q *inquiry, query webserver.LogQuery) webserver.LogReading {
+	member := q.current.Member
+	states, _ := c.readPoolStates(ctx, member.Front, member.Sockets)
+	server, isListed := states.Servers[member.Name]
+	if !isListed {
+		return webserver.LogReading{}
+	}
+
+	if server.Counts.Errors != q.lastError.Errors {
+		q.lastError = server.Counts.Mark()
+	}
+	return server.Counts.AsLog(query, q.lastError)
 }
 
 func (c Comparer) readPoolStates(ctx context.Context, front string, sockets []string) (webserver.PoolStates, error) {

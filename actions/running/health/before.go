@@ -92,7 +92,7 @@ func (n *neighbourhood) noteUsers(ctx context.Context, p *actions.Plan, place ac
 	if s.facts != nil && !w.want.isRollback {
 		wg.Go("note the clients of "+w.want.place.Name, func() { s.Clients, unknown = n.noteClients(ctx, p, place, s.facts, from) })
 		if len(s.facts.LastingPorts()) > 0 {
-			n.noteServers(ctx, w.want.place, s)
+			n.noteServers(ctx, w.want)
 		}
 	}
 

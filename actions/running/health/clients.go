@@ -175,7 +175,7 @@ func (w *placeWatch) addClientResult(c *actions.Comparison) {
 	c.Remarks = append(c.Remarks, w.latest.remarks...)
 	c.Uncompared = slices.Concat(c.Uncompared, w.latest.uncompared, unreached)
 
-	hasOwnLog := w.want.server.before.hasAny(func(part component) bool { return part.Kind == kindTraffic })
+	hasOwnLog := w.want.server.before.hasAny(func(part component) bool { return part.Kind == kindTraffic && !part.isCountedByProxy() })
 	for _, what := range slices.Concat(w.want.before.Unknown, w.latest.now.Unknown) {
 		if hasOwnLog && strings.HasPrefix(what, unreadVisitors) { // the server's log has the same visitors
 			continue

@@ -159,7 +159,7 @@ func (m *machine) servesSomeRequests(ctx context.Context, budget *requestBudget,
 func (n *neighbourhood) findSharedPools(client upstreams, host string) (sites []sharedSite) {
 	for _, pool := range client.front.Pools {
 		hosts := n.hostsAmong([]webserver.Pool{pool})
-		if !hosts[host] || len(hosts) < 2 || pool.Members[0].Name == "" {
+		if !hosts[host] || len(hosts) < 2 || !pool.IsOfHAProxy() {
 			continue
 		}
 

@@ -61,6 +61,7 @@ type inquiry struct {
 	readAt        time.Time
 	decidingSince time.Time          // when the seconds began that decide
 	sockets       []webserver.Socket // at the previous reading
+	lastError     webserver.Mark     // where HAProxy's count of errors was last seen to rise
 
 	hasVisitors  bool
 	hadDeadPage  bool // when the deciding seconds began
@@ -125,8 +126,7 @@ func (c Comparer) openInquiries(ctx context.Context, w *placeWatch) {
 	}
 
 	w.logs.inquiries = map[string]*inquiry{}
-	var logs []*inquiry
-	var queries []webserver.LogQuery
+	var unmarked []*inquiry
 	for _, part := range w.want.before.filter(component.isEvidence) {
 		if part.needsVisitors() && w.want.leavesVisitorsOut() {
 			continue
@@ -135,17 +135,16 @@ func (c Comparer) openInquiries(ctx context.Context, w *placeWatch) {
 		part.setState(pending, mustKeepWorking)
 		w.logs.inquiries[part.key()] = &inquiry{current: part, openedAt: time.Now()}
 		if part.Kind == kindTraffic && !w.want.isGlance && !w.want.hasSeenVisitors() {
-			logs = append(logs, w.logs.inquiries[part.key()])
-			queries = append(queries, webserver.LogQuery{File: part.Name})
+			unmarked = append(unmarked, w.logs.inquiries[part.key()])
 		}
 	}
 
-	if h := c.shellOf(w.want.place); h != nil && logs != nil {
+	if h := c.shellOf(w.want.place); h != nil {
 		ctx, cancel := context.WithTimeout(ctx, shortReadLimit)
 		defer cancel()
-		readings, _ := webserver.ReadLogs(ctx, h, queries) // otherwise the earlier marks stand
-		for i, q := range logs {
-			q.current.Evidence.From = cmp.Or(readings[i].End, q.current.Evidence.From)
+		readings := c.readTraffic(ctx, h, unmarked, func(part component) webserver.LogQuery { return webserver.LogQuery{File: part.Name} })
+		for q, r := range readings {
+			q.current.Evidence.From = cmp.Or(r.End, q.current.Evidence.From)
 		}
 	}
 }
@@ -183,8 +182,8 @@ func (c Comparer) readEvidence(ctx context.Context, w *placeWatch, s *snapshot) 
 			due[q.current.Kind] = append(due[q.current.Kind], q)
 		}
 	}
-	if due[kindTraffic] != nil {
-		w.logs.readTraffic(ctx, h, due[kindTraffic])
+	for q, r := range c.readTraffic(ctx, h, due[kindTraffic], component.queryTraffic) {
+		w.logs.judgeTraffic(q, r)
 	}
 	if due[kindWork] != nil {
 		w.logs.readWork(ctx, h, due[kindWork])
@@ -202,21 +201,39 @@ func (w *logWatch) isBurstOver(q *inquiry) bool {
 	return q.readAt.Sub(q.openedAt) >= burstTime && q.readAt.Sub(w.history.lastStarting) >= burstTime
 }
 
-func (w *logWatch) readTraffic(ctx context.Context, h webserver.Shell, due []*inquiry) {
+func (part component) queryTraffic() webserver.LogQuery {
+	return webserver.LogQuery{File: part.Name, Before: part.Evidence.Before, From: part.Evidence.From}
+}
+
+// readTraffic reads the access logs on a host, and HAProxy's counts. What cannot be read has a zero reading.
+func (c Comparer) readTraffic(ctx context.Context, h webserver.Shell, due []*inquiry, queryOf func(component) webserver.LogQuery) map[*inquiry]webserver.LogReading {
+	readings := map[*inquiry]webserver.LogReading{}
+	var logs []*inquiry
 	var queries []webserver.LogQuery
 	for _, q := range due {
-		queries = append(queries, webserver.LogQuery{File: q.current.Name, Before: q.current.Evidence.Before, From: q.current.Evidence.From})
+		if q.current.isCountedByProxy() {
+			readings[q] = c.readCounts(ctx, q, queryOf(q.current))
+		} else {
+			logs = append(logs, q)
+			queries = append(queries, queryOf(q.current))
+		}
 	}
 
-	readings, _ := webserver.ReadLogs(ctx, h, queries) // each reading then says so
-	for i, q := range due {
-		w.judgeTraffic(q, readings[i])
+	if logs != nil {
+		ofLogs, _ := webserver.ReadLogs(ctx, h, queries)
+		for i, q := range logs {
+			readings[q] = ofLogs[i]
+		}
 	}
+	return readings
 }
 
 func (w *logWatch) judgeTraffic(q *inquiry, r webserver.LogReading) {
 	current := &q.current
 	current.Symptom = fmt.Sprintf("has server errors: %d of %s for pages that worked before", r.Errors, human.Count(r.Total, "request"))
+	if current.isCountedByProxy() {
+		current.Symptom = fmt.Sprintf("has failed connections or responses: %d of %s, as HAProxy counts them", r.Errors, human.Count(r.Total, "request"))
+	}
 	current.Altered = r.Refused > r.Errors // pages may be closed on purpose
 	if current.Altered {
 		current.Symptom = fmt.Sprintf("rejects visitors: 4xx or 503 for %d of %s for pages that worked before", r.Refused, human.Count(r.Total+r.Refused, "request"))
@@ -307,7 +324,7 @@ func (w *logWatch) noteUnjudgedPages(r webserver.Requests) {
 
 // awaitsPages is false for a canary that has no visitors now, unless it has only just been put back.
 func (w *logWatch) awaitsPages(q *inquiry, r webserver.Requests) bool {
-	hasVisitors := r.Total > 0 || w.awaitsVisitors(q, r)
+	hasVisitors := (r.Total > 0 || w.awaitsVisitors(q, r)) && !w.want.VisitorsHaveMoved
 	return w.judgesPages() && hasVisitors && r.UnseenPages > 0 && q.readAt.Sub(q.openedAt) < pagesPatience
 }
 
@@ -316,11 +333,17 @@ func (w *logWatch) awaitsDeadPage(q *inquiry, r webserver.Requests) bool {
 	return w.want.isFirstLookAtCanary() && q.mayHaveDeadPage(r) && q.readAt.Sub(q.decidingSince) < deadPagePatience
 }
 
-// awaitsVisitors gives a host that was drained up to its time to settle, in which any other has gathered requests.
+// awaitsVisitors gives a canary that was drained up to its time to settle, in which an undrained one has
+// gathered requests. Any other host gets only a moment, since its requests are read again later.
 func (w *logWatch) awaitsVisitors(q *inquiry, r webserver.Requests) bool {
 	changed := w.want.ofChangedPlace()
-	isExpected := changed.IsBackInPool && r.Earlier > 0
-	return isExpected && r.AreTooFew() && q.readAt.Sub(q.openedAt) < changed.Settle
+	patience := changed.Settle
+	if !changed.isCanary {
+		patience = min(patience, inquiryPace)
+	}
+
+	isExpected := changed.IsBackInPool && !changed.VisitorsHaveMoved && r.Earlier > 0
+	return isExpected && r.AreTooFew() && q.readAt.Sub(q.openedAt) < patience
 }
 
 // ShunTime is how long nginx, by default, passes over a server that has refused one connection.

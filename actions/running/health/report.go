@@ -78,7 +78,7 @@ func (w *placeWatch) adviseStart(part component) string {
 
 // adviseFailingPaths offers a command, since Ringside itself takes only counts from an access log.
 func (want *expectation) adviseFailingPaths(part component) string {
-	if part.Kind != kindTraffic {
+	if part.Kind != kindTraffic || part.isCountedByProxy() {
 		return ""
 	}
 	return ". To see the paths: " + advice.Command("hosts run", want.place.Name).String() + " -- " + shellquote.Join(webserver.ListFailingPaths(part.Name))

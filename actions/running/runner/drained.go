@@ -19,22 +19,20 @@ func (x *run) laneOf(i int) (lane []int) {
 	return lane
 }
 
-func (c conductor) findDrainStep() (step int, isFound bool) {
+// findDrainStep returns the step whose notes say what the lane has drained. Without a step for that alone,
+// it is the running one.
+func (c conductor) findDrainStep() int {
 	for _, i := range c.run.laneOf(c.index) {
 		if c.run.plan.Steps[i].Key == actions.StepDrain {
-			return i, true
+			return i
 		}
 	}
-	return 0, false
+	return c.index
 }
 
 // DrainNotes implements actions.Conductor.
 func (c conductor) DrainNotes() actions.Notes {
-	i, isFound := c.findDrainStep()
-	if !isFound {
-		return nil
-	}
-
+	i := c.findDrainStep()
 	c.run.mu.Lock()
 	defer c.run.mu.Unlock()
 	return c.run.rec.Steps[i].Notes
@@ -42,11 +40,7 @@ func (c conductor) DrainNotes() actions.Notes {
 
 // SaveDrainNotes implements actions.Conductor.
 func (c conductor) SaveDrainNotes(n actions.Notes) error {
-	i, isFound := c.findDrainStep()
-	if !isFound {
-		return errors.New("the plan has no step that drains this host")
-	}
-	return c.run.record(c.run.change(i, func(s *actions.StepRecord) { s.Notes = n }))
+	return c.run.record(c.run.change(c.findDrainStep(), func(s *actions.StepRecord) { s.Notes = n }))
 }
 
 // passOver tells the steps that their lane has stopped before them.

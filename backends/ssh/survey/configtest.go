@@ -18,7 +18,7 @@ type ConfigTest struct {
 	Complaint string // why the test failed; "" if it passed
 	Untested  string // why the test could not be run
 
-	CanReload, LacksReload bool // both are false if systemd was not asked
+	LacksReload bool // false if systemd was not asked
 }
 
 // TestConfig runs the test that "units:" or the unit file names.
@@ -34,7 +34,6 @@ printf '\n[Service]\n' && systemctl show -p CanReload -- "$1"`
 		}
 		file = parseUnitFile(string(r.Out), u.Systemd)
 	}
-	t.CanReload = slices.Contains(file["CanReload"], "yes")
 	t.LacksReload = slices.Contains(file["CanReload"], "no")
 
 	s := ssh.Script{Name: "config-test", Text: `echo ringside:; cd / && sh -c "$1" 2>&1`, Args: []string{u.Test}, Sudo: sudo}

@@ -40,6 +40,7 @@ const (
 	KindMemory   = "memory"
 	KindClock    = "clock"
 	KindDropped  = "dropped"
+	KindDrained  = "drained"
 )
 
 // Finding is one problem on a host. Hosts with the same problem have the same Text;

@@ -15,6 +15,10 @@ type PoolServer struct {
 	Changed    time.Duration // since it last went up or down
 	IsDropped  bool          // it had visitors or could have had them, and now fails its check
 
+	// TakenOut is set if somebody has drained or disabled it at run time.
+	TakenOut *TakenOut
+
+	picks        int  // how often HAProxy has chosen it
 	isUp, isDown bool // neither, if somebody has disabled it
 	isBackup     bool
 	wasUp        bool // before it went down
@@ -42,7 +46,8 @@ const (
 
 // parsePools reads HAProxy's uptime, and its table of servers. The row of a pool follows its servers.
 func parsePools(text string) (servers []PoolServer) {
-	var uptime time.Duration
+	info := map[string]string{} // from lines such as "Uptime_sec: 200"
+	var states [][]string
 	var titles []string
 	for line := range strings.SplitSeq(text, "\n") {
 		cells := strings.Split(line, ",")
@@ -53,9 +58,11 @@ func parsePools(text string) (servers []PoolServer) {
 			return ""
 		}
 
-		switch count, isUptime := strings.CutPrefix(line, "Uptime_sec: "); {
-		case isUptime:
-			uptime = seconds(count)
+		switch key, value, isInfo := strings.Cut(line, ": "); {
+		case len(cells) == 1 && isInfo:
+			info[key] = value
+		case len(cells) == 1:
+			states = append(states, strings.Fields(line))
 		case cells[0] == "# pxname":
 			titles = cells
 		case column("svname") == "BACKEND":
@@ -63,9 +70,11 @@ func parsePools(text string) (servers []PoolServer) {
 				servers[i].isMissed = decimal(column("econ")) > 0
 			}
 		case column("svname") != "":
-			servers = append(servers, parsePoolServer(column, uptime))
+			servers = append(servers, parsePoolServer(column, seconds(info["Uptime_sec"])))
 		}
 	}
+
+	markTakenOut(servers, states, info)
 	return servers
 }
 
@@ -79,6 +88,7 @@ func parsePoolServer(column func(title string) string, uptime time.Duration) Poo
 		isUp:     strings.HasPrefix(status, "UP") || status == "no check",
 		isDown:   strings.HasPrefix(status, "DOWN") && status != "DOWN (agent)",
 		isBackup: column("bck") == "1",
+		picks:    int(decimal(column("lbtot"))),
 	}
 	s.Address, _, _ = net.SplitHostPort(column("addr"))
 

@@ -14,6 +14,8 @@ type crossed struct {
 	Clock   bool             `json:"clock,omitempty"`
 	Dropped []string         `json:"dropped,omitempty"` // HAProxy's servers
 
+	Drained map[string]firstSeenOut `json:"drained,omitempty"` // those whose drain HAProxy does not date
+
 	Kills    *int      `json:"kills,omitempty"`    // the kernel's count
 	KilledAt time.Time `json:"killed_at,omitzero"` // when that was last seen to rise
 }
@@ -32,9 +34,10 @@ func (m *memory) applyThresholds(h fleet.Host, f *Facts, at time.Time) {
 func (was crossed) advance(f *Facts, at time.Time) crossed {
 	f.Headroom.judge(f.Memory, was.Memory)
 	f.Clock.judge(was.Clock)
-	now := crossed{Memory: f.Headroom.IsLow, Clock: f.Clock.IsOff, Dropped: was.Dropped, Kills: f.Kills.count}
+	now := crossed{Memory: f.Headroom.IsLow, Clock: f.Clock.IsOff, Dropped: was.Dropped, Drained: was.Drained, Kills: f.Kills.count}
 	if f.Pools != nil {
 		now.Dropped = markDropped(f.Pools, was.Dropped)
+		now.Drained = dateTakenOut(f.Pools, was.Drained, at)
 	}
 
 	levels := map[string]Level{}

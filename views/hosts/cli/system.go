@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"ringside/actions"
 	plans "ringside/actions/hosts"
 	"ringside/actions/maintenance"
 	"ringside/actions/monitoring/alerts"
@@ -275,6 +276,14 @@ func describeHost(a *cli.App, snap *screen.Snapshot, r *hostrules.Report, runs [
 	return title + "\n" + answer + strings.Join(drawn.Details(t, r, runs, snap.Now), "\n")
 }
 
+// listLiveRuns leaves out the runs that have ended, since this command does not report what they have left.
+func listLiveRuns(ctx context.Context, a *cli.App) []actions.RunRecord {
+	if !slices.ContainsFunc(a.Fleet.Hosts, func(h fleet.Host) bool { return h.Drain }) {
+		return nil
+	}
+	return slices.DeleteFunc(a.Stores.RecentRuns(ctx), func(run actions.RunRecord) bool { return !run.Alive })
+}
+
 func hostsCheck(a *cli.App) *cobra.Command {
 	c := &cobra.Command{Use: "check [HOST...]", Short: "Monitoring check: host problems, plugin exit codes",
 		Long: `Read hosts once (default: all with an SSH address) and print a line in monitoring plugin
@@ -290,7 +299,8 @@ Usage and configuration errors also exit with 3.`}
 		}
 		quiet := a.Stores.OnHold(ctx, a.Fleet)
 		unread := deployed.Picture{Fleet: a.Fleet, Services: deployed.Services(a.Fleet, watch.NewStore().State())}
-		problems := append(hostrules.Problems(reports, quiet), hostrules.DroppedServers(unread, reports, quiet)...)
+		drained, _ := hostrules.DrainedServers(a.Fleet, reports, quiet, listLiveRuns(ctx, a))
+		problems := slices.Concat(hostrules.Problems(reports, quiet), hostrules.DroppedServers(unread, reports, quiet), drained)
 		sum, code := tallyHosts(reports, problems), cli.PluginOK
 		switch {
 		case sum.Answer == 0:
