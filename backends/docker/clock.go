@@ -21,3 +21,13 @@ func (e *Engine) Now(ctx context.Context) (time.Time, error) {
 	now, err := time.Parse(time.RFC3339Nano, r.Info.SystemTime)
 	return now, e.fail("read its clock", err)
 }
+
+// compareClock returns how far an engine's time is ahead of this machine's, or 0 if the engine gives none.
+// It drops the seconds, which a slow connection would explain.
+func compareClock(systemTime string) time.Duration {
+	theirs, err := time.Parse(time.RFC3339Nano, systemTime)
+	if err != nil {
+		return 0
+	}
+	return time.Until(theirs).Truncate(time.Minute)
+}

@@ -27,6 +27,8 @@ type Facts struct {
 	Memory        int64  // bytes
 	Insecure      string // why the connection is not verified; "" if verified or local
 
+	ClockAhead time.Duration `json:"-"` // of this machine's, in whole minutes; negative if it is behind
+
 	Containers []*Container // sorted by name, then ID
 	Records    []Record     // of the releases of services
 }

@@ -113,6 +113,7 @@ func (e *Engine) readEngine(ctx context.Context, cl client.APIClient) (*Facts, e
 		CPUs:          in.NCPU,
 		Memory:        in.MemTotal,
 		Insecure:      e.insecure(),
+		ClockAhead:    compareClock(in.SystemTime),
 	}, nil
 }
 

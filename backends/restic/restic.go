@@ -2,6 +2,8 @@
 package restic
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -13,6 +15,7 @@ import (
 
 	"ringside/backends/base/bound"
 	"ringside/backends/base/human"
+	"ringside/backends/base/sanitize"
 )
 
 const (
@@ -67,7 +70,8 @@ func (r *Repository) read(ctx context.Context, most int, args ...string) ([]byte
 	return out.All()
 }
 
-// Store makes a snapshot that has a directory's files at its top. No tag may have a comma.
+// Store makes a snapshot that has a directory's files at its top. No tag may have a comma. If restic cannot
+// read a file, Store fails, and deletes the partial snapshot.
 func (r *Repository) Store(ctx context.Context, dir string, at time.Time, tags []string, progress func(done, total int64)) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -75,12 +79,18 @@ func (r *Repository) Store(ctx context.Context, dir string, at time.Time, tags [
 	defer stall.Stop()
 
 	var stored int64
+	var snapshot string
 	follow := &bound.LineWriter{Line: func(line string) {
 		var status struct {
-			Done  int64 `json:"bytes_done"`
-			Total int64 `json:"total_bytes"`
+			Done     int64  `json:"bytes_done"`
+			Total    int64  `json:"total_bytes"`
+			Snapshot string `json:"snapshot_id"`
 		}
-		if json.Unmarshal([]byte(line), &status) == nil && status.Done > stored {
+		if json.Unmarshal([]byte(line), &status) != nil {
+			return
+		}
+		snapshot = cmp.Or(status.Snapshot, snapshot)
+		if status.Done > stored {
 			stored = status.Done
 			stall.Reset(stallLimit)
 			progress(status.Done, status.Total)
@@ -88,7 +98,27 @@ func (r *Repository) Store(ctx context.Context, dir string, at time.Time, tags [
 	}}
 
 	args := []string{"backup", "--json", "--time", at.UTC().Format(time.DateTime), "--tag", strings.Join(tags, ","), "."}
-	return r.runWhenUnlocked(ctx, call{args: args, dir: dir, out: follow})
+	err := r.runWhenUnlocked(ctx, call{args: args, dir: dir, out: follow})
+	if isPartial := err != nil && snapshot != ""; !isPartial {
+		return err
+	}
+
+	if failure := r.run(ctx, call{args: []string{"forget", "--", snapshot}, limit: ReadLimit}); failure != nil {
+		return fmt.Errorf("%w; its partial snapshot %s stays: %w", err, sanitize.Line(snapshot), failure)
+	}
+	return err
+}
+
+// ListFiles returns the names of the files at the top of a snapshot.
+func (r *Repository) ListFiles(ctx context.Context, snapshot string) (names []string, _ error) {
+	text, err := r.read(ctx, maxListing, "ls", "--json", "--no-lock", "--", snapshot, "/")
+	for line := range bytes.Lines(text) {
+		var node struct{ Name, Type string }
+		if json.Unmarshal(line, &node) == nil && node.Type == "file" {
+			names = append(names, node.Name)
+		}
+	}
+	return names, err
 }
 
 // Fetch writes a snapshot's files into a directory. The caller sets the deadline.
@@ -96,8 +126,8 @@ func (r *Repository) Fetch(ctx context.Context, snapshot, dir string) error {
 	return r.run(ctx, call{args: []string{"restore", "--no-lock", "--target", dir, "--", snapshot}, out: io.Discard})
 }
 
-// ErrAppendOnly means that snapshots which were to be deleted are still there.
-var ErrAppendOnly = errors.New("the repository has not deleted them")
+// ErrAppendOnly means that the storage has refused to delete snapshots.
+var ErrAppendOnly = errors.New("the repository refuses to delete them")
 
 // Forget deletes snapshots that have the tag. Their data stays until "restic prune".
 func (r *Repository) Forget(ctx context.Context, tag string, ids []string) error {
@@ -109,7 +139,9 @@ func (r *Repository) Forget(ctx context.Context, tag string, ids []string) error
 			break
 		}
 	}
-	if errors.Is(failure, errLocked) {
+	if failure != nil && refused.MatchString(failure.Error()) {
+		return fmt.Errorf("%w: %w", ErrAppendOnly, failure)
+	} else if failure != nil {
 		return failure
 	}
 
@@ -119,7 +151,7 @@ func (r *Repository) Forget(ctx context.Context, tag string, ids []string) error
 		return err
 	}
 	if slices.ContainsFunc(left, func(s Snapshot) bool { return slices.Contains(ids, s.ID) }) {
-		return errors.Join(ErrAppendOnly, failure)
+		return ErrAppendOnly
 	}
 	return nil
 }

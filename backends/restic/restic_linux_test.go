@@ -56,6 +56,9 @@ func TestRealRestic(t *testing.T) {
 	if err != nil || len(listed) != 1 || !listed[0].Time.Equal(at) || !slices.Contains(listed[0].Tags, "a=b") {
 		t.Fatalf("got %+v, %v; want one snapshot with its time and tags", listed, err)
 	}
+	if names, err := r.ListFiles(ctx, listed[0].ID); !slices.Equal(names, []string{"rows"}) {
+		t.Errorf("got the files %q, %v; want rows", names, err)
+	}
 	if err := r.Forget(ctx, "ours", []string{listed[0].ID}); err != nil {
 		t.Error(err)
 	}
@@ -75,6 +78,8 @@ func TestFailuresNameTheirCause(t *testing.T) {
 		`printf '%s\n' '{"message_type":"exit_error","code":12,"message":"Fatal: wrong password or no key found"}' >&2; exit 12`:           "failed: wrong password or no key found",
 		`echo 'unable to create lock in backend: repository is already locked by PID 7' >&2; exit 1`:                                       errLocked.Error(),
 		`echo 'Stat(<config/>) returned error, retrying after 1s: Stat: The specified bucket does not exist' >&2; exec sleep 600`:          "finds no repository: Stat: The specified bucket",
+		`echo 'Stat(<config/>) returned error, retrying after 1s: Stat: Access Denied.' >&2; exec sleep 600`:                               "failed: Stat: Access Denied.",
+		`echo '{"message_type":"error","error":{"Op":"open","Err":13},"item":"/b/db.pgdump"}' >&2; exit 3`:                                 "failed: cannot read /b/db.pgdump",
 		`exit 3`: "exit status 3",
 	} {
 		if err := fake(script).run(t.Context(), call{args: []string{"-c", `eval "$SCRIPT"`}}); err == nil || !strings.Contains(err.Error(), want) {
@@ -90,5 +95,33 @@ func TestASilentRepositoryIsGivenUp(t *testing.T) {
 	err := fake("exec sleep 600").run(ctx, call{args: []string{"-c", `eval "$SCRIPT"`}, limit: 200 * time.Millisecond})
 	if err == nil || !strings.Contains(err.Error(), "did not answer within") || ctx.Err() != nil {
 		t.Errorf("got %v, want the call's own deadline", err)
+	}
+}
+
+// fakeCommands returns a repository whose restic is a script that gets the real arguments.
+func fakeCommands(t *testing.T, script string) *Repository {
+	program := filepath.Join(t.TempDir(), "restic")
+	if err := os.WriteFile(program, []byte("#!/bin/sh\n"+script), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	return &Repository{program: program}
+}
+
+func TestAPartialSnapshotIsDeleted(t *testing.T) {
+	r := fakeCommands(t, `[ $1 = backup ] || { echo "$@" >"$0.log"; exit; }
+echo '{"message_type":"summary","snapshot_id":"1a2b"}'; exit 3`)
+
+	err := r.Store(t.Context(), t.TempDir(), time.Now(), nil, nil)
+	if next, _ := os.ReadFile(r.program + ".log"); err == nil || string(next) != "forget -- 1a2b\n" {
+		t.Errorf("got %v, and then %q; want a failure, and the snapshot forgotten", err, next)
+	}
+}
+
+func TestOnlyARefusalIsCalledAppendOnly(t *testing.T) {
+	for said, want := range map[string]bool{"server response: 403 Forbidden": true, "no space left on device": false} {
+		err := fakeCommands(t, "echo '"+said+"' >&2; exit 1").Forget(t.Context(), "ours", []string{"1a2b"})
+		if err == nil || errors.Is(err, ErrAppendOnly) != want || !strings.Contains(err.Error(), said) {
+			t.Errorf("got %v, want %q, as append-only: %t", err, said, want)
+		}
 	}
 }

@@ -34,6 +34,8 @@ var (
 
 // Repository is one whose secrets have been read.
 type Repository struct {
+	OnWait func(why error) // if set, hears that a change waits for another restic
+
 	program string
 	env     []string
 }
@@ -80,7 +82,7 @@ func Open(ctx context.Context, f *fleet.Fleet, o *fleet.Offsite) (*Repository, e
 
 	// restic reads --time in its own zone, where an hour may occur twice.
 	env = append(env, "RESTIC_REPOSITORY="+location, "RESTIC_PASSWORD="+password, "RESTIC_PROGRESS_FPS=1", "TZ=UTC")
-	return &Repository{program, env}, nil
+	return &Repository{program: program, env: env}, nil
 }
 
 // trimAsRestic makes a password's file open the repository with restic alone too.
@@ -109,8 +111,8 @@ func (r *Repository) run(ctx context.Context, c call) error {
 	var said complaints
 	follow := func(line string) {
 		said.add(line)
-		if said.absence != "" {
-			stop() // new versions ask for a missing bucket again and again
+		if said.absence != "" || said.refusal != "" {
+			stop() // new versions ask again and again, also for a missing bucket or with a wrong key
 		}
 	}
 
@@ -129,10 +131,12 @@ func (r *Repository) run(ctx context.Context, c call) error {
 		return nil
 	case said.absence != "":
 		return fmt.Errorf("%w: %s", ErrNoRepository, said.absence)
+	case said.refusal != "":
+		return fmt.Errorf("restic %s failed: %s", c.args[0], said.refusal)
 	case ctx.Err() != nil:
 		return said.explainStop(context.Cause(ctx))
-	case said.isLocked:
-		return errLocked
+	case said.lock != "":
+		return fmt.Errorf("%w: %s", errLocked, said.lock)
 	}
 	return fmt.Errorf("restic %s failed: %s", c.args[0], cmp.Or(said.reason(), err.Error()))
 }
@@ -143,12 +147,16 @@ const lockLimit = 10 * time.Minute
 // runWhenUnlocked removes the locks of dead processes, and waits for those of live ones.
 func (r *Repository) runWhenUnlocked(ctx context.Context, c call) error {
 	pause := retry.Backoff{Min: time.Second, Max: 30 * time.Second}
-	for giveUp := time.Now().Add(lockLimit); ; {
+	giveUp := time.Now().Add(lockLimit)
+	for attempt := 1; ; attempt++ {
 		err := r.run(ctx, c)
 		if !errors.Is(err, errLocked) || time.Now().After(giveUp) {
 			return err
 		}
 
+		if outlastedUnlock := attempt == 2; outlastedUnlock && r.OnWait != nil {
+			r.OnWait(fmt.Errorf("waiting up to %s: %w", human.Span(lockLimit), err))
+		}
 		_ = r.run(ctx, call{args: []string{"unlock"}, limit: ReadLimit}) // the next attempt shows whether it has worked
 		if retry.Sleep(ctx, pause.Next()) != nil {
 			return err
@@ -160,26 +168,43 @@ func (r *Repository) runWhenUnlocked(ctx context.Context, c call) error {
 type complaints struct {
 	fatal, first, retried string
 	absence               string // the reason, if that is a missing repository and not one out of reach
-	isLocked              bool
+	refusal               string // the reason, if the storage refuses the key
+	lock                  string // who holds it
 }
 
 var missingConfig = lazyregexp.New(`(unable to open config file|^Stat\(<config/).*(does not exist|no such file|(Object|Container) Not Found|cannot find the)`)
 
+// refused matches what S3, Swift and restic's own server answer to a key that is wrong, or lacks a right.
+var refused = lazyregexp.New(`(?i)access ?denied|signature we calculated|SignatureDoesNotMatch|InvalidAccessKeyId|access key id you provided|unauthorized|forbidden`)
+
+// add reads a line such as: Stat(<config/>) returned error, retrying after 1s: Stat: Access Denied.
 func (c *complaints) add(text string) {
-	var event struct{ Message string }
-	if json.Unmarshal([]byte(text), &event) == nil && event.Message != "" {
-		text = event.Message
+	var event struct {
+		Message, Item string
+		Error         struct{ Message string } // empty in old versions
 	}
-	c.isLocked = c.isLocked || strings.Contains(text, "repository is already locked")
+	if json.Unmarshal([]byte(text), &event) == nil {
+		if event.Item != "" {
+			text = "cannot read " + event.Item
+		}
+		text = cmp.Or(event.Message, event.Error.Message, text)
+	}
 
 	line, _, _ := strings.Cut(strings.TrimSpace(text), "\n")
 	line = fmt.Sprintf("%.400s", sanitize.Line(line))
 	if reason, isFatal := strings.CutPrefix(line, "Fatal: "); isFatal {
 		c.fatal = cmp.Or(c.fatal, reason)
 	}
+	if strings.Contains(text, "repository is already locked") {
+		c.lock = cmp.Or(c.lock, line)
+	}
 	c.first = cmp.Or(c.first, line)
 	if _, retry, isRetried := strings.Cut(line, "returned error, retrying after "); isRetried {
 		_, c.retried, _ = strings.Cut(retry, ": ")
+		// A key that may only append still makes whole copies.
+		if refused.MatchString(c.retried) && !strings.HasPrefix(line, "Remove(") {
+			c.refusal = cmp.Or(c.refusal, c.retried)
+		}
 	}
 	if missingConfig.MatchString(line) {
 		c.absence = cmp.Or(c.absence, c.reason())
@@ -195,5 +220,5 @@ func (c *complaints) explainStop(cause error) error {
 	if c.retried == "" {
 		return fmt.Errorf("restic was stopped: %w", cause)
 	}
-	return fmt.Errorf("restic was stopped: %w: %s", cause, c.retried)
+	return fmt.Errorf("restic kept failing, and was stopped: %s", c.retried)
 }

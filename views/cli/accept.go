@@ -44,6 +44,10 @@ func (a *App) IsStrict() bool {
 
 // isStrictWith is IsStrict for one plan. The setting alone never keeps users on a bad release.
 func (a *App) isStrictWith(p *actions.Plan) bool {
+	needsKey := func(f actions.Finding) bool { return f.NeedsKey && f.Level == actions.Warn && !f.Accepted }
+	if a.Flags.Yes && slices.ContainsFunc(p.Findings, needsKey) {
+		return true
+	}
 	return a.Flags.Accept.given || (a.IsStrict() && !p.TakesUsersBack())
 }
 

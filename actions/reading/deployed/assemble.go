@@ -194,8 +194,19 @@ func (m *Memo) Services(f *fleet.Fleet, s *watch.State) []Service {
 		}
 		state := ServiceOf(svc, engines, proxies)
 		state.FindStoppedParts(engines)
+		state.ClockAhead = findClockAhead(s, svc)
 		out = append(out, state)
 	}
 	m.gathered = next
 	return out
+}
+
+// findClockAhead goes by the first engine, by name, that answers.
+func findClockAhead(s *watch.State, svc fleet.Service) time.Duration {
+	for _, name := range slices.Sorted(slices.Values(svc.Engines)) {
+		if facts, entry := docker.Latest(s, name); facts != nil && entry.Err == nil {
+			return facts.ClockAhead
+		}
+	}
+	return 0
 }

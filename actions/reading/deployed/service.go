@@ -25,6 +25,8 @@ type Service struct {
 	Stopped []StoppedPart  // known only from the readings of whole engines
 	Held    []StoppedPart  // those that a hold has taken out of Stopped
 
+	ClockAhead time.Duration // of the server whose clock dates its backups; see docker.Facts
+
 	Members []*docker.Container // in place, the containers besides the web part
 
 	Running    bool              // according to the ledger, a run is at work on it

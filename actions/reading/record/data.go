@@ -102,6 +102,56 @@ func (h *History) SetCopied(began time.Time, o *fleet.Offsite) {
 	h.Copy = Copy{Began: later(h.CopiedTo(o), began), To: actions.Hash(nameRepository(o))}
 }
 
+// IsAhead reports whether a backup's date is so far ahead of the server's time that it does not count.
+func IsAhead(began, serverTime time.Time) bool { return began.Sub(serverTime) > time.Hour }
+
+// DropBackupsAhead forgets the backups that a fast clock has dated. They would hide all later ones.
+func (h *History) DropBackupsAhead(serverTime time.Time) {
+	for _, began := range []time.Time{h.EarlierBackup.Began, h.RegularBackup, h.Copy.Began, h.BackedUp, h.Backup.Began} {
+		if IsAhead(began, serverTime) {
+			h.addMisdated(began)
+		}
+	}
+	h.dropBackups(h.IsMisdated)
+}
+
+// IsMisdated reports whether a backup's date was once ahead of the server's time.
+func (h History) IsMisdated(began time.Time) bool {
+	return slices.ContainsFunc(h.Misdated, began.Equal)
+}
+
+func (h *History) addMisdated(dates ...time.Time) {
+	const maxMisdated = 20
+	for _, began := range dates {
+		if !h.IsMisdated(began) {
+			h.Misdated = append(slices.Clip(h.Misdated), began)
+		}
+	}
+	h.Misdated = h.Misdated[max(0, len(h.Misdated)-maxMisdated):]
+}
+
+func (h *History) dropBackups(isDropped func(began time.Time) bool) {
+	if isDropped(h.EarlierBackup.Began) {
+		h.EarlierBackup = Backup{}
+	}
+	if isDropped(h.RegularBackup) {
+		h.RegularBackup = time.Time{}
+	}
+	if isDropped(h.Copy.Began) {
+		h.Copy = Copy{}
+	}
+	if isDropped(h.Backup.Began) {
+		h.Backup = h.EarlierBackup
+	}
+
+	if isDropped(h.BackedUp) {
+		h.BackedUp = h.EarlierBackup.Began
+		if !h.Backup.Incomplete && !h.Backup.IsDoubtful() {
+			h.BackedUp = h.Backup.Began
+		}
+	}
+}
+
 // SetBackup records a backup, unless there is a later one.
 func (h *History) SetBackup(b Backup) {
 	isGood := !b.Incomplete && !b.IsDoubtful()
@@ -187,6 +237,9 @@ func (h History) SourceNow(engine, source string) string {
 
 // mergeData adds what another copy of the history knows of the service's data.
 func (h *History) mergeData(other History) {
+	if h.Misdated != nil {
+		other.dropBackups(h.IsMisdated)
+	}
 	if other.BackedUp.After(h.BackedUp) {
 		h.BackedUp = other.BackedUp
 		h.Unsaved = other.Unsaved

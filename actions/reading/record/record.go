@@ -39,6 +39,9 @@ type History struct {
 	RegularBackup time.Time `json:"regular_backup,omitzero"` // see LastRegularBackup
 	Copy          Copy      `json:"copy,omitzero"`
 
+	// Misdated has the dates that DropBackupsAhead has dropped, since older copies of the record still have them.
+	Misdated []time.Time `json:"misdated,omitempty"`
+
 	// Stopping holds the start times, by ID, of the containers that were last asked to stop.
 	Stopping map[string]time.Time `json:"stopping,omitempty"`
 }
@@ -155,6 +158,10 @@ func (h History) find(matches func(Release) bool) *Release {
 // Merge returns all that the histories know. Where they differ, the first is right, unless
 // a part was replaced.
 func Merge(histories ...History) (all History) {
+	for _, h := range histories {
+		all.addMisdated(h.Misdated...)
+	}
+
 	for _, h := range histories {
 		all.Adoption = cmp.Or(all.Adoption, h.Adoption)
 		if h.Takeover.By > all.Takeover.By {

@@ -47,6 +47,10 @@ type saving struct {
 	Forgets  bool `json:"forgets,omitempty"`   // older copies are deleted after it
 	Inits    bool `json:"inits,omitempty"`     // a missing repository is created
 	CopyOnly bool `json:"copy_only,omitempty"` // Dir is an earlier run's backup
+
+	CopiesFirst bool `json:"copies_first,omitempty"` // old backups are deleted after the copy; earlier releases did that before
+
+	verification *record.Verification // what this execution has found
 }
 
 // ProjectFinder returns the Compose project of a service whose record names none, as before its adoption.
@@ -96,7 +100,11 @@ func NewDir(s fleet.Service, run string, now time.Time) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("set backups.directory for %s: %w", s.Name, err)
 	}
-	return filepath.Abs(filepath.Join(home, fmt.Sprintf("%s-%s-%s", s.Name, now.UTC().Format("20060102-150405"), run[len(run)-4:])))
+	return filepath.Abs(filepath.Join(home, nameBackup(s, run, now)))
+}
+
+func nameBackup(s fleet.Service, run string, now time.Time) string {
+	return fmt.Sprintf("%s-%s-%s", s.Name, now.UTC().Format("20060102-150405"), run[len(run)-4:])
 }
 
 // dataOf is the target of a backup, whose lock keeps two of them apart. With the service's own, it would hold up a rollback.
@@ -132,6 +140,14 @@ func (find ProjectFinder) buildBackup(ctx context.Context, env *actions.Env, w s
 		return nil, fmt.Errorf("backup: %w", err)
 	}
 
+	now, err := readServerTime(ctx, w, found.Service)
+	if err != nil {
+		return nil, fmt.Errorf("backup: %w", err)
+	}
+	p.Dir = filepath.Join(filepath.Dir(p.Dir), nameBackup(s, p.Run, now))
+	planned := &folder{Manifest: newManifest(found, now), dir: p.Dir}
+	planned.ForOffsite = p.Copies
+
 	p.Uses = slices.Concat(data.Targets(s, found.Wanted()...), findDataInOtherRun(found))
 	leftOut := listLeftOut(ctx, found)
 	if len(found.Wanted()) == 0 && len(p.Uses) == 0 {
@@ -149,7 +165,7 @@ func (find ProjectFinder) buildBackup(ctx context.Context, env *actions.Env, w s
 		t.Add("backup/left-out", actions.Note, s.Name, "leaves out %s", text)
 	}
 	judgeStalls(ctx, &t, found)
-	judgeGaps(ctx, &t, found, p.Dir)
+	judgeGaps(ctx, &t, found, planned)
 
 	var hoped record.Verification
 	if p.Verify {
@@ -159,8 +175,6 @@ func (find ProjectFinder) buildBackup(ctx context.Context, env *actions.Env, w s
 		t.Add("backup/room", actions.Note, s.Name, "verifies a database only if its server has room for a second copy")
 	}
 	if found.Silent == nil {
-		planned := &folder{Manifest: newManifest(found, env.Now()), dir: p.Dir}
-		planned.ForOffsite = p.Copies
 		p.Expired = planRetention(&t, s, found.History, planned, hoped)
 	}
 	return t.Into(p.plan(env, w, s))

@@ -22,13 +22,19 @@ const planLimit = 20 * time.Second
 const momentTables = 50e6
 
 // PlanBeforeMigration describes the backup of Step in a deploy's plan, and returns those that it replaces.
-func PlanBeforeMigration(ctx context.Context, t *services.Findings, env *actions.Env, w services.World, found *data.List, dir string) (expired []string) {
+func PlanBeforeMigration(ctx context.Context, t *services.Findings, w services.World, found *data.List, dir string) (expired []string) {
 	judgeStalls(ctx, t, found)
 	if found.Backups.Keep.IsAll() {
 		return nil
 	}
 
-	planned := &folder{Manifest: newManifest(found, env.Now()), dir: dir}
+	now, err := readServerTime(ctx, w, found.Service)
+	if err != nil {
+		t.Add("backup/keep", actions.Note, found.Name, "deletes no backup: %v", err)
+		return nil
+	}
+
+	planned := &folder{Manifest: newManifest(found, now), dir: dir}
 	planned.BeforeMigration = true
 	_, planned.LiveRun = readLiveRelease(ctx, w, found.Service)
 	return planRetention(t, found.Service, found.History, planned, "")
@@ -86,7 +92,7 @@ func judgeLocks(ctx context.Context, t *services.Findings, found *data.List, s d
 }
 
 // judgeGaps notes what the backup will lack, as far as a plan can tell. It warns of none, so that the rest is saved.
-func judgeGaps(ctx context.Context, t *services.Findings, found *data.List, dir string) {
+func judgeGaps(ctx context.Context, t *services.Findings, found *data.List, planned *folder) {
 	ctx, cancel := context.WithTimeout(ctx, planLimit)
 	defer cancel()
 
@@ -94,7 +100,11 @@ func judgeGaps(ctx context.Context, t *services.Findings, found *data.List, dir 
 		t.Add("backup/incomplete", actions.Note, found.Name, "will be incomplete: %s does not answer", silent.Name)
 	}
 
-	free, isKnown := findRoom(dir)
+	free, isKnown := findRoom(planned.dir)
+	for _, e := range listSpares(found.Service, planned) {
+		free += e.Size()
+	}
+
 	for _, s := range found.Wanted() {
 		var size int64
 		if s.Directory != "" && s.Database == "" && s.Owner.State == docker.Running {

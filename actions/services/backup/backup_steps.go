@@ -23,6 +23,8 @@ func (p saving) plan(env *actions.Env, w services.World, s fleet.Service) (*acti
 	s.Compose.Project = cmp.Or(p.Project, s.Compose.Project)
 	c := copier{w, env, s}
 
+	p.verification = new(record.Verification)
+
 	raw, err := json.Marshal(p)
 	plan := &actions.Plan{
 		ID:       p.Run,
@@ -43,13 +45,22 @@ func (p saving) plan(env *actions.Env, w services.World, s fleet.Service) (*acti
 
 	plan.Steps = append(p.listLocalSteps(c), plan.Steps...)
 	if p.Copies {
-		// A backup that lacked the room for its test is good all the same.
-		plan.Unaffected = func(failed, later int) bool {
-			leavesBackup := slices.Contains([]string{keyVerify, keyExpire}, plan.Steps[failed].Key)
-			return leavesBackup && slices.Contains([]string{keyCopy, keyForget}, plan.Steps[later].Key)
-		}
+		plan.Unaffected = func(failed, later int) bool { return p.mayFollow(plan.Steps[failed].Key, plan.Steps[later].Key) }
 	}
 	return plan, err
+}
+
+// mayFollow reports whether a step still runs after the failure of another. A backup that lacked the room
+// for its test is good all the same, and a repository out of reach must not fill this disk.
+func (p saving) mayFollow(failed, later string) bool {
+	switch later {
+	case keyCopy, keyForget:
+		return failed == keyVerify || failed == keyExpire
+	case keyExpire:
+		lackedRoom := failed == keyVerify && *p.verification == record.NoRoom
+		return p.CopiesFirst && (failed == keyCopy || lackedRoom)
+	}
+	return false
 }
 
 const (
@@ -65,8 +76,8 @@ func (p saving) listLocalSteps(c copier) []actions.Step {
 	if p.Judged {
 		steps = append(steps, p.completeStep())
 	}
-	if p.Expired != nil {
-		steps = append(steps, p.expireStep(c.service))
+	if p.Expired != nil && !p.CopiesFirst {
+		steps = append(steps, p.expireStep(c))
 	}
 
 	for i := range steps {
@@ -131,10 +142,20 @@ func (p saving) saveBeforeMigration(ctx context.Context, s *saver) error {
 	return nil
 }
 
-func (p saving) expireStep(s fleet.Service) actions.Step {
-	return services.Repeatable(s, keyExpire, "delete "+human.Count(len(p.Expired), "old backup"), func(_ context.Context, pr actions.Progress) error {
-		return p.expire(pr, s)
+func (p saving) expireStep(c copier) actions.Step {
+	return services.Repeatable(c.service, keyExpire, "delete "+human.Count(len(p.Expired), "old backup"), func(ctx context.Context, pr actions.Progress) error {
+		if p.CopiesFirst && p.hasRestoreBegun(ctx, c) {
+			pr.Log("kept the old backups: a restore has begun, and may need one")
+			return nil
+		}
+		return p.expire(pr, c.service)
 	})
+}
+
+// hasRestoreBegun matters after an off-site copy, for which no restore waits.
+func (p saving) hasRestoreBegun(ctx context.Context, c copier) bool {
+	estate, _ := services.ReadReachableEstate(ctx, c.world, c.service) // without a server, none is under way
+	return estate.History.Restore.Unfinished && estate.History.Restore.Run != p.Despite
 }
 
 func (p saving) expire(pr actions.Progress, s fleet.Service) error {
@@ -167,7 +188,13 @@ func (p saving) saveAndRecord(ctx context.Context, s *saver) (m Manifest, err er
 		_ = markVerification(last.Dir, last.Verification) // earlier releases have it only in the record
 	}
 
-	markInherited(&folder{Manifest: newManifest(s.found, s.env.Now()), dir: p.Dir}, s.found.History)
+	now, err := readServerTime(ctx, s.world, s.found.Service)
+	if err != nil {
+		return m, err
+	}
+	fresh := &folder{Manifest: newManifest(s.found, now), dir: p.Dir}
+	markInherited(fresh, s.found.History)
+	s.spares = &spares{left: listSpares(s.service, fresh), pr: s.pr}
 
 	for _, on := range s.found.Engines {
 		isHere, _ := on.Engine.IsOnThisMachine(ctx) // if it is silent, saving its data fails too
@@ -183,10 +210,11 @@ func (p saving) saveAndRecord(ctx context.Context, s *saver) (m Manifest, err er
 	if m.Missing != nil {
 		heading = "Incomplete backup: "
 	}
-	lines := slices.Concat([]string{heading + p.Dir}, describeLeftOut(m.LeftOut), describeCures(s.service, m.Missing))
+	lines := slices.Concat([]string{heading + p.Dir}, describeLeftOut(m.LeftOut), describeCures(s.service, m.Missing), s.spares.describeDeleted())
 	s.pr.Note(actions.Notes{actions.NoteVerdict: lines})
 
 	err = s.amendReachable(ctx, m, func(h *record.History) {
+		h.DropBackupsAhead(m.Began)
 		h.SetBackup(p.summarise(m, s.env.Actor.Host))
 		if p.Despite != "" && h.Restore.Run == p.Despite {
 			h.Restore = record.Restore{Run: p.Despite}
@@ -240,6 +268,9 @@ func (p saving) verifyStep(c copier) actions.Step {
 
 		if lacksRoom(failure) { // the run ends here, and this disk must not fill up as well
 			unverified := fmt.Errorf("not verified: not enough space for %w. The backup is kept; free some space, or leave out --verify", failure)
+			if p.CopiesFirst { // see mayFollow
+				return unverified
+			}
 			return errors.Join(unverified, p.expire(pr, c.service))
 		}
 		if failure == nil && from.Missing == nil {
@@ -262,6 +293,7 @@ func judgeVerification(ctx context.Context, failure error) record.Verification {
 }
 
 func (p saving) recordVerification(ctx context.Context, pr actions.Progress, c copier, from *folder, result record.Verification) {
+	*p.verification = result
 	if result == record.NoRoom && from.has(failedFile) { // an earlier attempt has shown more
 		return
 	}

@@ -2,34 +2,66 @@ package backup
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
+	"ringside/actions/reading/record"
 	"ringside/backends/fleet"
 )
 
+// recentFor is how long retention by the calendar keeps every backup.
+const recentFor = 48 * time.Hour
+
 // chooseExpired is the retention of directories and repositories alike. The series is sorted newest
-// first. Nothing expires unless it begins with a good backup.
-func chooseExpired(series []Entry, keep fleet.Keep) (expired []Entry) {
+// first, and now is the server's time.
+func chooseExpired(series []Entry, keep fleet.Keep, now time.Time) []Entry {
+	counted := slices.DeleteFunc(slices.Clone(series), func(e Entry) bool { return record.IsAhead(e.Began, now) })
+	ifDatesAreRight := chooseUnneeded(series, keep) // the server's own clock may be the wrong one
+
+	return slices.DeleteFunc(chooseUnneeded(counted, keep), func(e Entry) bool {
+		return isKeptAsRecent(e, keep, now) || !hasEntry(ifDatesAreRight, e)
+	})
+}
+
+// chooseSpares returns the backups that the last retention has kept only because they were recent.
+func chooseSpares(series []Entry, keep fleet.Keep) []Entry {
+	newest := slices.IndexFunc(series, Entry.isGood)
+	if newest < 0 {
+		return nil
+	}
+	return slices.DeleteFunc(chooseUnneeded(series[newest:], keep), func(e Entry) bool { return !isKeptAsRecent(e, keep, series[newest].Began) })
+}
+
+func isKeptAsRecent(e Entry, keep fleet.Keep, now time.Time) bool {
+	goesByCalendar := keep.Days+keep.Weeks+keep.Months > 0
+	return goesByCalendar && now.Sub(e.Began) < recentFor
+}
+
+func hasEntry(entries []Entry, e Entry) bool {
+	return slices.ContainsFunc(entries, func(other Entry) bool { return other.Name == e.Name })
+}
+
+// chooseUnneeded applies the rules that need no clock. All are needed unless the series begins with a good backup.
+func chooseUnneeded(series []Entry, keep fleet.Keep) (unneeded []Entry) {
 	if keep.IsAll() || len(series) == 0 || !series[0].isGood() {
 		return nil
 	}
 
 	good := slices.DeleteFunc(slices.Clone(series), func(e Entry) bool { return !e.isGood() })
-	spared := slices.Concat(chooseByCalendar(good, keep), findProtected(good), findFirstAttempt(series))
+	spared := slices.Concat(chooseByCalendar(good, keep), findProtected(good), findBeforeMigrations(series))
 
 	newerGood := 0
 	for _, e := range series {
-		isRecent := newerGood < max(keep.Last, 1)
-		isSpared := slices.ContainsFunc(spared, func(other Entry) bool { return other.Name == e.Name })
-		if !isRecent && !isSpared {
-			expired = append(expired, e)
+		isAmongLast := newerGood < max(keep.Last, 1)
+		if !isAmongLast && !hasEntry(spared, e) {
+			unneeded = append(unneeded, e)
 		}
 		if e.isGood() {
 			newerGood++
 		}
 	}
-	return expired
+	return unneeded
 }
 
 // chooseByCalendar keeps both ends of a day, so that a backup made by hand replaces no nightly one. It
@@ -64,7 +96,11 @@ func groupByPeriod(entries []Entry, periodOf func(time.Time) string, count int) 
 // findProtected returns the good backups that stay under any setting.
 func findProtected(good []Entry) []Entry {
 	newest, earlier := good[0], good[1:]
-	protected := findLastBeforeLoss(newest, earlier)
+
+	var protected []Entry
+	for _, l := range findLosses(newest, earlier) {
+		protected = append(protected, l.before)
+	}
 
 	if i := slices.IndexFunc(good, func(e Entry) bool { return e.IsVerified }); i >= 0 {
 		protected = append(protected, good[i])
@@ -75,14 +111,26 @@ func findProtected(good []Entry) []Entry {
 	return protected
 }
 
-// findFirstAttempt matters to a deploy that is typed again, which saves what its first attempt has migrated.
-func findFirstAttempt(series []Entry) []Entry {
-	for _, e := range slices.Backward(series) {
-		if e.BeforeMigration && e.liveRun == series[0].liveRun {
-			return []Entry{e}
+// findBeforeMigrations returns the backups from before the migrations of the coming, the live and the
+// previous release. The attempts to deploy one release are those that found the same release live. The
+// first has the data that no attempt has migrated, and the last has what users wrote since.
+func findBeforeMigrations(series []Entry) (found []Entry) {
+	const releases = 3
+
+	var liveRuns []string
+	for _, e := range series {
+		if e.BeforeMigration && len(liveRuns) < releases && !slices.Contains(liveRuns, e.liveRun) {
+			liveRuns = append(liveRuns, e.liveRun)
 		}
 	}
-	return nil
+
+	for _, run := range liveRuns {
+		attempts := slices.DeleteFunc(slices.Clone(series[1:]), func(e Entry) bool { return !e.BeforeMigration || e.liveRun != run })
+		if len(attempts) > 0 {
+			found = append(found, attempts[0], attempts[len(attempts)-1])
+		}
+	}
+	return found
 }
 
 // Data of at least minLoss bytes may be lost if it has shrunk by lossFactor.
@@ -91,13 +139,18 @@ const (
 	lossFactor = 10
 )
 
-// findLastBeforeLoss returns, for each source that has shrunk, the last backup from before that.
-// A server that awaits its restore has complete backups too, of nothing.
-func findLastBeforeLoss(backup Entry, earlier []Entry) (found []Entry) {
-	for source, size := range backup.sizes {
-		muchMore := max(minLoss, lossFactor*size)
+// loss is a database or a volume that has shrunk.
+type loss struct {
+	source string
+	before Entry // the last backup in which it was large
+}
+
+// findLosses compares a backup with earlier ones. A server that awaits its restore has complete backups too, of nothing.
+func findLosses(backup Entry, earlier []Entry) (found []loss) {
+	for _, source := range slices.Sorted(maps.Keys(backup.sizes)) {
+		muchMore := max(minLoss, lossFactor*backup.sizes[source])
 		if i := slices.IndexFunc(earlier, func(e Entry) bool { return e.sizes[source] >= muchMore }); i >= 0 {
-			found = append(found, earlier[i])
+			found = append(found, loss{source, earlier[i]})
 		}
 	}
 	return found

@@ -11,6 +11,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
+	"ringside/backends/base/human"
 	"ringside/backends/fleet"
 	"ringside/backends/restic"
 )
@@ -67,14 +68,16 @@ func TestOffsiteRetentionOverADrawnYear(t *testing.T) {
 			if isOwn[snapshot.ID] = own; own {
 				made = append(made, snapshot.Time)
 			}
-			if e, isBackup := describeSnapshot(snapshot); isBackup && e.IsOf(s) {
-				stored = slices.Insert(stored, 0, e)
+			e, isBackup := describeSnapshot(snapshot)
+			if !isBackup || !e.IsOf(s) {
+				continue
 			}
+			stored = slices.Insert(stored, 0, e)
 
-			for _, e := range chooseExpired(stored, keep) {
+			for _, e := range chooseExpired(stored, keep, snapshot.Time) {
 				stored = slices.DeleteFunc(stored, func(other Entry) bool { return other.Name == e.Name })
 			}
-			if len(stored) > 0 && !isOwn[stored[0].Snapshot] {
+			if !isOwn[stored[0].Snapshot] {
 				t.Fatalf("seed %d: %q counts as the site's own", seed, snapshot.Tags)
 			}
 		}
@@ -108,6 +111,7 @@ func listWanted(made []time.Time, keep fleet.Keep) (wanted []time.Time) {
 
 		reasons := []bool{
 			len(made)-i <= keep.Last,
+			made[len(made)-1].Sub(at) < 48*time.Hour,
 			(isFirst(day) || endsDay) && isRecent(day, keep.Days),
 			isFirst(week) && isRecent(week, keep.Weeks),
 			isFirst(month) && isRecent(month, keep.Months),
@@ -144,18 +148,23 @@ func TestLatest(t *testing.T) {
 		entries []Entry
 		want    string // the night and the number passed over, or a part of the error
 	}{
-		"plain":              {[]Entry{night(1, 1e6), night(0, 2e6)}, "night 1, 0 passed"},
-		"flawed":             {[]Entry{night(2, 1e6, beforeRestore), night(1, 1e6, incomplete), night(0, 1e6)}, "night 0, 2 passed"},
-		"empty server":       {[]Entry{night(3, 900), night(2, 900), night(1, 1e6), night(0, 1e6)}, "night 1, 2 passed"},
-		"restored since":     {[]Entry{night(2, 1e6), night(1, 900), night(0, 1e6)}, "night 2, 0 passed"},
-		"tiny":               {[]Entry{night(1, 10), night(0, 1000)}, "night 1, 0 passed"},
-		"shrunk long ago":    {[]Entry{night(90, 900), night(0, 1e6)}, "perhaps on purpose"},
-		"old, but not small": {[]Entry{night(90, 1e6, incomplete), night(0, 1e6)}, "night 0, 1 passed"},
-		"none":               {[]Entry{night(0, 1e6, incomplete)}, "no complete backup"},
-		"two sites":          {[]Entry{night(1, 1e6), night(0, 1e6, func(e *Entry) { e.Site += ".de" })}, "name the one"},
-		"of release 0.7":     {[]Entry{night(1, 1e6), night(0, 1e6, func(e *Entry) { e.Site = "" })}, "night 1, 0 passed"},
+		"plain":               {[]Entry{night(1, 1e6), night(0, 2e6)}, "night 1, 0 passed"},
+		"flawed":              {[]Entry{night(2, 1e6, beforeRestore), night(1, 1e6, incomplete), night(0, 1e6)}, "night 0, 2 passed"},
+		"empty server":        {[]Entry{night(3, 900), night(2, 900), night(1, 1e6), night(0, 1e6)}, "night 3, 0 passed"},
+		"restored since":      {[]Entry{night(2, 1e6), night(1, 900), night(0, 1e6)}, "night 2, 0 passed"},
+		"tiny":                {[]Entry{night(1, 10), night(0, 1000)}, "night 1, 0 passed"},
+		"shrunk long ago":     {[]Entry{night(90, 900), night(0, 1e6)}, "night 90, 0 passed"},
+		"renamed":             {[]Entry{night(1, 1e6, func(e *Entry) { e.Name = "keep-me" }), night(0, 1e6)}, "night 1, 0 passed"},
+		"renamed safety copy": {[]Entry{night(1, 1e6, func(e *Entry) { e.Name, e.madeFor = "keep-me", "before restore" }), night(0, 1e6)}, "night 0, 1 passed"},
+		"fast clock":          {[]Entry{night(94, 1e6), night(93, 1e6), night(90, 1e6)}, "whether shop-20260405-033000-7k2p or shop-20260401-033000-7k2p"},
+		"fast, but flawed":    {[]Entry{night(93, 1e6, incomplete), night(90, 1e6)}, "night 90, 1 passed"},
+		"fast, but alone":     {[]Entry{night(93, 1e6)}, "night 93, 0 passed"},
+		"old, but not small":  {[]Entry{night(90, 1e6, incomplete), night(0, 1e6)}, "night 0, 1 passed"},
+		"none":                {[]Entry{night(0, 1e6, incomplete)}, "no complete backup"},
+		"two sites":           {[]Entry{night(1, 1e6), night(0, 1e6, func(e *Entry) { e.Site += ".de" })}, "name the one"},
+		"of release 0.7":      {[]Entry{night(1, 1e6), night(0, 1e6, func(e *Entry) { e.Site = "" })}, "night 1, 0 passed"},
 	} {
-		chosen, passed, err := chooseLatest(c.entries)
+		chosen, passed, err := chooseLatest(c.entries, firstNight.AddDate(0, 0, 90).Add(-time.Hour))
 		got := fmt.Sprintf("night %d, %d passed", chosen.Began.Sub(firstNight)/(24*time.Hour), len(passed))
 		if err != nil {
 			got = err.Error()
@@ -173,9 +182,32 @@ func TestLatestWarnsOfABackupOfAServerThatAwaitsItsRestore(t *testing.T) {
 	for restore, wantsWarning := range map[string]bool{"": true, "run": false} {
 		var found services.Findings
 		from.judgeChoice(&found, newShop(fleet.Backups{}), record.History{Releases: []record.Release{{At: built}}, Restore: record.Restore{Run: restore}}, empty.Began)
-		if warns := len(found) == 1 && found[0].Level == actions.Warn && strings.Contains(found[0].Text, old.Name); warns != wantsWarning {
+		if warns := len(found) == 1 && found[0].Level == actions.Warn && found[0].NeedsKey && strings.Contains(found[0].Text, old.Name); warns != wantsWarning {
 			t.Errorf("after the restore %q: got %+v, want a warning: %t", restore, found, wantsWarning)
 		}
+	}
+}
+
+func TestLatestWarnsOfDataThatHasShrunk(t *testing.T) {
+	full, drained := newEntry(firstNight, 92e3), newEntry(firstNight.AddDate(0, 0, 30), 900)
+	from := source{folder: &folder{Manifest: Manifest{Began: drained.Began}}, isLatest: true, shrunk: describeLosses(drained, []Entry{drained, full})}
+
+	var found services.Findings
+	from.judgeChoice(&found, newShop(fleet.Backups{}), record.History{}, drained.Began)
+	want := fmt.Sprintf("db, the first has %s in this backup, and had %s in %s", human.Size(900), human.Size(92e3), full.Name)
+	if len(found) != 1 || found[0].ID() != "restore/shrunk" || !found[0].NeedsKey || !strings.Contains(found[0].Text, want) {
+		t.Errorf("got %+v, want a warning that needs its key, with %q", found, want)
+	}
+}
+
+func TestLatestRefusesAWrongDateAlsoOnceItHasPassed(t *testing.T) {
+	fast, right := newEntry(firstNight.Add(time.Hour), 900), newEntry(firstNight, 900)
+	from := source{folder: &folder{Manifest: Manifest{Began: fast.Began}}, isLatest: true, candidates: []Entry{fast, right}}
+
+	var found services.Findings
+	from.judgeChoice(&found, newShop(fleet.Backups{}), record.History{Misdated: []time.Time{fast.Began}}, fast.Began)
+	if len(found) != 1 || !found[0].Firm || !strings.Contains(found[0].Text, fast.Name+" or "+right.Name) {
+		t.Errorf("got %+v, want a refusal that names both", found)
 	}
 }
 

@@ -34,6 +34,8 @@ type Entry struct {
 	sizes      map[string]int64 // of the files, by source
 	liveRun    string
 	awaitsCopy bool
+	madeFor    string   // the Occasion that its manifest records
+	replaces   []string // partial snapshots of the same backup
 }
 
 // Origin says whose backup it is.
@@ -46,8 +48,18 @@ type Origin struct {
 
 func (e Entry) isGood() bool { return e.Flaw == "" }
 
-// isUsable reports whether Ringside may pick the backup by itself.
-func (e Entry) isUsable() bool { return e.isGood() && e.Occasion() == "" }
+// isUsable reports whether the backup may be "latest".
+func (e Entry) isUsable() bool { return e.explainLeftOut() == "" }
+
+// explainLeftOut returns why the backup cannot be "latest", or "". Earlier releases have the occasion only in the name.
+func (e Entry) explainLeftOut() string {
+	if why := cmp.Or(e.Flaw, e.madeFor); why != "" {
+		return why
+	}
+	return strings.ReplaceAll(safetyName.FindString(strings.TrimPrefix(e.Name, e.Service)), "-", " ")
+}
+
+var safetyName = lazyregexp.New(`before-(restore|upgrade|rollback|resume)`)
 
 // Size returns that of its files.
 func (e Entry) Size() (size int64) {
@@ -128,6 +140,7 @@ func (f *folder) describe() Entry {
 		Flaw:            f.findFlaw(),
 		sizes:           map[string]int64{},
 		liveRun:         f.LiveRun,
+		madeFor:         sanitize.Line(f.Occasion),
 		awaitsCopy:      f.ForOffsite && !f.has(copiedFile),
 	}
 
@@ -161,6 +174,7 @@ func listFolders(home string) (folders []*folder) {
 const (
 	ownTag      = "ringside"
 	verifiedTag = "verified"
+	replacesTag = "replaces"
 	sizePrefix  = "size."
 )
 
@@ -180,6 +194,9 @@ func (e Entry) listTags() []string {
 			tags = append(tags, name+"="+url.QueryEscape(*text))
 		}
 	}
+	for _, partial := range e.replaces {
+		tags = append(tags, replacesTag+"="+url.QueryEscape(partial))
+	}
 	for source, size := range e.sizes {
 		tags = append(tags, sizePrefix+url.QueryEscape(source)+"="+strconv.FormatInt(size, 10))
 	}
@@ -197,6 +214,8 @@ func describeSnapshot(s restic.Snapshot) (_ Entry, isBackup bool) {
 		if source, isSize := strings.CutPrefix(name, sizePrefix); isSize {
 			source, _ = url.QueryUnescape(source)
 			e.sizes[source], _ = strconv.ParseInt(escaped, 10, 64)
+		} else if name == replacesTag {
+			e.replaces = append(e.replaces, escaped)
 		} else if field := fields[name]; field != nil {
 			text, _ := url.QueryUnescape(escaped)
 			*field = sanitize.Line(text)
@@ -216,8 +235,25 @@ func listSnapshots(ctx context.Context, repository *restic.Repository) (entries 
 		}
 	}
 
+	entries = dropReplaced(entries)
 	sortNewestFirst(entries)
 	return entries, err
+}
+
+// dropReplaced leaves out partial snapshots. It also clears each claim to replace anything but such a
+// snapshot of the same backup, since retention deletes those too.
+func dropReplaced(entries []Entry) []Entry {
+	nameOf := map[string]string{}
+	for _, e := range entries {
+		nameOf[e.Snapshot] = e.Name
+	}
+
+	var partial []string
+	for i, e := range entries {
+		entries[i].replaces = slices.DeleteFunc(e.replaces, func(id string) bool { return nameOf[id] != e.Name })
+		partial = append(partial, entries[i].replaces...)
+	}
+	return slices.DeleteFunc(entries, func(e Entry) bool { return slices.Contains(partial, e.Snapshot) })
 }
 
 func sortNewestFirst(entries []Entry) {

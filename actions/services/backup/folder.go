@@ -45,6 +45,7 @@ type Manifest struct {
 	Release Release           `json:"release,omitzero"` // the live one
 	Jobs    map[string]string `json:"jobs,omitempty"`   // see record.History.JobsOnData
 
+	Occasion        string `json:"occasion,omitempty"` // see Entry.Occasion; it outlasts a new name
 	BeforeMigration bool   `json:"before_migration,omitempty"`
 	LiveRun         string `json:"live_run,omitempty"`    // the run that has deployed Release
 	ForOffsite      bool   `json:"for_offsite,omitempty"` // it is to be copied, until it has the mark of that
@@ -96,6 +97,7 @@ type draft struct {
 	room    int64 // what may be written before the disk is asked again
 
 	isBesideLiveData bool // which then needs room to grow
+	spares           *spares
 }
 
 func draftOf(dir string) string {
@@ -150,6 +152,9 @@ func (d *draft) checkRoom(size int64) error {
 	}
 
 	free, isKnown := findRoom(d.dir)
+	for isKnown && size > free-reserve && d.spares.deleteOldest() {
+		free, isKnown = findRoom(d.dir)
+	}
 	if isKnown && size > free-reserve {
 		why := fmt.Errorf("no space left for it in %s", filepath.Dir(d.dir))
 		if d.isBesideLiveData {

@@ -17,6 +17,7 @@ import (
 type unwatched struct{ actions.Progress }
 
 func (unwatched) Amount(int64, int64, string) {}
+func (unwatched) Log(string, ...any)          {}
 
 func writeBackup(t *testing.T) (dir string) {
 	dir = filepath.Join(t.TempDir(), "shop")

@@ -44,8 +44,9 @@ type timetable struct {
 	service fleet.Service
 	times   cron.Schedule
 
-	waitingSince time.Time // for a service that has no record yet
-	due          time.Time // the record is not read before
+	waitingSince time.Time     // for a service that has no record yet
+	due          time.Time     // by the server's clock; the record is not read before
+	serverAhead  time.Duration // of this machine's clock, when the record was last read
 
 	failure *setback // nil if the last attempt has worked
 }
@@ -61,7 +62,7 @@ const longestPause = 30 * time.Minute
 
 func (t *timetable) plan(ctx context.Context, env *actions.Env, reg *actions.Registry, all []deployed.Service) (*actions.Plan, error) {
 	now := env.Now()
-	if t.isFixedByHand(all) {
+	if t.isFixedByHand(all, now) {
 		t.failure = nil
 		return nil, schedule.Idle{Why: fmt.Errorf("%w: another run has already done this", actions.ErrNothingToDo)}
 	}
@@ -94,15 +95,18 @@ func (t *timetable) isPausing(now time.Time) bool {
 	if t.failure == nil {
 		return false
 	}
-	return now.Before(t.failure.at.Add(t.failure.pause)) && now.Before(t.times.Next(t.failure.at.Local()))
+	next := t.times.Next(t.toServerTime(t.failure.at))
+	return now.Before(t.failure.at.Add(t.failure.pause)) && t.toServerTime(now).Before(next)
 }
+
+func (t *timetable) toServerTime(own time.Time) time.Time { return own.Add(t.serverAhead).Local() }
 
 // isDue asks the service's record, which also knows the backups of other machines.
 func (t *timetable) isDue(ctx context.Context, now time.Time) (bool, error) {
 	if t.waitingSince.IsZero() {
 		t.waitingSince = now
 	}
-	if now.Before(t.due) {
+	if t.toServerTime(now).Before(t.due) {
 		return false, nil
 	}
 
@@ -110,14 +114,21 @@ func (t *timetable) isDue(ctx context.Context, now time.Time) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	t.due = t.times.Next(findScheduleStart(estate.History, t.waitingSince).Local())
-	return !t.due.IsZero() && !now.Before(t.due), nil
+	serverTime, err := readServerTime(ctx, t.world, estate.Service)
+	if err != nil {
+		return false, err
+	}
+
+	t.serverAhead = serverTime.Sub(now)
+	t.due = t.times.Next(findScheduleStart(estate.History, t.toServerTime(t.waitingSince), serverTime).Local())
+	return !t.due.IsZero() && !serverTime.Before(t.due), nil
 }
 
 // findScheduleStart returns the time after which the next scheduled one counts. A new record waits, since
 // a rebuilt server has no data before its restore. An incomplete backup counts: a second would lack the
 // same data, and many would fill the disk.
-func findScheduleStart(h record.History, withoutRecord time.Time) time.Time {
+func findScheduleStart(h record.History, withoutRecord, serverTime time.Time) time.Time {
+	h.DropBackupsAhead(serverTime)
 	last := h.LastBackup()
 	wasCutShort := last.Verification == record.Verifying
 	if !last.Began.IsZero() && !last.BeforeMigration && !wasCutShort {
@@ -127,7 +138,7 @@ func findScheduleStart(h record.History, withoutRecord time.Time) time.Time {
 		return good
 	}
 
-	if built := h.FirstDeploy(); !built.IsZero() {
+	if built := findFirstDeploy(h); !built.IsZero() && !record.IsAhead(built, serverTime) {
 		return built
 	}
 	return withoutRecord
@@ -138,7 +149,7 @@ func (t *timetable) lacksCopy() bool {
 	return t.service.Backups.Offsite != nil && slices.ContainsFunc(listCopyable(t.service, home), func(e Entry) bool { return e.awaitsCopy })
 }
 
-func (t *timetable) isFixedByHand(all []deployed.Service) bool {
+func (t *timetable) isFixedByHand(all []deployed.Service, now time.Time) bool {
 	if t.failure == nil {
 		return false
 	}
@@ -147,7 +158,8 @@ func (t *timetable) isFixedByHand(all []deployed.Service) bool {
 	}
 
 	return slices.ContainsFunc(all, func(s deployed.Service) bool {
-		return s.Name == t.service.Name && s.History.LastRegularBackup().After(t.failure.at)
+		s.History.DropBackupsAhead(t.toServerTime(now))
+		return s.Name == t.service.Name && s.History.LastRegularBackup().After(t.toServerTime(t.failure.at))
 	})
 }
 

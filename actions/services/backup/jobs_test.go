@@ -21,18 +21,19 @@ func TestWhenTheScheduleStarts(t *testing.T) {
 		"migration since":         {[]record.Backup{{Began: nightly}, {Began: later, BeforeMigration: true}}, nightly},
 		"incomplete since":        {[]record.Backup{{Began: nightly}, {Began: later, Incomplete: true}}, later},
 		"killed in its test":      {[]record.Backup{{Began: nightly}, {Began: later, Verification: record.Verifying}}, nightly},
+		"dated by a fast clock":   {[]record.Backup{{Began: nightly}, {Began: later.AddDate(0, 0, 3)}}, nightly},
 		"made on another machine": {[]record.Backup{{Began: later, Machine: "laptop"}}, later},
 	} {
 		h := record.History{Releases: []record.Release{{At: later}, {At: built}}}
 		for _, b := range c.backups {
 			h.SetBackup(b)
 		}
-		if got := findScheduleStart(h, serveStart); !got.Equal(c.want) {
+		if got := findScheduleStart(h, serveStart, serveStart); !got.Equal(c.want) {
 			t.Errorf("%s: got second %d, want %d", name, got.Unix(), c.want.Unix())
 		}
 	}
 
-	if got := findScheduleStart(record.History{}, serveStart); !got.Equal(serveStart) {
+	if got := findScheduleStart(record.History{}, serveStart, serveStart); !got.Equal(serveStart) {
 		t.Errorf("without a record: got %v, want the start of serve", got)
 	}
 }
@@ -52,5 +53,21 @@ func TestFailuresSlowRetriesButNotTheNextBackup(t *testing.T) {
 	}
 	if attempts < 48 || attempts > 55 || table.isPausing(now) {
 		t.Errorf("got %d attempts in a day, and a pause at the next scheduled time: %t; want two an hour, and none", attempts, table.isPausing(now))
+	}
+}
+
+// A container's label keeps the record as it was at the deploy.
+func TestAWrongDateInAnOldCopyOfTheRecordHidesNoBackup(t *testing.T) {
+	var label record.History
+	label.SetBackup(record.Backup{Began: firstNight.AddDate(0, 0, 3)})
+
+	current := label
+	current.DropBackupsAhead(firstNight)
+	current.SetBackup(record.Backup{Began: firstNight})
+
+	for _, h := range []record.History{record.Merge(current, label), record.Merge(label, current)} {
+		if got := findScheduleStart(h, time.Time{}, firstNight.AddDate(0, 0, 4)); !got.Equal(firstNight) {
+			t.Errorf("got %v, want %v", got, firstNight)
+		}
 	}
 }

@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"ringside/actions"
 	"ringside/actions/reading/record"
@@ -41,6 +43,7 @@ func (p *saving) planCopy(t *services.Findings, s fleet.Service, args actions.Ar
 	}
 
 	p.Copies = true
+	p.CopiesFirst = true
 	p.Forgets = !offsite.Keep.IsAll()
 	p.Inits = args[argInit] == "true"
 	if p.Inits {
@@ -76,7 +79,7 @@ func listCopyable(s fleet.Service, home string) (own []Entry) {
 			continue
 		}
 		e := f.describe()
-		if e.isExactly(s) && e.isUsable() {
+		if e.isExactly(s) && e.isUsable() && e.Occasion() == "" {
 			own = append(own, e)
 		}
 	}
@@ -93,6 +96,9 @@ func (u uploader) listSteps() (steps []actions.Step) {
 	if u.Copies {
 		steps = append(steps, services.Repeatable(u.service, keyCopy, "copy it off-site", u.copyWaiting))
 	}
+	if u.CopiesFirst && u.Expired != nil {
+		steps = append(steps, u.expireStep(u.copier))
+	}
 	if u.Forgets {
 		steps = append(steps, services.Repeatable(u.service, keyForget, "delete old off-site copies", u.forgetExpired))
 	}
@@ -100,7 +106,7 @@ func (u uploader) listSteps() (steps []actions.Step) {
 	for i := range steps {
 		steps[i].Target = dataOf(u.service)
 		steps[i].Timeout = copyLimit
-		steps[i].Stage = 1 // the claim on the data ends with stage 0
+		steps[i].Stage = 1 + i // the claim on the data ends with stage 0, and only a later stage outlives a failure
 	}
 	return steps
 }
@@ -141,6 +147,8 @@ func (u uploader) copyAll(ctx context.Context, pr actions.Progress, waiting []En
 		return err
 	}
 
+	repository.OnWait = func(why error) { pr.Log("%v", why) }
+
 	stored, err := listSnapshots(ctx, repository)
 	if errors.Is(err, restic.ErrNoRepository) && u.Inits {
 		err = repository.Init(ctx)
@@ -151,14 +159,12 @@ func (u uploader) copyAll(ctx context.Context, pr actions.Progress, waiting []En
 
 	var names []string
 	for _, e := range waiting {
-		if isThere := slices.ContainsFunc(stored, func(other Entry) bool { return other.Name == e.Name }); !isThere {
-			if err := storeIfIntact(ctx, pr, repository, e); err != nil {
-				return err
-			}
+		if err := storeUnlessThere(ctx, pr, repository, e, stored); err != nil {
+			return err
 		}
 
 		// The mark comes last, so that the next attempt finishes what a killed one has left.
-		if err := u.amendRecord(ctx, func(h *record.History) { h.SetCopied(e.Began, u.service.Backups.Offsite) }); err != nil {
+		if err := u.recordCopy(ctx, e); err != nil {
 			return fmt.Errorf("%s is in the repository, but the service's record does not show that: %w", e.Name, err)
 		}
 		if err := addMark(e.Dir, copiedFile, ""); err != nil {
@@ -169,6 +175,42 @@ func (u uploader) copyAll(ctx context.Context, pr actions.Progress, waiting []En
 
 	pr.Note(actions.Notes{actions.NoteVerdict: {"Copied to " + u.service.Backups.Offsite.Repository + ": " + human.Few(names, 2)}})
 	return nil
+}
+
+func (u uploader) recordCopy(ctx context.Context, e Entry) error {
+	now, err := readServerTime(ctx, u.world, u.service)
+	if err != nil || record.IsAhead(e.Began, now) {
+		return err
+	}
+	return u.amendRecord(ctx, func(h *record.History) {
+		h.DropBackupsAhead(now)
+		h.SetCopied(e.Began, u.service.Backups.Offsite)
+	})
+}
+
+// storeUnlessThere trusts the snapshot of an earlier attempt only if it has all the files. A partial one
+// may have to stay, as in an append-only repository, so the new one says that it replaces it.
+func storeUnlessThere(ctx context.Context, pr actions.Progress, repository *restic.Repository, e Entry, stored []Entry) error {
+	from, err := openFolder(e.Dir)
+	if err != nil {
+		return err
+	}
+	wanted := append(slices.Collect(maps.Keys(from.sums)), sumsFile)
+
+	for _, earlier := range stored {
+		if earlier.Name != e.Name {
+			continue
+		}
+		has, err := repository.ListFiles(ctx, earlier.Snapshot)
+		if err != nil {
+			return err
+		}
+		if isWhole := !slices.ContainsFunc(wanted, func(name string) bool { return !slices.Contains(has, name) }); isWhole {
+			return nil
+		}
+		e.replaces = append(e.replaces, earlier.Snapshot)
+	}
+	return storeIfIntact(ctx, pr, repository, e)
 }
 
 // storeIfIntact keeps a damaged backup from taking the place of a good copy. The next attempt passes over it.
@@ -197,11 +239,17 @@ func (u uploader) forgetExpired(ctx context.Context, pr actions.Progress) error 
 		return err
 	}
 
+	repository.OnWait = func(why error) { pr.Log("%v", why) }
+	now, err := readServerTime(ctx, u.world, u.service)
+	if err != nil {
+		return actions.NothingDone(fmt.Errorf("the backup is copied, but older copies were not deleted: %w", err))
+	}
+
 	var names, ids []string
 	own := slices.DeleteFunc(stored, func(e Entry) bool { return !e.IsOf(u.service) })
-	for _, e := range chooseExpired(own, u.service.Backups.Offsite.Keep) {
+	for _, e := range chooseExpired(own, u.service.Backups.Offsite.Keep, now) {
 		names = append(names, e.Name)
-		ids = append(ids, e.Snapshot)
+		ids = append(append(ids, e.replaces...), e.Snapshot)
 	}
 	if ids == nil {
 		return nil
@@ -209,15 +257,11 @@ func (u uploader) forgetExpired(ctx context.Context, pr actions.Progress) error 
 
 	err = repository.Forget(ctx, ownTag, ids)
 	if errors.Is(err, restic.ErrAppendOnly) {
-		pr.Log("%v", err)
-		return actions.NothingDone(fmt.Errorf("the backup is copied, but the repository refuses to delete %s. If it is append-only, remove backups.offsite.keep", human.Few(names, 2)))
+		return actions.NothingDone(fmt.Errorf("the backup is copied, but older copies were not deleted: %w. If it is append-only, remove backups.offsite.keep", err))
 	} else if err != nil {
 		return actions.NothingDone(fmt.Errorf("the backup is copied, but older copies were not deleted: %w", err))
 	}
 
-	for _, name := range names {
-		pr.Detail("deleted the off-site copy of %s", name)
-	}
-	pr.Note(actions.Notes{actions.NoteVerdict: {"Deleted off-site: " + human.Few(names, 2) + `. "restic prune" frees the space.`}})
+	pr.Note(actions.Notes{actions.NoteVerdict: {"Deleted off-site: " + strings.Join(names, ", ") + `. "restic prune" frees the space.`}})
 	return nil
 }

@@ -34,6 +34,7 @@ type restoring struct {
 	Earlier  record.Restore `json:"earlier,omitzero"`   // the restore before this one
 	Snapshot string         `json:"snapshot,omitempty"` // which is fetched into Dir first
 	Passed   []string       `json:"passed,omitempty"`   // the newer backups that "latest" has passed over, and why
+	Outside  []string       `json:"outside,omitempty"`  // see describeOutside
 	downtime
 
 	IsCopy bool              `json:"copy,omitempty"` // the backup is another service's or environment's
@@ -59,7 +60,11 @@ func (p restoring) places() (sources []data.Source) {
 }
 
 func buildRestore(ctx context.Context, env *actions.Env, w services.World, s fleet.Service, args actions.Args) (*actions.Plan, error) {
-	chosen, err := findSource(ctx, env.Fleet, s, args)
+	now, unreadClock := readServerTime(ctx, w, s)
+	if unreadClock != nil { // a wrong argument is reported first
+		now = env.Now()
+	}
+	chosen, err := findSource(ctx, env.Fleet, s, args, now)
 	if err != nil {
 		return nil, &actions.ArgumentError{Err: fmt.Errorf("restore: %w", err)}
 	}
@@ -67,7 +72,7 @@ func buildRestore(ctx context.Context, env *actions.Env, w services.World, s fle
 
 	found, err := data.Read(ctx, w, s)
 	if err == nil {
-		err = cmp.Or(checkDeployed(found), checkPartsExist(found))
+		err = cmp.Or(unreadClock, checkDeployed(found), checkPartsExist(found))
 	}
 	needsDeploy := errors.Is(err, data.ErrNotDeployed) || found != nil && found.Absent != nil
 	if needsDeploy && from.Release != (Release{}) {
@@ -84,7 +89,7 @@ func buildRestore(ctx context.Context, env *actions.Env, w services.World, s fle
 	}
 	p.Snapshot = chosen.snapshot
 	p.Passed = chosen.passedOver
-	chosen.judgeChoice(&t, s, found.History, env.Now())
+	chosen.judgeChoice(&t, s, found.History, now)
 	p.judgeOrigin(&t, from, s, args)
 	if err := p.matchItems(ctx, &t, from, found); err != nil {
 		return nil, fmt.Errorf("restore: %w", err)
@@ -104,15 +109,20 @@ func buildRestore(ctx context.Context, env *actions.Env, w services.World, s fle
 	p.Verify = args["without-verifying"] != "true" && slices.ContainsFunc(p.places(), data.Source.IsServer)
 
 	t.Add("restore/replaces", actions.Warn, s.Name, "is down while the backup of %s (%s) replaces %s",
-		from.Began.Local().Format("2006-01-02 15:04"), human.Relative(from.Began, env.Now()), data.Describe(p.places()))
-	for _, text := range slices.Concat(from.LeftOut, p.Kept) {
-		t.Add("restore/left-out", actions.Note, s.Name, "stays as it is: %s", sanitize.Line(text))
+		from.Began.Local().Format("2006-01-02 15:04"), human.Relative(from.Began, now), data.Describe(p.places()))
+	p.Outside = describeOutside(ctx, found)
+	for _, text := range slices.Concat(dropOutside(from.LeftOut), p.Outside, p.Kept) {
+		if named, isInDoubt := strings.CutPrefix(text, doubtfulDatabase); isInDoubt {
+			t.Lead("restore/left-out", s.Name, "may also replace the database %s", named)
+		} else {
+			t.Add("restore/left-out", actions.Note, s.Name, "stays as it is: %s", sanitize.Line(text))
+		}
 	}
 
 	if args["without-saving"] == "true" {
 		t.Add("restore/unsaved", actions.Block, s.Name, "its current data is not saved, and is lost permanently")
 	} else {
-		dir, err := NewDir(s, p.Run, env.Now())
+		dir, err := NewDir(s, p.Run, now)
 		if err != nil {
 			return nil, err
 		}

@@ -17,6 +17,7 @@ import (
 	"ringside/actions/services/data"
 	"ringside/backends/base/human"
 	"ringside/backends/base/ownfile"
+	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
 	"ringside/backends/restic"
@@ -43,16 +44,17 @@ type source struct {
 	isLatest   bool
 	candidates []Entry  // newest first
 	passedOver []string // the newer ones, each with the reason
-	namesake   string   // another site whose backups have the service's name
+	shrunk     []string // what has shrunk to a tenth, with the sizes
+	namesake   Entry    // the newest backup of another site with the service's name
 	unread     error    // of the repository, which may have a newer one
 }
 
 // findSource takes a path, the name of a backup, or "latest". A whole backup on this machine needs no repository.
-func findSource(ctx context.Context, f *fleet.Fleet, s fleet.Service, args actions.Args) (source, error) {
+func findSource(ctx context.Context, f *fleet.Fleet, s fleet.Service, args actions.Args, now time.Time) (source, error) {
 	wanted := args[argBackup]
 	local, notHere := findLocal(s, wanted)
 	if wanted == latest && notHere != nil {
-		return findLatest(ctx, f, s, args)
+		return findLatest(ctx, f, s, args, now)
 	}
 
 	isWhole := notHere == nil && local.findFlaw() != lacksFiles
@@ -86,7 +88,7 @@ func findLocal(s fleet.Service, dir string) (*folder, error) {
 	return openFolder(dir)
 }
 
-func findLatest(ctx context.Context, f *fleet.Fleet, s fleet.Service, args actions.Args) (source, error) {
+func findLatest(ctx context.Context, f *fleet.Fleet, s fleet.Service, args actions.Args, now time.Time) (source, error) {
 	limit := restic.ReadLimit
 	if home, _ := findHome(s); listFolders(home) != nil {
 		limit = listLimit
@@ -95,16 +97,17 @@ func findLatest(ctx context.Context, f *fleet.Fleet, s fleet.Service, args actio
 	defer cancel()
 	entries, unread := listEverywhere(listing, f, s)
 
-	var namesake string
+	var namesake Entry
 	isNamesake := func(e Entry) bool { return e.hasNamesOf(s) && !e.IsOf(s) }
 	if i := slices.IndexFunc(entries, isNamesake); i >= 0 && args[argFrom]+args[argMovedFrom] == "" {
-		namesake = entries[i].Origin.String()
+		namesake = entries[i]
 	}
 
 	candidates := keepRequested(entries, s, args)
-	chosen, passedOver, err := chooseLatest(candidates)
-	if errors.Is(err, errNoGoodBackup) && namesake != "" {
-		return source{}, advice.Errorf("%w of this site, but there are backups of %s. If your site has moved from there, add %s", err, namesake, advice.Flag(argMovedFrom).To(namesake))
+	chosen, passedOver, err := chooseLatest(candidates, now)
+	if errors.Is(err, errNoGoodBackup) && namesake.Name != "" {
+		site := namesake.Origin.String()
+		return source{}, advice.Errorf("%w of this site, but there are backups of %s. If your site has moved from there, add %s", err, site, advice.Flag(argMovedFrom).To(site))
 	}
 	if err != nil && unread != nil {
 		return source{}, fmt.Errorf("%w on this machine, and the off-site copies cannot be listed: %w", err, unread)
@@ -121,9 +124,19 @@ func findLatest(ctx context.Context, f *fleet.Fleet, s fleet.Service, args actio
 	found.isLatest = true
 	found.candidates = candidates
 	found.passedOver = passedOver
+	found.shrunk = describeLosses(chosen, candidates)
 	found.namesake = namesake
 	found.unread = unread
 	return found, err
+}
+
+func describeLosses(chosen Entry, candidates []Entry) (texts []string) {
+	earlier := slices.DeleteFunc(keepUsable(candidates), func(e Entry) bool { return !e.Began.Before(chosen.Began) })
+	for _, l := range findLosses(chosen, earlier) {
+		texts = append(texts, fmt.Sprintf("%s has %s in this backup, and had %s in %s",
+			sanitize.Line(l.source), human.Size(chosen.sizes[l.source]), human.Size(l.before.sizes[l.source]), l.before.Name))
+	}
+	return texts
 }
 
 // keepRequested leaves the service's own backups, unless an argument asks for another's. Those from before
@@ -146,36 +159,35 @@ func keepRequested(entries []Entry, s fleet.Service, args actions.Args) []Entry 
 	})
 }
 
-// longestLoss is how far "latest" goes back behind a shrinking. Data that stays small may be meant to.
-const longestLoss = 7 * 24 * time.Hour
-
 var errNoGoodBackup = errors.New("there is no complete backup")
 
-// chooseLatest takes entries that are sorted newest first.
-func chooseLatest(entries []Entry) (_ Entry, passedOver []string, _ error) {
+// chooseLatest takes entries that are sorted newest first, and the server's time.
+func chooseLatest(entries []Entry, now time.Time) (_ Entry, passedOver []string, _ error) {
 	if origins := listOrigins(entries); len(origins) > 1 {
 		return Entry{}, nil, fmt.Errorf("there are backups of %s, so name the one to restore", human.Few(origins, 3))
 	}
 
-	usable := slices.DeleteFunc(slices.Clone(entries), func(e Entry) bool { return !e.isUsable() })
-
-	nth := 0
-	for _, e := range entries {
-		if !e.isUsable() {
-			passedOver = append(passedOver, e.Name+" ("+cmp.Or(e.Flaw, e.Occasion())+")")
-			continue
-		}
-		if nth++; findLastBeforeLoss(e, usable[nth:]) != nil {
-			passedOver = append(passedOver, e.Name+" (its data has shrunk to a tenth)")
-			continue
-		}
-
-		if newest := usable[0]; newest.Began.Sub(e.Began) > longestLoss {
-			return Entry{}, nil, fmt.Errorf("the data shrank to a tenth long ago, perhaps on purpose, so name the backup to restore: %s is the newest, and %s the last before that", newest.Name, e.Name)
-		}
-		return e, passedOver, nil
+	newest := slices.IndexFunc(entries, Entry.isUsable)
+	if newest < 0 {
+		return Entry{}, nil, errNoGoodBackup
 	}
-	return Entry{}, nil, errNoGoodBackup
+	chosen := entries[newest]
+
+	// A wrong date does not say whether the backup was made before or after the others.
+	if others := keepUsable(entries[newest+1:]); record.IsAhead(chosen.Began, now) && len(others) > 0 {
+		rival := max(0, slices.IndexFunc(others, func(e Entry) bool { return !record.IsAhead(e.Began, now) }))
+		return Entry{}, nil, fmt.Errorf("cannot tell whether %s or %s is the latest: the first is dated %s ahead of the server's clock. Name the one to restore",
+			chosen.Name, others[rival].Name, human.About(chosen.Began.Sub(now)))
+	}
+
+	for _, e := range entries[:newest] {
+		passedOver = append(passedOver, e.Name+" ("+e.explainLeftOut()+")")
+	}
+	return chosen, passedOver, nil
+}
+
+func keepUsable(entries []Entry) []Entry {
+	return slices.DeleteFunc(slices.Clone(entries), func(e Entry) bool { return !e.isUsable() })
 }
 
 // listOrigins leaves out the backups that do not name their site, unless all are such.
@@ -229,9 +241,22 @@ func (from source) judgeChoice(t *services.Findings, s fleet.Service, h record.H
 	if !from.isLatest {
 		return
 	}
+	h.DropBackupsAhead(now)
+	if usable := keepUsable(from.candidates); h.IsMisdated(from.Began) && len(usable) > 1 {
+		t.Refuse("restore/misdated", s.Name, "cannot tell whether %s or %s is the latest: a fast clock has dated the first. Name the one to restore", usable[0].Name, usable[1].Name)
+	}
 
-	if from.namesake != "" {
-		t.Lead("restore/other-site", s.Name, "leaves out the backups of %s. If your site has moved from there, add %s", from.namesake, advice.Flag(argMovedFrom).To(from.namesake))
+	if other := from.namesake; other.Name != "" {
+		site := other.Origin.String()
+		leftOut := "the backups of " + site
+		if other.Began.After(from.Began) {
+			leftOut += ", although " + other.Name + " is newer"
+		}
+		t.Lead("restore/other-site", s.Name, "leaves out %s. If your site has moved from there, add %s", leftOut, advice.Flag(argMovedFrom).To(site))
+	}
+	if from.shrunk != nil {
+		t.Add("restore/shrunk", actions.Warn, s.Name, "may not get all its data back: %s. If that data was lost, restore the earlier backup by its name", strings.Join(from.shrunk, "; "))
+		requireKey(t)
 	}
 	if from.passedOver != nil {
 		t.Lead("restore/passes-over", s.Name, "skips newer backups: %s", human.Few(from.passedOver, 3))
@@ -241,6 +266,7 @@ func (from source) judgeChoice(t *services.Findings, s fleet.Service, h record.H
 	}
 	if old, isFound := from.findLastOfOldServer(h); isFound {
 		t.Add("restore/new-server", actions.Warn, s.Name, "may not get its old data back: this backup was made after its server was rebuilt. The last one from before that is %s", old.Name)
+		requireKey(t)
 	}
 	if from.isOfFormerServer(h) {
 		t.Add("restore/old-server", actions.Warn, s.Name, "may lose what users wrote here: another server made this backup, after the data had moved to this one. To choose another backup: %s", adviseList(s))
@@ -254,6 +280,9 @@ func (from source) judgeChoice(t *services.Findings, s fleet.Service, h record.H
 		t.Unseen("restore/offsite-unread", level, s.Name, "not checked: whether a newer backup is off-site: %v", from.unread)
 	}
 }
+
+// requireKey keeps a script from passing the last finding with --yes alone.
+func requireKey(t *services.Findings) { (*t)[len(*t)-1].NeedsKey = true }
 
 // judgeRoom adds up what a restore writes on this machine. It takes the current data to be as large as the backup's.
 func (p *restoring) judgeRoom(ctx context.Context, t *services.Findings, w services.World, s fleet.Service, from source) {
@@ -280,12 +309,15 @@ func (p *restoring) judgeRoom(ctx context.Context, t *services.Findings, w servi
 	}
 }
 
+// serverIsNewFor is how long after its first deploy a server may still await its restore.
+const serverIsNewFor = 7 * 24 * time.Hour
+
 // findLastOfOldServer matters if the chosen backup is of a new server that still awaits its restore. Little
 // data does not shrink to a tenth.
 func (from source) findLastOfOldServer(h record.History) (_ Entry, isFound bool) {
-	built := h.FirstDeploy()
+	built := findFirstDeploy(h)
 	hasOldData := h.Restore.Run != "" || h.Adoption != nil
-	if hasOldData || !from.Began.After(built) || from.Began.Sub(built) > longestLoss {
+	if hasOldData || !from.Began.After(built) || from.Began.Sub(built) > serverIsNewFor {
 		return Entry{}, false
 	}
 
@@ -348,8 +380,8 @@ func offerBackups(ctx context.Context, env *actions.Env, targets []fleet.Target)
 	entries, unread := List(ctx, env.Fleet, s)
 	if unread != nil {
 		choices = append(choices, actions.Choice{Value: latest, Note: "the off-site copies are not listed: " + unread.Error()})
-	} else if chosen, _, err := chooseLatest(keepRequested(slices.Clone(entries), s, nil)); err == nil {
-		choices = append(choices, actions.Choice{Value: latest, Note: "the newest good one, from " + human.Relative(chosen.Began, env.Now())})
+	} else if chosen, _, err := chooseLatest(keepRequested(slices.Clone(entries), s, nil), env.Now()); err == nil {
+		choices = append(choices, actions.Choice{Value: latest, Note: "the newest complete one, from " + human.Relative(chosen.Began, env.Now())})
 	}
 
 	for _, e := range entries {

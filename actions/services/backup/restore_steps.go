@@ -412,7 +412,7 @@ func (r *restorer) describeResult() []string {
 		lines = append(lines, "The data from before is in "+r.Safety)
 	}
 	if from, err := r.open(); err == nil {
-		lines = append(lines, describeLeftOut(from.LeftOut)...)
+		lines = append(lines, describeLeftOut(append(dropOutside(from.LeftOut), r.Outside...))...)
 	}
 	for _, text := range r.Kept {
 		lines = append(lines, "Not restored: "+text+".")

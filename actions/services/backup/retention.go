@@ -79,15 +79,23 @@ func planRetention(t *services.Findings, s fleet.Service, h record.History, plan
 
 	series, strangers := listSeries(planned, findInherited(planned, h))
 	series[0].IsVerified = hoped == record.Verified
-	for _, e := range chooseExpired(series, keep) {
-		names = append(names, e.Name)
-	}
+	names = listNames(chooseExpired(series, keep, planned.Began))
 
 	if names != nil {
 		t.Lead("backup/keep", s.Name, "keeps %s; once the new one is complete, deletes %s", keep, strings.Join(names, ", "))
 	}
+	if spare := listNames(listSpares(s, planned)); spare != nil {
+		t.Add("backup/spares", actions.Note, s.Name, "if the disk fills up, makes room by deleting %s, oldest first", human.Few(spare, 3))
+	}
 	if strangers != nil {
 		t.Add("backup/other-site", actions.Note, s.Name, "does not count or delete %s that may belong to another site, such as %s", human.Count(len(strangers), "backup"), strangers[0].Name)
+	}
+	return names
+}
+
+func listNames(entries []Entry) (names []string) {
+	for _, e := range entries {
+		names = append(names, e.Name)
 	}
 	return names
 }
@@ -109,7 +117,7 @@ func deleteExpired(dir string, keep fleet.Keep, planned []string) (deleted []str
 	}
 
 	series, _ := listSeries(fresh, nil)
-	for _, e := range chooseExpired(series, keep) {
+	for _, e := range chooseExpired(series, keep, fresh.Began) {
 		if !slices.Contains(planned, e.Name) {
 			continue
 		}

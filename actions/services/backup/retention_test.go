@@ -129,7 +129,14 @@ func findReasonToStay(present []drawnBackup, i, keep int) string {
 	fresh, old := present[0], present[i]
 	isInSeries := func(b drawnBackup) bool { return !b.isForeign && b.BeforeMigration == fresh.BeforeMigration }
 	isVerified := func(b drawnBackup) bool { return b.isSound() && b.result == record.Verified }
-	isAttempt := func(b drawnBackup) bool { return isInSeries(b) && b.BeforeMigration && b.LiveRun == fresh.LiveRun }
+	isAttempt := func(b drawnBackup) bool { return isInSeries(b) && b.BeforeMigration && b.LiveRun == old.LiveRun }
+	laterRuns := map[string]bool{}
+	for _, b := range present[:i] {
+		if isInSeries(b) && b.LiveRun != old.LiveRun {
+			laterRuns[b.LiveRun] = true
+		}
+	}
+	isOfRecentRelease := isAttempt(old) && len(laterRuns) < 3
 	newer := slices.DeleteFunc(slices.Clone(present[:i]), func(b drawnBackup) bool { return !isInSeries(b) || !b.isSound() })
 
 	switch {
@@ -141,8 +148,10 @@ func findReasonToStay(present []drawnBackup, i, keep int) string {
 		return "it is recent"
 	case isVerified(old) && !slices.ContainsFunc(newer, isVerified):
 		return "it is the newest verified one"
-	case isAttempt(old) && !slices.ContainsFunc(present[i+1:], isAttempt):
+	case isOfRecentRelease && !slices.ContainsFunc(present[i+1:], isAttempt):
 		return "it is from before the first attempt to migrate"
+	case isOfRecentRelease && !slices.ContainsFunc(present[1:i], isAttempt):
+		return "it is from before the last attempt to migrate"
 	}
 	return ""
 }
@@ -202,5 +211,33 @@ func TestTheNewestUncopiedBackupStays(t *testing.T) {
 				t.Errorf("night %d: backup %d: %v; want only %v", night, i, err, c.want)
 			}
 		}
+	}
+}
+
+func TestOnlyWhatItsAgeHasKeptGivesWayOnAFullDisk(t *testing.T) {
+	s := newShop(fleet.Backups{Directory: t.TempDir(), Keep: fleet.Keep{Days: 7}})
+	var b drawnBackup
+	var names []string
+	for minute := range 5 {
+		b.Manifest = Manifest{Service: s.Name, Site: s.SiteURL(), Began: firstNight.Add(time.Duration(minute) * time.Minute)}
+		b.dir, _ = NewDir(s, "7k2p", b.Began)
+		names = append(names, filepath.Base(b.dir))
+		if minute < 4 {
+			b.write(t)
+		}
+	}
+
+	d, err := beginDraft(b.dir, unwatched{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	d.spares = &spares{left: listSpares(s, &b.folder), pr: unwatched{}}
+	if err := d.checkRoom(1); err != nil || d.spares.deleted != nil {
+		t.Fatalf("with room: got %v, and %q deleted; want neither", err, d.spares.deleted)
+	}
+
+	err = d.checkRoom(1 << 60)
+	if want := names[1:3]; !lacksRoom(err) || !slices.Equal(d.spares.deleted, want) || len(listFolders(s.Backups.Directory)) != 2 {
+		t.Errorf("got %v, and %q deleted; want no room, and %q", err, d.spares.deleted, want)
 	}
 }

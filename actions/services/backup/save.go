@@ -10,7 +10,9 @@ import (
 	"net/url"
 	"os"
 	"path"
+	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"ringside/actions"
@@ -96,6 +98,7 @@ type saver struct {
 	isForOffsite      bool
 	isBesideLiveData  bool
 
+	spares   *spares // nil if no backup may give way to this one
 	draft    *draft
 	gaps     []Gap
 	watchdog *docker.Watchdog // of the container of withFiles, once that has copies of databases
@@ -111,12 +114,20 @@ func itemsOf(sources []data.Source) (items []Item) {
 // save writes as much of the items as it can. Databases come first, so that they have room, and so that
 // every file that they refer to is in the archives.
 func (s *saver) save(ctx context.Context, items []Item, dir string) (m Manifest, err error) {
-	m = s.beginManifest(ctx)
+	now, err := readServerTime(ctx, s.world, s.found.Service)
+	if err != nil {
+		return m, err
+	}
+	m = s.beginManifest(ctx, now)
+	m.Occasion = Entry{Name: filepath.Base(dir), Origin: Origin{Service: m.Service}}.Occasion()
+
+	s.spares.clearForDraft(dir)
 	if s.draft, err = beginDraft(dir, s.pr); err != nil {
 		return m, err
 	}
 	defer os.RemoveAll(s.draft.dir)
 	s.draft.isBesideLiveData = s.isBesideLiveData
+	s.draft.spares = s.spares
 
 	slices.SortStableFunc(items, func(a, b Item) int { return cmp.Or(cmp.Compare(b.Kind, a.Kind), cmp.Compare(a.Directory, b.Directory)) })
 	for _, phase := range []func(context.Context, *Item){s.saveDatabases, s.saveFiles} {
@@ -154,8 +165,8 @@ func newManifest(found *data.List, now time.Time) Manifest {
 	return Manifest{Service: found.Name, Environment: found.Environment, Project: found.Project, Site: found.SiteURL(), Alias: aliasOf(found.Service), Began: now.UTC()}
 }
 
-func (s *saver) beginManifest(ctx context.Context) Manifest {
-	m := newManifest(s.found, s.env.Now())
+func (s *saver) beginManifest(ctx context.Context, now time.Time) Manifest {
+	m := newManifest(s.found, now)
 	m.Engines = s.service.Engines
 	m.Release, m.LiveRun = readLiveRelease(ctx, s.world, s.service)
 	m.Jobs = s.found.History.JobsOnData()
@@ -177,15 +188,37 @@ func listLeftOut(ctx context.Context, found *data.List) []string {
 	for _, name := range found.Backups.Except {
 		texts = append(texts, name+", which backups.except excludes")
 	}
+	return append(texts, describeOutside(ctx, found)...)
+}
 
+// How the texts about databases outside the service begin. Manifests have them too.
+const (
+	externalDatabase = "the external database "
+	doubtfulDatabase = "perhaps the database "
+	unreadDatabases  = "any external database"
+)
+
+func describeOutside(ctx context.Context, found *data.List) (texts []string) {
 	outside, err := found.ReadOutside(ctx)
 	for _, o := range outside {
-		texts = append(texts, fmt.Sprintf("the external database %s, which %s points to", o, o.Variable))
+		named := fmt.Sprintf("%s, which %s points to", o, o.Variable)
+		if o.MayBeOwn {
+			texts = append(texts, doubtfulDatabase+named+"; Ringside cannot tell whether it is the service's own")
+		} else {
+			texts = append(texts, externalDatabase+named)
+		}
 	}
 	if err != nil {
-		texts = append(texts, "any external database; the variables could not be read: "+fleet.Reason(err))
+		texts = append(texts, unreadDatabases+"; the variables could not be read: "+fleet.Reason(err))
 	}
 	return texts
+}
+
+// dropOutside removes what describeOutside has said when a backup was made. A restore asks again.
+func dropOutside(leftOut []string) []string {
+	return slices.DeleteFunc(slices.Clone(leftOut), func(text string) bool {
+		return strings.HasPrefix(text, externalDatabase) || strings.HasPrefix(text, doubtfulDatabase) || strings.HasPrefix(text, unreadDatabases)
+	})
 }
 
 // addUnreachable adds the gaps for data that is in no source.

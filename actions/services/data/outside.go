@@ -23,6 +23,10 @@ type Outside struct {
 	Host     string
 	Port     string // "" for the usual one
 	Database string // "" if unknown
+
+	MayBeOwn bool // Ringside cannot tell whether one of the service's containers has that address
+
+	dialledPort string // also if it is the usual one; "" if unknown
 }
 
 func (o Outside) String() string {
@@ -61,6 +65,7 @@ func FindDatabases(env, ownHosts []string) (found []Outside) {
 		o := parseAddress(strings.ToUpper(name), value, values)
 		o.Variable = sanitize.Line(name)
 		o.Host = strings.ToLower(o.Host)
+		o.dialledPort = cmp.Or(o.Port, findUsualPort(name, value))
 		if slices.Contains(usualPorts, o.Port) {
 			o.Port = ""
 		}
@@ -132,7 +137,13 @@ func (l *List) ReadOutside(ctx context.Context) (found []Outside, _ error) {
 			if err != nil {
 				return found, err
 			}
-			found = append(found, slices.DeleteFunc(named, func(o Outside) bool { return slices.ContainsFunc(found, o.Is) })...)
+			for _, o := range named {
+				owner := l.findOwnership(ctx, o, on)
+				o.MayBeOwn = owner == perhapsOwn
+				if owner != certainlyOwn && !slices.ContainsFunc(found, o.Is) {
+					found = append(found, o)
+				}
+			}
 		}
 	}
 	return found, nil

@@ -40,7 +40,7 @@ func checkUpkeep(ctx context.Context, f *facts, roles rolePlan) (plan upkeepPlan
 	if f.service.Backups.BeforeMigration && migrates && hasData {
 		plan.backupDir, err = backup.NewDir(f.service, f.run, f.env.Now())
 		if found, unread := data.Read(ctx, f.World, f.service); unread == nil { // otherwise its step fails, and stalls nobody
-			plan.expiredBackups = backup.PlanBeforeMigration(ctx, &findings, f.env, f.World, found, plan.backupDir)
+			plan.expiredBackups = backup.PlanBeforeMigration(ctx, &findings, f.World, found, plan.backupDir)
 		}
 	}
 	return plan, findings, err

@@ -128,7 +128,7 @@ func (p *planner) planOptions(ctx context.Context) (err error) {
 	if p.service.Backups.BeforeMigration && p.plan.Was.Run != "" { // any start may migrate
 		p.plan.Backup, err = backup.NewDir(p.service, p.plan.Run, p.env.Now())
 		if found, unread := data.Read(ctx, p.world, p.service); unread == nil { // otherwise its step fails, and stalls nobody
-			p.plan.Expired = backup.PlanBeforeMigration(ctx, &p.Findings, p.env, p.world, found, p.plan.Backup)
+			p.plan.Expired = backup.PlanBeforeMigration(ctx, &p.Findings, p.world, found, p.plan.Backup)
 		}
 	}
 	return err

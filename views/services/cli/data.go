@@ -56,7 +56,11 @@ func readData(ctx context.Context, a *cli.App, s deployed.Service) (rows []dataR
 
 	outside, err := found.ReadOutside(ctx)
 	for _, db := range outside {
-		rows = append(rows, dataRow{Name: db.Variable + ": " + db.String(), Type: "outside", Backup: data.Unsaved})
+		row := dataRow{Name: db.Variable + ": " + db.String(), Type: "outside", Backup: data.Unsaved}
+		if db.MayBeOwn {
+			row.Backup = "unknown"
+		}
+		rows = append(rows, row)
 	}
 	return rows, err
 }

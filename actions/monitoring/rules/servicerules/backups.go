@@ -14,12 +14,15 @@ import (
 // LateBackups reports the services whose last good backup, or else its copy, is older than their max_age.
 func LateBackups(services []deployed.Service, now time.Time) (problems []problem.Problem) {
 	for i := range services {
-		s := &services[i]
-		if s.Backups.MaxAge == 0 || !isOnReadEngine(s) {
+		if services[i].Backups.MaxAge == 0 || !isOnReadEngine(&services[i]) {
 			continue
 		}
 
-		isLate := func(began time.Time) bool { return now.After(began.Add(s.Backups.MaxAge)) }
+		s := new(services[i]) // a copy, since its history changes
+		serverTime := now.Add(s.ClockAhead)
+		s.History.DropBackupsAhead(serverTime)
+
+		isLate := func(began time.Time) bool { return serverTime.After(began.Add(s.Backups.MaxAge)) }
 		if isLate(s.History.LastRegularBackup()) {
 			problems = append(problems, lateBackupProblem(s, now))
 		} else if s.Backups.Offsite != nil && isLate(s.History.CopiedTo(s.Backups.Offsite)) {
@@ -53,6 +56,7 @@ func newLateProblem(s *deployed.Service, text string) problem.Problem {
 func lateCopyProblem(s *deployed.Service, now time.Time) problem.Problem {
 	p := newLateProblem(s, "has no off-site copy of a backup")
 	if copied := s.History.CopiedTo(s.Backups.Offsite); !copied.IsZero() {
+		copied = copied.Add(-s.ClockAhead)
 		p.Text = "its off-site copy is late: the last copied backup began " + human.Relative(copied, now)
 		p.Since = copied.Add(s.Backups.MaxAge)
 	}
@@ -68,6 +72,7 @@ func lateCopyProblem(s *deployed.Service, now time.Time) problem.Problem {
 func lateBackupProblem(s *deployed.Service, now time.Time) problem.Problem {
 	p := newLateProblem(s, "has no complete backup")
 	if good := s.History.LastRegularBackup(); !good.IsZero() {
+		good = good.Add(-s.ClockAhead)
 		p.Text = "its backup is late: the last complete one began " + human.Relative(good, now)
 		p.Since = good.Add(s.Backups.MaxAge)
 	}
