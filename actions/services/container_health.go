@@ -7,19 +7,27 @@ import (
 	"strings"
 	"time"
 
+	"ringside/actions/planning/livestate"
 	"ringside/actions/running/health"
 	"ringside/backends/base/evidence"
 	"ringside/backends/base/human"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/docker"
+	"ringside/backends/fleet"
 )
 
 // AwaitHealthy waits until package health finds that a container works. It adds the health check's output and
 // the last log lines to a failure.
 func AwaitHealthy(ctx context.Context, e *docker.Engine, name string, within time.Duration) error {
+	return AwaitServing(ctx, e, name, within, nil)
+}
+
+// AwaitServing is AwaitHealthy for a way back. It does not wait for the first health check once serves, which may
+// be nil, returns true.
+func AwaitServing(ctx context.Context, e *docker.Engine, name string, within time.Duration, serves func(context.Context) bool) error {
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
-	err := health.AwaitStarts(ctx, e, health.Start{Container: name, Patient: true, Steady: steadyFor, SteadyAgain: min(steadyAgain, within/2)})
+	err := health.AwaitStarts(ctx, e, health.Start{Container: name, Patient: true, Steady: steadyFor, SteadyAgain: min(steadyAgain, within/2), Serves: serves})
 
 	switch failure, isJudged := errors.AsType[*health.StartError](err); {
 	case err == nil:
@@ -33,6 +41,28 @@ func AwaitHealthy(ctx context.Context, e *docker.Engine, name string, within tim
 		return fmt.Errorf("%s is not healthy after %s: it %s%s", name, human.Span(within), why, SlowStartHint)
 	}
 	return fmt.Errorf("%w%s", err, LastWords(ctx, e, name))
+}
+
+// AnswersEverywhere reports whether every server of a colour answers the gate's page as the gate wants. It is false
+// if none can be asked, or if a proxy itself waits for their health checks.
+func AnswersEverywhere(ctx context.Context, w World, s fleet.Service, c fleet.Colour) (isAnswered bool) {
+	proxies := w.Proxies(s.Name)
+	for i, v := range livestate.ReadRoutes(ctx, proxies) {
+		if v == nil {
+			continue
+		}
+		if needsLabels, _ := proxies[i].NeedsLabels(ctx); needsLabels {
+			return false
+		}
+		for _, address := range proxies[i].Addresses(v, c) {
+			response, err := proxies[i].Direct(address)(ctx, s.Gate.Path)
+			if err != nil || !s.Gate.Accepts(response.Status) {
+				return false
+			}
+			isAnswered = true
+		}
+	}
+	return isAnswered
 }
 
 // Minimum uptime for a container without a health check. One that has restarted before

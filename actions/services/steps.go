@@ -86,7 +86,7 @@ func Stop(w World, e *docker.Engine, s fleet.Service, c fleet.Colour, t fleet.Ta
 				return nil
 			}
 			if err == nil {
-				awaitHealthCheck(ctx, pr, e, t, s.Gate.Within)
+				awaitHealthCheck(ctx, pr, e, t, s.Gate.Within, func(ctx context.Context) bool { return AnswersEverywhere(ctx, w, s, c) })
 			}
 			return err
 		},
@@ -98,9 +98,9 @@ func Stop(w World, e *docker.Engine, s fleet.Service, c fleet.Colour, t fleet.Ta
 	}
 }
 
-// awaitHealthCheck waits for the first result of a restored container's health check, since users
-// cannot be sent back to it before. A bad result is only reported: it must not block the way back.
-func awaitHealthCheck(ctx context.Context, pr actions.Progress, e *docker.Engine, t fleet.Target, within time.Duration) {
+// awaitHealthCheck waits for the first result of a restored container's health check, or until it serves,
+// since users cannot be sent back to it before. A bad result is only reported: it must not block the way back.
+func awaitHealthCheck(ctx context.Context, pr actions.Progress, e *docker.Engine, t fleet.Target, within time.Duration, serves func(context.Context) bool) {
 	waiting, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
 
@@ -108,6 +108,9 @@ func awaitHealthCheck(ctx context.Context, pr actions.Progress, e *docker.Engine
 		c, err := FindContainer(ctx, e, t)
 		hasCheck := err == nil && c != nil && c.Health != ""
 		if !hasCheck || c.Health == docker.Healthy {
+			return
+		}
+		if c.Health == docker.Starting && serves(waiting) {
 			return
 		}
 		if c.Health != docker.Starting || !retry.Rest(waiting, healthPace, nil) {

@@ -22,6 +22,7 @@ import (
 	"ringside/backends/base/redact"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
+	"ringside/backends/sitecheck"
 )
 
 // Target is an endpoint and the settings for probing it.
@@ -44,6 +45,7 @@ type Target struct {
 	IsFurther bool
 
 	isGuarded bool        // a middleware may keep this machine out
+	serviceCA string      // the service's ca:, which adds to the system's authorities for as long as CA is the same
 	proxied   bool        // HTTPS_PROXY applies to it
 	memory    string      // the file for hasServed, or ""
 	gate      *fleet.Gate // whose statuses it must have, or nil
@@ -99,7 +101,7 @@ func Of(f *fleet.Fleet) (out []Target) {
 			if err != nil || u.Scheme != "https" {
 				continue
 			}
-			t := Target{Endpoint: fleet.Endpoint{Name: s.Name, Environment: s.Environment, Service: s.Name, CA: x.CA}, Server: kindOf(x), isGuarded: s.Routing.Middlewares != nil}
+			t := Target{Endpoint: fleet.Endpoint{Name: s.Name, Environment: s.Environment, Service: s.Name, CA: x.CA}, Server: kindOf(x), serviceCA: x.CA, isGuarded: s.Routing.Middlewares != nil}
 			if asksLikeGate(s.Gate) {
 				t.gate = &s.Gate
 			}
@@ -150,7 +152,7 @@ func listFurtherHosts(s fleet.Service, known []Target) (further []Target) {
 
 		address := "https://" + strings.TrimSuffix(net.JoinHostPort(host, site.Port()), ":") + page
 		e := fleet.Endpoint{Name: s.Name + "/" + host, Environment: s.Environment, Service: s.Name, URL: address, CA: s.Traffic[at].CA}
-		further = append(further, Target{Endpoint: e, IsFurther: true, isGuarded: isGuarded, proxied: proxied(address)})
+		further = append(further, Target{Endpoint: e, IsFurther: true, serviceCA: e.CA, isGuarded: isGuarded, proxied: proxied(address)})
 	}
 	return further
 }
@@ -250,7 +252,11 @@ func newProber(t Target) (p *prober, err error) {
 		_, _ = x509.SystemCertPool() // load it now, so that it does not skew the first handshake's timing
 		return p, nil
 	}
-	roots, err := ownfile.ReadCA(t.CA)
+	read := ownfile.ReadCA
+	if t.CA == t.serviceCA {
+		read = sitecheck.ReadAuthorities
+	}
+	roots, err := read(t.CA)
 	if err != nil {
 		return nil, err
 	}

@@ -12,7 +12,8 @@ type Certificate struct {
 	Trusted bool `json:"trusted,omitempty"`
 }
 
-func checkCertificate(chain []*x509.Certificate, name string) *Certificate {
+// checkCertificate takes nil for the system's authorities.
+func checkCertificate(chain []*x509.Certificate, name string, roots *x509.CertPool) *Certificate {
 	const clockError = 5 * time.Minute // one that was just issued may come from a clock that is ahead
 	leaf, now := chain[0], time.Now()
 	c := &Certificate{
@@ -20,7 +21,7 @@ func checkCertificate(chain []*x509.Certificate, name string) *Certificate {
 		Named:   leaf.VerifyHostname(name) == nil,
 	}
 
-	options := x509.VerifyOptions{Intermediates: x509.NewCertPool()}
+	options := x509.VerifyOptions{Roots: roots, Intermediates: x509.NewCertPool()}
 	if !c.Current || now.Before(leaf.NotBefore) { // trust is judged apart from the dates
 		options.CurrentTime = leaf.NotBefore
 	}

@@ -197,7 +197,7 @@ func (m Machine) get(ctx context.Context, site Site, page *url.URL, cookie strin
 			return noResponse(err)
 		}
 		conn = secure
-		certificate = checkCertificate(secure.ConnectionState().PeerCertificates, page.Hostname())
+		certificate = checkCertificate(secure.ConnectionState().PeerCertificates, page.Hostname(), nil)
 	}
 
 	header := WithCookie(http.Header{"User-Agent": {UserAgent}, "Accept": {"*/*"}}, cookie)

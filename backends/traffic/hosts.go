@@ -39,15 +39,12 @@ func (p *Proxy) StatusAt(ctx context.Context, host, path string) (int, error) {
 	return a.Status, err
 }
 
-// CheckCertificate fails unless the proxy has a valid certificate for a host name.
-func (p *Proxy) CheckCertificate(ctx context.Context, host string) error {
+// ShakeHands judges the certificate that a proxy with an https URL has for a host name. It fails if the proxy
+// cannot be reached.
+func (p *Proxy) ShakeHands(ctx context.Context, host string) (sitecheck.Handshake, error) {
 	q, err := p.requestFor(host, "/")
 	if err != nil || q.TLS == nil {
-		return err
+		return sitecheck.Handshake{}, err
 	}
-
-	q.TLS.InsecureSkipVerify = false
-	q.IsPing = true // the application may not run yet
-	_, err = q.Send(ctx)
-	return err
+	return q.ShakeHands(ctx)
 }

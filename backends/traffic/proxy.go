@@ -60,6 +60,7 @@ type Proxy struct {
 	refresh chan struct{}
 	idle    atomic.Bool // not on screen
 	rates   rates
+	access  accessCache
 
 	fromInit    bool        // init has described it, so "ssh" names the host that it runs on
 	bypassesDNS atomic.Bool // see Locate

@@ -153,7 +153,7 @@ func (p *Proxy) tlsConfig() (*tls.Config, error) {
 	if p.hostHeader() != "" {
 		conf.ServerName, _, _ = strings.Cut(p.hostHeader(), ":")
 	}
-	roots, err := ownfile.ReadCA(p.spec.CA)
+	roots, err := sitecheck.ReadAuthorities(p.spec.CA)
 	switch {
 	case errors.Is(err, ownfile.ErrNoCertificate):
 		return nil, &reason{why: p.spec.CA + " contains no certificate", hint: "it must be in PEM format"}

@@ -8,6 +8,7 @@ import (
 	"ringside/backends/base/bound"
 	"ringside/backends/base/retry"
 	"ringside/backends/fleet"
+	"ringside/backends/traffic/dynamic"
 )
 
 // Facts holds the data reported by the source "traffic/SERVICE/PROXY". Readings contain a
@@ -17,6 +18,8 @@ type Facts struct {
 	*View
 	BlueRate, GreenRate Rate
 	Samples             []Sample // up to pastLen recent samples, oldest first
+
+	Access *dynamic.Access `json:"-"` // nil unless it is a Traefik that init has described
 }
 
 // Sample holds the rates between two polls.
@@ -118,10 +121,16 @@ func (p *Proxy) Read(ctx context.Context) fleet.Reading {
 	limited, cancel := bound.Silence(ctx, p.Allow(lookLimit))
 	defer cancel()
 	began := time.Now()
-	v, err := p.Look(limited)
+	var v *View
+	var err error
+	var access *dynamic.Access
+	together(p.on,
+		func() { v, err = p.Look(limited) },
+		func() { access = p.readAccess(limited) },
+	)
 	r := fleet.Reading{Source: p.Name(), At: began, Took: time.Since(began), Err: err}
 	if err == nil {
-		f := &Facts{Service: p.service, Proxy: p.spec.Name, Kind: p.spec.Kind(), View: v}
+		f := &Facts{Service: p.service, Proxy: p.spec.Name, Kind: p.spec.Kind(), View: v, Access: access}
 		if wantsCounts(ctx) {
 			f.BlueRate, f.GreenRate, f.Samples = p.rates.next(began, v)
 		}

@@ -70,22 +70,37 @@ func (p *Proxy) Answers(ctx context.Context) error {
 	return p.fail("read", err)
 }
 
-// Ship gives a proxy which OwnsFile the user's middlewares and certificates. If Traefik refuses them, it
-// keeps the old ones, and no user notices.
-func (p *Proxy) Ship(ctx context.Context, shipment dynamic.Shipment) error {
+// Ship gives a proxy which OwnsFile the user's middlewares and certificates. If Traefik refuses them, or a name
+// loses its certificate, it keeps the old ones. It returns the names whose certificates could not be checked.
+func (p *Proxy) Ship(ctx context.Context, shipment dynamic.Shipment) (unchecked []string, _ error) {
 	t := p.drv.(*traefik)
 	if shipment.Text == "" {
-		return p.fail("remove "+t.site.ShippedFile(), t.putFile(ctx, t.site.ShippedFile(), ""))
+		return nil, p.fail("remove "+t.site.ShippedFile(), t.putFile(ctx, t.site.ShippedFile(), ""))
 	}
 
 	op := "ship " + filepath.Base(t.Dynamic)
 	if _, err := runPrivately(ctx, t.file.on, undoEarlierScript, []byte{}, t.site.ShippedFile()); err != nil {
-		return p.fail(op, err)
+		return nil, p.fail(op, err)
+	}
+	t.awaitUndo(ctx, shipment)
+
+	certificates := certificateWatch{proxy: p, shipment: shipment}
+	if err := certificates.checkBefore(ctx); err != nil {
+		return nil, p.fail(op, err)
 	}
 	if err := t.tryMiddlewares(ctx, shipment); err != nil {
-		return p.fail(op, err)
+		return nil, p.fail(op, err)
 	}
-	return p.fail(op, t.replaceShipped(ctx, shipment))
+	err := t.replaceShipped(ctx, shipment, certificates.checkAfter)
+	return certificates.unchecked, p.fail(op, err)
+}
+
+// awaitUndo gives Traefik the time to load the old file again. An edited file may keep the mark, so this never fails.
+func (t *traefik) awaitUndo(ctx context.Context, shipment dynamic.Shipment) {
+	const limit = 3 * time.Second // above Traefik's usual delay
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	_ = awaitLoading(ctx, func(ctx context.Context) bool { return !t.hasMiddleware(ctx, shipment.Mark) })
 }
 
 func (t *traefik) tryMiddlewares(ctx context.Context, shipment dynamic.Shipment) error {
@@ -114,7 +129,7 @@ func (t *traefik) tryMiddlewares(ctx context.Context, shipment dynamic.Shipment)
 	return errors.Join(err, trial.end(ctx, `rm -f "$1" "$2"`))
 }
 
-func (t *traefik) replaceShipped(ctx context.Context, shipment dynamic.Shipment) error {
+func (t *traefik) replaceShipped(ctx context.Context, shipment dynamic.Shipment, checkCertificates func(context.Context) error) error {
 	before, err := t.listRouters(ctx)
 	if err != nil {
 		return err
@@ -128,8 +143,13 @@ func (t *traefik) replaceShipped(ctx context.Context, shipment dynamic.Shipment)
 	if err == nil {
 		err = t.requireNoneDisabled(ctx, before)
 	}
+	if err == nil {
+		err = checkCertificates(ctx)
+	}
 	if err != nil {
-		return errors.Join(err, trial.end(ctx, undoScript))
+		err = errors.Join(err, trial.end(ctx, undoScript))
+		t.awaitUndo(ctx, shipment)
+		return err
 	}
 	return trial.end(ctx, keepScript)
 }
@@ -172,6 +192,7 @@ func awaitLoading(ctx context.Context, isLoaded func(context.Context) bool) erro
 // loadedRouter is a router in Traefik's API.
 type loadedRouter struct {
 	Name, Rule, Status string
+	Service            string
 	Middlewares        []string
 	Error              []string
 }

@@ -12,6 +12,9 @@ import (
 	"ringside/backends/traffic/dynamic"
 )
 
+// LabelRoutes marks a Traefik whose Compose file init wrote. It names the directory of its files.
+const LabelRoutes = "ringside.routes"
+
 // Presume returns how a Traefik will look once it runs and has its file. A file that is still to be
 // written sends users to blue.
 func (p *Proxy) Presume(ctx context.Context) (v *View, lacksFile bool, err error) {

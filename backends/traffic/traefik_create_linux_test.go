@@ -1,7 +1,10 @@
 package traffic
 
 import (
+	"fmt"
 	"net"
+	"net/http"
+	"net/http/httptest"
 	"path/filepath"
 	"testing"
 
@@ -45,5 +48,21 @@ func TestCreatedTraefikFile(t *testing.T) {
 	}
 	if v, err := p.Look(ctx); err != nil || v.Blue.Sessions != 0 {
 		t.Errorf("without a connection to idle blue: got %+v, %v; want no sessions", v, err)
+	}
+}
+
+func TestARouterThatNeedsLabels(t *testing.T) {
+	for routers, want := range map[string]string{
+		`{"name": "shop@file", "service": "shop", "middlewares": ["team@docker"], "status": "disabled"}`: "true true",
+		`{"name": "shop@file", "service": "shop", "middlewares": ["team@docker"], "status": "enabled"}`:  "true false",
+		`{"name": "shop@file", "service": "shop", "middlewares": ["team@file"], "status": "disabled"}`:   "false false",
+		`{"name": "wiki@file", "service": "wiki", "middlewares": ["team@docker"], "status": "disabled"}`: "false false",
+	} {
+		api := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "["+routers+"]") }))
+		p := New(fleet.Service{Name: "shop"}, fleet.Traffic{Traefik: &fleet.Traefik{Service: "shop", API: api.URL}})
+		if got := fmt.Sprint(p.NeedsLabels(t.Context())); got != want {
+			t.Errorf("%s: got %s, want %s", routers, got, want)
+		}
+		api.Close()
 	}
 }

@@ -62,7 +62,7 @@ func (t *traefik) readDirectory(ctx context.Context) (dynamic.Directory, error) 
 	return dir, nil
 }
 
-// ReadDirectory returns the files beside that of a proxy which OwnsFile. They may hold secrets.
+// ReadDirectory returns the files beside that of a Traefik. They may hold secrets.
 func (p *Proxy) ReadDirectory(ctx context.Context) (dynamic.Directory, error) {
 	dir, err := p.drv.(*traefik).readDirectory(ctx)
 	return dir, p.fail("read "+path.Dir(p.spec.Traefik.File), err)
@@ -73,7 +73,7 @@ func (p *Proxy) Site() dynamic.Site { return p.drv.(*traefik).site }
 
 func (p *Proxy) describeSite(s fleet.Service) dynamic.Site {
 	t := p.spec.Traefik
-	site := dynamic.Site{Name: s.Name, Service: strings.TrimSuffix(t.Service, "@file"), File: t.File, Domain: p.Domain()}
+	site := dynamic.Site{Name: s.Name, Service: strings.TrimSuffix(t.Service, "@file"), Router: strings.TrimSuffix(t.Router, "@file"), File: t.File, Domain: p.Domain()}
 	if u, err := url.Parse(p.spec.URL); err == nil {
 		site.Origin = u.Scheme + "://" + p.userHost()
 	}

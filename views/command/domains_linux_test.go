@@ -100,12 +100,16 @@ func (b bareServers) followDomainsGuide(headings ...string) {
 	for _, heading := range headings {
 		_, section, _ := strings.Cut(string(page), "\n## "+heading+"\n")
 		section, _, _ = strings.Cut(section, "\n## ")
-		blocks := regexp.MustCompile("(?s)`([^`\n]+)`:\n\n```yaml\n(.*?)```\n").FindAllStringSubmatch(section, -1)
+		blocks := regexp.MustCompile("(?s)`([\\w.]+)`(, under `traefik:`)?:\n\n```yaml\n(.*?)```\n").FindAllStringSubmatch(section, -1)
 		if blocks == nil {
 			b.Fatalf("the guide has no block under %q", heading)
 		}
 		for _, m := range blocks {
-			b.addBlock(m[1], inTheLab.Replace(m[2]))
+			block := inTheLab.Replace(m[3])
+			if m[2] != "" {
+				block = "    traffic:\n      traefik:\n" + block
+			}
+			b.addBlock(m[1], block)
 		}
 
 		if addUser := regexp.MustCompile(`(?m)^mkdir .*`).FindString(section); addUser != "" {
@@ -167,7 +171,10 @@ func TestRealSiteDomains(t *testing.T) {
 		b.expect("sed '"+edit+"' good.yaml >traefik.dynamic.yaml; ! "+deploy, want)
 		b.expect("curl -sS -u team:hunter2 https://shop.example", "release 2")
 	}
-	b.shell("cp good.yaml traefik.dynamic.yaml")
+	b.shell("cp good.yaml traefik.dynamic.yaml; cp -r private good")
+	b.shell("openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=other.example -addext subjectAltName=DNS:other.example -keyout private/partner.key -out private/partner.pem")
+	b.expect("! "+deploy, "users of partner.example would get a certificate error")
+	b.shell("cp good/* private")
 	b.expect("! CABLE_PORT=8001 "+deploy, "the route /cable gets no answer")
 	b.expect("! ringside deploy shop --config plain.yaml --swap --yes --accept none", "may be open to everyone")
 	b.expectDomains("2")

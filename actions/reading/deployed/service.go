@@ -66,6 +66,22 @@ func (s *Service) Ready(c fleet.Colour) (bool, string) {
 	return true, ""
 }
 
+// AwaitsFirstCheck reports whether a rollback has tested a colour's containers, and Docker has yet to.
+func (s *Service) AwaitsFirstCheck(c fleet.Colour) bool {
+	i := slices.IndexFunc(s.History.Outcomes, func(o record.Outcome) bool { return o.Trial == record.Rollback && !o.Failed })
+	if i < 0 {
+		return false
+	}
+
+	isInDoubt := func(x *docker.Container) bool {
+		wasTested := x.Known && x.Restarts == 0 && x.Started.UnixMilli() <= s.History.Outcomes[i].At
+		return x.State != docker.Running || x.Health == docker.Unhealthy || (x.Health == docker.Starting && !wasTested)
+	}
+	return !slices.ContainsFunc(s.Colour(c).Engines, func(at EngineColour) bool {
+		return !at.Behind && (at.Container == nil || slices.ContainsFunc(at.Web(), isInDoubt))
+	})
+}
+
 // HasFailedIdle reports whether the idle colour has a release that failed, so that users should not get it.
 func (s *Service) HasFailedIdle() bool { return s.Live != "" && s.Colour(s.Live.Other()).Failed != "" }
 

@@ -16,7 +16,7 @@ type Layout struct {
 	Emptied   []string             `json:"emptied,omitempty"` // the volumes that it fills from its images
 	Routes    []fleet.FurtherRoute `json:"routes,omitempty"`
 	Untracked []string             `json:"untracked,omitempty"` // the first of its shipped files that are not in Git
-	Unset     []string             `json:"unset,omitempty"`     // the variables that had no value
+	Unset     []string             `json:"unset,omitempty"`     // in a release of 0.8, the variables that had no value
 
 	Previous string `json:"previous,omitempty"` // the release that it has replaced
 	Saved    string `json:"saved,omitempty"`    // the copy of the data as that one left it

@@ -10,6 +10,7 @@ import (
 
 	"ringside/backends/base/sanitize"
 	"ringside/backends/docker"
+	"ringside/backends/docker/compose"
 	"ringside/backends/fleet"
 )
 
@@ -29,6 +30,9 @@ type Origin struct {
 	Clean   bool   `json:"clean,omitempty"`   // its run built it from Commit, and nothing was uncommitted
 	Repeats string `json:"repeats,omitempty"` // the rolled back release that had the same image and settings
 	Inputs  string `json:"inputs,omitempty"`  // a checksum of its parts' files and numbers
+
+	Variables   compose.Variables `json:"variables,omitzero"`
+	KeepsGuards bool              `json:"keeps_guards,omitempty"` // its routers had every guard of its labels
 
 	Requested time.Time `json:"requested,omitzero"` // when its command was started, by the server's clock
 }

@@ -29,6 +29,9 @@ type Start struct {
 
 	Watch time.Duration // how long it must stay up
 
+	// Serves stands in for the first health check, which may be a minute away. It may be nil.
+	Serves func(context.Context) bool
+
 	// Without a health check, it must stay up for at least Steady, or for SteadyAgain if it has crashed before.
 	Steady, SteadyAgain time.Duration
 }
@@ -90,6 +93,10 @@ func (w *startWatch) read(ctx context.Context, e *docker.Engine) ruling {
 	switch {
 	case err == nil:
 		r, how := w.ruleOn(c, time.Now())
+		awaitsFirstCheck := r == settling && c.State == docker.Running && c.Health == docker.Starting
+		if awaitsFirstCheck && w.Serves != nil && w.Serves(ctx) {
+			return fine
+		}
 		w.why = &StartError{Container: c, How: how, TimedOut: r == settling}
 
 		isUnready := c.Health == docker.Starting || c.Health == docker.Unhealthy

@@ -77,6 +77,12 @@ func (r *results) checkRelease(ctx context.Context, f *facts) error {
 	r.origin, findings = checkRepeat(ctx, f, r.origin)
 	r.merge(findings)
 
+	r.origin.Variables, findings = checkVariables(f, r.needs)
+	r.merge(findings)
+
+	r.origin.KeepsGuards, findings = checkLabels(ctx, f)
+	r.merge(findings)
+
 	r.origin.Inputs = f.sumInputs()
 	r.ending = planEnding(ctx, f, r.origin, r.needs)
 	r.merge(checkSecondCopy(ctx, f, r.origin))
@@ -89,7 +95,7 @@ func (r *results) checkRollout(ctx context.Context, f *facts) (err error) {
 	r.servers, findings = checkServers(ctx, f)
 	r.merge(findings)
 
-	SharedNames(ctx, &r.Findings, f.service)
+	SharedNames(ctx, &r.Findings, f.service, f.tenants.listContainers())
 	if !f.hasLiveImage() {
 		r.merge(services.CheckEarlierFailure(f.state, f.runs, f.release))
 	}

@@ -109,6 +109,7 @@ func (w composeQuery) readUnchanged(ctx context.Context, run, sum string) (compo
 
 // Surprises returns what a deploy to another host would reject in a service's Compose file, or warn of.
 func Surprises(ctx context.Context, s fleet.Service) (list []string) {
+	var variables compose.Variables
 	for _, role := range append([]fleet.Role{{}}, s.Roles...) {
 		in, err := composeQuery{service: s, engine: s.Engines[0], remote: true, colour: fleet.Blue, role: role, tag: anyTag}.read(ctx)
 		if err != nil {
@@ -118,7 +119,8 @@ func Surprises(ctx context.Context, s fleet.Service) (list []string) {
 		}
 
 		name := cmp.Or(role.Name, s.Compose.Service)
-		for _, n := range in.Notes {
+		variables.Add(in.Variables)
+		for _, n := range withoutUnset(in.Notes) {
 			if n.Risk != compose.Harmless {
 				list = append(list, name+": "+n.Text)
 			}
@@ -133,6 +135,10 @@ func Surprises(ctx context.Context, s fleet.Service) (list []string) {
 				list = append(list, fmt.Sprintf("%s: the host name %s works only on %s; publish its port, and use that server's address", name, host, s.Engines[0]))
 			}
 		}
+	}
+
+	for _, n := range variables.NoteUnset(compose.Variables{}) {
+		list = append(list, n.Text)
 	}
 	return list
 }

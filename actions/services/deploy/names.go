@@ -12,8 +12,8 @@ import (
 )
 
 // SharedNames adds a finding for each way in which the idle colour would be reached under the
-// same name as the live one, past the proxy and the gate.
-func SharedNames(ctx context.Context, t *services.Findings, s fleet.Service) {
+// same name as the live one, past the proxy and the gate. neighbours are the containers on its engines.
+func SharedNames(ctx context.Context, t *services.Findings, s fleet.Service, neighbours []*docker.Container) {
 	if s.Headless() || s.InPlace {
 		return
 	}
@@ -24,14 +24,18 @@ func SharedNames(ctx context.Context, t *services.Findings, s fleet.Service) {
 			return // the caller reports a file that cannot be read
 		}
 		before := len(*t)
-		compareNames(t, s.Name, blue, green)
+		compareAliases(t, s.Name, blue, green)
+		if by := findDiscoveryLabel(blue, green); by != "" && mayReadLabels(s, neighbours) {
+			t.Add("network/discovery", actions.Warn, s.Name, "a proxy that discovers containers would send users to the idle colour too: both colours have the same %s; "+
+				"remove the router's labels, but keep those that define its middlewares, and route in the proxy's own configuration", by)
+		}
 		if len(*t) > before {
 			return // one fix covers all engines
 		}
 	}
 }
 
-func compareNames(t *services.Findings, subject string, blue, green docker.Spec) {
+func compareAliases(t *services.Findings, subject string, blue, green docker.Spec) {
 	const untested = "other containers would reach the idle colour, even if it fails its gate"
 	for _, network := range blue.NetworkNames() {
 		if green.Networks[network] == nil {
@@ -42,9 +46,6 @@ func compareNames(t *services.Findings, subject string, blue, green docker.Spec)
 				t.Add("network/alias", actions.Block, subject, "%s: both colours have the alias %q on %s; remove it and send them through the proxy, or write %[2]s-${RINGSIDE_COLOUR}", untested, alias, network)
 			}
 		}
-	}
-	if by := findDiscoveryLabel(blue, green); by != "" {
-		t.Add("network/discovery", actions.Warn, subject, "a proxy that discovers containers would send users to the idle colour too: both colours have the same %s; remove it, and route in the proxy's own configuration", by)
 	}
 }
 

@@ -7,7 +7,9 @@ import (
 	"testing"
 
 	"ringside/actions/services"
+	"ringside/backends/docker"
 	"ringside/backends/fleet"
+	"ringside/backends/traffic"
 )
 
 // A name that both colours would answer to is found or replaced; one that includes the colour is fine.
@@ -39,13 +41,37 @@ func TestSharedNames(t *testing.T) {
 			t.Fatal(err, also)
 		}
 		var tell services.Findings
-		SharedNames(t.Context(), &tell, s)
+		SharedNames(t.Context(), &tell, s, []*docker.Container{{Image: "traefik", State: docker.Running}})
 		got := strings.Fields(ownHostname(blue, green, fleet.Blue))
 		for _, f := range tell {
 			got = append(got, f.Level.String(), f.ID())
 		}
 		if strings.Join(got, " ") != want {
 			t.Errorf("%s: %v", keys, tell)
+		}
+	}
+}
+
+func TestWhichProxiesMayReadLabels(t *testing.T) {
+	t.Parallel()
+	created := fleet.Traffic{Traefik: &fleet.Traefik{Create: true}}
+	ours := docker.Container{Image: "traefik", State: docker.Running, Labels: map[string]string{traffic.LabelRoutes: "/routes"}}
+	edited := ours
+	edited.Command = "traefik --providers.docker"
+
+	for name, c := range map[string]struct {
+		proxy     fleet.Traffic
+		neighbour docker.Container
+		want      bool
+	}{
+		"Ringside's Traefik":       {created, ours, false},
+		"with Docker's provider":   {created, edited, true},
+		"the user's Traefik":       {fleet.Traffic{Traefik: &fleet.Traefik{}}, docker.Container{}, true},
+		"HAProxy":                  {fleet.Traffic{HAProxy: &fleet.HAProxy{}}, docker.Container{}, false},
+		"HAProxy, and nginx-proxy": {fleet.Traffic{HAProxy: &fleet.HAProxy{}}, docker.Container{Image: "nginxproxy/nginx-proxy", State: docker.Running}, true},
+	} {
+		if got := mayReadLabels(fleet.Service{Traffic: []fleet.Traffic{c.proxy}}, []*docker.Container{&c.neighbour}); got != c.want {
+			t.Errorf("%s: got %v, want %v", name, got, c.want)
 		}
 	}
 }

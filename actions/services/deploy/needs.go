@@ -80,6 +80,7 @@ type needPlan struct {
 	servers       []record.Need  // those that have to keep running
 	migrated      []fleet.Target // the containers whose data the deploy may alter
 	unreadEngines []string
+	variables     compose.Variables // of those to be created
 }
 
 // checkNeeds checks that the long-lived parts run, and whatever else depends_on names.
@@ -263,7 +264,8 @@ func (ck *needCheck) planCreation(ctx context.Context, n dependency, f engineFac
 	for i := range in.Notes {
 		in.Notes[i].Text = n.Service + ": " + in.Notes[i].Text
 	}
-	ck.ComposeNotes(ck.service, in.Notes)
+	ck.ComposeNotes(ck.service, withoutUnset(in.Notes))
+	ck.variables.Add(in.Variables)
 	if web := ck.service.Compose.Service; slices.Contains(in.Addresses, web) && !ck.service.Headless() {
 		ck.Add("compose/unreachable", actions.Warn, ck.service.Name, "%s cannot reach the host %s: each release gives its containers new names; use the proxy, or strategy: in-place", n.Service, web)
 	}

@@ -24,7 +24,7 @@ func checkEngines(f *facts) (findings services.Findings, _ error) {
 			onHostNetwork = append(onHostNetwork, name)
 		}
 
-		findings.ComposeNotes(f.service, at.web.Notes)
+		findings.ComposeNotes(f.service, withoutUnset(at.web.Notes))
 		if at.err != nil {
 			findings.Include(checkSilentEngine(f, name, at.err))
 		}

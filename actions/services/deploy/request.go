@@ -91,7 +91,7 @@ func (d *deployment) prepare(ctx context.Context, env *actions.Env, s fleet.Serv
 		return nil, err
 	}
 	plan.Findings = checked.LeadingFirst()
-	plan.Moves[0].WasDown = !s.Headless() && len(f.liveColour().Serving()) == 0
+	plan.Moves[0].WasDown = !s.Headless() && len(f.liveColour().Serving()) == 0 && !f.state.AwaitsFirstCheck(f.state.Live)
 	if checked.swap == nil {
 		plan.Sides = services.Sides(
 			services.Side{Title: "live now", Colour: f.state.Live, Release: f.live},

@@ -215,7 +215,7 @@ func (ck *roleCheck) readOwnImage(ctx context.Context, in *part, i int) (hasOne 
 
 // roleNotes returns how a role differs from its definition in the Compose file.
 func (ck *roleCheck) roleNotes(in part, f engineFacts) []compose.Note {
-	notes := slices.Clone(in.Notes)
+	notes := withoutUnset(in.Notes)
 	add := func(key, format string, args ...any) {
 		notes = append(notes, compose.Note{Key: key, Risk: compose.Noticeable, Text: fmt.Sprintf(format, args...)})
 	}

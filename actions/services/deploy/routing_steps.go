@@ -1,11 +1,11 @@
 package deploy
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 
@@ -14,6 +14,8 @@ import (
 	"ringside/backends/base/human"
 	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
+	"ringside/backends/sitecheck"
+	"ringside/backends/traffic"
 	"ringside/backends/traffic/dynamic"
 )
 
@@ -66,13 +68,13 @@ func (x proxySetup) shipFile(s fleet.Service) actions.Step {
 			dir, shipment, err := x.readShipment(ctx)
 			return err == nil && x.client.HasShipped(ctx, dir, shipment), err
 		},
-		Do: func(ctx context.Context, _ actions.Progress) error { return actions.NothingDone(x.ship(ctx)) },
+		Do: func(ctx context.Context, pr actions.Progress) error { return actions.NothingDone(x.ship(ctx, pr)) },
 	})
 }
 
 var errEditedSincePlan = errors.New("someone has edited Traefik's files since the plan; deploy again to see how")
 
-func (x proxySetup) ship(ctx context.Context) error {
+func (x proxySetup) ship(ctx context.Context, pr actions.Progress) error {
 	if err := tryFor(ctx, proxyLimit, func() error { return x.client.Answers(ctx) }); err != nil {
 		return err
 	}
@@ -84,7 +86,13 @@ func (x proxySetup) ship(ctx context.Context) error {
 	if without(shipment.Edited, x.Routing.Replaces) != nil || x.client.Site().FindClashes(dir, shipment) != nil {
 		return errEditedSincePlan
 	}
-	return x.client.Ship(ctx, shipment)
+
+	unchecked, err := x.client.Ship(ctx, shipment)
+	if unchecked != nil {
+		verdict := fmt.Sprintf("Not checked: the certificate of %s, which cannot be reached from here.", strings.Join(unchecked, ", "))
+		pr.Note(actions.Notes{actions.NoteVerdict: {verdict}})
+	}
+	return err
 }
 
 func (x proxySetup) readChange(ctx context.Context) (dynamic.Directory, dynamic.Change, error) {
@@ -130,17 +138,35 @@ func (x proxySetup) awaitFurtherCertificates(s fleet.Service) actions.Step {
 	}
 
 	return services.Check(step, func(ctx context.Context, pr actions.Progress) error {
-		lacking := slices.Clone(hosts)
-		safe.Each("await a certificate", hosts, safe.AllAtOnce, func(i int, host string) {
-			if tryFor(ctx, furtherCertificateLimit, func() error { return x.client.CheckCertificate(ctx, host) }) == nil {
-				lacking[i] = ""
-			}
-		})
+		verdicts := make([]string, len(hosts))
+		safe.Each("await a certificate", hosts, safe.AllAtOnce, func(i int, host string) { verdicts[i] = x.awaitCertificateOf(ctx, host) })
 
-		if lacking = without(lacking, []string{""}); lacking != nil {
-			verdict := fmt.Sprintf("No valid certificate yet for %s. Traefik's log has the cause.", strings.Join(lacking, ", "))
-			pr.Note(actions.Notes{actions.NoteVerdict: {verdict}})
+		if verdicts = without(verdicts, []string{""}); verdicts != nil {
+			pr.Note(actions.Notes{actions.NoteVerdict: verdicts})
 		}
 		return ctx.Err()
 	})
+}
+
+// awaitCertificateOf returns what is wrong with a name's certificate, or "".
+func (x proxySetup) awaitCertificateOf(ctx context.Context, host string) string {
+	var got sitecheck.Handshake
+	var unreached error
+	_ = tryFor(ctx, furtherCertificateLimit, func() error { // got has the outcome
+		got, unreached = x.client.ShakeHands(ctx, host)
+		if got.Named { // Traefik orders no other
+			return nil
+		}
+		return cmp.Or(unreached, got.Err)
+	})
+
+	switch {
+	case unreached != nil:
+		return fmt.Sprintf("Not checked: the certificate of %s, which cannot be reached from here: %v.", host, sitecheck.Explain(unreached))
+	case got.Err == nil:
+		return ""
+	case got.Named:
+		return fmt.Sprintf("No valid certificate for %s: %s; %s", host, got.Describe(), traffic.AdviseOnCertificate(got))
+	}
+	return fmt.Sprintf("No valid certificate yet for %s: %s. Traefik's log has the cause.", host, got.Describe())
 }

@@ -42,7 +42,6 @@ func readDefinition(ctx context.Context, s fleet.Service, on compose.Server, ima
 
 	d := &definition{Rendering: rendering, files: listFiles(rendering)}
 	d.layout = record.Layout{Directory: s.Compose.DirectoryOf(d.Document.Name), Data: slices.Sorted(maps.Keys(d.Data)), Routes: s.Routes}
-	d.layout.Unset = d.Unset
 	d.layout.Untracked = d.Untracked[:min(len(d.Untracked), maxUntracked)]
 	if ports := d.part(s.Compose.Service).Ports; s.Ports.Container == 0 && len(ports) == 1 {
 		s.Ports.Container = ports[0]

@@ -229,28 +229,25 @@ func TestACopyIsNamedByItsAge(t *testing.T) {
 	}
 }
 
-func TestOnlyANewlyUnsetVariableIsHarmful(t *testing.T) {
+func TestUnsetVariablesAreOneNote(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "compose.yaml")
-	text := `{name: shop, services: {app: {image: "a:1", environment: [A=$UNSET_BEFORE, B=$UNSET_NOW, C=x$hunter2]}}}`
+	text := `{name: shop, services: {app: {image: "a:1", environment: [A=$UNSET_BEFORE]}, worker: {image: "a:1", environment: [B=$UNSET_NOW]}}}`
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	s := fleet.Service{Name: "shop", Engines: []string{"e"}, Compose: fleet.Compose{Service: "app", File: file}}
-	d, err := readDefinition(t.Context(), s, compose.Server{Unset: []string{"UNSET_BEFORE"}}, "")
+	live := compose.Variables{Set: []string{"UNSET_NOW"}, Unset: []string{"UNSET_BEFORE"}}
+	d, err := readDefinition(t.Context(), s, compose.Server{Variables: live}, "")
 	if err != nil {
 		t.Fatal(err)
 	}
 
-	var risks []compose.Risk
-	for _, n := range d.Notes {
-		risks = append(risks, n.Risk)
+	if len(d.Notes) != 1 || d.Notes[0].Risk != compose.Harmful {
+		t.Errorf("got %v, want one harmful note", d.Notes)
 	}
-	if !slices.Equal(risks, []compose.Risk{compose.Harmless, compose.Harmful, compose.Harmful}) {
-		t.Errorf("got %v, want only the first of three harmless", d.Notes)
-	}
-	if want := []string{"UNSET_BEFORE", "UNSET_NOW"}; !slices.Equal(d.layout.Unset, want) {
-		t.Errorf("the record has %q, want %q", d.layout.Unset, want)
+	if want := []string{"UNSET_BEFORE", "UNSET_NOW"}; !slices.Equal(d.Variables.Unset, want) {
+		t.Errorf("the record has %q, want %q", d.Variables.Unset, want)
 	}
 }
 

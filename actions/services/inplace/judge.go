@@ -54,11 +54,35 @@ func (l launch) test(ctx context.Context, pr actions.Progress) error {
 	if err := test.Step(0).Do(ctx, pr); err != nil {
 		return err
 	}
+	l.awaitRouters(ctx)
 
 	if l.plan.AsksFront && !l.visitor.isWayBack && !actions.IsOverridden(ctx) {
 		return l.awaitAnswer(ctx, func(ctx context.Context) error { return l.askFrontPage(ctx, l.colour) })
 	}
 	return nil
+}
+
+// awaitRouters waits for a Traefik that takes a middleware from the release's labels. The watch judges what
+// stays switched off.
+func (l launch) awaitRouters(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, l.service.Gate.Within)
+	defer cancel()
+
+	for _, proxy := range l.world.Proxies(l.service.Name) {
+		for {
+			needsLabels, isOff := proxy.NeedsLabels(ctx)
+			mustWait := isOff || (needsLabels && l.isWebStarting(ctx)) // Traefik may still have the old container's
+			if !mustWait || !retry.Rest(ctx, watchPace, nil) {
+				break
+			}
+			actions.ReportWait(ctx, proxy.Spec().Name+" reads the labels only once the container has passed its health check")
+		}
+	}
+}
+
+func (l launch) isWebStarting(ctx context.Context) bool {
+	parts, _ := l.readParts(ctx) // the watch reports a part that has failed
+	return slices.ContainsFunc(parts, func(c part) bool { return c.Service == l.service.Compose.Service && c.Health == docker.Starting })
 }
 
 func (l launch) describeWeb(ctx context.Context, parts []part) string {
@@ -141,6 +165,9 @@ func (l launch) awaitPart(ctx context.Context, c part) error {
 	defer cancel()
 
 	start := health.Start{Container: c.ID, IsJob: c.member.Job, Patient: true, MayMigrate: true, Steady: time.Second, SteadyAgain: 10 * time.Second}
+	if l.plan.isRollback() && l.plan.Ways != nil && !c.member.Job {
+		start.Serves = func(context.Context) bool { return true } // the release has passed the gate
+	}
 	err := health.AwaitStarts(waiting, l.engine, start)
 	failure, isJudged := errors.AsType[*health.StartError](err)
 	switch {

@@ -47,7 +47,8 @@ func (p *planner) planDeploy(ctx context.Context) error {
 	p.service.Compose.Directory = cmp.Or(p.service.Compose.Directory, live.Directory, p.findComposeDirectory())
 	server := compose.Server{Home: home, Data: live.Data}
 	if working := p.now.layoutOf(p.plan.Was.Run); working != nil {
-		server.Unset = working.Unset
+		server.Variables = p.now.Release(p.plan.Was.Run).Variables
+		server.Variables.Unset = slices.Concat(server.Variables.Unset, working.Unset)
 	}
 	d, err := readDefinition(ctx, p.service, server, image)
 	if err != nil {
@@ -82,7 +83,14 @@ func (p *planner) planDeploy(ctx context.Context) error {
 	p.Include(p.checkImageRoom(ctx))
 	p.plan.Setups.Judge(ctx, &p.Findings, p.world, p.service, p.plan.Run, p.args["start-missing"] == "true")
 	p.plan.Setups = p.plan.Setups.PlanRouting(ctx, &p.Findings, p.world, p.service, live.Routes)
+	p.judgeLabels(ctx)
+	p.plan.Origin.Variables = d.Variables
 	return p.planOptions(ctx)
+}
+
+func (p *planner) judgeLabels(ctx context.Context) {
+	check := deploy.LabelCheck{World: p.world, Service: p.service, Containers: p.now.picture.Containers, IsLive: p.plan.Was.Run != "" && p.adopted == nil}
+	p.plan.Origin.KeepsGuards = check.Judge(ctx, &p.Findings)
 }
 
 func (p *planner) describeRelease(ctx context.Context, d *definition) {

@@ -75,6 +75,7 @@ type App struct {
 	Health     string
 	Within     time.Duration // how long the slowest part may take to turn healthy
 	Roles      []Role
+	Labels     map[string]map[string]string // of every part of the file
 
 	InPlace    bool
 	Reason     string // for the strategy
@@ -97,6 +98,7 @@ func ChooseApp(file compose.Outline, given Answers, ask Asker) (app App, err err
 	if err := given.check(file.Parts); err != nil {
 		return app, err
 	}
+	app.Labels = file.ListLabels()
 	if file.Parts, err = app.leaveHTTPSToProxy(file.Parts, given); err != nil {
 		return app, err
 	}

@@ -16,6 +16,7 @@ import (
 	"ringside/backends/docker"
 	"ringside/backends/docker/compose"
 	"ringside/backends/fleet"
+	"ringside/backends/traffic"
 )
 
 // Answers to the question of whose data a site gets, if Compose already runs its project.
@@ -53,7 +54,7 @@ func (s *Site) listFreeProjects() map[string][]*docker.Container {
 	projects := map[string][]*docker.Container{}
 	for _, server := range s.Servers {
 		for _, c := range server.Containers {
-			if record.OfProject(c, c.Project) && c.Labels[labelRoutes] == "" && record.Owners(c.Project, server.Containers, nil) == nil {
+			if record.OfProject(c, c.Project) && c.Labels[traffic.LabelRoutes] == "" && record.Owners(c.Project, server.Containers, nil) == nil {
 				projects[c.Project] = append(projects[c.Project], c)
 			}
 		}

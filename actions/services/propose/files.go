@@ -12,6 +12,7 @@ import (
 
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
+	"ringside/backends/traffic"
 )
 
 // TraefikFile is the name of the Compose file for a new Traefik, next to the configuration.
@@ -262,7 +263,7 @@ volumes:
 // TraefikCompose returns the text of TraefikFile.
 func (s *Site) TraefikCompose() string {
 	dir := strings.ReplaceAll(s.RoutesDir, "$", "$$")
-	return fmt.Sprintf(traefikCompose, s.API, quote(dir+":/routes"+s.Servers[0].readOnlyMount()), labelRoutes, quote(dir))
+	return fmt.Sprintf(traefikCompose, s.API, quote(dir+":/routes"+s.Servers[0].readOnlyMount()), traffic.LabelRoutes, quote(dir))
 }
 
 // Addition is something to add to a file of the user's proxy.

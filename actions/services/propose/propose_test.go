@@ -11,6 +11,7 @@ import (
 	"ringside/backends/docker/compose"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh/survey"
+	"ringside/backends/traffic"
 )
 
 // choose accepts every proposal, and returns the flags that stand for those answers.
@@ -83,7 +84,7 @@ func TestPlace(t *testing.T) {
 		c.Name, c.Ports = "c", []docker.Port{{Public: port, Private: 3000, Protocol: "tcp"}}
 		return Server{Containers: []*docker.Container{&c}}
 	}
-	ours := docker.Container{Command: "traefik --entrypoints.traefik.address=127.0.0.1:18081", Labels: map[string]string{labelRoutes: "/routes"}}
+	ours := docker.Container{Command: "traefik --entrypoints.traefik.address=127.0.0.1:18081", Labels: map[string]string{traffic.LabelRoutes: "/routes"}}
 
 	for _, c := range []struct {
 		server Server

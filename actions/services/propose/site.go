@@ -13,6 +13,7 @@ import (
 
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
+	"ringside/backends/traffic"
 )
 
 // Proxies lists the kinds of proxy that Ringside can switch.
@@ -23,9 +24,6 @@ const (
 	firstColourPort = 19001
 	firstAPIPort    = 18080
 )
-
-// labelRoutes marks a Traefik whose Compose file init wrote. It names the directory of its files.
-const labelRoutes = "ringside.routes"
 
 // Site is an application on its servers. The first server has the proxy and the long-lived parts.
 type Site struct {
@@ -85,6 +83,7 @@ func (s *Site) Place() error {
 		s.adoptPort()
 	}
 	s.noteReadiness()
+	s.noteLabels()
 	for i, server := range s.Servers[1:] {
 		s.note("%s serves plain HTTP on %s, ports %d and %d; allow only %s to reach these ports", server.Name, s.IP(i+1), s.Blue, s.Green, s.Servers[0].Name)
 	}
@@ -133,7 +132,7 @@ func (s *Site) findProxy() error {
 
 	for _, c := range first.Containers {
 		api := apiFlag.FindStringSubmatch(c.Command)
-		if dir := c.Labels[labelRoutes]; dir != "" && api != nil && cmp.Or(s.Proxy, "traefik") == "traefik" {
+		if dir := c.Labels[traffic.LabelRoutes]; dir != "" && api != nil && cmp.Or(s.Proxy, "traefik") == "traefik" {
 			s.Proxy, s.RoutesDir = "traefik", dir
 			s.API, _ = strconv.Atoi(api[1])
 			return first.NoForward

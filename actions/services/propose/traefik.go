@@ -248,5 +248,5 @@ func (s *Site) traefikAdditions(service fleet.Service) []Addition {
 	if own.tls != "" {
 		routes = strings.Replace(routes, "\n  services:", "\n      tls: "+own.tls+"\n  services:", 1)
 	}
-	return append([]Addition{{own.file, place, routes}}, own.static...)
+	return append([]Addition{{own.file, place, s.keepGuards(routes)}}, own.static...)
 }

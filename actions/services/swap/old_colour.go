@@ -72,29 +72,45 @@ func (p Params) stopSteps(w services.World, s fleet.Service) (steps []actions.St
 func (p Params) wakeStep(w services.World, s fleet.Service) actions.Step {
 	return services.Repeatable(s, services.StepWake, "start "+string(p.To), func(ctx context.Context, _ actions.Progress) error {
 		st := services.Look(ctx, services.WithoutProxies(w), s)
-		for _, place := range st.Colour(p.To).Engines {
-			for _, c := range place.Web() {
-				e, _ := w.Engine(place.Engine)
-				if err := wake(ctx, e, s, c, findPolicy(place.Record, c)); err != nil {
-					return actions.NothingDone(fmt.Errorf("users stay on %s: %w", p.From, err))
-				}
-			}
+		if err := p.wake(ctx, w, s, st.Colour(p.To)); err != nil {
+			return actions.NothingDone(fmt.Errorf("users stay on %s: %w", p.From, err))
 		}
 		return awaitAnswer(ctx, w, s, p.To)
 	})
 }
 
-func wake(ctx context.Context, e *docker.Engine, s fleet.Service, c *docker.Container, policy string) error {
+// wake starts all containers before it waits for any, since a rollback asks the colour as a whole.
+func (p Params) wake(ctx context.Context, w services.World, s fleet.Service, colour *deployed.ColourState) error {
 	ctx, cancel := context.WithTimeout(ctx, s.Gate.Within+time.Minute)
 	defer cancel()
 
-	if err := e.Start(ctx, c.ID); err != nil {
-		return err
+	for _, place := range colour.Engines {
+		e, _ := w.Engine(place.Engine)
+		for _, c := range place.Web() {
+			if err := e.Start(ctx, c.ID); err != nil {
+				return err
+			}
+		}
 	}
-	if err := services.AwaitHealthy(ctx, e, c.Name, s.Gate.Within); err != nil {
-		return err
+
+	var serves func(context.Context) bool
+	if p.Back {
+		serves = func(ctx context.Context) bool {
+			return services.AnswersEverywhere(ctx, services.Without{World: w, Silent: p.Silent}, s, p.To)
+		}
 	}
-	return services.SetPolicy(ctx, e, fleet.Target{ID: c.ID}, policy)
+	for _, place := range colour.Engines {
+		e, _ := w.Engine(place.Engine)
+		for _, c := range place.Web() {
+			if err := services.AwaitServing(ctx, e, c.Name, s.Gate.Within, serves); err != nil {
+				return err
+			}
+			if err := services.SetPolicy(ctx, e, fleet.Target{ID: c.ID}, findPolicy(place.Record, c)); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 // findPolicy returns the restart policy that a container was deployed with.

@@ -59,6 +59,8 @@ type Container struct {
 
 	FallbackBuild *docker.Build // for an Image that cannot be pulled
 
+	Variables Variables `json:"-"`
+
 	Project string // its name, as Compose determines it
 	Written string // the text of the project's files, before variables are filled in
 
@@ -116,12 +118,9 @@ func Read(ctx context.Context, src Source) (*Container, error) {
 	if err := errors.Join(append(c.errs, unread)...); err != nil {
 		return nil, err
 	}
-	for _, name := range slices.Sorted(maps.Keys(r.missing)) {
-		if r.uses(name) {
-			r.notes = append(r.notes, Note{"unset", unset(name).Error(), Harmful})
-		}
-	}
-	c.out.Notes = append(r.notes, c.out.Notes...)
+	isUnused := func(name string) bool { return !r.uses(name) }
+	c.out.Variables = r.listVariables(slices.DeleteFunc(slices.Sorted(maps.Keys(r.missing)), isUnused))
+	c.out.Notes = slices.Concat(r.notes, c.out.Variables.NoteUnset(Variables{}), c.out.Notes)
 	c.out.Project = p.Name
 	c.out.OpenDatabasePorts = findOpenDatabasePorts(c.s)
 	for _, f := range r.files {

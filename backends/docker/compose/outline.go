@@ -61,6 +61,8 @@ type Part struct {
 	HostNetwork bool
 	Routed      int // the port in its labels for Traefik, or 0
 
+	Labels map[string]string // also those under deploy:, where a file for Swarm has them
+
 	Upstreams map[string]int // of a proxy: the HTTP ports that its files name, by host
 
 	HealthTest string
@@ -136,7 +138,22 @@ func outlinePart(p *types.Project, s types.ServiceConfig) Part {
 	part.readPorts(s, file)
 	part.OpenDatabasePorts = findOpenDatabasePorts(s)
 	part.readHealth(s.HealthCheck, file)
+
+	part.Labels = map[string]string{}
+	if s.Deploy != nil {
+		maps.Copy(part.Labels, s.Deploy.Labels)
+	}
+	maps.Copy(part.Labels, s.Labels)
 	return part
+}
+
+// ListLabels returns the labels of each part.
+func (o Outline) ListLabels() map[string]map[string]string {
+	labels := map[string]map[string]string{}
+	for _, part := range o.Parts {
+		labels[part.Name] = part.Labels
+	}
+	return labels
 }
 
 // notData matches the mounts through which a container reaches its host, or keeps what it can do without.

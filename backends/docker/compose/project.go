@@ -76,9 +76,7 @@ func ReadProject(ctx context.Context, file, project string, vars map[string]stri
 	}
 	r.separate(p)
 	out, errs, unresolved := &Project{variables: r.used}, []error{err}, r.unresolved(ctx)
-	for _, name := range slices.Sorted(maps.Keys(r.missing)) {
-		r.notes = append(r.notes, Note{"unset", unset(name).Error(), Harmful})
-	}
+	r.notes = append(r.notes, r.listVariables(slices.Sorted(maps.Keys(r.missing))).NoteUnset(Variables{})...)
 	out.Notes, out.Version = r.notes, r.versionOf(p)
 	for _, name := range ordered(p, p.ServiceNames(), func(string, types.ServiceDependency) bool { return true }) {
 		one, s := *r, p.Services[name]

@@ -31,7 +31,7 @@ type Rendering struct {
 	Notes    []Note
 
 	Untracked []string // the shipped files that lie beside those of Git, and that another checkout lacks
-	Unset     []string // the variables without a value, as far as they may be named
+	Variables Variables
 }
 
 // RenderedPart is one service of a Rendering.
@@ -46,9 +46,10 @@ type RenderedPart struct {
 
 // Server is what a Rendering needs to know of its destination.
 type Server struct {
-	Home  string   // of the SSH user
-	Data  []string // directories that hold data already
-	Unset []string // of the live release
+	Home string   // of the SSH user
+	Data []string // directories that hold data already
+
+	Variables Variables // of the live release
 }
 
 // Render reads what "docker compose up" would start. It rejects no key: Compose itself gets them all.
@@ -240,6 +241,7 @@ func (x *renderer) ship(ctx context.Context, source string) error {
 
 // noteVariables names the unset ones, unless only parts that do not start have them.
 func (x *renderer) noteVariables() {
+	var unset []string
 	for _, name := range slices.Sorted(maps.Keys(x.missing)) {
 		one := *x.reader
 		usesIt := func(service string) bool {
@@ -247,21 +249,11 @@ func (x *renderer) noteVariables() {
 			return one.uses(name)
 		}
 		if slices.ContainsFunc(x.local.ServiceNames(), usesIt) || !slices.ContainsFunc(x.local.DisabledServiceNames(), usesIt) {
-			x.noteUnset(name)
+			unset = append(unset, name)
 		}
 	}
-}
-
-func (x *renderer) noteUnset(name string) {
-	if !mayBeSecret(name) {
-		x.out.Unset = append(x.out.Unset, name)
-	}
-
-	if slices.Contains(x.server.Unset, name) {
-		x.notes = append(x.notes, Note{"still-unset", "the variable " + name + " is not set, as in the live release", Harmless})
-	} else {
-		x.notes = append(x.notes, Note{"unset", unset(name).Error(), Harmful})
-	}
+	x.out.Variables = x.listVariables(unset)
+	x.notes = append(x.notes, x.out.Variables.NoteUnset(x.server.Variables)...)
 }
 
 func (x *renderer) writeDocument() error {

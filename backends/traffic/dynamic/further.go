@@ -212,7 +212,9 @@ func (m *merger) mergeRedirect(name string, site Object) {
 	router["middlewares"] = []any{own}
 
 	isServedByHand := slices.Contains(describeRouter(site).Hosts(), name)
-	if isServedByHand && m.isOverridden(Conflict{m.File, m.siteRouter, "rule", "a redirect from " + name, textOf(site, "rule")}) {
+	isSettled := priorityOf(m.further.entry(routers, own)) > priorityOf(site) // users get the redirect already
+	conflict := Conflict{m.File, m.siteRouter, "rule", "a redirect from " + name, textOf(site, "rule")}
+	if isServedByHand && (isSettled || m.isOverridden(conflict)) {
 		router["priority"] = priorityOf(site) + 1
 	}
 	m.merge(wish{section: routers, name: own, entry: router})

@@ -2,6 +2,7 @@ package dynamic
 
 import (
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"os"
@@ -189,14 +190,42 @@ func checkKeyPair(certificate, key string) error {
 	return nil
 }
 
-// listCertified returns the names in the certificates that a file has inside.
-func listCertified(data Object) (names []string) {
+// listChains returns the certificates that a file has inside, each with its issuers.
+func listChains(data Object) (chains [][]*x509.Certificate) {
 	certificates, _ := field(child(data, "tls"), "certificates").([]any)
 	for _, item := range certificates {
 		o, _ := item.(Object)
-		if pair, err := tls.X509KeyPair([]byte(textOf(o, "certFile")), []byte(textOf(o, "keyFile"))); err == nil {
-			names = append(names, pair.Leaf.DNSNames...)
+		pair, err := tls.X509KeyPair([]byte(textOf(o, "certFile")), []byte(textOf(o, "keyFile")))
+		if err != nil { // it is a path on the server
+			continue
 		}
+		chain := []*x509.Certificate{pair.Leaf}
+		for _, raw := range pair.Certificate[1:] {
+			if issuer, err := x509.ParseCertificate(raw); err == nil {
+				chain = append(chain, issuer)
+			}
+		}
+		chains = append(chains, chain)
+	}
+	return chains
+}
+
+// subtractChains returns those of one file that another does not have.
+func subtractChains(data, other Object) (rest [][]*x509.Certificate) {
+	known := listChains(other)
+	for _, chain := range listChains(data) {
+		isSame := func(k []*x509.Certificate) bool { return slices.EqualFunc(k, chain, (*x509.Certificate).Equal) }
+		if !slices.ContainsFunc(known, isSame) {
+			rest = append(rest, chain)
+		}
+	}
+	return rest
+}
+
+// listCertified returns the names in the certificates that a file has inside.
+func listCertified(data Object) (names []string) {
+	for _, chain := range listChains(data) {
+		names = append(names, chain[0].DNSNames...)
 	}
 	return names
 }

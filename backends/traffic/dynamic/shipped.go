@@ -2,6 +2,7 @@ package dynamic
 
 import (
 	"crypto/sha256"
+	"crypto/x509"
 	"fmt"
 	"path"
 	"slices"
@@ -20,6 +21,11 @@ type Shipment struct {
 
 	Certified []string // the names that have a certificate in Text, and had none in the server's file
 	DropsTLS  bool     // the server has certificates or TLS options, and Text has none
+
+	// Certificates with their issuers: those that the server does not have yet, those that it loses, and all in Text.
+	NewChains, RemovedChains, Chains [][]*x509.Certificate
+
+	Hosts []string // the names in the site's own file, also hand-written ones
 
 	data Object
 }
@@ -72,6 +78,10 @@ func (s Site) Ship(dir Directory, local Object) (Shipment, error) {
 	shipment.DropsTLS = child(has, "tls") != nil && child(local, "tls") == nil
 	hadCertificate := func(name string) bool { return slices.Contains(listCertified(has), name) }
 	shipment.Certified = slices.DeleteFunc(listCertified(local), hadCertificate)
+	shipment.NewChains = subtractChains(local, has)
+	shipment.RemovedChains = subtractChains(has, local)
+	shipment.Chains = listChains(local)
+	shipment.Hosts = s.listServedNames(Directory{s.File: dir[s.File]})
 	if isEdited {
 		shipment.Edited = listDifferences(has, shipment.data, "")
 	}

@@ -21,6 +21,7 @@ const Opaque = "?"
 type Site struct {
 	Name    string // of the service
 	Service string // its name in Traefik
+	Router  string // set instead of Service if a swap changes that router's service
 	File    string // has its router and its servers
 	Domain  string
 	Origin  string // where its redirects lead: https://shop.example

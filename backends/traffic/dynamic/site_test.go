@@ -86,6 +86,23 @@ func (s *server) expect(name, want string) {
 	}
 }
 
+func TestAnOverriddenRedirectIsNoConflictAgain(t *testing.T) {
+	s := newServer(t)
+	s.edit(shop.File, "`)\"", "`) || Host(`www.shop.example`)\"")
+	routing := fleet.Routing{Redirects: []string{"www.shop.example"}}
+	blocked, err := shop.ApplySettings(s.dir, Settings{Routing: routing})
+	if err != nil || len(blocked.Conflicts) != 1 {
+		t.Fatalf("got %v, %v; want one conflict", blocked.Conflicts, err)
+	}
+
+	s.apply(shop.ApplySettings(s.dir, Settings{Routing: routing, Overridden: []string{blocked.Conflicts[0].ID()}}))
+	s.deploy(routing)
+	s.deploy(routing)
+	if redirect, site := priorityOf(s.router("shop-from-www_shop_example")), priorityOf(s.router("shop")); redirect <= site {
+		t.Errorf("the redirect has priority %d, want more than the site's %d", redirect, site)
+	}
+}
+
 func TestEditsOfReleasedFilesStay(t *testing.T) {
 	s := newServer(t)
 	s.edit(shop.File, "`)\"\n", "`) || Host(`www.shop.example`)\"\n      Middlewares: # mine\n      - stamp@file\n")

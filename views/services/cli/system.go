@@ -135,12 +135,19 @@ func checkService(ctx context.Context, a *cli.App, s fleet.Service) (string, err
 	}
 	t.Include(services.CheckSilentProxies(st, actions.Block, "a swap would not move its users"))
 	t.Include(services.CheckProxies(st, false))
-	deploy.SharedNames(ctx, &t, s)
+	deploy.SharedNames(ctx, &t, s, nil)
 	for _, c := range fleet.Colours {
 		t.Include(services.CheckAddresses(st.Service, c, open...))
 	}
 	for _, f := range t {
 		if f.Level == actions.Block && f.Guard != "canary" {
+			errs = append(errs, fmt.Errorf("%s %s", f.Subject, f.Text))
+		}
+	}
+	for _, f := range deploy.CheckGuards(ctx, services.Without{World: a, Deaf: st.Deaf}, st.Service) {
+		if f.Unchecked {
+			a.Complain("warn: %s %s", f.Subject, f.Text)
+		} else {
 			errs = append(errs, fmt.Errorf("%s %s", f.Subject, f.Text))
 		}
 	}

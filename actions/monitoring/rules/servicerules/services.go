@@ -89,7 +89,7 @@ func liveColourProblems(s *deployed.Service) []problem.Problem {
 		p.Text = "no colour is live on all proxies"
 		p.Do = "resume or roll back the unfinished run on its machine, deploy again, or switch the proxy by hand"
 	default:
-		return slices.Concat(unprovenProblems(s), roleProblems(s), behindProblems(s), servingProblems(s))
+		return slices.Concat(unprovenProblems(s), roleProblems(s), behindProblems(s), servingProblems(s), lostGuardProblems(s))
 	}
 	return []problem.Problem{p}
 }
@@ -119,7 +119,7 @@ func servingProblems(s *deployed.Service) []problem.Problem {
 		return nil
 	}
 
-	if isUp, why := live.Up(); !isUp && !live.ServedByCompose() {
+	if isUp, why := live.Up(); !isUp && !live.ServedByCompose() && !s.AwaitsFirstCheck(s.Live) {
 		return []problem.Problem{downProblem(s, why)}
 	}
 	return append(findUnserved(s), idleColourProblems(s)...)

@@ -1,0 +1,210 @@
+package dynamic
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"ringside/backends/base/lazyregexp"
+)
+
+// DescribeLoss says which guards a site lacks.
+func DescribeLoss(lost []LostGuard) string {
+	var texts []string
+	for _, g := range lost {
+		texts = append(texts, g.String())
+	}
+	return strings.Join(texts, " and ")
+}
+
+// AdviseShipping returns the lines that keep guards in the Traefik that Ringside sets up, which reads no labels.
+func (a *Access) AdviseShipping(lost []LostGuard) string {
+	data := Object{}
+	var listed []string
+	lists := map[string][]string{} // by what gets them
+	for _, g := range lost {
+		name, definition := g.proposeMiddleware(a.site.Name)
+		setAt(data, []string{"http", middlewares, name}, definition)
+
+		owner := "the service"
+		if g.isOfRoute {
+			owner = "the route to " + g.Part
+		}
+		if g.from.paths != nil && !g.isOfRoute {
+			a.addPathRouter(data, g, name)
+		} else if !slices.Contains(lists[owner], name) {
+			lists[owner] = append(lists[owner], name)
+		}
+	}
+
+	for _, owner := range sortedKeys(lists) {
+		listed = append(listed, fmt.Sprintf(`"middlewares: %s" to %s, and `, describeList(lists[owner]), owner))
+	}
+	return fmt.Sprintf(`write %s to traefik.dynamic.yaml; in ringside.yaml, add %s"dynamic: traefik.dynamic.yaml" under traefik:`, encodeFlow(data), strings.Join(listed, ""))
+}
+
+// proposeMiddleware leaves the users and addresses of a login to the user: they may be secret.
+func (g LostGuard) proposeMiddleware(site string) (name string, definition any) {
+	name = withoutProvider(g.name)
+	if g.listedAs == "" {
+		name = site + "-" + strings.ReplaceAll(g.kind, " ", "-")
+	}
+
+	switch typeName := g.definition.typeName; {
+	case g.kind == addressList, g.kind == privateEntryPoint:
+		ranges := g.definition.ranges
+		if ranges == nil {
+			ranges = []string{"YOUR_RANGE"}
+		}
+		return name, Object{"ipAllowList": Object{"sourceRange": listOf(ranges)}}
+	case typeName == "forwardauth":
+		return name, Object{"forwardAuth": Object{"address": "ITS_URL"}}
+	case typeName == "digestauth":
+		return name, Object{"digestAuth": Object{"usersFile": "private/users"}}
+	case g.kind == login, g.listedAs == "":
+		return name, Object{"basicAuth": Object{"usersFile": "private/users"}}
+	}
+	return name, "ITS_DEFINITION"
+}
+
+// addPathRouter adds a router whose longer rule outranks the site's.
+func (a *Access) addPathRouter(data Object, g LostGuard, middleware string) Object {
+	name := a.site.Name + "-guarded-" + g.from.name
+	router := child(data, "http", routers, name)
+	if router == nil {
+		router = clone(a.inherited).(Object)
+		hosts := []string{HostRule(a.site.Domain)}
+		for _, further := range g.names {
+			hosts = append(hosts, HostRule(further))
+		}
+		router["rule"] = anyOf(hosts) + " && " + anyOf(g.from.paths)
+		router["service"] = cmp.Or(g.into.service, a.site.Service)
+		setAt(data, []string{"http", routers, name}, router)
+	}
+	addMiddleware(router, middleware)
+	return router
+}
+
+func anyOf(matchers []string) string {
+	if len(matchers) == 1 {
+		return matchers[0]
+	}
+	return "(" + strings.Join(matchers, " || ") + ")"
+}
+
+func addMiddleware(router Object, name string) {
+	if has := namesIn(field(router, "middlewares")); name != "" && !slices.Contains(has, strings.TrimSuffix(name, "@file")) {
+		setField(router, "middlewares", listOf(append(has, name)))
+	}
+}
+
+// proposeRouters returns what the routers in the user's own Traefik need. That one reads labels, so a
+// file can name their middlewares.
+func (a *Access) proposeRouters(lost []LostGuard) Object {
+	data := Object{}
+	for _, g := range lost {
+		name := cmp.Or(g.into.name, a.site.Router, a.site.Service)
+		router := child(data, "http", routers, name)
+		if g.from.paths != nil {
+			router = a.addPathRouter(data, g, "")
+		} else if router == nil {
+			router = Object{}
+			setField(router, "middlewares", listOrNil(namesIn(listOf(g.into.middlewares))))
+			setAt(data, []string{"http", routers, name}, router)
+		}
+
+		switch {
+		case g.listedAs != "":
+			addMiddleware(router, g.listedAs)
+		case g.kind == privateEntryPoint:
+			setField(router, "entryPoints", listOf(g.from.entryPoints))
+		case g.kind == unreadGuard, g.kind == clientCertificates:
+			setField(router, "tls", clone(field(a.inherited, "tls")))
+			setAt(router, []string{"tls", "options"}, g.name)
+		default: // until the user has defined it, Traefik keeps the router switched off
+			own, _ := g.proposeMiddleware(a.site.Name)
+			addMiddleware(router, own)
+		}
+	}
+	return data
+}
+
+// AdviseRouters returns the lines that keep guards in the user's own Traefik.
+func (a *Access) AdviseRouters(lost []LostGuard) string {
+	text := fmt.Sprintf("merge %s into %s", encodeFlow(a.proposeRouters(lost)), a.site.File)
+	if undefined := a.DescribeUndefined(lost); undefined != "" {
+		text += ", and " + undefined
+	}
+	return text
+}
+
+// DescribeUndefined says which middlewares of AdviseRouters and KeepGuards are still to be written, or returns "".
+func (a *Access) DescribeUndefined(lost []LostGuard) string {
+	data := Object{}
+	for _, g := range lost {
+		hasNoMiddleware := g.listedAs == "" && slices.Contains([]string{login, addressList, requiredHeader}, g.kind)
+		if hasNoMiddleware {
+			name, definition := g.proposeMiddleware(a.site.Name)
+			setAt(data, []string{"http", middlewares, name}, definition)
+		}
+	}
+	if len(data) == 0 {
+		return ""
+	}
+	return "define " + encodeFlow(data) + " there"
+}
+
+// KeepGuards returns the text of the site's file with the lines of AdviseRouters.
+func (a *Access) KeepGuards(text string, lost []LostGuard) (string, error) {
+	f, err := parse(text)
+	wanted := child(a.proposeRouters(lost), "http", routers)
+	for _, name := range sortedKeys(wanted) {
+		for _, key := range sortedKeys(child(wanted, name)) {
+			if err == nil {
+				err = f.set(child(wanted, name)[key], "http", routers, name, key)
+			}
+		}
+	}
+	return f.text, err
+}
+
+var plainValue = lazyregexp.New(`^[A-Za-z][\w@./-]*$`)
+
+// encodeFlow returns YAML on one line, with no more quotes than it needs.
+func encodeFlow(value any) string {
+	var items []string
+	switch v := value.(type) {
+	case Object:
+		for _, key := range sortedKeys(v) {
+			items = append(items, encodeFlow(key)+": "+encodeFlow(v[key]))
+		}
+		return "{" + strings.Join(items, ", ") + "}"
+	case []any:
+		for _, item := range v {
+			items = append(items, encodeFlow(item))
+		}
+		return describeList(items)
+	case string:
+		if plainValue.MatchString(v) {
+			return v
+		}
+	}
+	return encode(value, "")
+}
+
+// DescribeIgnored lists the labels for a proxy that reads none, or returns "". hosts are those that it serves.
+func (p Project) DescribeIgnored(hosts []string) string {
+	keys := p.Labels.ListForProxies()
+	if keys == nil {
+		return ""
+	}
+
+	text := "these labels have no effect, because the proxy reads none: " + strings.Join(keys, ", ")
+	named := p.Labels.listHosts(p.Web)
+	isServed := func(host string) bool { return slices.Contains(hosts, host) }
+	if unserved := slices.DeleteFunc(slices.Clone(named), isServed); len(unserved) > 0 && len(unserved) < len(named) {
+		text += "; to serve " + strings.Join(unserved, ", ") + " too, use names: or redirects:"
+	}
+	return text
+}

@@ -1,0 +1,288 @@
+package dynamic
+
+import (
+	"maps"
+	"slices"
+	"strings"
+)
+
+// Access is whom the routers in a Traefik's files let in. It holds no secret.
+type Access struct {
+	site        Site
+	own         []gateway            // those for all of the site; nil if they cannot be read
+	routes      map[string][]gateway // by the parts that they lead to
+	all         []gateway
+	middlewares map[string]middleware // by their names, with the provider
+	tlsOptions  map[string]bool       // whether each asks for a client certificate
+	inherited   Object                // what a further router needs to take the site's connections
+}
+
+// ReadAccess takes a nil directory for a proxy that is no Traefik.
+func (s Site) ReadAccess(dir Directory) *Access {
+	a := &Access{site: s, routes: map[string][]gateway{}, middlewares: map[string]middleware{}, tlsOptions: map[string]bool{}}
+	for _, name := range sortedKeys(dir) {
+		f, _ := parse(dir[name]) // nothing is known of an opaque file
+		for own := range f.section(middlewares) {
+			a.middlewares[own+"@file"] = describeMiddleware(f.entry(middlewares, own), "file")
+		}
+		for own := range child(f.data, "tls", "options") {
+			a.tlsOptions[own] = child(f.data, "tls", "options", own, "clientAuth") != nil
+		}
+
+		for _, router := range sortedKeys(f.section(routers)) {
+			entry := f.entry(routers, router)
+			g := describeGateway(router, "file", entry)
+			a.all = append(a.all, g)
+			if name == s.File && g.paths == nil && (s.isOwnService(entry) || router == s.Router) {
+				a.own = append(a.own, g)
+				a.inherited = inheritTLS(entry)
+			}
+		}
+	}
+
+	for _, r := range readRecord(dir[s.FurtherFile()]).Routes {
+		if i := slices.IndexFunc(a.all, func(g gateway) bool { return g.name == r.Router }); i >= 0 {
+			a.routes[r.Part] = append(a.routes[r.Part], a.all[i])
+		}
+	}
+	return a
+}
+
+// IsKnown reports whether the site's router could be read. a may be nil.
+func (a *Access) IsKnown() bool { return a != nil && a.own != nil }
+
+// LostGuard keeps visitors out of a router in labels, but not out of Ringside's.
+type LostGuard struct {
+	Part string // whose labels have it
+
+	kind, name string
+	definition middleware
+	listedAs   string  // the router's middleware that is it, or has it in its chain; "" for any other guard
+	from       gateway // has no name for the labels of another proxy
+	into       gateway // Ringside's router; has no name if that cannot be read
+	isOfRoute  bool
+	names      []string // of the site, besides its own
+}
+
+// IsCertain is false for what may let everyone in after all.
+func (g LostGuard) IsCertain() bool { return g.kind != unreadGuard && g.kind != privateEntryPoint }
+
+func (g LostGuard) String() string {
+	text := "the " + g.kind + " " + g.name
+	switch {
+	case g.kind == unreadGuard && g.listedAs == "":
+		text = "the TLS options " + g.name + ", whose definition cannot be read,"
+	case g.kind == unreadGuard:
+		text = "the middleware " + g.name + ", whose definition cannot be read,"
+	}
+	if g.from.paths != nil {
+		text += " for " + strings.Join(listQuoted(strings.Join(g.from.paths, " ")), ", ")
+	}
+	return text + " in the labels of " + g.Part
+}
+
+// Project is a Compose project behind a proxy.
+type Project struct {
+	Web    string   // the part that the site's router leads to
+	Names  []string // of the site, besides its own
+	Labels Labels   // of its parts
+	Others Labels   // of any containers, which may define middlewares too
+}
+
+// guardSearch compares one Project with an Access.
+type guardSearch struct {
+	*Access
+	Project
+	defined map[string]middleware
+}
+
+// FindLostGuards returns the guards in a project's labels that the routers in the files lack.
+func (a *Access) FindLostGuards(p Project) (lost []LostGuard) {
+	x := guardSearch{Access: a, Project: p, defined: maps.Clone(a.middlewares)}
+	for _, containers := range []Labels{p.Others, p.Labels} {
+		for _, name := range sortedKeys(containers) {
+			defined := child(parseLabels(containers[name]), middlewares)
+			for own := range defined {
+				x.defined[own+"@docker"] = describeMiddleware(child(defined, own), "docker")
+			}
+		}
+	}
+
+	own := slices.DeleteFunc(slices.Clone(a.own), x.redirects)
+	if len(own) == 0 {
+		own = []gateway{{}}
+	}
+	lost = x.compare(p.Web, x.listRoutersOfSite(), own)
+
+	for _, part := range sortedKeys(a.routes) {
+		if part == p.Web {
+			continue
+		}
+		for _, g := range x.compare(part, p.Labels.listGateways(part), a.routes[part]) {
+			g.isOfRoute = true
+			lost = append(lost, g)
+		}
+	}
+	return lost
+}
+
+// listRoutersOfSite returns the routers in labels that the site's router stands in for.
+func (x guardSearch) listRoutersOfSite() []gateway {
+	names := append([]string{strings.ToLower(x.site.Domain)}, x.Names...)
+	namesSite := func(g gateway) bool {
+		return slices.ContainsFunc(g.hosts, func(host string) bool { return slices.Contains(names, host) })
+	}
+
+	// If no rule has the site's name, the file was written for another, such as app.localhost.
+	found := x.Labels.listGateways(x.Web)
+	if slices.ContainsFunc(found, namesSite) {
+		found = slices.DeleteFunc(found, func(g gateway) bool { return g.hosts != nil && !namesSite(g) })
+	}
+
+	for _, part := range sortedKeys(x.Labels) {
+		for _, g := range x.Labels.listGateways(part) {
+			isInFront := g.paths == nil || x.Labels.hasService(x.Web, g.service)
+			if part != x.Web && namesSite(g) && isInFront {
+				found = append(found, g)
+			}
+		}
+	}
+	return slices.DeleteFunc(found, func(g gateway) bool { return strings.HasSuffix(g.service, "@internal") })
+}
+
+// compare returns each guard once.
+func (x guardSearch) compare(part string, labelled, own []gateway) (lost []LostGuard) {
+	guards := listForeignGuards(part, x.Labels[part])
+	for _, g := range labelled {
+		if x.redirects(g) {
+			continue
+		}
+		guards = append(guards, x.listMiddlewareGuards(g)...)
+
+		// Next to a router for everyone, a condition only spares some visitors the login.
+		for _, condition := range x.listConditions(g) {
+			admitsOthers := func(other gateway) bool {
+				return other.paths == nil && !x.redirects(other) && !hasKind(x.listConditions(other), condition.kind)
+			}
+			if !slices.ContainsFunc(labelled, admitsOthers) {
+				guards = append(guards, condition)
+			}
+		}
+	}
+
+	for _, guard := range guards {
+		i := slices.IndexFunc(own, func(g gateway) bool { return !x.keeps(g, guard) })
+		isRepeated := slices.ContainsFunc(lost, func(g LostGuard) bool { return g.String() == guard.String() })
+		if i >= 0 && !isRepeated && !x.guardsPaths(guard) {
+			guard.into = own[i]
+			guard.names = x.Names
+			lost = append(lost, guard)
+		}
+	}
+	return lost
+}
+
+func hasKind(guards []LostGuard, kind string) bool {
+	return slices.ContainsFunc(guards, func(g LostGuard) bool { return g.kind == kind })
+}
+
+func listForeignGuards(part string, labels map[string]string) (guards []LostGuard) {
+	for _, key := range sortedKeys(labels) {
+		if m := foreignLogin.FindStringSubmatch(key); m != nil {
+			guards = append(guards, LostGuard{Part: part, kind: login, name: m[1]})
+		} else if m := foreignAddresses.FindStringSubmatch(key); m != nil {
+			guards = append(guards, LostGuard{Part: part, kind: addressList, name: m[1]})
+		}
+	}
+	return guards
+}
+
+// lookUp falls back on a file's middleware of the same name, which is how a user keeps one.
+func (x guardSearch) lookUp(name string) middleware {
+	for _, key := range []string{name, withoutProvider(name) + "@file"} {
+		if m, isDefined := x.defined[key]; isDefined {
+			return m
+		}
+	}
+	return middleware{kind: unreadGuard}
+}
+
+// expand returns a middleware, and the members of its chains.
+func (x guardSearch) expand(name string) []string {
+	names := []string{name}
+	for i := 0; i < len(names); i++ {
+		for _, member := range x.lookUp(names[i]).members {
+			if !slices.Contains(names, member) {
+				names = append(names, member)
+			}
+		}
+	}
+	return names
+}
+
+// redirects reports whether a router only sends visitors to HTTPS. One that may take HTTPS too serves them.
+func (x guardSearch) redirects(g gateway) bool {
+	isForHTTP := len(g.entryPoints) == 1 && (g.entryPoints[0] == "web" || g.entryPoints[0] == "http")
+	return isForHTTP && slices.ContainsFunc(g.middlewares, func(name string) bool { return x.lookUp(name).redirects })
+}
+
+func (x guardSearch) listMiddlewareGuards(g gateway) (guards []LostGuard) {
+	for _, listed := range g.middlewares {
+		for _, name := range x.expand(listed) {
+			if m := x.lookUp(name); m.kind != noGuard {
+				guards = append(guards, LostGuard{Part: g.part, kind: m.kind, name: name, definition: m, listedAs: listed, from: g})
+			}
+		}
+	}
+	return guards
+}
+
+// listConditions returns a router's guards that are no middlewares.
+func (x guardSearch) listConditions(g gateway) (guards []LostGuard) {
+	add := func(kind, name string) {
+		guards = append(guards, LostGuard{Part: g.part, kind: kind, name: name, from: g})
+	}
+	if g.checksAddress {
+		add(addressList, "in the rule of "+g.name)
+	}
+	if g.checksHeader && g.paths == nil {
+		add(requiredHeader, "in the rule of "+g.name)
+	}
+
+	asksForCertificate, isDefined := x.tlsOptions[g.tlsOptions]
+	if asksForCertificate {
+		add(clientCertificates, g.tlsOptions)
+	} else if !isDefined && g.tlsOptions != "" && g.tlsOptions != "default" {
+		add(unreadGuard, g.tlsOptions)
+	}
+
+	isPublic := func(name string) bool { return !privateName.MatchString(name) }
+	if g.entryPoints != nil && !slices.ContainsFunc(g.entryPoints, isPublic) {
+		add(privateEntryPoint, strings.Join(g.entryPoints, ", "))
+	}
+	return guards
+}
+
+// keeps reports whether a router has that very guard, or another of its kind.
+func (x guardSearch) keeps(g gateway, wanted LostGuard) bool {
+	return slices.ContainsFunc(slices.Concat(x.listMiddlewareGuards(g), x.listConditions(g)), func(has LostGuard) bool {
+		switch {
+		case has.kind == unreadGuard:
+			return has.name == wanted.name
+		case !wanted.IsCertain(), wanted.kind == requiredHeader: // no middleware is known to be of its kind
+			return true
+		}
+		return has.kind == wanted.kind
+	})
+}
+
+// guardsPaths reports whether a guard of some paths has routers of its own for them.
+func (x guardSearch) guardsPaths(wanted LostGuard) bool {
+	isOpen := func(path string) bool {
+		return !slices.ContainsFunc(x.all, func(g gateway) bool {
+			isOnSite := g.hosts == nil || slices.Contains(g.hosts, strings.ToLower(x.site.Domain))
+			return isOnSite && slices.Contains(g.paths, path) && x.keeps(g, wanted)
+		})
+	}
+	return wanted.from.paths != nil && !slices.ContainsFunc(wanted.from.paths, isOpen)
+}

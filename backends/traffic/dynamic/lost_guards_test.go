@@ -1,0 +1,126 @@
+package dynamic
+
+import (
+	"strings"
+	"testing"
+
+	"ringside/backends/fleet"
+)
+
+// labelsOf reads lines such as "r.shop.rule=…", where r and m stand for Traefik's routers and middlewares.
+func labelsOf(lines ...string) map[string]string {
+	labels := map[string]string{}
+	for _, line := range lines {
+		key, value, _ := strings.Cut(line, "=")
+		if rest, isShort := strings.CutPrefix(key, "r."); isShort {
+			key = "traefik.http.routers." + rest
+		} else if rest, isShort := strings.CutPrefix(key, "m."); isShort {
+			key = "traefik.http.middlewares." + rest
+		}
+		labels[key] = value
+	}
+	return labels
+}
+
+const (
+	siteRule  = "r.shop.rule=Host(`shop.example`)"
+	adminRule = "r.admin.rule=Host(`shop.example`) && PathPrefix(`/admin`)"
+	teamLogin = "m.team.basicauth.users=team:hash"
+)
+
+var guardedProjects = map[string]struct {
+	web, other []string
+	want       string
+}{
+	"a login":        {web: []string{siteRule, "r.shop.middlewares=team", teamLogin}, want: "the login team@docker"},
+	"in camel case":  {web: []string{siteRule, "r.shop.middlewares=Office@docker", "m.Office.ipAllowList.sourceRange=10.0.0.0/8"}, want: "the address list Office@docker"},
+	"in a chain":     {web: []string{siteRule, "r.shop.middlewares=safe", "m.safe.chain.middlewares=zip, team", "m.zip.compress=true", teamLogin}, want: "the login team@docker"},
+	"on a neighbour": {web: []string{siteRule, "r.shop.middlewares=sso"}, other: []string{"m.sso.forwardauth.address=http://sso"}, want: "the login sso@docker"},
+	"unread":         {web: []string{siteRule, "r.shop.middlewares=sso@file"}, want: "the middleware sso@file, whose definition cannot be read,"},
+	"another domain": {web: []string{"r.shop.rule=Host(`app.localhost`)", "r.shop.middlewares=team", teamLogin}, want: "the login team@docker"},
+	"no rule":        {web: []string{"r.shop.middlewares=team", teamLogin}, want: "the login team@docker"},
+	"one path":       {web: []string{siteRule, adminRule, "r.admin.middlewares=team", teamLogin}, want: "the login team@docker for /admin"},
+	"all but a path": {web: []string{siteRule + " && !PathPrefix(`/api`)", "r.shop.middlewares=team", teamLogin}, want: "the login team@docker"},
+	"in the rule":    {web: []string{siteRule + " && ClientIP(`10.0.0.0/8`)"}, want: "the address list in the rule of shop"},
+	"a bypass":       {web: []string{siteRule, "r.shop.middlewares=team", teamLogin, "r.lan.rule=Host(`shop.example`) && ClientIP(`10.0.0.0/8`)"}, want: "the login team@docker"},
+	"TLS options":    {web: []string{siteRule, "r.shop.tls=true", "r.shop.tls.options=mtls@file"}, want: "the TLS options mtls, whose definition cannot be read,"},
+	"an entry point": {web: []string{siteRule, "r.shop.entrypoints=vpn"}, want: "the private entry point vpn"},
+	"Traefik 1":      {web: []string{"traefik.frontend.auth.basic.users=team:hash"}, want: "the login traefik.frontend.auth.basic"},
+	"Caddy":          {web: []string{"caddy=shop.example", "caddy.basic_auth.team=hash"}, want: "the login caddy.basic_auth"},
+
+	"no middleware":    {web: []string{siteRule, "r.shop.entrypoints=websecure", "r.shop.tls.certresolver=le"}},
+	"harmless ones":    {web: []string{siteRule, "r.shop.middlewares=zip,https", "m.zip.compress=true"}, other: []string{"m.https.redirectscheme.scheme=https"}},
+	"unused":           {web: []string{siteRule, teamLogin}},
+	"disabled":         {web: []string{"traefik.enable=false", siteRule, "r.shop.middlewares=team", teamLogin}},
+	"another name":     {web: []string{siteRule, "r.tool.rule=Host(`tool.example`)", "r.tool.middlewares=team", teamLogin}},
+	"a dashboard":      {web: []string{siteRule}, other: []string{"r.api.rule=Host(`shop.example`)", "r.api.service=api@internal", "r.api.middlewares=team", teamLogin}},
+	"a neighbour's":    {web: []string{siteRule}, other: []string{adminRule, "r.admin.middlewares=team", teamLogin}},
+	"an open shortcut": {web: []string{siteRule, "r.lan.rule=Host(`shop.example`) && ClientIP(`10.0.0.0/8`)"}},
+}
+
+func TestGuardsInLabels(t *testing.T) {
+	for name, c := range guardedProjects {
+		project := Project{Web: "web", Labels: Labels{"web": labelsOf(c.web...), "other": labelsOf(c.other...)}}
+		access := shop.ReadAccess(Directory{shop.File: releasedSite})
+		lost := access.FindLostGuards(project)
+		if got := strings.TrimSuffix(DescribeLoss(lost), " in the labels of web"); got != c.want {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+		if advice := access.AdviseShipping(lost) + access.AdviseRouters(lost); strings.Contains(advice, "hash") {
+			t.Errorf("%s: the advice has a secret: %s", name, advice)
+		}
+	}
+}
+
+func TestTheAdvisedLinesKeepTheGuards(t *testing.T) {
+	for name, c := range guardedProjects {
+		if c.want == "" {
+			continue
+		}
+		project := Project{Web: "web", Labels: Labels{"web": labelsOf(c.web...), "other": labelsOf(c.other...)}}
+		dir := Directory{shop.File: releasedSite}
+		access := shop.ReadAccess(dir)
+		lost := access.FindLostGuards(project)
+
+		text, err := access.KeepGuards(releasedSite, lost)
+		defined := strings.TrimSuffix(strings.TrimPrefix(access.DescribeUndefined(lost), "define "), " there")
+		if left := shop.ReadAccess(Directory{shop.File: text, "/r/more.yaml": defined}).FindLostGuards(project); err != nil || left != nil {
+			t.Errorf("%s: the user's Traefik still lacks %v, %v, with\n%s", name, left, err, text)
+		}
+
+		shipped, settings, _ := strings.Cut(strings.TrimPrefix(access.AdviseShipping(lost), "write "), " to traefik.dynamic.yaml")
+		var routing fleet.Routing
+		if _, list, isListed := strings.Cut(settings, "middlewares: ["); isListed {
+			list, _, _ = strings.Cut(list, "]")
+			routing.Middlewares = strings.Split(list, ", ")
+		}
+		change, err := shop.ApplySettings(dir, Settings{Routing: routing})
+		dir = dir.With(change.Files).With(Directory{shop.ShippedFile(): strings.ReplaceAll(shipped, "ITS_DEFINITION", "{compress: {}}")})
+		if left := shop.ReadAccess(dir).FindLostGuards(project); err != nil || left != nil {
+			t.Errorf("%s: Ringside's Traefik still lacks %v, %v, with\n%v", name, left, err, dir)
+		}
+	}
+}
+
+func TestOneKindOfGuardDoesNotReplaceAnother(t *testing.T) {
+	s := newServer(t)
+	s.dir[shop.ShippedFile()] = "http: {middlewares: {office: {ipAllowList: {sourceRange: [10.0.0.0/8]}}}}"
+	s.deploy(fleet.Routing{Middlewares: []string{"office", "unknown@file"}}, cable, admin)
+
+	project := Project{Web: "web", Labels: Labels{
+		"web":   labelsOf(siteRule, "r.shop.middlewares=team,lan", "m.lan.ipwhitelist.sourcerange=10.0.0.0/8", teamLogin),
+		"admin": labelsOf("r.admin.rule=Host(`admin.example`)", "r.admin.middlewares=team"),
+	}}
+	const want = "the login team@docker in the labels of web and the login team@docker in the labels of admin"
+	if got := DescribeLoss(shop.ReadAccess(s.dir).FindLostGuards(project)); got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestIgnoredLabelsAreListedOnce(t *testing.T) {
+	project := Project{Web: "web", Labels: Labels{"web": labelsOf("traefik.enable=true", "maintainer=ops", siteRule+" || Host(`www.shop.example`)", "r.shop.tls=true")}}
+	const want = "these labels have no effect, because the proxy reads none: traefik.enable, traefik.http.routers.shop.*; to serve www.shop.example too, use names: or redirects:"
+	if got := project.DescribeIgnored([]string{"shop.example"}); got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
