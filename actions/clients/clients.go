@@ -136,45 +136,65 @@ func (s *Set) ProvideReadings(env *actions.Env, machines Machines) {
 		env.RecordedFaults = s.BMCs.ListRecordedFaults
 	}
 
-	env.StateDir, env.SharedDir = s.records, s.shared
-	comparer := health.Comparer{Engines: s.Docker, Asked: s.SSH, Proxies: s.Traffic, Memory: &health.Memory{Dir: s.records}, Monitored: map[string]bool{}}
+	env.StateDir = s.records
+	env.SharedDir = s.shared
+	env.Arbiter = arbiter.Arbiter{Engines: s.Docker}
+
+	comparer := s.newComparer(f, machines)
+	env.Comparer = comparer
+	if s.Survey != nil {
+		env.ReadPeers = s.newPeerReader(f, machines, comparer).Read
+	}
+}
+
+// newComparer returns what judges whether a run has broken something.
+func (s *Set) newComparer(f *fleet.Fleet, machines Machines) health.Comparer {
+	hosts := s.Survey // nil before a fleet is loaded, when no plan has a host to judge
+	comparer := health.Comparer{
+		Engines:   s.Docker,
+		Shells:    s.SSH,
+		Proxies:   s.Traffic,
+		Memory:    &health.Memory{Dir: s.records},
+		Monitored: map[string]bool{},
+		Host: func(name string) (health.Host, bool) {
+			h := hosts.Host(name)
+			return h, h != nil
+		},
+		ReadWorkloads: func(ctx context.Context, targets []fleet.Target) *watch.State {
+			return s.reader.ReadWorkloads(ctx, f, targets)
+		},
+		ReadGuests: func(ctx context.Context, targets []fleet.Target) *watch.State {
+			return s.reader.ReadGuests(ctx, f, targets)
+		},
+	}
+
 	if s.BMCs != nil {
 		comparer.BMC = func(host string) (health.BMC, bool) { return s.BMCs.Controller(host) }
 	}
 	if machines == Simulated {
-		comparer.Asked = nil
+		comparer.Shells = nil
 		comparer.LongestSettle = 200 * time.Millisecond
 	}
-
-	hosts := s.Survey
 	if hosts != nil {
-		reader := &livestate.PeerReader{Fleet: f, Survey: hosts, ReadsFronts: machines == Real}
-		if machines == Real && !f.NoProbes {
-			reader.AskSites = comparer.AskSites
-		}
-		if bmcs := s.BMCs; bmcs != nil {
-			reader.SweepBMCs = func(ctx context.Context, hosts []string, report func(string, *bmcstate.Facts, error)) {
-				bmcs.Sweep(ctx, hosts, bmc.Parallel, report)
-			}
-		}
-		env.ReadPeers = reader.Read
-
 		for _, h := range hosts.Watched() {
 			comparer.Monitored[h.Spec().Name] = true
 		}
 	}
-	comparer.Host = func(name string) (health.Host, bool) {
-		h := hosts.Host(name)
-		return h, h != nil
+	return comparer
+}
+
+// newPeerReader returns what finds out which hosts can stand in for others.
+func (s *Set) newPeerReader(f *fleet.Fleet, machines Machines, comparer health.Comparer) *livestate.PeerReader {
+	reader := &livestate.PeerReader{Fleet: f, Survey: s.Survey, ReadsProxies: machines == Real}
+	if machines == Real && !f.NoProbes {
+		reader.AskSites = comparer.AskSites
 	}
-	comparer.ReadCarried = func(ctx context.Context, targets []fleet.Target) *watch.State {
-		return s.reader.ReadCarried(ctx, f, targets)
+	if bmcs := s.BMCs; bmcs != nil {
+		reader.SweepBMCs = func(ctx context.Context, hosts []string, report func(string, *bmcstate.Facts, error)) {
+			bmcs.Sweep(ctx, hosts, bmc.Parallel, report)
+		}
 	}
-	comparer.ReadGuests = func(ctx context.Context, targets []fleet.Target) *watch.State {
-		return s.reader.ReadGuests(ctx, f, targets)
-	}
-	env.Comparer = comparer
-	env.Arbiter = arbiter.Arbiter{Engines: s.Docker}
+	return reader
 }
 
 // Close closes every connection.

@@ -7,7 +7,7 @@ import (
 
 // Compare says how a response is worse than an earlier one, or than that of another server, or returns "".
 func Compare(before, after Response, policy Policy) string {
-	if faultOf(after, nil)&policy.lossesAfter(before) != 0 {
+	if policy.isNewFault(before, after) {
 		return after.String()
 	}
 	if !policy.comparesContent {
@@ -15,8 +15,9 @@ func Compare(before, after Response, policy Policy) string {
 	}
 
 	mayBeLoginPage := after.Redirected && !before.Redirected
+	trustedBalancer := before.Forwarded && before.IsPage() // it served its page with X-Forwarded-Proto
 	switch {
-	case after.bounces && before.Forwarded && before.IsPage():
+	case trustedBalancer && after.loopsDespiteHeader:
 		return ErrLoop.Error()
 	case before.Status == http.StatusUnauthorized && after.IsPage() && !mayBeLoginPage:
 		return "no longer asks for a password"
@@ -30,6 +31,7 @@ func Compare(before, after Response, policy Policy) string {
 
 // Baseline returns what two responses agree on. isSteady is false if they give nothing to compare with.
 func Baseline(first, second Response) (agreed Response, isSteady bool) {
+	// What differs between two requests, such as a date on the page, says nothing about a change.
 	if first.Digest != second.Digest {
 		second.Digest = ""
 	}

@@ -88,9 +88,9 @@ func (m Machine) Visit(ctx context.Context, site Site, path string) Response {
 	case loops && !last.Forwarded:
 		return Response{Why: ErrLoop.Error(), Certificate: v.certificate}
 	case loops:
-		last.bounces = true // it may believe only its own balancer
+		last.loopsDespiteHeader = true // no failure: it may trust X-Forwarded-Proto only from its own balancer
 	}
-	if last.Forwarded && m.IsBalancer {
+	if last.Forwarded && m.IsBalancer { // its users get the redirect, and nothing here serves HTTPS
 		last.movedTo = toHTTPS
 	}
 	return last
@@ -117,7 +117,8 @@ func (v *machineVisit) get(ctx context.Context, page *url.URL, cookie string) Re
 		return response
 	}
 
-	// What identifies a site stays that of its first response.
+	// After a redirect, keep the first page's certificate. Leave out Digest and Stock, which would describe
+	// another page than the site's front page.
 	return Response{
 		Status:      response.Status,
 		Header:      response.Header,

@@ -17,7 +17,7 @@ func TestWhichResponsesAreWorse(t *testing.T) {
 	}{
 		{Response{Status: 200, Digest: "a"}, Response{Status: 200, Digest: "b"}, ""},
 		{Response{Status: 200}, Response{Status: 301}, ""},
-		{Response{Status: 200, Forwarded: true}, Response{Status: 301, bounces: true}, "redirects in a loop"},
+		{Response{Status: 200, Forwarded: true}, Response{Status: 301, loopsDespiteHeader: true}, "redirects in a loop"},
 		{Response{Status: 200}, Response{Status: 429}, ""},
 		{Response{Status: 404}, Response{Status: 200}, ""},
 		{Response{Status: 401}, Response{Status: 200, Redirected: true}, ""},

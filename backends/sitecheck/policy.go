@@ -89,8 +89,12 @@ func (p Policy) Suspects(r Response) bool {
 	return faultOf(r, nil)&(p.afterResponse|p.afterSuccess|p.afterPage) != 0
 }
 
-// lossesAfter returns the faults that are worse than a response. Nothing is worse than a broken one.
-func (p Policy) lossesAfter(before Response) faults {
+func (p Policy) isNewFault(before, after Response) bool {
+	return faultOf(after, nil)&p.faultsWorseThan(before) != 0
+}
+
+// faultsWorseThan returns the faults that count after a response. Nothing is worse than a broken one.
+func (p Policy) faultsWorseThan(before Response) faults {
 	switch {
 	case before.IsBroken():
 		return 0

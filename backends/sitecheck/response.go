@@ -30,16 +30,16 @@ type Response struct {
 	HTTPSStatus int `json:"-"` // the first after a redirect to HTTPS, or 0
 
 	// Machine.Visit sets these, and drops Header and Body.
-	Redirected  bool         `json:"redirected,omitempty"`
-	Forwarded   bool         `json:"forwarded,omitempty"` // it was requested with a balancer's header
-	Digest      string       `json:"page,omitempty"`      // of the front page, if that itself has content
-	Stock       bool         `json:"stock,omitempty"`     // the page is one that comes with a web server
-	Certificate *Certificate `json:"certificate,omitempty"`
-	Content     Content      `json:"content,omitzero"` // of the final page
-	Why         string       `json:"-"`                // there is no status
-	DialErr     error        `json:"-"`                // set if the site itself could not be reached
-	movedTo     string       // the name or protocol to which it redirects, if the machine does not serve that
-	bounces     bool         // it redirects to itself in spite of a balancer's header
+	Redirected         bool         `json:"redirected,omitempty"`
+	Forwarded          bool         `json:"forwarded,omitempty"` // it was requested with a balancer's header
+	Digest             string       `json:"page,omitempty"`      // of the front page, if that itself has content
+	Stock              bool         `json:"stock,omitempty"`     // the page is one that comes with a web server
+	Certificate        *Certificate `json:"certificate,omitempty"`
+	Content            Content      `json:"content,omitzero"` // of the final page
+	Why                string       `json:"-"`                // there is no status
+	DialErr            error        `json:"-"`                // set if the site itself could not be reached
+	movedTo            string       // the name or protocol to which it redirects, if the machine does not serve that
+	loopsDespiteHeader bool         // it redirects to itself in spite of a balancer's header
 
 	// Machine.CheckStylesheet sets these.
 	HasStylesheet      bool `json:"stylesheet,omitempty"` // the page's first one is served as one

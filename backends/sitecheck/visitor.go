@@ -67,7 +67,7 @@ func VisitWithin(site, path string, get func(path, cookie string) (Response, err
 	return Visitor{
 		Get: func(_ *url.URL, cookie string) (Response, error) { return get(path, cookie) },
 		MayFollow: func(_, to *url.URL) bool {
-			path = strings.TrimPrefix(to.RequestURI(), root.Path)
+			path = strings.TrimPrefix(to.RequestURI(), root.Path) // for the next Get
 			return Origin(to) == Origin(root) && strings.HasPrefix(to.RequestURI(), root.Path+"/")
 		},
 	}.Visit(page)

@@ -33,22 +33,23 @@ func readApache(c *config) (sites []sitecheck.Site) {
 	file, text := c.readMain("-f", "/etc/apache2/apache2.conf", "/etc/httpd/conf/httpd.conf", "/usr/local/apache2/conf/httpd.conf", "/etc/apache2/httpd.conf")
 	a := &apache{config: c, root: path.Dir(file)}
 	a.open = &a.main
-	if a.parse(text); a.main.proxyProtocol {
+	a.parse(text)
+	if a.main.proxyProtocol { // no ordinary request works where the PROXY protocol is expected
 		return nil
 	}
 
-	proxied, taken := map[int]bool{}, map[int]bool{}
+	needsProxyHeader, hasVirtualHost := map[int]bool{}, map[int]bool{}
 	for _, host := range a.hosts {
 		for _, site := range host.sites() {
 			if at := slices.IndexFunc(a.main.listeners, func(l sitecheck.Site) bool { return l.Port == site.Port }); at >= 0 {
 				site.Bind = cmp.Or(site.Bind, a.main.listeners[at].Bind)
 			}
-			taken[site.Port] = true
-			proxied[site.Port] = proxied[site.Port] || host.proxyProtocol
+			hasVirtualHost[site.Port] = true
+			needsProxyHeader[site.Port] = needsProxyHeader[site.Port] || host.proxyProtocol
 			sites = append(sites, site)
 		}
 	}
-	return append(withoutPorts(sites, proxied), withoutPorts(a.main.sites(), taken)...)
+	return append(withoutPorts(sites, needsProxyHeader), withoutPorts(a.main.sites(), hasVirtualHost)...)
 }
 
 func (v *virtualHost) sites() []sitecheck.Site {

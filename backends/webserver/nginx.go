@@ -26,19 +26,20 @@ type nginx struct {
 
 	sites []sitecheck.Site
 	// An option of one "listen" holds for every server on that port.
-	encrypted, notPlainHTTP map[int]bool
+	encrypted   map[int]bool
+	uncheckable map[int]bool // an ordinary HTTP/1.1 request fails there, with or without TLS
 }
 
 func readNginx(c *config) []sitecheck.Site {
 	file, text := c.readMain("-c", "/etc/nginx/nginx.conf", "/usr/local/nginx/conf/nginx.conf", "/usr/local/openresty/nginx/conf/nginx.conf")
-	n := &nginx{config: c, dir: path.Dir(file), encrypted: map[int]bool{}, notPlainHTTP: map[int]bool{}}
+	n := &nginx{config: c, dir: path.Dir(file), encrypted: map[int]bool{}, uncheckable: map[int]bool{}}
 	n.parse(text)
 	n.resolvePasses()
 
 	for i, site := range n.sites {
 		n.sites[i].TLS = n.encrypted[site.Port]
 	}
-	return withoutPorts(n.sites, n.notPlainHTTP)
+	return withoutPorts(n.sites, n.uncheckable)
 }
 
 var nginxToken = lazyregexp.New(`#.*|"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|[;{}]|(?:\$\{\w+\}|\\.|[^\s;{}])+`)
@@ -114,7 +115,7 @@ func (n *nginx) listen(address string, options []string) {
 	}
 	onlyHTTP2 := slices.Contains(options, "http2") && !n.encrypted[site.Port]
 	if onlyHTTP2 || slices.Contains(options, "proxy_protocol") {
-		n.notPlainHTTP[site.Port] = true
+		n.uncheckable[site.Port] = true
 	}
 }
 

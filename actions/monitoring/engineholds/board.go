@@ -107,7 +107,7 @@ func replace(ctx context.Context, e *docker.Engine, d *record.Declaration, isOut
 			err = cmp.Or(err, e.RemoveVolume(ctx, old.Volume))
 		}
 	}
-	if d != nil { // other machines have what they need
+	if d != nil { // it is stored, so a failure to clean up harms nobody
 		return nil
 	}
 	return err

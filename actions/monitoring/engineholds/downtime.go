@@ -30,8 +30,8 @@ type downtime struct {
 	written map[string]*docker.Engine // those with a declaration to withdraw, by name
 }
 
-// DeclareDowntime implements actions.Declarations. An alert needs two readings, so a run only waits for
-// an engine that it is about to take down, and a short one sends nothing.
+// DeclareDowntime implements actions.Declarations. It writes at once only if the run takes an engine down.
+// Otherwise the first renewal is early enough, since an alert needs two readings.
 func (b *Board) DeclareDowntime(env *actions.Env, run string, targets []fleet.Target, warn func(error)) {
 	if !NotifiesAnybody(env.Fleet) {
 		warn = func(error) {} // probably nobody misses it
@@ -77,6 +77,8 @@ func (b *Board) EndDowntime(run string) {
 	_ = d.store(d.listWritten(), nil) // what stays lapses
 }
 
+// keepRenewing writes the run's downtime again and again, since a declaration lapses once its run is dead.
+// It warns of the first failure, unless the run itself has taken an engine down.
 func (d *downtime) keepRenewing() {
 	for hasWarned := false; ; {
 		select {
@@ -119,7 +121,7 @@ func (d *downtime) listDowntime() []record.Downtime {
 func (d *downtime) store(engines map[string]*docker.Engine, down []record.Downtime) error {
 	placed := d.env.Fleet.WithEnginesPlaced()
 	return onEach(context.Background(), engines, func(ctx context.Context, name string, e *docker.Engine) error {
-		if _, entry := docker.Latest(d.env.State(), name); entry.Err != nil { // a cure must not wait for it
+		if _, entry := docker.Latest(d.env.State(), name); entry.Err != nil { // the run may be repairing this engine, so it must not wait
 			return entry.Err
 		}
 
@@ -130,7 +132,8 @@ func (d *downtime) store(engines map[string]*docker.Engine, down []record.Downti
 			}
 		}
 
-		d.noteWritten(name, e, own.Down != nil && !own.TakesEngineDown())
+		mustWithdraw := own.Down != nil && !own.TakesEngineDown() // see EndDowntime
+		d.noteWritten(name, e, mustWithdraw)
 		isOutdated := func(old record.Declaration) bool { return old.Run == d.run && old.At.Before(own.At) }
 		if own.Down == nil {
 			return replace(ctx, e, nil, isOutdated)

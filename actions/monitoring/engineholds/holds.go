@@ -49,14 +49,15 @@ func (l *Ledger) Hold(ctx context.Context, h actions.Hold) error {
 	return nil
 }
 
-// Release implements actions.Ledger. It leaves word on the engine for the machine that has placed the hold.
+// Release implements actions.Ledger. If another machine has placed the hold, the engine keeps a note of its
+// removal for that machine. Otherwise the hold is simply deleted there.
 func (l *Ledger) Release(ctx context.Context, h actions.Hold, by string) error {
 	if err := l.Ledger.Release(ctx, h, by); err != nil || !IsShared(l.Fleet(), h) {
 		return err
 	}
 
 	var removal *record.Declaration
-	if h.IsDeclared {
+	if isFromElsewhere := h.IsDeclared; isFromElsewhere {
 		removal = declarationOf(h)
 		removal.RemovedBy = cmp.Or(by, "unknown")
 	}
@@ -66,6 +67,7 @@ func (l *Ledger) Release(ctx context.Context, h actions.Hold, by string) error {
 	return nil
 }
 
+// declarationOf masks secrets, since everybody with access to the engine can read it.
 func declarationOf(h actions.Hold) *record.Declaration {
 	h.ID = h.Key()
 	h.Why = redact.Free(secrets.Mask(h.Why))
@@ -82,7 +84,8 @@ func (l *Ledger) declare(ctx context.Context, h actions.Hold, d *record.Declarat
 	})
 }
 
-// Holds implements actions.Ledger.
+// Holds implements actions.Ledger. It drops this machine's holds that another machine has removed or renewed,
+// and adds those that only the engines have.
 func (l *Ledger) Holds(ctx context.Context) ([]actions.Hold, error) {
 	holds, err := l.Ledger.Holds(ctx)
 	declarations := l.listKnown()
@@ -175,7 +178,7 @@ func findEnd(h actions.Hold, declarations []record.Declaration) (by string, hasE
 func (l *Ledger) wasReleasedHere(ctx context.Context, h actions.Hold) bool {
 	const mostEvents, clockDoubt = 1000, time.Hour
 	events, _ := l.Timeline.Events(ctx, timeline.Query{Kind: timeline.Hold, Since: h.Since.Add(-clockDoubt), Limit: mostEvents})
-	release := timeline.HoldExpired(h).ID
+	release := timeline.HoldExpired(h).ID // a hold's removal and its expiry have the same event ID
 	return slices.ContainsFunc(events, func(e timeline.Event) bool { return e.ID == release })
 }
 

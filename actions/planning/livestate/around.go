@@ -15,8 +15,8 @@ import (
 	"ringside/backends/watch"
 )
 
-// ReadForNewPlan is ReadAround for a command that has just chosen its targets, and may have listed
-// their clouds for that.
+// ReadForNewPlan is ReadAround for a command that has just chosen its targets. To choose instances, it may
+// have listed their clouds a moment ago, and ReadOnce reuses that list.
 func (r Reader) ReadForNewPlan(ctx context.Context, f *fleet.Fleet, targets []fleet.Target) *watch.State {
 	listed := watch.NewStore()
 	for i, c := range r.Clouds.All() {
@@ -35,7 +35,7 @@ func (r Reader) ReadAround(ctx context.Context, f *fleet.Fleet, targets []fleet.
 	store := watch.NewStore()
 	r.readClouds(ctx, f, targets, known, store)
 
-	planning := known != nil
+	planning := known != nil // a run passes nil, to read everything afresh
 	if planning {
 		isTarget := map[string]bool{}
 		for _, t := range targets {
@@ -44,6 +44,7 @@ func (r Reader) ReadAround(ctx context.Context, f *fleet.Fleet, targets []fleet.
 		r.readHosts(ctx, known, store, func(host string) bool { return isTarget[host] })
 	}
 
+	// An instance may be a host of the fleet, and an engine goes down with the daemon on its host.
 	f, hosts := vms.AsHosts(f.WithEnginesPlaced(), known.With(store.State()), targets)
 	for _, name := range append(hosts, impact.OutageOf(actions.TakesDown.On(targets...)).EngineHosts...) {
 		targets = append(slices.Clip(targets), fleet.Target{Kind: fleet.KindHost, Name: name})
@@ -56,6 +57,8 @@ func (r Reader) ReadAround(ctx context.Context, f *fleet.Fleet, targets []fleet.
 			question := swift.BeforeOutage(nameHosts(targets))
 			question.Repeated = !planning
 			r.inspectClusters(ctx, unread, question, store)
+
+			// Only the hosts' own addresses can tell which of them a node of the rings is.
 			if sofar := known.With(store.State()); planning && hasUnmatchedNodes(f, sofar) {
 				r.readHosts(ctx, sofar, store, func(string) bool { return true })
 			}
@@ -80,8 +83,9 @@ func nameHosts(targets []fleet.Target) (hosts []string) {
 	return hosts
 }
 
-// ReadCarried reads the services around hosts and containers, and the hosts' own parts of Swift.
-func (r Reader) ReadCarried(ctx context.Context, f *fleet.Fleet, targets []fleet.Target) *watch.State {
+// ReadWorkloads reads the services and Swift nodes that run on the targets, to compare them before and after a
+// change. Unlike ReadAround, it asks no other Swift node.
+func (r Reader) ReadWorkloads(ctx context.Context, f *fleet.Fleet, targets []fleet.Target) *watch.State {
 	var hosts []string
 	for _, t := range targets {
 		if t.Kind == fleet.KindHost {
@@ -184,7 +188,8 @@ func enginesOf(f *fleet.Fleet, targets []fleet.Target) []string {
 		}
 	}
 	for _, e := range f.Engines {
-		if (hosts[e.Host] || e.Host == "" && len(hosts) > 0) && !slices.Contains(out, e.Name) { // one that names no host may run on any
+		mayRunOnAny := e.Host == "" && len(hosts) > 0
+		if (hosts[e.Host] || mayRunOnAny) && !slices.Contains(out, e.Name) {
 			out = append(out, e.Name)
 		}
 	}

@@ -15,8 +15,8 @@ type Shell interface {
 	Facts(context.Context, survey.Detail) (*survey.Facts, error)
 }
 
-// ReadWithNewLogins logs in to those of the hosts that have an SSH address. Whatever is in earlier stays as
-// their last known facts.
+// ReadWithNewLogins reads the hosts that have an SSH address, each over a new connection, since an open one
+// would hide a dead sshd. A host that fails keeps its facts from earlier, beside the error.
 func ReadWithNewLogins[S Shell](ctx context.Context, shellOf func(host string) (S, bool), earlier *watch.State, hosts ...string) *watch.State {
 	store := watch.NewStore()
 	var wg safe.Group

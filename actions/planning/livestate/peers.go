@@ -45,9 +45,9 @@ func Peers(ctx context.Context, env *actions.Env, hosts []string, known *watch.S
 
 // PeerReader implements Env.ReadPeers.
 type PeerReader struct {
-	Fleet       *fleet.Fleet
-	Survey      *survey.Source
-	ReadsFronts bool
+	Fleet        *fleet.Fleet
+	Survey       *survey.Source
+	ReadsProxies bool // also read the pools of the load balancers on the hosts
 
 	// SweepBMCs, if set, reads the hosts' power, and reports each of them.
 	SweepBMCs func(ctx context.Context, hosts []string, report func(host string, facts *bmcstate.Facts, err error))
@@ -80,7 +80,8 @@ func (r *PeerReader) Read(ctx context.Context, hosts []string, known *watch.Stat
 	return store.State()
 }
 
-// readPower asks the BMCs of the hosts without SSH, and of some such peers of theirs.
+// readPower asks a BMC where SSH cannot say whether a host is up: for the hosts themselves, and for a few
+// peers in each of their groups.
 func (r *PeerReader) readPower(ctx context.Context, hosts []string, known *watch.State, store *watch.Store) {
 	hasOnlyBMC := map[string]bool{}
 	for _, h := range r.Fleet.Hosts {
@@ -142,6 +143,7 @@ func (r *PeerReader) isForHungHost(hosts []string, known *watch.State) bool {
 	return err != nil && !ssh.IsStalled(err)
 }
 
+// readHosts reads the chosen hosts that are not in known, and the pools of those that may be load balancers.
 func (r *PeerReader) readHosts(ctx context.Context, chosen []*survey.Host, known *watch.State, store *watch.Store) {
 	ctx, cancel := context.WithTimeout(ctx, peersLimit+time.Duration(len(chosen))*100*time.Millisecond)
 	defer cancel()
@@ -155,7 +157,7 @@ func (r *PeerReader) readHosts(ctx context.Context, chosen []*survey.Host, known
 			})
 		}
 
-		if r.ReadsFronts && facts != nil && mayBeFront(facts) {
+		if r.ReadsProxies && facts != nil && mayBeFront(facts) {
 			store.Put(fleet.Reading{Source: peers.FrontSource(h.Spec().Name), At: time.Now(), Facts: r.readFront(ctx, h)})
 		}
 	})
@@ -190,6 +192,7 @@ func mayBeFront(f *survey.Facts) bool {
 	})
 }
 
+// readFront asks HAProxy each time, but reads the proxies' configuration only once in a while.
 func (r *PeerReader) readFront(ctx context.Context, h *survey.Host) *webserver.Front {
 	stored, _ := r.fronts.Load(h.Source)
 	front, _ := stored.(datedFront)
@@ -204,6 +207,8 @@ func (r *PeerReader) readFront(ctx context.Context, h *survey.Host) *webserver.F
 	return &front.Front
 }
 
+// choose returns the hosts themselves, a few of their role in each site, and a sample of the monitored
+// hosts of their environments, which may be load balancers or peers without a role.
 func (r *PeerReader) choose(hosts []string) (chosen []*survey.Host) {
 	type kind struct{ environment, role, site string }
 	isAsked, isNear := map[string]bool{}, map[kind]bool{}

@@ -41,7 +41,9 @@ func readAll(ctx context.Context, sources []source) {
 
 	began := time.Now()
 	pass(func(ctx context.Context, s *source) {
-		if s.read(ctx); s.again == nil && time.Since(began) < freshFor {
+		s.read(ctx)
+		wasQuick := time.Since(began) < freshFor
+		if s.again == nil && wasQuick {
 			s.again = s.read
 		}
 	})

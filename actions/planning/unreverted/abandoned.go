@@ -87,10 +87,11 @@ func findBrokenAfterRollback(run actions.RunRecord, broken []actions.Left, later
 	return followUpLosses(broken, later)
 }
 
-// followUpLosses returns what a run has broken and later runs have not fixed. A later success fixes a site
-// only if that run has requested it. What is broken on hosts is left to package health.
+// followUpLosses returns what a run has broken and later runs have not fixed. Of a container's losses, it
+// keeps only sites and pages: the engine's readings report the rest as problems of their own. A later success
+// fixes a site only if that run has requested it. What is broken on hosts is left to package health.
 func followUpLosses(left []actions.Left, later []actions.RunRecord) (standing []actions.Left) {
-	isSettled := func(thing string) bool {
+	isSettled := func(thing string) bool { // such as "site https://shop.example"
 		_, name, _ := strings.Cut(thing, " ")
 		asksIt := func(s actions.StepRecord) bool {
 			isDoubted := slices.ContainsFunc(s.Notes[actions.NoteUncompared], func(note string) bool { return strings.HasPrefix(note, thing) })
@@ -106,7 +107,7 @@ func followUpLosses(left []actions.Left, later []actions.RunRecord) (standing []
 		if l.Broken != nil && l.Target.Kind != fleet.KindHost {
 			l.Broken = slices.DeleteFunc(slices.Clone(l.Broken), isSettled)
 			l.NeedsProof = true
-			if !l.Run.IsMarkedLasting() { // the runs of earlier releases have no record of what they requested
+			if isOfEarlierRelease := !l.Run.IsMarkedLasting(); isOfEarlierRelease { // which recorded no requests
 				l.Broken = nil
 			}
 		}
@@ -150,7 +151,8 @@ func brokenProblem(run actions.RunRecord, broken []actions.Left) problem.Problem
 	}
 
 	next := run.Continuation()
-	if broken[0].Target.Kind != fleet.KindHost { // its rollback has failed, perhaps because a later run is in the way
+	// Only a failed rollback leaves anything but a host broken. It may fail again, if a later run is in its way.
+	if broken[0].Target.Kind != fleet.KindHost {
 		next = advice.Command("runs dismiss", run.ID)
 	}
 	p.Advise("once it is fixed, or to accept the failure: %s", next)

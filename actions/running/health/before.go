@@ -51,7 +51,7 @@ func (c Comparer) Note(ctx context.Context, env *actions.Env, p *actions.Plan, p
 			w.want.before = lastKnownSnapshot(env.State(), lastKnown(), w.want)
 		case place.Previous != "":
 			w.want.continueFrom(decodeSnapshot(place.Previous), hostsOf(p))
-		case c.Asked != nil:
+		case c.Shells != nil:
 			around().noteUsers(ctx, p, *place, w)
 		}
 		c.noteHardware(ctx, w.want)

@@ -24,11 +24,11 @@ type Comparer struct {
 	Host    func(name string) (_ Host, hasSSH bool)
 	Engines *docker.Set
 
-	// Asked has the hosts whose ports and sites are asked. If it is nil, none are, on engines either.
-	Asked *ssh.Pool
+	// Shells reaches the hosts whose ports and sites are tested. If it is nil, none are, on engines either.
+	Shells *ssh.Pool
 
-	// ReadCarried, if set, reads the services and the parts of Swift on hosts and containers.
-	ReadCarried func(context.Context, []fleet.Target) *watch.State
+	// ReadWorkloads, if set, reads the services and the parts of Swift on hosts and containers.
+	ReadWorkloads func(context.Context, []fleet.Target) *watch.State
 
 	// ReadGuests, if set, reads the clouds that have guests on hosts.
 	ReadGuests func(context.Context, []fleet.Target) *watch.State

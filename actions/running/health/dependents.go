@@ -65,9 +65,9 @@ func (c Comparer) readDependents(ctx context.Context, env *actions.Env, p *actio
 	}
 
 	configured := len(env.Fleet.Clusters)+len(env.Fleet.Services) > 0
-	readable := c.ReadCarried != nil && targets != nil
+	readable := c.ReadWorkloads != nil && targets != nil
 	if configured && readable && !p.TakesTurns() {
-		d.takeFrom(c.ReadCarried(ctx, targets))
+		d.takeFrom(c.ReadWorkloads(ctx, targets))
 	}
 	return d
 }

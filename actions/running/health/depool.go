@@ -27,7 +27,7 @@ type sharedSite struct {
 func (c Comparer) WatchSharedSites(ctx context.Context, env *actions.Env, host fleet.Target) (findFailing func(context.Context) string) {
 	c.Memory = cmp.Or(c.Memory, &Memory{})
 	sites := findSharedEndpoints(env.Fleet, host)
-	if c.Asked != nil {
+	if c.Shells != nil {
 		p := &actions.Plan{} // it has a budget of requests of its own
 		sites = append(sites, c.newNeighbourhood(env.Fleet.WithEnginesPlaced(), p, nil).findFrontSites(ctx, p, host)...)
 	}

@@ -156,8 +156,8 @@ func (c Comparer) Shell(host string) webserver.Shell {
 
 // shellOf returns nil unless the place is a host whose sites may be asked.
 func (c Comparer) shellOf(place fleet.Target) webserver.Shell {
-	if c.Asked != nil && place.Kind == fleet.KindHost {
-		if h, hasSSH := c.Asked.Host(place.Name); hasSSH {
+	if c.Shells != nil && place.Kind == fleet.KindHost {
+		if h, hasSSH := c.Shells.Host(place.Name); hasSSH {
 			return h
 		}
 	}

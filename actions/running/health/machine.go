@@ -41,7 +41,7 @@ type machine struct {
 
 // findMachine returns nil if the place has nothing that could be asked.
 func (c Comparer) findMachine(ctx context.Context, place fleet.Target, s *snapshot) *machine {
-	if c.Asked == nil || place.Kind == fleet.KindService {
+	if c.Shells == nil || place.Kind == fleet.KindService {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, findLimit)
@@ -49,7 +49,7 @@ func (c Comparer) findMachine(ctx context.Context, place fleet.Target, s *snapsh
 
 	m := &machine{ports: map[int]string{}}
 	servers := c.serversAmong(s.containers)
-	if host, hasSSH := c.Asked.Host(place.Name); place.Kind == fleet.KindEngine {
+	if host, hasSSH := c.Shells.Host(place.Name); place.Kind == fleet.KindEngine {
 		m.inside = func(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
 			return c.dialEngine(ctx, place.Name, to)
 		}
@@ -62,7 +62,7 @@ func (c Comparer) findMachine(ctx context.Context, place fleet.Target, s *snapsh
 	for _, server := range servers {
 		m.addServer(ctx, server, s)
 	}
-	if front, hasSSH := c.Asked.Host(s.front); hasSSH {
+	if front, hasSSH := c.Shells.Host(s.front); hasSSH {
 		m.addProxiedPorts(ctx, front, servers)
 	}
 	return m

@@ -126,7 +126,7 @@ func (p *prober) takeGateAnswers(part component, earlier []component) bool {
 // askNextWave makes the first request to the sites of the hosts that follow a wave, while that settles.
 func (c Comparer) askNextWave(ctx context.Context, env *actions.Env, p *actions.Plan, wave actions.Place) {
 	hasFixedWaves := p.Waves && !p.TakesTurns() && !p.Undo
-	canAsk := c.Asked != nil && c.Memory != nil && !env.Fleet.NoProbes
+	canAsk := c.Shells != nil && c.Memory != nil && !env.Fleet.NoProbes
 	if !hasFixedWaves || !canAsk || wave.Passed {
 		return
 	}
