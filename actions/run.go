@@ -138,6 +138,8 @@ type StepRecord struct {
 	Notes   Notes        `json:"-"`
 	Advice  []*Advice    `json:"-"` // what Error recommends; not stored
 	Remarks []string     `json:"-"` // Output without its details; not stored
+
+	ForwardLines int `json:"-"` // how many lines of Output are from before its undo began; not stored
 }
 
 // Notes are what a step found, for the program to read later. Output is only for people.

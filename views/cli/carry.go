@@ -106,6 +106,9 @@ func (a *App) reportEnd(ctx context.Context, j Job, rec actions.RunRecord, err e
 	if a.IsBrief() {
 		lines = verdict.Brief(&rec)
 	}
+	if !a.Flags.Verbose {
+		lines = slices.DeleteFunc(lines, func(line string) bool { return strings.HasPrefix(line, verdict.TestRequests) })
+	}
 
 	if rec.Kind == hosts.RunID && !j.Undo {
 		outcomes, verdict := hosts.Outcomes(rec), strings.Join(verdict.Lines(&rec), "\n")
@@ -198,6 +201,9 @@ func RunVerdict(rec actions.RunRecord) error {
 		return Exitf(ExitCancelled, "run %s was interrupted; to continue: %s; to undo it: %s", rec.ID, advice.Command("runs resume", rec.ID), advice.Command("runs rollback", rec.ID))
 	case rec.Status == actions.Cancelled && !rec.CanUndo():
 		return Exitf(ExitCancelled, "run %s was cancelled and has nothing that can be undone; to continue: %s", rec.ID, advice.Command("runs resume", rec.ID))
+	case rec.Status == actions.Cancelled && slices.ContainsFunc(actions.LeftBy(&rec), actions.Left.IsOutOfPool):
+		return Exitf(ExitCancelled, "run %s was cancelled with a host still drained; to finish the work and put it back: %s; to undo its finished steps: %s",
+			rec.ID, advice.Command("runs resume", rec.ID), advice.Command("runs rollback", rec.ID))
 	case rec.Status == actions.Cancelled:
 		return Exitf(ExitCancelled, "run %s was cancelled; to undo its finished steps: %s", rec.ID, advice.Command("runs rollback", rec.ID))
 	case rec.Status == actions.Failed:

@@ -188,7 +188,7 @@ func (f *follower) outputToShow(rec actions.RunRecord, s actions.StepRecord) []s
 		return nil
 	}
 
-	output := s.Output
+	output := s.Output[min(s.ForwardLines, len(s.Output)):]
 	if last := s.Notes[actions.NoteLastLines]; s.Status == actions.Failed && last != nil {
 		if s.Target.Kind == fleet.KindBuild {
 			return last

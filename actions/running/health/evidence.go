@@ -396,8 +396,11 @@ func (w *logWatch) readWork(ctx context.Context, h webserver.Shell, due []*inqui
 				return webserver.CountErrors(ctx, h, q.current.Journal, from, until)
 			})
 		}
-		if err != nil {
+		switch {
+		case err != nil:
 			q.current.setState(unread, "may have lost a connection: "+fleet.Reason(err))
+		case q.current.State == pending: // nothing has failed so far
+			q.current.Symptom = "must show that it works after one of its connections has ended"
 		}
 	}
 }

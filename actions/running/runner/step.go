@@ -50,6 +50,9 @@ func (x *run) step(i int) bool {
 		if n := len(r.Output); n > 0 && r.Output[n-1] == nothingToUndo { // it would pass for this attempt's progress
 			r.Output = r.Output[: n-1 : n-1]
 		}
+		if x.undo && len(r.Output) < maxLines/2 { // longer output may lose its first lines
+			r.ForwardLines = len(r.Output)
+		}
 	})
 	there, err := look(ctx, s, x.undo)
 	x.saw(i, err)

@@ -62,7 +62,7 @@ func describeComparison(r *actions.RunRecord, listChecks bool) (lines, uncompare
 		lines = append(lines, "Compared with before: "+strings.Join(slices.Compact(topics), ", ")+".")
 	}
 	if listChecks && len(asked) > 0 {
-		lines = append(lines, "Test requests: "+human.Few(sayWhere(asked), 3)+".")
+		lines = append(lines, TestRequests+human.Few(sayWhere(asked), 3)+".")
 	}
 
 	standing := map[string][]string{}
@@ -74,6 +74,9 @@ func describeComparison(r *actions.RunRecord, listChecks bool) (lines, uncompare
 	}
 	return lines, sayWhere(unknown), sayWhere(standing)
 }
+
+// TestRequests begins the line that lists every site and port that a run has tested.
+const TestRequests = "Test requests: "
 
 // wasToStart reports whether a step only tried to start a thing, such as "unit app".
 func wasToStart(s actions.StepRecord, thing string) bool {
