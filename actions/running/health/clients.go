@@ -123,9 +123,7 @@ func (c Comparer) addClientWatches(p *actions.Plan, watches []*placeWatch) {
 // clientsToJudge returns the clients of the places that work themselves.
 func clientsToJudge(watches []*placeWatch) (clients []*placeWatch) {
 	for _, w := range watches {
-		if w.latest.lost != nil || w.latest.silent {
-			w.clients = nil
-		}
+		w.dropClientsIfBroken()
 		for _, client := range w.clients {
 			client.history.began = time.Now()
 			client.want.Waiting = w.want.Waiting
@@ -133,6 +131,13 @@ func clientsToJudge(watches []*placeWatch) (clients []*placeWatch) {
 		}
 	}
 	return clients
+}
+
+// dropClientsIfBroken keeps them from repeating a loss of their server.
+func (w *placeWatch) dropClientsIfBroken() {
+	if w.latest.lost != nil || w.latest.silent {
+		w.clients = nil
+	}
 }
 
 // nameOf returns a component's key, with its host if that is only a client.

@@ -81,10 +81,7 @@ func (c Comparer) Compare(ctx context.Context, env *actions.Env, p *actions.Plan
 		asking.Go("ask the next wave", func() { c.askNextWave(ahead, env, p, places[0]) })
 	}
 
-	if c.follow(ctx, env, p, watches, consent) != nil {
-		return nil
-	}
-	if c.follow(ctx, env, p, clientsToJudge(watches), consent) != nil {
+	if c.followWithClients(ctx, env, p, watches, consent) != nil {
 		return nil
 	}
 
@@ -98,6 +95,22 @@ func (c Comparer) Compare(ctx context.Context, env *actions.Env, p *actions.Plan
 	}
 	wg.Wait()
 	return results
+}
+
+// followWithClients judges clients once their places work. A host that is back in its pool has passed
+// already, so its visitors and its clients are watched at the same time.
+func (c Comparer) followWithClients(ctx context.Context, env *actions.Env, p *actions.Plan, watches []*placeWatch, consent actions.Consent) error {
+	if len(watches) == 1 && watches[0].want.IsBackInPool && !watches[0].want.isMidway {
+		c.markLogs(ctx, watches[0]) // first, since the readings run side by side
+		err := c.follow(ctx, env, p, append(clientsToJudge(watches), watches[0]), consent)
+		watches[0].dropClientsIfBroken()
+		return err
+	}
+
+	if err := c.follow(ctx, env, p, watches, consent); err != nil {
+		return err
+	}
+	return c.follow(ctx, env, p, clientsToJudge(watches), consent)
 }
 
 // follow reads the places until each watch has decided.

@@ -119,6 +119,11 @@ func (s *snapshot) noteLogs(ctx context.Context, h webserver.Shell, files []stri
 	}
 }
 
+// markLogs opens the inquiries of a place and of its clients, unless they are open.
+func (c Comparer) markLogs(ctx context.Context, w *placeWatch) {
+	safe.Each("mark the logs", append([]*placeWatch{w}, w.clients...), safe.AllAtOnce, func(_ int, w *placeWatch) { c.openInquiries(ctx, w) })
+}
+
 // openInquiries begins to count. What visitors got while the step itself ran is left out.
 func (c Comparer) openInquiries(ctx context.Context, w *placeWatch) {
 	if w.logs.inquiries != nil {
@@ -173,7 +178,7 @@ func (c Comparer) readEvidence(ctx context.Context, w *placeWatch, s *snapshot) 
 	ctx, cancel := context.WithTimeout(ctx, findLimit)
 	defer cancel()
 
-	safe.Each("mark the logs", append([]*placeWatch{w}, w.clients...), safe.AllAtOnce, func(_ int, w *placeWatch) { c.openInquiries(ctx, w) })
+	c.markLogs(ctx, w)
 
 	due := map[string][]*inquiry{}
 	for _, q := range w.logs.inquiries {
