@@ -8,6 +8,7 @@ import (
 	"context"
 	"encoding/json"
 	"slices"
+	"strings"
 	"time"
 
 	"ringside/backends/fleet"
@@ -94,6 +95,9 @@ type Plan struct {
 	Mutex Mutex // held during the run to exclude consoles on other machines; optional
 	// Tidy frees what the steps have shared, however an execution ends. It may be nil.
 	Tidy func()
+	// AfterFailure is called once a run has stopped early and has been undone, unless it has paused or was
+	// taken over, and also after its rollback. It returns a sentence for the verdict, or "". It may be nil.
+	AfterFailure func(context.Context, Progress) string
 }
 
 // Move names the releases of a service before and after a plan. The effects say whether users follow.
@@ -159,6 +163,22 @@ type LapsingMutex interface {
 	KeepAlive(ctx context.Context, run RunRecord) error
 	// IsHeldBy reports whether the run is seen to have the mutex.
 	IsHeldBy(ctx context.Context, run string) bool
+	// Reclaim shows a sign of life after a lost connection, until release is called. It returns a TakenOver if
+	// another run has had the mutex since the given time.
+	Reclaim(ctx context.Context, run RunRecord, since time.Time) (release func(), _ error)
+}
+
+// AddAfterFailure has one more function called as AfterFailure. next may be nil.
+func (p *Plan) AddAfterFailure(next func(context.Context, Progress) string) {
+	first := p.AfterFailure
+	switch {
+	case first == nil:
+		p.AfterFailure = next
+	case next != nil:
+		p.AfterFailure = func(ctx context.Context, pr Progress) string {
+			return strings.TrimSpace(first(ctx, pr) + " " + next(ctx, pr))
+		}
+	}
 }
 
 // Continues reports whether the plan resumes a run or rolls it back.

@@ -271,6 +271,9 @@ func (s StepRecord) Ran() bool {
 	return s.Acted && (s.Status == Running || s.Status == Succeeded || s.Status == Sent || s.Status == Failed)
 }
 
+// NoteInconclusive marks a failed step that says nothing about what it has tested.
+const NoteInconclusive = "inconclusive"
+
 // Paused returns what had changed when the run paused, or nil if it is not paused.
 func (r *RunRecord) Paused() []string {
 	if r.Status != Interrupted {

@@ -62,6 +62,9 @@ type Step struct {
 	// Commits marks a step that closes a site or begins a migration. Once it acts, stopping is no longer
 	// safe, so the plan's Mutex alone keeps others out, and the run does not need the team's database.
 	Commits bool
+	// SkipsReconnect, if non-nil, is asked when the step has lost a server that stays unreachable. If it
+	// returns true, users are better off if the run goes on without that server than if it waits.
+	SkipsReconnect func(context.Context) bool
 	// RestoredIfSkipped replaces Plan.Restored if the step found its effect in place, since a
 	// rollback then leaves it so.
 	RestoredIfSkipped string

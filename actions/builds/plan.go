@@ -6,6 +6,7 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"time"
 
 	"ringside/actions"
 	"ringside/actions/services"
@@ -80,6 +81,7 @@ func (x Set) plan(env *actions.Env, p params) (*actions.Plan, error) {
 		}
 		plan.Outcome = strings.TrimSpace(plan.Outcome + " " + part.Outcome)
 		plan.Moves = append(plan.Moves, part.Moves...)
+		plan.AddAfterFailure(part.AfterFailure)
 		plan.Targets, locks = append(plan.Targets, part.Targets...), append(locks, part.Mutex.(lock.Lock))
 		plan.Parallel, plan.Restored, plan.Mutex = max(plan.Parallel, part.Parallel), part.Restored, locks
 	}
@@ -148,6 +150,11 @@ func (all mutexes) Lock(ctx context.Context, run actions.RunRecord) error {
 // KeepAlive implements actions.LapsingMutex. The loss of one lock ends the run.
 func (all mutexes) KeepAlive(ctx context.Context, run actions.RunRecord) error {
 	return lock.KeepAlive(ctx, run, all...)
+}
+
+// Reclaim implements actions.LapsingMutex.
+func (all mutexes) Reclaim(ctx context.Context, run actions.RunRecord, since time.Time) (release func(), _ error) {
+	return lock.Reclaim(ctx, run, since, all...)
 }
 
 // IsHeldBy implements actions.LapsingMutex.

@@ -57,9 +57,14 @@ func (e Event) Step(s fleet.Service) actions.Step {
 	if e.Hook == fleet.BeforeRollback {
 		limit = hookLimitBack
 	}
+	hasSucceeded := false // a step that nests this one may be repeated
 	return Stays(actions.Step{Target: s.Target(), Key: StepHook + "-" + string(e.Hook), Name: "run the hook " + string(e.Hook), Timeout: limit + time.Minute, Detached: true,
-		Done: func(context.Context) (bool, error) { return false, nil },
-		Do:   func(ctx context.Context, pr actions.Progress) error { return e.call(ctx, pr, s, limit) }})
+		Done: func(context.Context) (bool, error) { return hasSucceeded, nil },
+		Do: func(ctx context.Context, pr actions.Progress) error {
+			err := e.call(ctx, pr, s, limit)
+			hasSucceeded = err == nil
+			return err
+		}})
 }
 
 // OnUndo returns a step that does nothing, and whose undo runs the hook. The run holds its lock

@@ -3,6 +3,7 @@ package services
 import (
 	"cmp"
 	"encoding/json"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -10,11 +11,15 @@ import (
 	"ringside/actions"
 	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/record"
+	"ringside/actions/running/verdict"
 	"ringside/backends/fleet"
 )
 
 // NoteInconclusive marks a failed step that says nothing about the release. It is stored with runs.
-const NoteInconclusive = "inconclusive"
+const NoteInconclusive = actions.NoteInconclusive
+
+// NotePlanAgain marks a failed step that has changed what its deploy was planned for. A new plan can go on.
+const NotePlanAgain = "plan-again"
 
 type InconclusiveError struct{ error }
 
@@ -124,4 +129,17 @@ func CheckContract(st deployed.Service, r deployed.Release, level actions.Level)
 	found.Add("migration/earlier", level, st.Name, "release %s may no longer work: it is older than the contract migration of %s (run %s)",
 		cmp.Or(r.Version, Short(r.Digest)), cmp.Or(contract.Version, Short(contract.Digest)), contract.Run)
 	return found
+}
+
+// EndAfterGoingBack returns the error of a step that has taken users back from another run's failed release, to the
+// named one. The rest of its plan was made for the other colour. what says how that release has failed.
+func EndAfterGoingBack(pr actions.Progress, what, to string, wasRequested bool) error {
+	notes := actions.Notes{verdict.NoteReturnedTo: {to}}
+	next := "It is the requested release, so nothing was deployed"
+	if !wasRequested {
+		notes[NotePlanAgain] = []string{"true"}
+		next = "The requested release needs a new plan"
+	}
+	pr.Note(notes)
+	return actions.Stale(fmt.Errorf("%s. Rolled back automatically. %s", what, next))
 }

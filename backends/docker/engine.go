@@ -15,6 +15,7 @@ import (
 	"github.com/moby/moby/client"
 
 	"ringside/backends/base/bound"
+	"ringside/backends/base/network"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh"
@@ -43,6 +44,9 @@ type Engine struct {
 	guesses     guesses
 	pipelines   [2]atomic.Pointer[pipeline] // idle ones
 
+	tracked          network.Link // unused for a local socket, which no network can cut
+	hasStrayWatchdog atomic.Bool  // one may still unpause containers
+
 	excess atomic.Pointer[excess]                  // the last limit that the engine exceeded
 	cut    atomic.Pointer[context.CancelCauseFunc] // cancels the running session
 
@@ -55,8 +59,11 @@ type Engine struct {
 
 // New returns an Engine. It does not connect until first use.
 func New(spec fleet.Engine) *Engine {
-	return &Engine{spec: spec, beatLimit: heartbeatLimit, negotiating: make(chan struct{}, 1),
+	e := &Engine{spec: spec, beatLimit: heartbeatLimit, negotiating: make(chan struct{}, 1),
 		refresh: make(chan struct{}, 1), lookList: make(chan struct{}, 1), lookStats: make(chan struct{}, 1)}
+	e.tracked.Name = spec.Name
+	e.tracked.Probe = e.probe
+	return e
 }
 
 // Spec returns the engine's configuration.
@@ -213,6 +220,9 @@ func (e *Engine) newClient() (client.APIClient, error) {
 	var transport http.RoundTripper = legacyMAC{e.line}
 	if isRemote := e.link.ssh != nil || e.link.host != "" && !isLoopback(e.link.host); isRemote {
 		transport = progress{transport}
+	}
+	if e.link.ssh != nil || e.link.host != "" {
+		transport = tracking{transport, &e.tracked, e.link.ssh}
 	}
 	return newAPIClient(
 		client.WithHost(engineHost+e.link.path), // must be first: it rejects custom transports

@@ -39,6 +39,10 @@ func (e *Engine) fail(op string, err error) error {
 	if errors.As(err, &done) {
 		return err
 	}
+	if isCut(err) { // also within a response or a stream, which the transport does not see
+		e.tracked.NoteBreak()
+	}
+
 	out := &fleet.Error{Where: "engine " + e.spec.Name, Op: op, Err: err}
 	var r *reason
 	if errors.As(err, &r) {
@@ -112,6 +116,11 @@ func timedOut(err error) bool {
 func broken(err error) bool {
 	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, net.ErrClosed) ||
 		errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE) || says("EOF")(err) || says("server closed idle connection")(err)
+}
+
+// isCut is like broken, without Ringside's own closing, and without the engine's reports of other connections.
+func isCut(err error) bool {
+	return broken(err) && !errors.Is(err, net.ErrClosed) && !says("Error response from daemon")(err)
 }
 
 // reason is a connection failure with a user-facing explanation. It does not wrap its cause,

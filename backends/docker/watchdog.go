@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"ringside/backends/base/bound"
+	"ringside/backends/base/network"
 	"ringside/backends/base/proc"
 	"ringside/backends/base/retry"
 	"ringside/backends/base/safe"
@@ -50,6 +51,7 @@ done;
 const (
 	watchdogReady = "ringside-watches"
 	watchdogPace  = 2 * time.Second
+	watchdogActs  = 5 * time.Second // from the end of its input until its last try
 )
 
 // Watchdog is a shell that cleans up if Ringside is killed, or loses its connection. The engine has no
@@ -58,10 +60,18 @@ type Watchdog struct {
 	shell   io.ReadWriteCloser
 	stop    context.CancelFunc
 	feeding safe.Group
+	engine  *Engine
+	attempt context.Context // that has started it
 }
 
 // StartWatchdog returns once the watchdog has reached the containers. The caller must call Release.
 func (e *Engine) StartWatchdog(ctx context.Context, cleanup Cleanup, ids ...string) (*Watchdog, error) {
+	if e.hasStrayWatchdog.Swap(false) { // it would end the new pause
+		if err := retry.Sleep(ctx, watchdogActs); err != nil {
+			return nil, err
+		}
+	}
+
 	starting, cancel := context.WithTimeout(ctx, openLimit)
 	defer cancel()
 
@@ -74,7 +84,7 @@ func (e *Engine) StartWatchdog(ctx context.Context, cleanup Cleanup, ids ...stri
 	defer context.AfterFunc(starting, func() { shell.Close() })()
 
 	alive, stop := context.WithCancel(context.WithoutCancel(ctx))
-	w := &Watchdog{shell: shell, stop: stop}
+	w := &Watchdog{shell: shell, stop: stop, engine: e, attempt: ctx}
 	w.feeding.Go("feed the watchdog on "+e.Name(), func() {
 		for retry.Sleep(alive, watchdogPace) == nil {
 			_, _ = io.WriteString(shell, "alive\n") // without it, the watchdog acts
@@ -103,6 +113,9 @@ func (w *Watchdog) Release(ownCleanup error) {
 	if ownCleanup == nil {
 		_, _ = io.WriteString(w.shell, "done\n")
 		_, _ = io.Copy(io.Discard, w.shell) // closing at once could drop that word
+	}
+	if ownCleanup != nil || network.HasBroken(w.attempt) {
+		w.engine.hasStrayWatchdog.Store(true)
 	}
 }
 

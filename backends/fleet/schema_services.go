@@ -57,6 +57,8 @@ var service = &shape{kind: kindObject, doc: "A service with two colours, one of 
 	{name: "names", shape: furtherNames},
 	{name: "redirects", shape: redirectingNames},
 	{name: "middlewares", shape: middlewareNames("Traefik middlewares for the site and its routes, in order. For the Traefik that Ringside sets up.")},
+	{name: "restore_data", shape: &shape{kind: kindText, enum: []string{string(RestoreAuto), string(RestoreAlways), string(RestoreNever)},
+		doc: "For a service deployed in place: whether its data is restored if a release fails before users reach it. Default: auto, which restores only data that no other program can have written to."}},
 	{name: "stop_old", shape: &shape{kind: kindBool, doc: "Whether the old colour stops once the swap has been watched for errors. A rollback then starts it first."}},
 	{name: "roles", shape: roles},
 	{name: "hooks", shape: hooksShape()},

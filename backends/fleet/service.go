@@ -50,6 +50,7 @@ type Service struct {
 	Routes      []FurtherRoute
 	Routing     Routing
 	StopOld     bool // the old colour stops after the watch
+	RestoreData RestorePolicy
 	Ports       Ports
 	Gate        Gate
 	Canary      Canary

@@ -90,13 +90,24 @@ func (d *decoder) composePaths(v *value, c *Compose) {
 	}
 }
 
+// RestorePolicy says when the data goes back unasked with a failed release in place. "" means RestoreAuto.
+type RestorePolicy string
+
+// Values of restore_data.
+const (
+	RestoreAuto   RestorePolicy = "auto"
+	RestoreAlways RestorePolicy = "always"
+	RestoreNever  RestorePolicy = "never"
+)
+
 // strategy decodes how releases replace each other.
 func (d *decoder) strategy(v *value, s *Service) {
 	s.InPlace = v.str("strategy") == InPlace
 	s.StopOld = v.true("stop_old")
+	s.RestoreData = RestorePolicy(v.str("restore_data"))
 	s.FromCompose = s.FromCompose || s.InPlace
 
-	for _, name := range []string{"own_proxy", "routes"} {
+	for _, name := range []string{"own_proxy", "routes", "restore_data"} {
 		if v.get(name) != nil && !s.InPlace {
 			d.add(v.get(name).at, "", `%q needs "strategy: in-place"`, name)
 		}

@@ -30,6 +30,7 @@ func (l *link) open(ctx context.Context, kind string, payload []byte) (ch *chann
 		}
 		if ch, err = c.open(ctx, kind, payload); err == nil {
 			bound.Progress(ctx)
+			l.tracked.NoteResponse(ctx)
 			return ch, nil
 		}
 
@@ -68,7 +69,7 @@ func (c *conn) open(ctx context.Context, kind string, payload []byte) (*channel,
 			return ch, nil
 		}
 		if !isRejected(err) {
-			c.retire()
+			c.retireAsLost()
 			return nil, lost(err)
 		}
 		if kind == "session" && c.abandoned.Load()+c.streams.Load() > 0 { // those have taken its place, and keep this connection
@@ -82,7 +83,7 @@ func (c *conn) open(ctx context.Context, kind string, payload []byte) (*channel,
 	case errors.Is(ctx.Err(), context.Canceled):
 		return nil, ctx.Err()
 	case kind == "session":
-		c.retire()
+		c.retireAsLost()
 	case ctx.Err() != nil:
 		safe.Go("ssh check", func() { c.check() })
 	case c.check():

@@ -32,6 +32,7 @@ type conn struct {
 	streams      atomic.Int32 // sessions that stay open
 	abandoned    atomic.Int32 // sessions that nobody waits for
 	runsCommands atomic.Bool  // the server is known to accept them
+	isClosed     atomic.Bool  // by Ringside
 
 	// Guarded by link.mu.
 	users   int
@@ -58,12 +59,16 @@ func (c *conn) start() {
 	safe.Go("ssh connection", func() {
 		_ = c.Wait()
 		ended()
+		if !c.isClosed.Load() {
+			c.link.tracked.NoteBreak()
+		}
 		c.retire()
 		c.close()
 	})
 }
 
 func (c *conn) close() {
+	c.isClosed.Store(true)
 	c.idle.Stop()
 	c.hangUp()
 	c.link.pool.remove(c)
@@ -100,6 +105,12 @@ func (c *conn) retire() {
 	c.link.mu.Lock()
 	defer c.link.mu.Unlock()
 	c.retireLocked()
+}
+
+// retireAsLost is for a connection that has failed.
+func (c *conn) retireAsLost() {
+	c.link.tracked.NoteBreak()
+	c.retire()
 }
 
 func (c *conn) retireLocked() {
@@ -172,7 +183,7 @@ func (c *conn) check() bool {
 
 	works := p.answered.Load() || c.heard.Load() != before // the ping may wait behind a transfer
 	if !works {
-		c.retire()
+		c.retireAsLost()
 	}
 	return works
 }
@@ -194,6 +205,7 @@ func (c *conn) keepAlive(ctx context.Context) {
 			missed = -1
 		}
 	}
+	c.link.tracked.NoteBreak()
 	c.close()
 }
 

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"ringside/backends/base/network"
 	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
 )
@@ -38,6 +39,15 @@ func (h *Host) Via() string {
 
 // ForBulk returns the host with a second connection, on which a large transfer delays no other call.
 func (h *Host) ForBulk() *Host { return &Host{pool: h.pool, spec: h.spec, bulk: true} }
+
+// TrackedLink is for a caller that reuses forwarded connections, and so reports its own requests. It returns
+// nil if the host has no shared connection yet.
+func (h *Host) TrackedLink() *network.Link {
+	if l := h.link.Load(); l != nil && !l.unshared.Load() {
+		return l.tracked
+	}
+	return nil
+}
 
 // ExplainSilence is for a forwarded connection that broke or timed out. It returns the fault of the
 // login or of a jump host, or nil if it knows of none.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"ringside/backends/base/bound"
+	"ringside/backends/base/network"
 	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
 )
@@ -31,6 +32,8 @@ type link struct {
 	refusals *backoff     // shared with the spare
 	waits    atomic.Int64 // see awaitTrial
 
+	tracked *network.Link // shared with the spare
+
 	// What the last login that worked has depended on.
 	hasLoggedIn      atomic.Bool
 	needsAgent       atomic.Bool
@@ -47,9 +50,11 @@ func (p *Pool) newLink(to fleet.SSH, s *settings, jump *link, streams int) *link
 	l := &link{pool: p, to: to, settings: s, jump: jump, sessions: make(chan struct{}, maxSessions), streams: make(chan struct{}, streams)}
 	l.ready = make(chan *channel)
 	l.refusals = &backoff{}
+	l.tracked = &network.Link{Name: to.Address, Probe: l.probe}
 	l.spare = sync.OnceValue(func() *link {
 		spare := p.newLink(to, s, jump, maxSessions)
 		spare.refusals = l.refusals
+		spare.tracked = l.tracked
 		return spare
 	})
 	return l
@@ -109,13 +114,27 @@ func (l *link) loggedInWithin(maxAge time.Duration) bool {
 
 // ensure logs in if there is no connection.
 func (l *link) ensure(ctx context.Context) error {
+	l.tracked.NoteRequest(ctx)
 	if l.current() != nil {
 		return nil
 	}
-	if err := l.refusals.check(l.describeCredentials, routine); err != nil {
-		return err
+
+	err := l.refusals.check(l.describeCredentials, routine)
+	if err == nil {
+		err = l.connect(ctx, func() bool { return l.conn != nil })
 	}
-	return l.connect(ctx, func() bool { return l.conn != nil })
+	if r := reasonOf(err); r.Trouble == Refused || isSilence(r) {
+		l.tracked.NoteBreak()
+	}
+	return err
+}
+
+// probe returns nil if the server answers now. It keeps to the pauses after a refused login.
+func (l *link) probe(ctx context.Context) error {
+	if c := l.current(); c != nil && c.check() {
+		return nil
+	}
+	return l.ensure(ctx)
 }
 
 // acquire returns the current connection, logging in first if there is none.

@@ -128,6 +128,7 @@ func (h *Host) Run(ctx context.Context, s Script) (Result, error) {
 	}
 	if err == nil {
 		bound.Progress(ctx)
+		l.tracked.NoteResponse(ctx)
 	}
 
 	r.Out, r.Cut, _ = out.state()
@@ -160,6 +161,7 @@ func (h *Host) Check(s Script, r Result) error {
 }
 
 func (l *link) runShared(ctx context.Context, s Script, out *capture, stderr io.Writer) (Result, error) {
+	l.tracked.NoteRequest(ctx)
 	if s.Repeatable {
 		if session := l.takeReadySession(); session != nil {
 			r, err := l.runInSession(ctx, session, s, out, stderr)
@@ -195,7 +197,7 @@ func (l *link) runInSession(ctx context.Context, session *channel, s Script, out
 	case err = <-done:
 		r.Code = code
 		if err != nil {
-			session.conn.retire()
+			session.conn.retireAsLost()
 			err = lost(err)
 		}
 	case <-out.full:

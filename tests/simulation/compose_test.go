@@ -31,6 +31,8 @@ type composeServer struct {
 	files  map[string][]byte
 	data   shopData
 	copies map[string]shopData
+
+	isFull, refusesRestore bool // set between commands
 }
 
 // shopData is the contents of the service's volume.
@@ -155,6 +157,10 @@ func (s *composeServer) changeStore(script string, args []string, input []byte) 
 	switch {
 	case input != nil:
 		s.files[args[0]] = input
+	case strings.Contains(script, "df -Pk") && s.isFull:
+		return 0, "0" + strings.Repeat(" 1", len(args))
+	case strings.Contains(script, "index.json") && s.isFull:
+		return 1, ""
 	case strings.Contains(script, "df -Pk"):
 		return 0, "1000000" + strings.Repeat(" 1", len(args))
 	case strings.Contains(script, "index.json"):
@@ -162,7 +168,7 @@ func (s *composeServer) changeStore(script string, args []string, input []byte) 
 		s.copies[args[0]] = s.data
 	case strings.Contains(script, "from=$name/$1"):
 		saved, exists := s.copies[args[0]]
-		if !exists {
+		if !exists || s.refusesRestore {
 			return 1, ""
 		}
 		s.data = saved

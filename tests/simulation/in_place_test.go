@@ -50,10 +50,13 @@ type shop struct {
 	w      *world
 	server *composeServer
 	orders int // that users have placed
+
+	jobStarts map[string]int // by release
+	more      string         // further settings
 }
 
 func addShop(w *world) annex {
-	s := &shop{w: w}
+	s := &shop{w: w, jobStarts: map[string]int{}}
 	s.server = &composeServer{
 		engine:   docker.New(fleet.Engine{Name: "e2", Address: w.lab.Engine("e2").Address()}),
 		starting: s.judgeStart,
@@ -100,7 +103,7 @@ func (s *shop) settings() settings {
     own_proxy: {part: door, url: "http://127.0.0.1:7000"}
     gate: {path: /healthz, within: 5s}
     verify: 2s
-`}
+` + s.more}
 }
 
 func (s *shop) repair()                                 {}
@@ -133,6 +136,9 @@ func (s *shop) judgeStart(part, release string) {
 	data := &s.server.data
 	if part == "migrate" && data.migrating != "" && data.migrating != release {
 		s.w.fail("data", "the job of %s starts on data that the job of %s has changed", release, data.migrating)
+	}
+	if part == "migrate" {
+		s.jobStarts[release]++
 	}
 	if part != "app" {
 		data.migrating = release
@@ -204,4 +210,85 @@ func TestDeployingInPlaceAgainIsSafe(t *testing.T) {
 			expect(slowJob)
 		})
 	}
+}
+
+// deployUntilWatch returns once users have release 4.
+func (c *cell) deployUntilWatch() *process {
+	p := c.start("aoi", strings.Fields("deploy shop 4 --swap"), "", 0)
+	for c.annexes[0].(*shop).liveVersion() != "4" && !p.dead.Load() {
+		c.pass(500 * time.Millisecond)
+	}
+	c.pass(time.Second)
+	return p
+}
+
+// The release of a killed deploy fails its watch. It must not become the way back, nor count as deployed.
+func TestOnlyTheWatchProvesAReleaseInPlace(t *testing.T) {
+	for asked, want := range map[string]string{"4": "3", slowJob: slowJob} {
+		inCell(t, "", row{setup: []string{"add in-place"}}, func(c *cell) {
+			c.deployUntilWatch().kill()
+			c.pass(time.Second)
+			c.lab.Engine("e2").Crash("shop-app-1")
+
+			c.happen("aoi$ ringside deploy shop " + asked + " --swap --yes")
+			c.happen("it says 4 failed its watch")
+			if fault, code := servesShop(want)(c), c.newest().code; fault != "" || (code == 0) != (asked == want) {
+				c.fail("untrue", "deploy %s: got exit code %d and %q, want success only for a new release", asked, code, fault)
+			}
+			if asked == want {
+				c.happen("aoi$ ringside rollback shop")
+				if fault := servesShop("3")(c); fault != "" {
+					c.fail("untrue", "after a rollback, %s", fault)
+				}
+			}
+		})
+	}
+}
+
+func (c *cell) setRestorePolicy(policy string) {
+	c.annexes[0].(*shop).more = "    restore_data: " + policy + "\n"
+	c.configure()
+}
+
+// A job that was cut short must not run again on its own data. That is no reason to leave the site down.
+func TestADeployThatCannotGoOnReopensTheSite(t *testing.T) {
+	inCell(t, "", row{setup: []string{"add in-place"}}, func(c *cell) {
+		c.setRestorePolicy("never")
+		p := c.start("aoi", strings.Fields("deploy shop "+slowJob+" --swap"), "", 0)
+		c.pass(10 * time.Second)
+		p.kill()
+		c.pass(time.Second)
+
+		c.happen("aoi$ ringside deploy shop " + slowJob + " --swap")
+		c.happen("it says rollback shop --with-data")
+		if fault, code := servesShop("3")(c), c.newest().code; fault != "" || code == 0 {
+			c.fail("untrue", "got exit code %d and %q, want a failure with the site open", code, fault)
+		}
+	})
+}
+
+// A rollback that fails must not give users the release that it was to end.
+func TestARollbackNeverOpensAReleaseThatWasNotLive(t *testing.T) {
+	inCell(t, "", row{setup: []string{"add in-place"}}, func(c *cell) {
+		s := c.annexes[0].(*shop)
+		p := c.start("aoi", strings.Fields("deploy shop "+slowJob+" --swap"), "", 0)
+		c.pass(10 * time.Second)
+		p.kill()
+		c.pass(time.Minute)
+
+		s.server.refusesRestore = true
+		s.server.isFull = true
+		c.happen("aoi$ ringside rollback shop")
+		c.happen("it says the replaced data is not kept")
+		if got := s.liveVersion(); got != "" {
+			c.fail("untrue", "users get release %s, want none", got)
+		}
+
+		s.server.refusesRestore = false
+		c.happen("aoi$ ringside rollback shop")
+		c.happen("it succeeded")
+		if fault := servesShop("3")(c); fault != "" {
+			c.fail("untrue", "%s", fault)
+		}
+	})
 }

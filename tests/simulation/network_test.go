@@ -143,6 +143,7 @@ func (s *stream) silence() { s.change(func() { s.mute = true }) }
 type conn struct {
 	in, out *stream
 	address string
+	server  string                           // its name, on the side of a process
 	tap     func(data []byte) (after func()) // sees what a process writes, before it is sent
 }
 

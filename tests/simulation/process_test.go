@@ -40,7 +40,8 @@ type process struct {
 	signals  chan os.Signal
 	answer   chan struct{} // closed when its operator comes back to the prompt
 	returned chan struct{}
-	dead     atomic.Bool // it has exited or was killed
+	dead     atomic.Bool  // it has exited or was killed
+	awayTill atomic.Int64 // Unix nanoseconds; see loseConnection
 
 	// Guarded by the world's lock.
 	output    strings.Builder
@@ -186,6 +187,9 @@ func (p *process) moment(request bool) string {
 	p.struck = true
 	p.w.note("    %s: %s", filepath.Base(p.link), p.fault)
 	p.w.wake()
+	if _, isOutage := outages[p.fault]; isOutage && !p.losesResponse(request) {
+		p.loseConnection()
+	}
 	switch p.fault {
 	case "ctrl-c":
 		p.signal(os.Interrupt)
@@ -262,6 +266,7 @@ var change = regexp.MustCompile(`^((?:POST|PUT|PATCH|DELETE) \S+|set map)`)
 // connect makes a connection the process's own, so that it is watched and can fail.
 func (p *process) connect(c *conn, server string) {
 	w := p.w
+	c.server = server
 	var awaitsBody string
 	c.tap = func(data []byte) func() {
 		trouble := w.troubleOf(server)
@@ -311,6 +316,13 @@ func (p *process) connect(c *conn, server string) {
 			fault = "disconnect" // a transfer may take hours while its engine answers; only TCP would end it
 		}
 		cut := map[string]func(){"kill-after": p.kill, "disconnect": func() { c.Close() }, "unanswered": func() {}}[fault]
+		if _, isOutage := outages[fault]; isOutage && p.losesResponse(true) {
+			cut = func() {
+				w.mu.Lock()
+				defer w.mu.Unlock()
+				p.loseConnection()
+			}
+		}
 		if cut != nil {
 			c.in.silence()
 			time.AfterFunc(time.Millisecond, cut)

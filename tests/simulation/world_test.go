@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -58,6 +59,7 @@ type world struct {
 
 	// The table of gaps sets these before its commands start.
 	production bool
+	remote     bool                     // the engines are reached over TCP, and not through local sockets
 	unjudged   bool                     // the judge of sequences does not look at the engines
 	prepare    func(*process, *cli.App) // adjusts each command; may be nil
 
@@ -124,6 +126,7 @@ func newWorld() *world {
 	for i, name := range engines {
 		socket := strings.TrimPrefix(w.lab.Engine(name).Address(), "unix://")
 		w.servers[socket], w.servers[name+":80"] = [2]string{name, socket}, [2]string{name, socket}
+		w.servers[remoteAddress(i)] = [2]string{name, socket}
 		for _, c := range fleet.Colours {
 			w.apps[service.Ports.Engines[name].Address(c)] = hosts[i]
 		}
@@ -195,7 +198,11 @@ func (w *world) configure() {
 	}
 	b.WriteString("engines:\n")
 	for i, name := range engines {
-		fmt.Fprintf(&b, "  - {name: %s, host: %s, address: %q}\n", name, hosts[i], w.lab.Engine(name).Address())
+		address := strconv.Quote(w.lab.Engine(name).Address())
+		if w.remote {
+			address = strconv.Quote("tcp://"+remoteAddress(i)) + ", plain: true"
+		}
+		fmt.Fprintf(&b, "  - {name: %s, host: %s, address: %s}\n", name, hosts[i], address)
 	}
 	s := w.fleet.Services[0]
 	one, two := s.Ports.Engines["e1"], s.Ports.Engines["e2"]
@@ -238,6 +245,9 @@ func (w *world) route(p *process, address string) (server, to string, refusal sy
 	s, known := w.servers[address]
 	if !known {
 		return "", address, 0
+	}
+	if p != nil && isRemote(s[0]) && time.Now().UnixNano() < p.awayTill.Load() {
+		return "", "", syscall.ENETUNREACH
 	}
 	if host, ssh := strings.CutPrefix(s[0], "ssh:"); ssh {
 		switch {

@@ -218,7 +218,7 @@ func (a *App) NewRunner(env *actions.Env, changed func()) *runner.Runner {
 	mayHangUp := ownsSignals && a.Embedded == nil && proc.HasTerminal()
 
 	var r *runner.Runner
-	r = a.CancelRequests().NewRunner(env, a.Actions, runner.Options{ReadOnly: a.Flags.ReadOnly, Changed: func() {
+	r = a.CancelRequests().NewRunner(env, a.Actions, runner.Options{ReadOnly: a.Flags.ReadOnly, ReconnectLimit: runner.DefaultReconnectLimit, Changed: func() {
 		if mayHangUp {
 			outliveTerminal(r, a.Unwatched())
 		}

@@ -44,7 +44,7 @@ func (k *Keeper) Renew(ctx context.Context) (volume string, isStored bool) {
 		slog.Warn("could not notify other machines about a run", "run", k.claim.Run, "error", err)
 	}
 
-	if len(k.volumes) > 1 {
+	if len(k.volumes) > 1 && err == nil { // without a connection, they would stay and be forgotten
 		RemoveClaims(ctx, k.engine, k.volumes[1:]...)
 		k.volumes = k.volumes[:1]
 	}

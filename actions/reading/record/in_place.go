@@ -86,6 +86,7 @@ type Change struct {
 	Saved     string   `json:"saved,omitempty"`     // the copy of the data as From left it
 	Unsaved   []string `json:"unsaved,omitempty"`   // what that lacks
 	Private   bool     `json:"private,omitempty"`   // no user can have written since; cleared before one could
+	Withheld  string   `json:"withheld,omitempty"`  // why the copy is not put back unasked, although it is Private
 	Opener    string   `json:"opener,omitempty"`    // the Job for which Private was cleared, if nothing else lets users in
 	Restoring string   `json:"restoring,omitempty"` // a copy that is partly put back
 
@@ -98,8 +99,11 @@ type Change struct {
 // IsUnfinished reports whether the service may be between two releases.
 func (c Change) IsUnfinished() bool { return c.Run != "" && c.Phase != Finished && c.Phase != Returned }
 
-// MayRestore reports whether putting the saved data back loses nothing of users.
-func (c Change) MayRestore() bool { return c.Private && c.Saved != "" && c.Unsaved == nil }
+// MayRestore reports whether the saved data may be put back unasked.
+func (c Change) MayRestore() bool {
+	isWhole := c.Saved != "" && c.Unsaved == nil
+	return isWhole && c.Private && c.Withheld == ""
+}
 
 // IsRollingBack reports whether the Change leads to an earlier release. Release 0.6 did not record that.
 func (h History) IsRollingBack() bool {
@@ -121,7 +125,7 @@ func (h History) HalfRestoredBy() string {
 
 func (h History) textsInPlace() []string {
 	texts := append([]string{h.Change.Run, h.Change.From, h.Change.To, h.Change.Saved, string(h.Change.Colour)}, h.Change.Unsaved...)
-	texts = append(append(texts, h.Change.Unmigrated), h.Change.Migrated...)
+	texts = append(append(texts, h.Change.Unmigrated, h.Change.Withheld), h.Change.Migrated...)
 	for _, r := range h.Releases {
 		if l := r.Layout; l != nil {
 			texts = append(texts, l.Directory, l.Saved, l.Previous)

@@ -78,8 +78,12 @@ func (x *run) judgeBetweenSteps(places []actions.Place) {
 	defer cancel()
 	defer context.AfterFunc(x.r.leaving, cancel)()
 	first := places[0].Steps[0]
-	results, err := x.judge(x.collecting(ctx, first), places)
-	if err != nil { // the run has been stopped, and its notes say what is open
+	var results []actions.Comparison
+	x.readAcrossLosses(x.collecting(ctx, first), first, func(ctx context.Context) bool {
+		results = x.r.env.Comparer.Compare(ctx, x.r.env, x.plan, places, x.consent)
+		return slices.ContainsFunc(results, func(c actions.Comparison) bool { return c.Lost != nil })
+	})
+	if ctx.Err() != nil || x.recordComparisons(places, results) != nil { // the run has been stopped, and its notes say what is open
 		return
 	}
 	if output := x.takeOutput(first, nil); output.Lines != nil && x.picture().Steps[first].Notes[actions.NoteLog] == nil {
@@ -114,7 +118,10 @@ func (x *run) judge(ctx context.Context, places []actions.Place) ([]actions.Comp
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
+	return results, x.recordComparisons(places, results)
+}
 
+func (x *run) recordComparisons(places []actions.Place, results []actions.Comparison) error {
 	var changed []actions.StepRecord
 	for i, p := range places {
 		changed = append(changed, x.change(p.Steps[0], func(s *actions.StepRecord) {
@@ -122,7 +129,7 @@ func (x *run) judge(ctx context.Context, places []actions.Place) ([]actions.Comp
 			x.looks[p.Steps[0]] = lookAtPlace{time.Now(), x.acts}
 		}))
 	}
-	return results, x.record(changed...)
+	return x.record(changed...)
 }
 
 func notesAfter(p actions.Place, c actions.Comparison, earlier actions.Notes) actions.Notes {

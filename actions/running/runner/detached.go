@@ -34,7 +34,7 @@ func (x *run) detached(ctx context.Context, s actions.Step, p *progress, earlier
 	case errors.Is(err, actions.ErrNothingDone) && !earlier.Ran():
 		x.change(p.index, func(r *actions.StepRecord) { r.Acted = false })
 	}
-	return x.result(p.index, actions.Failed, fmt.Errorf("%s: %w", s.Name, err))
+	return x.failOrRepeat(ctx, p.index, actions.Failed, fmt.Errorf("%s: %w", s.Name, err))
 }
 
 // Pause is the error of a Detached step that has acted, and cannot continue until somebody has looked.

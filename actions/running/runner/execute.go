@@ -8,6 +8,7 @@ import (
 
 	"ringside/actions"
 	"ringside/backends/base/evidence"
+	"ringside/backends/base/network"
 	"ringside/backends/base/safe"
 )
 
@@ -26,6 +27,7 @@ type run struct {
 	stopStarting context.CancelFunc
 
 	stopRenewing func() // of a LapsingMutex; nil until that is held
+	reached      network.Reached
 
 	began         time.Time
 	overridden    bool // this execution has an override
@@ -37,7 +39,8 @@ type run struct {
 	previousWave  []int
 	dropped       map[int]bool // the steps that a failure has ruled out
 
-	recovered map[string]string // by group: the text of its Recovery
+	recovered    map[string]string // by group: the text of its Recovery
+	afterFailure string            // the text of the plan's AfterFailure
 
 	writing chan error // a write that an automatic rollback did not wait for; used only by takeBack
 
@@ -60,9 +63,11 @@ type run struct {
 	outputs    map[int][]evidence.Output // of the running steps
 	partial    []stepOutput              // saved, while more is being read
 	unsaved    []stepOutput
-	absent     bool     // the run was never written to the ledger
-	standing   []string // steps whose automatic rollback failed
-	deferred   []int    // steps to record later, so that an automatic rollback does not wait for them
+	reconnects map[int]int // by step
+	reclaims   []func()    // each releases a claim that was made after a reconnect
+	absent     bool        // the run was never written to the ledger
+	standing   []string    // steps whose automatic rollback failed
+	deferred   []int       // steps to record later, so that an automatic rollback does not wait for them
 }
 
 // newRun creates a run from its ledger record. Steps that an earlier execution rolled back
@@ -82,7 +87,7 @@ func newRun(r *Runner, a actions.Approval, rec actions.RunRecord) *run {
 	x := &run{r: r, id: rec.ID, plan: a.Plan, undo: undo, rec: rec, done: make(chan struct{}),
 		began: r.env.Now(), owns: newOwnerships(a.Plan.Targets), admission: newAdmission(a)}
 	x.overridden = a.Override != ""
-	x.ctx, x.cancel = context.WithCancel(context.Background())
+	x.ctx, x.cancel = context.WithCancel(x.track(context.Background()))
 	x.starting, x.stopStarting = context.WithCancel(x.ctx)
 	if a.Plan.Continues() && x.mayBeTakenOver() {
 		x.earlierTakers = r.findTakers(x.id, x.began)
@@ -146,6 +151,7 @@ func (x *run) execute() {
 	if !x.undo && x.stopped() {
 		x.takeBack()
 	}
+	x.callAfterFailure()
 	turn.end()
 	x.endDowntime()
 	stopWatching()

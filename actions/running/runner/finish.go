@@ -106,7 +106,7 @@ func (x *run) outcome(todo int) ending {
 		}
 		so = strings.TrimSpace("Rolled back automatically. " + restored)
 	}
-	so = x.describeRecoveries(so)
+	so = strings.TrimSpace(x.describeRecoveries(so) + " " + x.afterFailure)
 
 	switch {
 	case errors.Is(x.refused, actions.ErrBlocked) && x.plan.Continues() && x.plan.Origin.Unfinished():

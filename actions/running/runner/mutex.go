@@ -19,7 +19,7 @@ func (x *run) lock(ctx context.Context) error {
 	if x.plan.Mutex == nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, mutexTimeout)
+	ctx, cancel := context.WithTimeout(x.track(ctx), mutexTimeout)
 	defer cancel()
 	if err := x.plan.Mutex.Lock(ctx, x.picture()); err != nil {
 		return err
@@ -47,6 +47,9 @@ func (x *run) keepAlive(m actions.LapsingMutex) {
 func (x *run) unlock(end *ending) {
 	if x.stopRenewing != nil {
 		x.stopRenewing()
+	}
+	for _, release := range x.reclaims {
+		release()
 	}
 
 	neverActed := x.begun() == 0 && !x.plan.Continues()

@@ -133,9 +133,13 @@ func (x *run) admitRest(i int, serves func() bool) {
 const admitLimit = 2 * time.Minute
 
 func (x *run) askOrPause(i int, p *actions.Plan, now actions.Moments) {
-	ctx, cancel := context.WithTimeout(x.starting, admitLimit)
-	defer cancel()
-	news := x.r.admit(ctx, p, x.consent, now)
+	var news []actions.Finding
+	x.readAcrossLosses(x.starting, i, func(ctx context.Context) bool {
+		ctx, cancel := context.WithTimeout(ctx, admitLimit)
+		defer cancel()
+		news = x.r.admit(ctx, p, x.consent, now)
+		return len(news) > 0
+	})
 
 	x.mu.Lock()
 	defer x.mu.Unlock()

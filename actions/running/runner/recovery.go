@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"ringside/actions"
 	"ringside/backends/base/sanitize"
@@ -113,8 +114,6 @@ func (m mover) Forward(chosen func(actions.Step) bool) (first error) {
 func (x *run) stepForward(i int) error {
 	s := x.plan.Steps[i]
 	base := context.WithoutCancel(x.ctx)
-	ctx, cancel := x.stepContext(base, i)
-	defer cancel()
 
 	x.change(i, func(r *actions.StepRecord) {
 		r.Status = actions.Running
@@ -127,9 +126,14 @@ func (x *run) stepForward(i int) error {
 	x.noteStanding(s, nil)
 
 	p := &progress{run: x, index: i, unrecorded: true}
-	err := cmp.Or(x.announce(), prove(ctx, s, false))
+	err := x.announce()
 	if err == nil {
-		err = x.settled(ctx, base, s, p, s.Do(ctx, p), false)
+		err = x.moveInGroup(i, false, func(ctx context.Context) error {
+			if err := prove(ctx, s, false); err != nil {
+				return err
+			}
+			return x.settled(ctx, base, s, p, s.Do(ctx, p), false)
+		})
 	}
 	p.close()
 
@@ -153,4 +157,33 @@ func (x *run) noteStanding(s actions.Step, failure error) {
 	} else if x.plan.Recoveries[s.Together] != nil {
 		x.standing = slices.DeleteFunc(x.standing, func(name string) bool { return name == s.Name })
 	}
+}
+
+// afterFailureLimit is the timeout of a plan's AfterFailure.
+const afterFailureLimit = 5 * time.Minute
+
+// callAfterFailure shows that work under the last step that has begun.
+func (x *run) callAfterFailure() {
+	x.mu.Lock()
+	hasEndedEarly := x.undo || x.stop != ""
+	isLeftToResume := x.waits || x.broken != nil
+	last := 0
+	for i, s := range x.rec.Steps {
+		if s.Started.After(x.rec.Steps[last].Started) {
+			last = i
+		}
+	}
+	x.mu.Unlock()
+
+	mayAct := x.begun() > 0 && !isLeftToResume && !x.isPaused() && !x.gaveWay()
+	if x.plan.AfterFailure == nil || !hasEndedEarly || !mayAct {
+		return
+	}
+
+	ctx, cancel := context.WithTimeout(x.ownershipOf(last).ctx, afterFailureLimit)
+	defer cancel()
+	p := &progress{run: x, index: last, unrecorded: true}
+	x.afterFailure = sanitize.Line(x.plan.AfterFailure(ctx, p))
+	p.close()
+	x.recordLater(last)
 }

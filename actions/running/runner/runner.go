@@ -17,6 +17,9 @@ type Options struct {
 	Parallel int    // maximum concurrent lanes for any plan; 0 means DefaultParallel
 	Changed  func() // called when a run's state changes; must not block
 
+	// ReconnectLimit is how long a run waits for a server that it has lost. With 0, the step fails instead.
+	ReconnectLimit time.Duration
+
 	// Concludes makes a resume end the group that was in progress, forward or back, and begin no other.
 	// It suits plans that run one step at a time.
 	Concludes bool

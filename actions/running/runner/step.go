@@ -58,7 +58,7 @@ func (x *run) step(i int) bool {
 	x.saw(i, err)
 	switch {
 	case blind(err):
-		return x.result(i, actions.Failed, fmt.Errorf("%s: nothing was changed: cannot read the current state: %w", s.Name, err))
+		return x.failOrRepeat(ctx, i, actions.Failed, fmt.Errorf("%s: nothing was changed: cannot read the current state: %w", s.Name, err))
 	case there == !x.undo:
 		return x.already(i, ran)
 	case x.undo && s.Undo == nil:
@@ -74,7 +74,7 @@ func (x *run) step(i int) bool {
 		if errors.Is(err, actions.ErrLeftOut) {
 			status = actions.Skipped
 		}
-		return x.result(i, status, fmt.Errorf("%s: %w", s.Name, err))
+		return x.failOrRepeat(ctx, i, status, fmt.Errorf("%s: %w", s.Name, err))
 	}
 
 	return x.act(ctx, i, earlier)
@@ -121,7 +121,7 @@ func (x *run) act(ctx context.Context, i int, earlier actions.StepRecord) bool {
 	}
 	if errors.Is(err, actions.ErrLeftOut) {
 		p.close()
-		return x.result(i, actions.Skipped, fmt.Errorf("%s: %w", s.Name, err))
+		return x.failOrRepeat(ctx, i, actions.Skipped, fmt.Errorf("%s: %w", s.Name, err))
 	}
 
 	nothing := errors.Is(err, actions.ErrNothingDone)
@@ -138,7 +138,7 @@ func (x *run) act(ctx context.Context, i int, earlier actions.StepRecord) bool {
 	case errors.As(err, &sent):
 		return x.result(i, actions.Sent, sent)
 	case err != nil:
-		return x.result(i, actions.Failed, fmt.Errorf("%s: %w", s.Name, err))
+		return x.failOrRepeat(ctx, i, actions.Failed, fmt.Errorf("%s: %w", s.Name, err))
 	case x.undo:
 		return x.result(i, actions.RolledBack, nil)
 	}

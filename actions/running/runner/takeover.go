@@ -8,6 +8,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/reading/identity"
+	"ringside/backends/base/network"
 	"ringside/backends/base/retry"
 	"ringside/backends/base/safe"
 	"ringside/backends/base/sanitize"
@@ -58,7 +59,7 @@ func (x *run) stepContext(parent context.Context, i int) (context.Context, conte
 	if limit <= 0 {
 		limit = actions.DefaultStepTimeout
 	}
-	limited, cancel := context.WithTimeout(actions.WithConductor(x.collecting(parent, i), conductor{x, i}), limit)
+	limited, cancel := context.WithTimeout(actions.WithConductor(x.collecting(network.BeginAttempt(parent), i), conductor{x, i}), limit)
 
 	ctx, end := context.WithCancelCause(limited)
 	owned := x.ownershipOf(i).ctx

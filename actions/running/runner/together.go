@@ -61,8 +61,6 @@ func (x *run) halfDone() (out []string) {
 func (x *run) stepBack(i int) error {
 	s := x.plan.Steps[i]
 	base := context.WithoutCancel(x.ctx)
-	ctx, cancel := x.stepContext(base, i)
-	defer cancel()
 	was := x.rec.Steps[i]
 	x.change(i, func(r *actions.StepRecord) { r.Status, r.Undoing, r.Saw = actions.Running, true, "" })
 	x.recordLater(i)
@@ -70,13 +68,16 @@ func (x *run) stepBack(i int) error {
 	err := x.announce()
 	if err == nil {
 		p.Detail("rolled back automatically: a related step failed or the run was stopped")
-		if err = prove(ctx, s, true); err == nil {
-			err = s.Undo(ctx, p)
-		}
-		err = x.settled(ctx, base, s, p, err, true)
-		if unconfirmed(err) != nil {
-			err = nil
-		}
+		err = x.moveInGroup(i, true, func(ctx context.Context) error {
+			err := prove(ctx, s, true)
+			if err == nil {
+				err = s.Undo(ctx, p)
+			}
+			if err = x.settled(ctx, base, s, p, err, true); unconfirmed(err) != nil {
+				return nil
+			}
+			return err
+		})
 	}
 	p.close()
 	x.noteStanding(s, err)

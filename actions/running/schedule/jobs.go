@@ -71,7 +71,7 @@ func (j Job) Conclude(ctx context.Context, env *actions.Env, reg *actions.Regist
 		return actions.RunRecord{}, err
 	}
 
-	rec, err := j.run(ctx, runner.New(env, reg, runner.Options{Concludes: true}), plan, grace)
+	rec, err := j.run(ctx, runner.New(env, reg, runner.Options{Concludes: true, ReconnectLimit: runner.DefaultReconnectLimit}), plan, grace)
 	if rec.Status == actions.Failed && j.Ended != nil {
 		j.Ended(env, rec, err)
 	}
@@ -89,7 +89,7 @@ func (j Job) planAndRun(ctx context.Context, env *actions.Env, reg *actions.Regi
 	} else if err != nil {
 		return rec, err
 	}
-	return j.run(ctx, runner.New(env, reg, runner.Options{}), plan, grace) // of its own, since a runner remembers its runs
+	return j.run(ctx, runner.New(env, reg, runner.Options{ReconnectLimit: runner.DefaultReconnectLimit}), plan, grace) // of its own, since a runner remembers its runs
 }
 
 func (j Job) run(ctx context.Context, runner *runner.Runner, plan *actions.Plan, grace time.Duration) (rec actions.RunRecord, _ error) {

@@ -9,13 +9,17 @@ import (
 	"ringside/actions"
 )
 
+// NoteReturnedTo is on a step that has taken users back from another run's release. It names the one that they have now.
+const NoteReturnedTo = "returned-to"
+
 // journey is how far a run has taken the users of a service.
 type journey struct {
 	planned      actions.Move // zero in the runs of earlier releases
 	to           string
-	incomplete   bool // a switch has not taken effect
-	mayHaveMoved bool // a switch or a share may be in effect
-	undone       bool // one was rolled back automatically
+	returnedTo   string // the run has only rolled back the release of another run
+	incomplete   bool   // a switch has not taken effect
+	mayHaveMoved bool   // a switch or a share may be in effect
+	undone       bool   // one was rolled back automatically
 }
 
 // describeUsers says where the users of each service are, as far as its switches agree.
@@ -33,6 +37,8 @@ func describeUsers(r *actions.RunRecord) (lines []string) {
 		case r.WasOvertaken():
 			lines = append(lines, fmt.Sprintf("The run that took over decides which release the users of %s get.", service))
 			continue
+		case j.returnedTo != "":
+			where = "are back on " + j.returnedTo
 		case j.to != "" && !j.incomplete && HasGoneAllBack(r): // it found the switch made, and its error says where users went
 			continue
 		case j.to != "" && !j.incomplete:
@@ -63,6 +69,14 @@ func traceJourneys(r *actions.RunRecord) map[string]journey {
 	journeys := map[string]journey{}
 	for _, m := range r.Consent.Moves {
 		journeys[m.Service] = journey{planned: m}
+	}
+
+	for _, s := range r.Steps {
+		if to := s.Notes[NoteReturnedTo]; to != nil {
+			j := journeys[s.Target.Name]
+			j.returnedTo = to[0]
+			journeys[s.Target.Name] = j
+		}
 	}
 
 	for _, i := range r.Order() {

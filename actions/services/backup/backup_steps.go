@@ -15,6 +15,7 @@ import (
 	"ringside/actions/services"
 	"ringside/actions/services/data"
 	"ringside/backends/base/human"
+	"ringside/backends/base/network"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
 )
@@ -286,7 +287,7 @@ func judgeVerification(ctx context.Context, failure error) record.Verification {
 		return record.Verified
 	case lacksRoom(failure):
 		return record.NoRoom
-	case ctx.Err() != nil:
+	case ctx.Err() != nil, network.WasLost(ctx):
 		return record.Verifying
 	}
 	return record.Unloadable

@@ -18,6 +18,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/services/data"
 	"ringside/backends/base/human"
+	"ringside/backends/base/network"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/docker"
 	"ringside/backends/docker/dump"
@@ -130,6 +131,7 @@ func (s *saver) save(ctx context.Context, items []Item, dir string) (m Manifest,
 	s.draft.spares = s.spares
 
 	slices.SortStableFunc(items, func(a, b Item) int { return cmp.Or(cmp.Compare(b.Kind, a.Kind), cmp.Compare(a.Directory, b.Directory)) })
+	checkedGaps := 0
 	for _, phase := range []func(context.Context, *Item){s.saveDatabases, s.saveFiles} {
 		for i := range items {
 			before := s.draft.meter.done
@@ -137,6 +139,10 @@ func (s *saver) save(ctx context.Context, items []Item, dir string) (m Manifest,
 			if err := cmp.Or(ctx.Err(), s.findFatalGap()); err != nil {
 				return m, err
 			}
+			if len(s.gaps) > checkedGaps && network.WasLost(ctx) { // the next attempt may have them
+				return m, errors.New(s.gaps[len(s.gaps)-1].Text)
+			}
+			checkedGaps = len(s.gaps)
 			if size := s.draft.meter.done - before; size > 0 {
 				s.pr.Detail("%s: %s", items[i].Source, human.Size(size))
 			}

@@ -41,8 +41,14 @@ func checkCommit(ctx context.Context, f *facts) (own record.Origin, findings ser
 	if fromCheckout && checkout.IsWhole(ctx) {
 		switch dropped, added, err := checkout.Distance(ctx, live.Commit, own.Commit); {
 		case err != nil:
+			mayBeOlder := !own.Committed.After(cmp.Or(live.Committed, f.live.At)) || fleet.IsProduction(f.service.Environment)
+			if mayBeOlder {
+				findings.Add("differs/older-commit", actions.Warn, f.service.Name,
+					"the live commit %.8s is not in this repository, so %.8s may lack its changes; fetch and merge it, or, if it was squashed or rebased, deploy once with --accept differs/older-commit", live.Commit, own.Commit)
+				return own, findings
+			}
 			text += "; this checkout does not have the live commit"
-			isOlder = !own.Committed.After(cmp.Or(live.Committed, f.live.At)) || fleet.IsProduction(f.service.Environment)
+			isOlder = false
 		case dropped > 0:
 			text += fmt.Sprintf(", which lacks %s and adds %d", human.Count(dropped, "live commit"), added)
 			isOlder = isOlder || added == 0

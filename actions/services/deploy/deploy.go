@@ -150,6 +150,7 @@ func (d *deployment) addSteps(env *actions.Env, s fleet.Service, p params, plan 
 		plan.Steps = append(plan.Steps, steps...)
 		plan.Sides = swap.Sides(*p.Swap)
 		plan.Restored = swap.Restored(*p.Swap)
+		p.Swap.StopFailedColour(plan, d.World, s)
 	}
 
 	if p.KeepImages > 0 {

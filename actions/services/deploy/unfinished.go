@@ -63,6 +63,7 @@ func planEnding(ctx context.Context, f *facts, origin record.Origin, needs needP
 		return nil
 	}
 	ending := *f.ending
+	ending.MayGoBack = f.hasFlag("swap")
 
 	staysLive := ending.Kind == swap.Accepts || ending.Kind == swap.Finishes
 	isNamedBuild := f.want.unbuilt != nil && f.args["image"] != deployed.ComposeImage

@@ -19,6 +19,9 @@ func (p params) checkAsPlanned(s fleet.Service, now state) error {
 		return nil
 	}
 
+	if p.Ends && change.IsUnfinished() {
+		change = now.findUnfinished()
+	}
 	live := change.From
 	colour := change.Colour.Other()
 	if change.Phase == record.Finished || (p.Ends && change.IsUnfinished()) {

@@ -13,6 +13,7 @@ import (
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
 	"ringside/backends/base/human"
+	"ringside/backends/base/network"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
@@ -34,6 +35,9 @@ type wayBack struct {
 	hasFailed   bool   // a step has failed, and not because the run was stopped
 	hasGoneBack bool   // or has tried to
 	restored    string // where users are after that
+
+	// What an attempt has found or done before it lost its connection.
+	hadUsers, hasRestored bool
 }
 
 // hasReturned is also true if the run never closed the site, or another has ended what it left unfinished.
@@ -70,6 +74,9 @@ func (b *wayBack) goBack(ctx context.Context, pr actions.Progress) error {
 	b.hasGoneBack = true
 	b.launcher.visitor.isWayBack = true
 	now, err := b.read(ctx)
+	if err == nil {
+		err = b.readAndReviewCopy(ctx, &now)
+	}
 	if err != nil {
 		return err
 	}
@@ -79,11 +86,14 @@ func (b *wayBack) goBack(ctx context.Context, pr actions.Progress) error {
 	restores := hasStarted && change.MayRestore() && !now.isReopened(b.service)
 	isOneWay := b.plan.Migration && !now.isSameRelease(change.From, change.To)
 	wasOpen := change.Phase == record.Opened || change.Phase == record.Finished
+	b.hadUsers = b.hadUsers || wasOpen
 
 	switch {
 	case change.Run != b.plan.Run:
 		return actions.NothingDone(advice.Errorf("the service has changed since this run; use %s", advice.Action(rollbackID, b.service.Target())))
-	case isOneWay && hasStarted && !restores:
+	case b.plan.WasNeverLive:
+		return actions.NothingDone(actions.Stale(b.describeDeadEnd()))
+	case isOneWay && hasStarted && !restores && !b.hasRestored:
 		return actions.NothingDone(actions.Stale(b.adviseWithData(fmt.Errorf("%s cannot run after the contract migration", b.plan.oldName()))))
 	}
 
@@ -101,8 +111,14 @@ func (b *wayBack) goBack(ctx context.Context, pr actions.Progress) error {
 		return err
 	}
 
+	b.hasRestored = b.hasRestored || restores
+	restores = b.hasRestored
+
 	err = b.reopenOldRelease(ctx, pr, now.layoutOf(b.plan.Was.Run))
-	if err != nil && wasOpen { // a release that has had users is better than none
+	if err != nil && network.WasLost(ctx) { // which says nothing about that release
+		return err
+	}
+	if err != nil && b.hadUsers { // a release that has had users is better than none
 		if b.bringUp(ctx, pr, launch{launcher: b.launcher, release: b.plan.Will.Run, colour: b.plan.To}) == nil {
 			err = fmt.Errorf("users have %s again, since %s does not work: %w", b.plan.newName(), b.plan.oldName(), err)
 			return errors.Join(b.adviseWithData(err), b.finisher.finish(ctx, pr))
@@ -122,6 +138,15 @@ func (b *wayBack) goBack(ctx context.Context, pr actions.Progress) error {
 	}
 	pr.Detail("%s", b.restored)
 	return b.finisher.conclude(ctx, pr, b.plan.Was.Run, record.Returned)
+}
+
+// describeDeadEnd is for a failed rollback from a release that users have never had, and must not get now.
+func (b *wayBack) describeDeadEnd() error {
+	err := fmt.Errorf("the site stays down, since %s has never been live", b.plan.oldName())
+	if b.plan.Restore != "" {
+		return err
+	}
+	return b.adviseWithData(fmt.Errorf("%w. Only %s can reopen it", err, b.plan.newName()))
 }
 
 func (b *wayBack) requireOldImages(ctx context.Context, now state) error {
@@ -148,7 +173,8 @@ func (b *wayBack) stopNewRelease(ctx context.Context, pr actions.Progress, now s
 		}
 		c.Phase = record.Returning
 		c.Attempt = c.Serial
-		c.Private = saved != "" && c.Private
+		c.Private = saved != "" && now.Change.Private
+		c.Withheld = now.Change.Withheld
 	})
 	if err == nil {
 		err = b.stopFor(ctx, kept, now.layoutOf(b.plan.Will.Run))
@@ -240,7 +266,11 @@ func (b *wayBack) describeReturn(change record.Change, hasStarted, restored bool
 		what = "all but " + human.Few(change.Unsaved, 3)
 	}
 	withData := advice.Action(rollbackID, b.service.Target()).WithFlag(withDataArg.Name)
-	return fmt.Sprintf("%s The data stays as %s left it; to put %s back, run: %s", text, b.plan.newName(), what, withData)
+	why := ""
+	if change.Withheld != "" {
+		why = ", since " + change.Withheld
+	}
+	return fmt.Sprintf("%s The data stays as %s left it%s; to put %s back, run: %s", text, b.plan.newName(), why, what, withData)
 }
 
 // abandon is goBack before a further release, which an old one that does not start must not hold up.
@@ -257,6 +287,9 @@ func (b *wayBack) abandon(ctx context.Context, pr actions.Progress, now state) (
 		err = errors.New("the previous release cannot run after the contract migration")
 	} else {
 		err = errors.Join(err, b.reopenOldRelease(ctx, pr, now.layoutOf(b.plan.Was.Run))) // without its images, it still gets its files back
+	}
+	if err != nil && network.WasLost(ctx) {
+		return downSince, err
 	}
 	if err != nil && ctx.Err() == nil {
 		downSince = now.Change.Since

@@ -14,6 +14,7 @@ import (
 	"ringside/backends/base/human"
 	"ringside/backends/base/retry"
 	"ringside/backends/docker"
+	"ringside/backends/fleet/advice"
 )
 
 // closeSite stops the site. The proxy keeps sending users to the old port, where nothing listens.
@@ -27,6 +28,9 @@ func (r *run) closeSite(ctx context.Context, pr actions.Progress) error {
 	}
 	if err == nil {
 		err = r.checkReadyToClose(ctx, now, to)
+	}
+	if err == nil && now.Change.IsUnfinished() {
+		err = r.readAndReviewCopy(ctx, &now)
 	}
 	if err != nil {
 		return actions.NothingDone(fmt.Errorf("nothing was stopped: %w", err))
@@ -59,6 +63,11 @@ func (r *run) checkReadyToClose(ctx context.Context, now state, to *storedReleas
 	if err := r.plan.checkAsPlanned(r.service, now); err != nil && r.plan.Rival == "" {
 		return err
 	}
+	if r.plan.Unfinished != nil && now.Change.Run == r.plan.Unfinished.Run {
+		if err := r.checkJobs(ctx, now); err != nil {
+			return err
+		}
+	}
 	if err := r.requireImages(ctx, to); err != nil {
 		return err
 	}
@@ -80,11 +89,23 @@ func (srv server) requireImages(ctx context.Context, release *storedRelease) err
 				err = srv.engine.TagAs(ctx, image.ID, m.Image)
 			}
 		}
-		if err != nil {
-			return fmt.Errorf("cannot find the image of %s; deploy that release again: %w", m.Name, err)
+		if docker.IsNotFound(err) {
+			return srv.describePruned(release, m)
+		} else if err != nil {
+			return fmt.Errorf("cannot find the image of %s: %w", m.Name, err)
 		}
 	}
 	return nil
+}
+
+func (srv server) describePruned(release *storedRelease, m record.Member) error {
+	const lost = "the server no longer has the image of %s in release %s; a prune may have removed it. "
+	name := cmp.Or(release.Version, release.Run)
+	again := advice.Command("deploy", srv.service.Name).WithFlag("swap")
+	if release.Commit != "" {
+		return advice.Errorf(lost+"Check out commit %.8s, and run: %s", m.Name, name, release.Commit, again)
+	}
+	return advice.Errorf(lost+"Put that release back in the Compose file, and run: %s", m.Name, name, again)
 }
 
 // beginChange saves afresh. Only a rollback and a resume meet an unfinished change, and they need its copy.
@@ -101,6 +122,7 @@ func (r *run) beginChange(now state) record.Change {
 		Since:     cmp.Or(r.downSince, time.Now()),
 		Job:       before.Job,
 		Restoring: before.Restoring,
+		Withheld:  now.whyWithheld(r.service, ""), // a database that stops no longer shows its ports
 	}
 	isResumedByHand := now.isReopened(r.service) && before.Phase < record.Started // its users have written since that copy
 	if !before.IsUnfinished() || isResumedByHand {
@@ -111,6 +133,7 @@ func (r *run) beginChange(now state) record.Change {
 	c.Unsaved = before.Unsaved
 	if !now.isReopened(r.service) && before.Phase != record.Opened {
 		c.Private = before.Private
+		c.Withheld = now.whyWithheld(r.service, before.Withheld)
 		c.Since = before.Since
 	}
 	keepsNewData := r.plan.Ends && r.plan.Restore == "" && !c.MayRestore()
@@ -195,6 +218,11 @@ func describeDowntime(earlier, own time.Duration) string {
 }
 
 func (r *run) watchNew(ctx context.Context, pr actions.Progress) error {
+	if r.hasInherited && r.unproven.hasPassed {
+		pr.Detail("not needed: it has just passed its watch")
+		return nil
+	}
+
 	err := r.launchOfNew().watch(ctx, pr)
 	if r.hasInherited {
 		r.recordInheritedWatch(ctx, err)

@@ -168,6 +168,8 @@ type params struct {
 	Ends     bool   `json:"ends,omitempty"`      // it undoes an unfinished change
 	Restore  string `json:"restore,omitempty"`   // the saved data that the user wants back
 	KeepsJob bool   `json:"keeps_job,omitempty"` // that copy was made after a job whose release went back
+
+	WasNeverLive bool `json:"was_never_live,omitempty"` // the release that it leaves is no way back
 }
 
 func (p params) isRollback() bool { return p.Kind == rollbackID }

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"ringside/actions"
 	"ringside/actions/services"
 	"ringside/actions/services/data"
 	"ringside/backends/base/human"
@@ -113,8 +114,11 @@ func (k *dataKeeper) takeInventory(ctx context.Context, now state) error {
 		k.inventory = &found
 	case errors.Is(err, errNoRoom) && !k.plan.isRollback():
 		return advice.Errorf("%w; free some space, or make a backup and add %s", err, advice.Flag(withoutSavingArg.Name))
+	case errors.Is(err, errNoRoom) && k.plan.Restore != "" && actions.IsAccepted(ctx, findingNoRoom):
+		k.savesNothing = true
+		return nil
 	case errors.Is(err, errNoRoom) && k.plan.Restore != "":
-		return fmt.Errorf("%w; free some space, or leave out --with-data and restore a backup", err)
+		return offerWithoutCopy(err)
 	}
 	return err
 }
@@ -161,6 +165,20 @@ func (tools toolContainer) readSizes(ctx context.Context, script string, items [
 		sizes = append(sizes, kilobytes<<10)
 	}
 	return sizes, err
+}
+
+// lacksRoomFor reports whether a full disk explains a failed copy.
+func (tools toolContainer) lacksRoomFor(ctx context.Context, items []dataItem) bool {
+	sizes, err := tools.readSizes(ctx, measureScript, items)
+	if err != nil || len(sizes) == 0 {
+		return false
+	}
+
+	var need int64
+	for _, size := range sizes[1:] {
+		need += size
+	}
+	return sizes[0] < need+data.Margin(need)
 }
 
 var errNoRoom = errors.New("no room to save the databases")

@@ -61,10 +61,7 @@ func (now state) checkJobsMayRun(s fleet.Service) error {
 		return nil
 	}
 
-	why := "users may have changed the data since it was saved"
-	if c.Unsaved != nil {
-		why = "the saved copy lacks " + human.Few(c.Unsaved, 3)
-	}
+	why := describeWhyKept(c)
 	skip := advice.Command("deploy", s.Name).WithFlag("swap").WithFlag("skip-jobs")
 	back := advice.Action(rollbackID, s.Target()).WithFlag(withDataArg.Name)
 	hasNoCopy := c.Saved == "" || c.From == ""
@@ -90,7 +87,11 @@ func (p *planner) judgeJobsOf(now state) {
 		return
 	}
 
-	if err := now.checkJobsMayRun(p.service); err != nil {
+	isClosed := p.plan.Unfinished != nil && !now.isReopened(p.service)
+	canReopen := isClosed && p.plan.Was.Run != "" && !now.isOneWay()
+	if err := now.checkJobsMayRun(p.service); err != nil && canReopen { // a block would leave the site down
+		p.Lead("job/unfinished", p.service.Name, "the site is reopened, but nothing is deployed without --override: %v", err)
+	} else if err != nil {
 		p.Add("job/unfinished", actions.Block, p.service.Name, "%v", err)
 	} else if last.Migrated != nil { // a warning would stop the script that deploys the fix
 		p.Lead("job/again", p.service.Name, "%s runs again, on data that it has already changed; --skip-jobs skips it", human.Few(last.Migrated, 3))

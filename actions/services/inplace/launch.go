@@ -16,6 +16,7 @@ import (
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
 	"ringside/backends/base/evidence"
+	"ringside/backends/base/network"
 	"ringside/backends/base/redact"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/docker"
@@ -103,6 +104,9 @@ func (l launch) start(ctx context.Context, pr actions.Progress) error {
 		return err
 	}
 	if now.Change.Private && l.isExposed(ctx, release) {
+		if network.HasBroken(ctx) { // a proxy that was not read counts as leading there
+			return errors.New("cannot read where the proxy sends users")
+		}
 		if err := l.journal.admitUsers(ctx, ""); err != nil {
 			return err
 		}
@@ -131,7 +135,14 @@ func (l launch) composeUp(ctx context.Context, pr actions.Progress, chosen func(
 
 	var names []string
 	for _, m := range release.Layout.Members {
-		skipsJob := m.Job && (!l.withJobs || l.hasRun(ctx, now, m))
+		skipsJob := m.Job && !l.withJobs
+		if m.Job && l.withJobs && chosen(m) {
+			var failure error
+			if skipsJob, failure = l.hasRun(ctx, now, m); failure != nil {
+				return failure
+			}
+		}
+
 		switch {
 		case !chosen(m), skipsJob, now.keepsRunning(m):
 			continue
@@ -157,14 +168,22 @@ func (l launch) composeUp(ctx context.Context, pr actions.Progress, chosen func(
 	return l.restorePolicies(ctx, doc)
 }
 
-// hasRun reports whether a job has succeeded since the site was closed.
-func (l launch) hasRun(ctx context.Context, now state, m record.Member) bool {
+// hasRun reports whether a job has started since the site was closed. It must not start again, so its
+// failure is an error.
+func (l launch) hasRun(ctx context.Context, now state, m record.Member) (bool, error) {
 	c := cmp.Or(now.containersOf(m.Name)...)
 	if c == nil || c.Labels[labelAttempt] != attemptOf(now.Change, l.release) {
-		return false
+		return false, nil
 	}
+
 	c, err := l.engine.Get(ctx, c.ID)
-	return err == nil && c.State == docker.Exited && c.ExitCode == 0
+	switch {
+	case err != nil:
+		return false, err
+	case c.State == docker.Exited && c.ExitCode != 0:
+		return true, fmt.Errorf("%s exited with code %d%s", m.Name, c.ExitCode, services.LastWords(ctx, l.engine, c.ID))
+	}
+	return c.State == docker.Exited, nil
 }
 
 // removeNamesakes frees a container_name that a part had under its earlier name.

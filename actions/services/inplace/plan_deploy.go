@@ -60,6 +60,7 @@ func (p *planner) planDeploy(ctx context.Context) error {
 	p.plan.Project = d.Document.Name
 	p.plan.Directory = d.layout.Directory
 	p.plan.Layout = d.layout
+	p.publishedDatabase = d.findPublishedDatabase()
 	p.planAdoption(ctx)
 	p.describeRelease(ctx, d)
 	if err := p.keepImages(ctx, d, live); err != nil {

@@ -33,6 +33,8 @@ type planner struct {
 	now     state
 	adopted *record.Layout // what "docker compose up" has started, or nil
 	plan    params
+
+	publishedDatabase string // see findPublishedDatabase
 }
 
 func (strategy Strategy) newPlanner(ctx context.Context, env *actions.Env, s fleet.Service, kind string, args actions.Args) (p *planner, err error) {
@@ -158,9 +160,17 @@ func (p *planner) planSwap(context.Context) error {
 }
 
 func (p *planner) planRollback(ctx context.Context) error {
+	if p.now.Change.IsUnfinished() {
+		p.now.reviewCopy(p.service, p.routes())
+	}
 	change := p.now.Change
 	withData := p.args[withDataArg.Name] == "true"
 	wasRollback := p.now.IsRollingBack()
+	wasLive := p.now.hasOpened(p.service, p.present.Live)
+	if wasRollback && change.IsUnfinished() && !wasLive { // it may have been ending a deploy
+		change = p.now.findUnfinished()
+		wasRollback = change.To == p.now.Change.To
+	}
 
 	var target, saved string
 	left := p.now.layoutOf(p.plan.Was.Run)
@@ -169,6 +179,7 @@ func (p *planner) planRollback(ctx context.Context) error {
 		target = change.From
 		saved = change.Saved
 		p.plan.Ends = true
+		p.plan.WasNeverLive = !wasLive
 		p.plan.move = move{From: change.Colour, To: change.Colour.Other(), Was: describeRecord(p.now.Release(change.To))}
 	case change.Phase == record.Returned && !wasRollback && withData: // the release is back already, but not its data
 		target = change.From
@@ -200,11 +211,17 @@ func (p *planner) planRollback(ctx context.Context) error {
 		}
 	case p.plan.Ends && change.MayRestore():
 		p.Lead("data/restored", p.service.Name, "its data is restored too, unless users could reach the site after the data was saved")
+	case p.plan.WasNeverLive:
+		p.Lead("job/stays", p.service.Name, "the data is not restored; if %s cannot start on it, the site stays down", p.plan.newName())
+		swap.Migrations(&p.Findings, p.present.Service, false, false)
 	default:
 		p.Lead("job/stays", p.service.Name, "the data is not restored; if %s cannot start on it, users get %s again", p.plan.newName(), p.plan.oldName())
 		swap.Migrations(&p.Findings, p.present.Service, false, false)
 	}
 
+	if failure := p.now.Failure(r.Run, ""); failure != nil && failure.Trial == record.Watch && r.Run != p.plan.Was.Run {
+		p.Include(services.CheckEarlierFailure(p.present.Service, nil, deployed.Release{Run: r.Run, Version: r.Version}))
+	}
 	if !p.plan.Ends && !withData {
 		p.judgeRollbackData(p.now.layoutOf(p.plan.Was.Run))
 	}
@@ -314,8 +331,8 @@ func (p *planner) planDowntime() {
 
 	slices.Sort(stopped)
 	p.Lead("in-place/downtime", p.service.Name, "is down while Ringside stops %s, saves the data, and starts and tests %s", human.Few(slices.Compact(stopped), 6), p.plan.newName())
-	if open != nil && !p.Back {
-		p.Add("in-place/open", actions.Note, p.service.Name, "users can reach %s before the test, so a failed release is rolled back without restoring the data", human.Few(open, 4))
+	if !p.Back {
+		p.noteRestore(open)
 	}
 	swap.Migrations(&p.Findings, p.present.Service, p.plan.Migration, true)
 }

@@ -2,7 +2,6 @@ package inplace
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -106,7 +105,7 @@ func (now state) isOneWay() bool {
 
 // recordInheritedWatch stores the result under the release that was watched. The run's own record names another.
 func (r *run) recordInheritedWatch(ctx context.Context, failure error) {
-	if ctx.Err() != nil || errors.As(failure, new(services.InconclusiveError)) {
+	if failure != nil && provesNothing(ctx, failure) {
 		return
 	}
 

@@ -21,6 +21,7 @@ type run struct {
 	finisher *finisher
 	wayBack  *wayBack
 
+	unproven     unproven
 	hasInherited bool      // see inheritChange
 	downSince    time.Time // set if the site has stayed down since an unfinished change
 }

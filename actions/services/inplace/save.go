@@ -3,6 +3,8 @@ package inplace
 import (
 	"context"
 	"encoding/json"
+	"errors"
+	"fmt"
 	"slices"
 	"strconv"
 	"time"
@@ -12,6 +14,7 @@ import (
 	"ringside/actions/services"
 	"ringside/backends/base/databases"
 	"ringside/backends/base/human"
+	"ringside/backends/base/network"
 	"ringside/backends/docker"
 	"ringside/backends/docker/dump"
 	"ringside/backends/docker/sharing"
@@ -27,7 +30,8 @@ type dataKeeper struct {
 	store   *store
 	journal journal
 
-	inventory *inventory // nil until it is taken
+	inventory    *inventory // nil until it is taken
+	savesNothing bool       // there is no room, and the user wants the restore anyway
 }
 
 func (p *planner) planWithoutSaving() {
@@ -104,6 +108,9 @@ func (k *dataKeeper) save(ctx context.Context, pr actions.Progress, now state) (
 	items := slices.Clone(k.inventory.items)
 	for _, c := range findMounters(now, items) {
 		if !k.flushMemory(ctx, c) {
+			if network.WasLost(ctx) {
+				return "", fmt.Errorf("cannot ask %s to write its data", c.Service)
+			}
 			pr.Log("%s has its data in memory, so a rollback does not restore that data", c.Service)
 			items = slices.DeleteFunc(items, func(it dataItem) bool {
 				return slices.ContainsFunc(c.Storage, func(m docker.Storage) bool { return m.Source() == it.Source })
@@ -150,11 +157,9 @@ func (k *dataKeeper) restore(ctx context.Context, pr actions.Progress, name stri
 
 	return k.store.open(ctx, sourcesOf(items), func(tools toolContainer) error {
 		if now.Change.Restoring != name {
-			displaced := "displaced/" + actions.NewID(time.Now())
-			if err := tools.copyAside(ctx, displaced, items); err != nil {
+			if err := k.keepDisplaced(ctx, pr, tools, items, k.losesNothing(now, name)); err != nil {
 				return err
 			}
-			pr.Log("the replaced data is kept in %s", tools.path(displaced))
 			if err := k.journal.amend(ctx, func(c *record.Change) { c.Restoring = name }); err != nil {
 				return err
 			}
@@ -167,8 +172,37 @@ func (k *dataKeeper) restore(ctx context.Context, pr actions.Progress, name stri
 	})
 }
 
+// findingNoRoom is a warning that only a step can be sure of.
+const findingNoRoom = "data/no-room"
+
+// losesNothing reports whether only the failed release can have written since a copy was made.
+func (k *dataKeeper) losesNothing(now state, saved string) bool {
+	return now.Change.MayRestore() && now.Change.Saved == saved && now.findOtherWriter() == ""
+}
+
+// keepDisplaced copies what a restore replaces. A migration may have filled the disk, which must not keep the site down.
+func (k *dataKeeper) keepDisplaced(ctx context.Context, pr actions.Progress, tools toolContainer, items []dataItem, losesNothing bool) error {
+	displaced := "displaced/" + actions.NewID(time.Now())
+	err := tools.copyAside(ctx, displaced, items)
+	switch {
+	case err == nil:
+		pr.Log("the replaced data is kept in %s", tools.path(displaced))
+		return nil
+	case !tools.lacksRoomFor(ctx, items):
+		return err
+	case !losesNothing && !actions.IsAccepted(ctx, findingNoRoom):
+		return offerWithoutCopy(errors.New("the server has no room for a copy of the data that the restore replaces"))
+	}
+	pr.Log("warning: the replaced data is not kept, because the server has no room for a copy")
+	return nil
+}
+
+func offerWithoutCopy(err error) error {
+	return fmt.Errorf("%w; free some space, or, to lose the current data for good, add %s to --accept", err, findingNoRoom)
+}
+
 func (k *dataKeeper) saveData(ctx context.Context, pr actions.Progress) error {
-	if k.plan.Ends {
+	if k.plan.Ends || k.savesNothing {
 		return k.journal.recordPhase(ctx, record.Saved)
 	}
 	if k.plan.Was.Run == "" && k.plan.Stops == nil {
@@ -181,7 +215,7 @@ func (k *dataKeeper) saveData(ctx context.Context, pr actions.Progress) error {
 	}
 
 	name, err := k.save(ctx, pr, now)
-	if err != nil && k.plan.isUrgent() {
+	if err != nil && k.plan.isUrgent() && !network.WasLost(ctx) {
 		pr.Log("warning: the data is not saved, which does not stop a rollback: %v", err)
 		return k.journal.recordPhase(ctx, record.Saved)
 	} else if err != nil {

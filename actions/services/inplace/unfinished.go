@@ -39,6 +39,9 @@ func (now state) findUnfinished() record.Change {
 // hasOpened reports whether users have been given the release of the change. Its run may have died between the switch and its record.
 func (now state) hasOpened(s fleet.Service, routed fleet.Colour) bool {
 	c := now.Change
+	if now.isOpenedByHand(s, routed) {
+		return true
+	}
 	if c.Phase != record.Started || c.Private {
 		return c.Phase == record.Opened
 	}
@@ -50,6 +53,21 @@ func (now state) hasOpened(s fleet.Service, routed fleet.Colour) bool {
 		return m.Late && !m.Job && !slices.ContainsFunc(now.containersOf(m.Name), services.IsActive)
 	}
 	return routed == c.Colour && !slices.ContainsFunc(now.membersOf(c.To), awaitsStart)
+}
+
+// isOpenedByHand reports whether somebody has led the proxy to a release whose run had only started it.
+func (now state) isOpenedByHand(s fleet.Service, routed fleet.Colour) bool {
+	c := now.Change
+	isStarting := c.Phase == record.Shipped || c.Phase == record.Started
+	if !isStarting || !c.Private || s.Traffic == nil || routed != c.Colour {
+		return false
+	}
+
+	_, running, ahead := now.listJobs()
+	isDown := func(m record.Member) bool {
+		return !m.Job && !slices.ContainsFunc(now.containersOf(m.Name), services.IsActive)
+	}
+	return len(running)+len(ahead) == 0 && !now.isReopened(s) && !slices.ContainsFunc(now.membersOf(c.To), isDown)
 }
 
 // isStillPrivate reports whether no user can have written since the data was saved. That includes a run
@@ -126,15 +144,18 @@ func (p *planner) planEnding(ctx context.Context) string {
 	now := p.now
 	p.plan.Unfinished = &unfinished{Run: now.Change.Run, Accepts: now.hasOpened(p.service, p.present.Live), WasFirst: now.Change.From == ""}
 	if p.plan.Unfinished.Accepts {
-		text := "First Ringside accepts " + p.plan.oldName() + ", which an unfinished run has made live."
-		isSame := func(a, b record.Member) bool { return a.Named == b.Named && a.Sum == b.Sum }
-		if p.plan.Kind == deployID && slices.EqualFunc(now.membersOf(now.Change.To), p.plan.Layout.Members, isSame) {
-			text += " If the images are still the same, it only watches that release, and stops nothing."
+		if !now.isUnproven() {
+			return "First Ringside accepts " + p.plan.oldName() + ", which an unfinished run has made live."
+		}
+		text := "First Ringside watches " + p.plan.oldName() + ", which an unfinished run has made live, and rolls it back if it fails."
+		if p.plan.Kind == deployID && now.hasSameDefinition(now.Change.To, p.plan.Layout) {
+			text += " If the images are still the same, it deploys nothing new."
 		}
 		return text
 	}
 
 	now.Change.Private = p.isStillPrivate(ctx, now)
+	now.reviewCopy(p.service, p.routes())
 	now.Change = now.findUnfinished()
 	p.judgeJobsOf(now)
 
@@ -152,10 +173,15 @@ func (p *planner) planEnding(ctx context.Context) string {
 }
 
 func (r *run) endingStep() actions.Step {
-	hasEnded := func(now state) bool { return now.Change.Run != r.plan.Unfinished.Run || !now.Change.IsUnfinished() }
+	hasEnded := func(now state) bool {
+		if r.unproven.fault != nil { // the step's own result counts
+			return false
+		}
+		return now.Change.Run != r.plan.Unfinished.Run || !now.Change.IsUnfinished()
+	}
 	step := r.newStep(stepEndUnfinished, "end the unfinished run "+r.plan.Unfinished.Run, hasEnded, r.endUnfinished)
+	step.Commits = true
 	if !r.plan.Unfinished.Accepts {
-		step.Commits = true
 		step.Effects = slices.Concat(r.startEffects(), actions.Uses.InManner(actions.ToMigrate, r.containerTargets(r.plan.Databases)...))
 	}
 	return step
@@ -167,10 +193,13 @@ func (r *run) endUnfinished(ctx context.Context, pr actions.Progress) error {
 		return err
 	}
 	if r.plan.Unfinished.Accepts {
-		return r.standInFor(now).finisher.finish(ctx, pr)
+		return r.endOpened(ctx, pr, now)
 	}
 
 	now.Change.Private = r.isStillPrivate(ctx, now)
+	if err := r.readAndReviewCopy(ctx, &now); err != nil {
+		return err
+	}
 	now.Change = now.findUnfinished()
 	earlier := r.standInFor(now)
 	if err := earlier.journal.amend(ctx, func(c *record.Change) { *c = now.Change }); err != nil {
@@ -179,8 +208,12 @@ func (r *run) endUnfinished(ctx context.Context, pr actions.Progress) error {
 	if now, err = earlier.awaitJobs(ctx); err != nil {
 		return err
 	}
-	if err := now.checkJobsMayRun(r.service); err != nil && !r.plan.SkipJobs && !actions.IsOverridden(ctx) {
-		return actions.NothingDone(actions.Stale(err))
+	if err := r.readAndReviewCopy(ctx, &now); err != nil { // the job may have taken long
+		return err
+	}
+	obstacle := r.checkJobs(ctx, now)
+	if obstacle != nil && (r.plan.Was.Run == "" || now.isOneWay()) { // there is nothing to reopen the site with
+		return actions.NothingDone(obstacle)
 	}
 
 	pr.Note(actions.Notes{actions.NoteVerdict: {now.describeAbandoned(r.service)}}) // shown only if the step succeeds
@@ -192,7 +225,18 @@ func (r *run) endUnfinished(ctx context.Context, pr actions.Progress) error {
 	if wasClosed && r.downSince.IsZero() {
 		r.wayBack.earlierDowntime = time.Since(now.Change.Since)
 	}
+	if err == nil && r.downSince.IsZero() && obstacle != nil {
+		pr.Log("the site is open again, with %s", r.plan.oldName())
+	}
 	return err
+}
+
+// checkJobs fails if the run's jobs would start on data that those of the last change have changed.
+func (r *run) checkJobs(ctx context.Context, now state) error {
+	if err := now.checkJobsMayRun(r.service); err != nil && !r.plan.SkipJobs && !actions.IsOverridden(ctx) {
+		return actions.Stale(err)
+	}
+	return nil
 }
 
 // describeAbandoned returns a line for the verdict, since a script's log does not show the plan.

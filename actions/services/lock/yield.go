@@ -12,6 +12,7 @@ import (
 	"ringside/actions/planning/livestate"
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
+	"ringside/backends/base/network"
 	"ringside/backends/base/retry"
 	"ringside/backends/base/safe"
 	"ringside/backends/docker"
@@ -63,6 +64,7 @@ func (l Lock) Yield(run string, steps []actions.Step) {
 
 // checkTaken reports whether the run has been taken over.
 func (w *takeoverWatch) checkTaken(ctx context.Context, limit time.Duration) bool {
+	ctx = network.Untracked(ctx) // a hook that fails meanwhile must not run again
 	for _, on := range w.lock.read(ctx, limit) {
 		switch {
 		case on.err != nil:

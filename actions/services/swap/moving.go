@@ -47,6 +47,18 @@ func (m *moving) there() (out []*traffic.Proxy) {
 	return out
 }
 
+// anyProxyAnswers reports whether users can be moved without the server that a step has lost.
+func (m *moving) anyProxyAnswers(ctx context.Context) bool {
+	return slices.ContainsFunc(livestate.ReadRoutes(ctx, m.proxies), func(v *traffic.View) bool { return v != nil })
+}
+
+// noteSwitched is for a proxy that may have been skipped before its connection returned.
+func (m *moving) noteSwitched(name string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	delete(m.away, name)
+}
+
 // switchStep returns a step that switches one proxy. It is done when both the running proxy
 // and its saved config use the new colour, and undone when both use the old one.
 //
@@ -68,6 +80,7 @@ func (m *moving) switchStep(x *traffic.Proxy) actions.Step {
 			case err != nil:
 				return false, err
 			case v.Only(want):
+				m.noteSwitched(name)
 				_ = services.RecordSwitch(m.env, m.s, x, want, nil) // on failure, the next plan removes it from the list
 				return true, nil
 			case v.Live == want && v.Splits():

@@ -11,11 +11,13 @@ import (
 	"ringside/actions/planning/livestate"
 	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/record"
+	"ringside/actions/running/runner"
 	"ringside/actions/services"
 	"ringside/actions/services/gate"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/sitecheck"
+	"ringside/backends/traffic"
 )
 
 // oldContainer is a web container that stops once its users have left.
@@ -52,7 +54,7 @@ func (p Params) stopSteps(w services.World, s fleet.Service) (steps []actions.St
 		step := services.Stop(w, e, drained, p.From, old.Target, old.Policy, "stop "+old.String()+" (stop_old)")
 		stop, start := step.Do, step.Undo
 		step.Do = func(ctx context.Context, pr actions.Progress) error {
-			if p.Silent != nil {
+			if len(p.Silent) > 0 {
 				return actions.LeftOut(fmt.Errorf("%s may still send users to it", p.Silent[0]))
 			}
 			return stop(ctx, pr)
@@ -68,15 +70,78 @@ func (p Params) stopSteps(w services.World, s fleet.Service) (steps []actions.St
 	return steps
 }
 
+// StopFailedColour makes a plan with stop_old end with one running colour, also if its users never move or go back.
+func (p Params) StopFailedColour(plan *actions.Plan, w services.World, s fleet.Service) {
+	if !s.StopOld || p.Headless || p.Was == (deployed.Release{}) {
+		return
+	}
+	plan.AfterFailure = func(ctx context.Context, pr actions.Progress) string { return p.stopNewColour(ctx, pr, w, s) }
+
+	gateAt := slices.IndexFunc(plan.Steps, func(st actions.Step) bool { return st.Key == services.StepGate || st.Key == services.StepUp })
+	if gateAt < 0 || p.Wakes {
+		return
+	}
+	test := plan.Steps[gateAt].Do
+	plan.Steps[gateAt].Timeout += s.Gate.Within + time.Minute
+	plan.Steps[gateAt].Do = func(ctx context.Context, pr actions.Progress) error {
+		if plan.Continues() { // an earlier execution may have stopped it
+			if err := p.wakeNewColour(ctx, w, s); err != nil {
+				pr.Log("cannot start %s again: %v", p.To, err)
+			}
+		}
+		return test(ctx, pr)
+	}
+}
+
+// stopNewColour leaves the colour running unless the users' colour works, and no proxy can lead to the new one.
+func (p Params) stopNewColour(ctx context.Context, pr actions.Progress, w services.World, s fleet.Service) (verdict string) {
+	looking, cancel := context.WithTimeout(ctx, pageLimit)
+	defer cancel()
+	leadsElsewhere := func(v *traffic.View) bool { return v == nil || !v.Only(p.From) }
+	if slices.ContainsFunc(livestate.ReadRoutes(looking, w.Proxies(s.Name)), leadsElsewhere) {
+		return ""
+	}
+
+	st := services.Look(ctx, services.Without{World: w, Silent: p.Proxies, Deaf: p.Deaf}, s)
+	back := Params{From: p.To}
+	for _, place := range st.Colour(p.To).Engines {
+		for _, c := range place.Web() {
+			isOfRun := c.Labels[fleet.LabelRun] == p.Will.Run || c.Labels[fleet.LabelRun] == p.Run
+			if isOfRun && services.IsActive(c) {
+				back.Stop = append(back.Stop, oldContainer{services.ContainerTarget(s, place.Engine, c.ID, c.Name), c.Policy})
+			}
+		}
+	}
+	if back.Stop == nil {
+		return ""
+	}
+	if !slices.ContainsFunc(newPageReader(ctx, w, s).read(ctx, p.From, s.Gate.Path), isWorking) {
+		return fmt.Sprintf("Ringside left %s running, since %s does not answer.", p.To, p.From)
+	}
+
+	err := services.Drain(ctx, pr, w.Proxies(s.Name), p.To, p.Drain)
+	if err == nil {
+		err = runner.RunNested(ctx, pr, back.stopSteps(w, s))
+	}
+	if err != nil {
+		return fmt.Sprintf("Ringside could not stop %s: %v.", p.To, err)
+	}
+	return fmt.Sprintf("Ringside stopped %s (stop_old).", p.To)
+}
+
 // wakeStep starts the new colour. That also proves that it accepts the data as it is now.
 func (p Params) wakeStep(w services.World, s fleet.Service) actions.Step {
 	return services.Repeatable(s, services.StepWake, "start "+string(p.To), func(ctx context.Context, _ actions.Progress) error {
-		st := services.Look(ctx, services.WithoutProxies(w), s)
-		if err := p.wake(ctx, w, s, st.Colour(p.To)); err != nil {
-			return actions.NothingDone(fmt.Errorf("users stay on %s: %w", p.From, err))
-		}
-		return awaitAnswer(ctx, w, s, p.To)
+		return p.wakeNewColour(ctx, w, s)
 	})
+}
+
+func (p Params) wakeNewColour(ctx context.Context, w services.World, s fleet.Service) error {
+	st := services.Look(ctx, services.WithoutProxies(w), s)
+	if err := p.wake(ctx, w, s, st.Colour(p.To)); err != nil {
+		return actions.NothingDone(fmt.Errorf("users stay on %s: %w", p.From, err))
+	}
+	return awaitAnswer(ctx, w, s, p.To)
 }
 
 // wake starts all containers before it waits for any, since a rollback asks the colour as a whole.

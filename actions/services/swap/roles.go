@@ -223,7 +223,15 @@ func (s *shift) step(kind fleet.RoleKind, key, name string, do func(context.Cont
 
 // attempt returns a step whose failure is left to verdict, if it must not stop the plan.
 func (s *shift) attempt(key, name string, do func(context.Context, actions.Progress) error) actions.Step {
+	var wasTried bool
+	var missedBefore error
 	return services.Repeatable(s.s, key, name, func(ctx context.Context, pr actions.Progress) error {
+		if wasTried { // a lost connection has cut that attempt short
+			s.missed = missedBefore
+		}
+		wasTried = true
+		missedBefore = s.missed
+
 		err := do(ctx, pr)
 		if err == nil || !s.free() {
 			return err

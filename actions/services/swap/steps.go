@@ -28,6 +28,7 @@ func Steps(env *actions.Env, w services.World, s fleet.Service, p Params, stage 
 	if err != nil {
 		return nil, err
 	}
+	m := &moving{World: w, env: env, s: s, p: p, proxies: proxies}
 	var steps []actions.Step
 	moved := false
 	add := func(st actions.Step) {
@@ -36,6 +37,9 @@ func Steps(env *actions.Env, w services.World, s fleet.Service, p Params, stage 
 			st.Unbroken = together
 		}
 		p.declareMove(s, &st)
+		if delaysWayBack(st) && !p.Contract {
+			st.SkipsReconnect = m.anyProxyAnswers
+		}
 
 		if st.Stage = stage; p.Contract {
 			st.Together = ""
@@ -43,7 +47,6 @@ func Steps(env *actions.Env, w services.World, s fleet.Service, p Params, stage 
 		steps = append(steps, st)
 		stage++
 	}
-	m := &moving{World: w, env: env, s: s, p: p, proxies: proxies}
 	before, after := m.legSteps()
 	work := &shift{moving: m}
 	for _, st := range slices.Concat(p.hook(s, fleet.BeforeSwap, fleet.BeforeRollback), p.frontPageSteps(w, s), before, work.undoHook(), p.carryBack(w, s), m.canarySteps(), work.anchor()) {
@@ -102,6 +105,12 @@ func Steps(env *actions.Env, w services.World, s fleet.Service, p Params, stage 
 		add(v.verdict())
 	}
 	return steps, nil
+}
+
+// delaysWayBack is false for the steps whose undo comes after users have gone back.
+func delaysWayBack(st actions.Step) bool {
+	undoneLast := []string{services.StepRoles, services.StepUndoHook, services.StepCarry + "-back"}
+	return st.Together != "" && !slices.Contains(undoneLast, st.Key)
 }
 
 // free allows a bookkeeping step to fail during a rollback, since users have already moved.

@@ -9,6 +9,7 @@ import (
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
 	"ringside/actions/services/lock"
+	"ringside/backends/base/human"
 	"ringside/backends/fleet"
 	"ringside/backends/traffic"
 )
@@ -23,6 +24,8 @@ type Ending struct {
 
 	// IsAll is set if the deploy was asked for the very release that stays, and so has nothing else to do.
 	IsAll bool `json:"is_all,omitempty"`
+	// MayGoBack lets the deploy move users if the release fails its watch.
+	MayGoBack bool `json:"may_go_back,omitempty"`
 }
 
 // EndingKind is stored with runs, so its values never change.
@@ -31,7 +34,7 @@ type EndingKind string
 // Kinds of endings. Each leaves all users and all work with one release.
 const (
 	Finishes EndingKind = "finish"   // the release has passed its watch
-	Accepts  EndingKind = "accept"   // it has not, but it works now
+	Accepts  EndingKind = "accept"   // it has not, but it answers, so it gets its watch now
 	GoesBack EndingKind = "back"     // it fails, or has only some of the users
 	Stays    EndingKind = "stay"     // it fails, and the old colour cannot take the users
 	Untested EndingKind = "untested" // no request reaches either colour
@@ -174,12 +177,14 @@ func (e *Ending) Describe() string {
 	left := labelled(e.Move.From, e.Move.Was)
 
 	switch {
+	case e.IsAll && e.Kind == Accepts:
+		return fmt.Sprintf("An unfinished run has already made this release live as %s. Ringside watches it for %s, rolls back if it fails, and deploys nothing new.", stays, human.Span(e.Move.Verify))
 	case e.IsAll:
 		return fmt.Sprintf("An unfinished run has already made this release live as %s. Ringside tests it and finishes that swap, and deploys nothing new.", stays)
 	case e.Kind == Finishes:
 		return first + stays + " has passed its watch, and stays live."
 	case e.Kind == Accepts:
-		return first + stays + " was not watched, but works now, and stays live."
+		return fmt.Sprintf("%s%s was not watched, so Ringside watches it for %s, and keeps it if it passes.", first, stays, human.Span(e.Move.Verify))
 	case e.Kind == GoesBack && e.Fault == "":
 		return fmt.Sprintf("%s%s has only some of the users, and they return to %s.", first, left, stays)
 	case e.Kind == GoesBack:

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"ringside/actions"
 	"ringside/actions/reading/deployed"
@@ -13,28 +12,41 @@ import (
 	"ringside/actions/running/runner"
 	"ringside/actions/services"
 	"ringside/actions/services/workers"
-	"ringside/backends/base/retry"
-	"ringside/backends/docker"
+	"ringside/backends/base/network"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
+	"ringside/backends/traffic"
 )
 
-// workerTrial is how long the workers of an unproven release must stay up.
-const workerTrial = 2 * time.Second
-
-// ender carries out an Ending.
+// ender carries out an Ending. After a lost connection, its run is called again.
 type ender struct {
 	Ending
 	env     *actions.Env
 	world   services.World
 	service fleet.Service
+
+	hookBefore, hookAfter []actions.Step // each knows whether it has run
+	hasPassed             bool           // the unproven release has passed its watch
+	watched               []string       // what that watch adds to the verdict
+	wayBack               *ender         // set once it has failed, and users go back
+}
+
+func newEnder(e Ending, env *actions.Env, w services.World, s fleet.Service) *ender {
+	x := &ender{Ending: e, env: env, world: w, service: s}
+	if e.Move.Back {
+		x.hookBefore = e.Move.hook(s, "", fleet.BeforeRollback)
+	}
+	if e.IsAll || e.Move.Back {
+		x.hookAfter = e.Move.hook(s, fleet.AfterSwap, fleet.AfterRollback)
+	}
+	return x
 }
 
 // Step returns the ending as one step. A rollback of the deploy does not undo it.
 func (e Ending) Step(env *actions.Env, w services.World, s fleet.Service) actions.Step {
 	name := "end the unfinished swap, with " + labelled(e.Move.To, e.Move.Will) + " live"
-	step := services.Repeatable(s, services.StepEndUnfinished, name, ender{e, env, w, s}.run)
-	if e.MovesUsers() {
+	step := services.Repeatable(s, services.StepEndUnfinished, name, newEnder(e, env, w, s).run)
+	if e.MovesUsers() || (e.Kind == Accepts && e.MayGoBack) {
 		step.Effects = []actions.Effect{{Verb: actions.SendsUsers, Target: s.Target()}}
 	}
 	for _, t := range e.Move.Adopted {
@@ -43,8 +55,12 @@ func (e Ending) Step(env *actions.Env, w services.World, s fleet.Service) action
 	return step
 }
 
-func (e ender) run(ctx context.Context, pr actions.Progress) error {
-	st := services.Look(ctx, services.Without{World: e.world, Silent: e.Move.Silent}, e.service)
+func (e *ender) run(ctx context.Context, pr actions.Progress) error {
+	if e.wayBack != nil {
+		return e.goBack(ctx, pr)
+	}
+
+	st := e.look(ctx)
 	if st.History.Release(e.Move.Run) != nil { // a resumed deploy has got further, and may have moved the users itself
 		return nil
 	}
@@ -52,26 +68,90 @@ func (e ender) run(ctx context.Context, pr actions.Progress) error {
 		return actions.NothingDone(err)
 	}
 
-	if err := e.moveUsers(ctx, pr); err != nil {
+	if err := e.moveUsersAndWork(ctx, pr); err != nil {
 		return err
 	}
-	if err := e.moveWork(ctx, pr); err != nil {
-		return err
+	if e.Kind == Accepts && !e.hasPassed {
+		if fault := e.watch(ctx, pr, st); fault != nil {
+			return e.handleFault(ctx, pr, fault)
+		}
+		e.hasPassed = true
 	}
-	if err := runner.RunNested(ctx, pr, e.listLastSteps()); err != nil {
+	if err := e.runLastSteps(ctx, pr); err != nil {
 		return err
 	}
 	e.recordResult(ctx, pr)
 	return nil
 }
 
-// vouches reports whether the run relies on its own test of the release that stays.
-func (e ender) vouches(ctx context.Context) bool {
+func (e *ender) look(ctx context.Context) deployed.Service {
+	return services.Look(ctx, services.Without{World: e.world, Silent: e.Move.Silent}, e.service)
+}
+
+// watch is the ordinary watch of a swap. That knows the home page only from before the switch, so the colours'
+// pages are compared first.
+func (e *ender) watch(ctx context.Context, pr actions.Progress, st deployed.Service) error {
+	if fault, _ := newColourTest(ctx, e.env, e.world, st).testUnproven(ctx, e.Move.To); fault != "" {
+		return errors.New(fault)
+	}
+
+	reachable := services.Without{World: e.world, Silent: e.Move.Silent}
+	v := &verifying{World: e.world, s: e.service, p: e.Move, there: func() []*traffic.Proxy { return reachable.Proxies(e.service.Name) }}
+	if err := v.watch(ctx, pr); err != nil {
+		return err
+	}
+	e.watched = v.verdictLines
+	return nil
+}
+
+// handleFault records a failed watch, and takes users back if the old release can have them. It returns nil if
+// the deploy can go on as planned.
+func (e *ender) handleFault(ctx context.Context, pr actions.Progress, fault error) error {
+	if ctx.Err() != nil || errors.As(fault, new(services.InconclusiveError)) || network.WasLost(ctx) {
+		return fault
+	}
+	e.recordOutcome(ctx, pr, record.Outcome{Release: e.Move.Will.Run, Failed: true})
+
+	st := services.Present{Service: e.look(ctx), Silent: e.Move.Silent}
+	st.Live = e.Move.To
+	hasWayBack := mayRollBack(ctx, e.world, st) && newColourTest(ctx, e.env, e.world, st.Service).canTakeUsers(ctx, e.Move.From)
+	switch {
+	case hasWayBack && e.MayGoBack:
+		back := Ending{Kind: GoesBack, Fault: fault.Error()}
+		back.planMove(e.env, st, e.Move.Run)
+		e.wayBack = newEnder(back, e.env, e.world, e.service)
+		return e.goBack(ctx, pr)
+	case hasWayBack, network.WasLost(ctx):
+		return e.describeFailure(fault)
+	case e.IsAll:
+		return actions.Stale(fmt.Errorf("NOT ROLLED BACK: %s is failing and stays live, because %s cannot take over; deploy a fix: %w", e.Move.To, labelled(e.Move.From, e.Move.Was), fault))
+	}
+
+	line := fmt.Sprintf("The unfinished release %s failed its watch, and stayed live because %s could not take over: %v.", labelled(e.Move.To, e.Move.Will), e.Move.From, fault)
+	pr.Note(actions.Notes{actions.NoteVerdict: {line}})
+	return e.carryFiles(ctx, pr)
+}
+
+// goBack always fails: the rest of the plan was made for the other colour.
+func (e *ender) goBack(ctx context.Context, pr actions.Progress) error {
+	back := e.wayBack
+	if err := back.moveUsersAndWork(ctx, pr); err != nil {
+		return err
+	}
+	if err := back.runLastSteps(ctx, pr); err != nil {
+		return err
+	}
+
+	return services.EndAfterGoingBack(pr, back.Fault, labelled(back.Move.To, back.Move.Will), e.IsAll)
+}
+
+// vouches reports whether the deploy succeeds only if the release that stays works.
+func (e *ender) vouches(ctx context.Context) bool {
 	return (e.Kind == Accepts || e.IsAll) && !actions.IsOverridden(ctx)
 }
 
 // checkAsPlanned repeats the plan's tests, since it may have waited for a confirmation or a build.
-func (e ender) checkAsPlanned(ctx context.Context, st deployed.Service) error {
+func (e *ender) checkAsPlanned(ctx context.Context, st deployed.Service) error {
 	for _, engine := range st.Engines {
 		if err := st.EngineErr(engine); err != nil {
 			return err
@@ -89,7 +169,7 @@ func (e ender) checkAsPlanned(ctx context.Context, st deployed.Service) error {
 	if e.Kind == GoesBack && (!mayRollBack(ctx, e.world, e.withUnprovenLive(st)) || !test.canTakeUsers(ctx, e.Move.To)) {
 		return actions.Stale(fmt.Errorf("%s can no longer serve the users; deploy again", e.Move.To))
 	}
-	if e.vouches(ctx) {
+	if e.Kind == Finishes && e.vouches(ctx) {
 		if fault, _ := test.testUnproven(ctx, e.Move.To); fault != "" {
 			return e.describeFailure(errors.New(fault))
 		}
@@ -97,79 +177,88 @@ func (e ender) checkAsPlanned(ctx context.Context, st deployed.Service) error {
 	return ctx.Err()
 }
 
-func (e ender) withUnprovenLive(st deployed.Service) services.Present {
+func (e *ender) withUnprovenLive(st deployed.Service) services.Present {
 	st.Live = e.Move.From
 	return services.Present{Service: st}
 }
 
-func (e ender) describeFailure(fault error) error {
+func (e *ender) describeFailure(fault error) error {
 	return actions.Stale(advice.Errorf("live %s fails, so %s was not replaced: %w. Deploy again, or run: %s",
 		labelled(e.Move.To, e.Move.Will), e.Move.From, fault, advice.Action("service.rollback", e.service.Target())))
 }
 
-func (e ender) moveUsers(ctx context.Context, pr actions.Progress) error {
+func (e *ender) moveUsersAndWork(ctx context.Context, pr actions.Progress) error {
 	switches, err := Follow(e.env, e.world, e.service, e.Move.Proxies, e.Move.To)
 	if err != nil {
 		return err
 	}
-	if e.Move.Back {
-		switches = append(e.Move.hook(e.service, "", fleet.BeforeRollback), switches...)
+	if err := runner.RunNested(ctx, pr, slices.Concat(e.hookBefore, switches)); err != nil {
+		return err
 	}
-	return runner.RunNested(ctx, pr, switches)
+	return e.moveWork(ctx, pr)
 }
 
 // moveWork fails only for a release that the run vouches for. Broken workers must not hold up their own fix.
-func (e ender) moveWork(ctx context.Context, pr actions.Progress) error {
+func (e *ender) moveWork(ctx context.Context, pr actions.Progress) error {
 	if len(e.Move.Roles) == 0 {
 		return nil
 	}
 
 	live := workers.Of(e.world, e.service, e.Move.To, e.Move.Will.Run)
 	err := handOver(ctx, pr, live, e.Move.Was.Run)
-	if !e.vouches(ctx) {
-		if err != nil {
-			pr.Log("warning: some workers were not switched: %v", err)
-		}
-		return ctx.Err()
-	}
-	if err != nil {
+	switch {
+	case err == nil:
+		return nil
+	case e.vouches(ctx), network.WasLost(ctx):
 		return fmt.Errorf("the workers were not switched; to deploy anyway, add --override: %w", err)
 	}
-
-	firstSeen := map[string]*docker.Container{}
-	for began := time.Now(); time.Since(began) < min(workerTrial, e.Move.Verify); {
-		if err := retry.Sleep(ctx, verifyPace); err != nil {
-			return err
-		}
-		if err := live.Failing(ctx, firstSeen, false); err != nil && ctx.Err() == nil {
-			e.recordOutcome(ctx, pr, record.Outcome{Release: e.Move.Will.Run, Failed: true}) // so the next deploy goes back
-			return e.describeFailure(err)
-		}
-	}
-	return nil
+	pr.Log("warning: some workers were not switched: %v", err)
+	return ctx.Err()
 }
 
-// listLastSteps returns what follows a swap's watch, as far as the deploy's own swap will not do it.
-func (e ender) listLastSteps() (steps []actions.Step) {
+// runLastSteps runs what follows a swap's watch, as far as the deploy's own swap will not do it.
+func (e *ender) runLastSteps(ctx context.Context, pr actions.Progress) error {
+	if err := e.stopOtherColour(ctx, pr); err != nil {
+		return err
+	}
+	if err := e.carryFiles(ctx, pr); err != nil {
+		return err
+	}
+
+	var hold []actions.Step
+	if e.IsAll && e.Move.Hold > 0 {
+		hold = []actions.Step{holdStep(e.env, e.service, e.Move)}
+	}
+	return runner.RunNested(ctx, pr, slices.Concat(hold, e.hookAfter))
+}
+
+// stopOtherColour is for stop_old, once the users' colour is known to work. If it is left out, the rest goes on.
+func (e *ender) stopOtherColour(ctx context.Context, pr actions.Progress) error {
 	p := e.Move
-	if e.IsAll && p.Stop != nil {
-		m := &moving{World: e.world, s: e.service, p: p, proxies: e.world.Proxies(p.Service)}
-		steps = append([]actions.Step{m.drainStep()}, p.stopSteps(e.world, e.service)...)
+	if p.Stop == nil || !slices.Contains([]EndingKind{Finishes, Accepts, GoesBack}, e.Kind) {
+		return nil
 	}
-	if p.Carries {
-		steps = append(steps, CarryStep(e.world, e.service, services.StepCarryRest, p.Was.Run, p.Will.Run))
+
+	reachable := services.Without{World: e.world, Silent: p.Silent}
+	m := &moving{World: e.world, s: e.service, p: p, proxies: reachable.Proxies(p.Service)}
+	err := runner.RunNested(ctx, pr, append([]actions.Step{m.drainStep()}, p.stopSteps(e.world, e.service)...))
+	if errors.Is(err, actions.ErrLeftOut) {
+		pr.Log("skipped: %v", err)
+		return nil
 	}
-	if e.IsAll && p.Hold > 0 {
-		steps = append(steps, holdStep(e.env, e.service, p))
+	return err
+}
+
+func (e *ender) carryFiles(ctx context.Context, pr actions.Progress) error {
+	p := e.Move
+	if !p.Carries {
+		return nil
 	}
-	if e.IsAll || p.Back {
-		steps = append(steps, p.hook(e.service, fleet.AfterSwap, fleet.AfterRollback)...)
-	}
-	return steps
+	return runner.RunNested(ctx, pr, []actions.Step{CarryStep(e.world, e.service, services.StepCarryRest, p.Was.Run, p.Will.Run)})
 }
 
 // recordResult tells the engines and the verdict.
-func (e ender) recordResult(ctx context.Context, pr actions.Progress) {
+func (e *ender) recordResult(ctx context.Context, pr actions.Progress) {
 	line := "Ended an unfinished swap, with " + labelled(e.Move.To, e.Move.Will) + " live."
 	switch {
 	case e.Kind == Settles:
@@ -184,11 +273,11 @@ func (e ender) recordResult(ctx context.Context, pr actions.Progress) {
 	if e.IsAll {
 		line += " It is the requested release, so nothing new was deployed."
 	}
-	pr.Note(actions.Notes{actions.NoteVerdict: {line}})
+	pr.Note(actions.Notes{actions.NoteVerdict: append([]string{line}, e.watched...)})
 }
 
-// recordOutcome stores the result of the test in place of the watch that the release has missed.
-func (e ender) recordOutcome(ctx context.Context, pr actions.Progress, outcome record.Outcome) {
+// recordOutcome stores the result of the watch that the release had missed.
+func (e *ender) recordOutcome(ctx context.Context, pr actions.Progress, outcome record.Outcome) {
 	outcome.Trial = record.Watch
 	outcome.At = e.env.Now().UnixMilli()
 

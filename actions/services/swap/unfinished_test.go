@@ -104,7 +104,7 @@ func TestADeployEndsAnUnfinishedSwap(t *testing.T) {
 		isOldGone  bool
 		says, idle string
 	}{
-		"it works":             {killedAt: "watch", says: "works now", idle: "2"},
+		"it works":             {killedAt: "watch", says: "watches it for", idle: "2"},
 		"it has passed":        {killedAt: "stop-workers", says: "has passed its watch", idle: "2"},
 		"its home page fails":  {unproven: lab.Release{Errors: 100}, killedAt: "watch", says: "rolls back to green good", idle: "good"},
 		"there is no way back": {unproven: lab.Release{Errors: 100}, killedAt: "watch", isOldGone: true, says: "cannot take over", idle: "2"},
@@ -170,8 +170,10 @@ func TestTheLastGoodColourIsKeptFromAnyMachine(t *testing.T) {
 	stale := next.build(t, "service.deploy", release("3"))
 	next.stopWeb(t, fleet.Green)
 	finds(t, next.build(t, "service.deploy", actions.Args{"image": "3"}), "hold/unproven", actions.Block)
-	if err := stale.Steps[0].Do(t.Context(), nil); !errors.Is(err, actions.ErrStale) {
-		t.Errorf("a plan from before the failure got %v, want it to stop", err)
+	id, err := next.Start(t.Context(), stale, confirmed)
+	fails(t, next.ended(t, id, err), "needs a new plan")
+	if st := next.look(t); st.Live != fleet.Blue || st.Blue.Record().Run == stale.ID {
+		t.Errorf("a plan from before the failure left %s, want users on the last good release", next.picture(t))
 	}
 }
 

@@ -35,6 +35,8 @@ const (
 
 const unchecked = "user errors not checked"
 
+var errUnchecked = errors.New(unchecked)
+
 // step watches the new colour under live traffic. It is grouped with the switches, so they
 // are undone if it fails.
 func (v *verifying) step() actions.Step {
@@ -52,7 +54,13 @@ func (v *verifying) step() actions.Step {
 // unknown. Users are not moved again.
 func (v *verifying) verdict() actions.Step {
 	return services.Check(actions.Step{Target: v.s.Target(), Key: services.StepVerdict, Name: fmt.Sprintf("check the error rate of %s", v.p.To)},
-		func(context.Context, actions.Progress) error { return v.ill })
+		func(ctx context.Context, _ actions.Progress) error {
+			if errors.Is(v.ill, errUnchecked) { // the proxy may be back
+				v.ill = nil
+				v.summary(ctx)
+			}
+			return v.ill
+		})
 }
 
 type verifying struct {
@@ -71,6 +79,8 @@ type verifying struct {
 	bad      int                          // consecutive failed probes
 	down     int                          // consecutive checks that found some servers down
 	ill      error                        // problem found at the end; users are not moved back
+
+	verdictLines []string // of a watch that has passed
 }
 
 func (v *verifying) watch(ctx context.Context, pr actions.Progress) error {
@@ -85,8 +95,10 @@ func (v *verifying) watch(ctx context.Context, pr actions.Progress) error {
 	}
 	began := time.Now() // monotonic, so clock changes have no effect
 	v.seen = began
-	for {
-		past := time.Since(began)
+	v.blind, v.bad, v.down = 0, 0, 0 // of an attempt that has lost its connection
+	var unseen time.Duration
+	for lastLook := began; ; {
+		past := time.Since(began) - unseen
 		over := past >= v.p.Verify
 		if over {
 			v.catchUp(ctx, began)
@@ -94,6 +106,14 @@ func (v *verifying) watch(ctx context.Context, pr actions.Progress) error {
 		if err := v.look(ctx, over); err != nil {
 			return v.blame(ctx, err)
 		}
+		hasSight := v.blind == 0 || v.blind < len(v.proxies)
+		if !hasSight && !v.p.Back { // that time does not count
+			unseen += time.Since(lastLook)
+			past = time.Since(began) - unseen
+			over = over && past >= v.p.Verify
+		}
+		lastLook = time.Now()
+
 		pr.Amount(int64(min(past, v.p.Verify).Seconds()), int64(v.p.Verify.Seconds()), "seconds")
 		pause := min(verifyPace, v.p.Verify-past)
 		if isReconnecting := v.blind > 0 && !v.p.Back && v.proxies[len(v.proxies)-1].Spec().SSH != ""; isReconnecting && past < v.p.Verify+2*loginPatience {
@@ -107,7 +127,8 @@ func (v *verifying) watch(ctx context.Context, pr actions.Progress) error {
 				summary = strings.Replace(summary, string(v.p.To), "release "+v.p.Will.Version, 1)
 			}
 			pr.Detail("%s", summary)
-			pr.Note(actions.Notes{actions.NoteVerdict: append(v.describeFailingFrontPage(ctx), "Watch: "+summary+".")})
+			v.verdictLines = append(v.describeFailingFrontPage(ctx), "Watch: "+summary+".")
+			pr.Note(actions.Notes{actions.NoteVerdict: v.verdictLines})
 			v.recordPass(ctx, pr)
 			return nil
 		}
@@ -362,7 +383,7 @@ func (v *verifying) summary(ctx context.Context) string {
 		if err != nil {
 			text := name + " does not answer: " + unchecked
 			if !slices.Contains(v.p.Silent, name) { // otherwise the plan already warned about it
-				v.ill = errors.New(text)
+				v.ill = fmt.Errorf("%s does not answer: %w", name, errUnchecked)
 			}
 			return text
 		}

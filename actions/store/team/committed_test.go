@@ -3,6 +3,7 @@ package team
 import (
 	"context"
 	"testing"
+	"time"
 
 	"ringside/actions"
 	"ringside/backends/fleet"
@@ -16,7 +17,10 @@ type engineClaim struct{ isHeld bool }
 func (engineClaim) Lock(context.Context, actions.RunRecord) error      { return nil }
 func (engineClaim) Unlock(context.Context, actions.RunRecord) error    { return nil }
 func (engineClaim) KeepAlive(context.Context, actions.RunRecord) error { return nil }
-func (c engineClaim) IsHeldBy(context.Context, string) bool            { return c.isHeld }
+func (engineClaim) Reclaim(context.Context, actions.RunRecord, time.Time) (func(), error) {
+	return func() {}, nil
+}
+func (c engineClaim) IsHeldBy(context.Context, string) bool { return c.isHeld }
 
 // deploy runs a plan on shop in which one step commits. accident happens during its first step.
 func (b *bastion) deploy(w *world, committing int, claim engineClaim, accident func()) actions.RunRecord {

@@ -1,5 +1,5 @@
 // Package network opens the stream sockets that a simulation has to replace: a real socket stops
-// the clock of testing/synctest.
+// the clock of testing/synctest. It also tracks which connections a piece of work has lost.
 package network
 
 import (

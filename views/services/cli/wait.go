@@ -2,9 +2,11 @@ package cli
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/services"
 	"ringside/actions/services/lock"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
@@ -51,8 +53,25 @@ func (c *deployChoice) InTurn(ctx context.Context, a *cli.App, target fleet.Targ
 		}
 	}
 
-	return queue.Deploy(ctx, func(ctx context.Context) (isRefused bool, _ error) {
+	attempt := func(ctx context.Context) (isRefused bool, _ error) {
 		err := act(ctx)
 		return cli.CodeOf(err) == cli.ExitBlocked, err
-	})
+	}
+	err := queue.Deploy(ctx, attempt)
+	if err == nil || ctx.Err() != nil || !needsNewPlan(a) {
+		return err
+	}
+
+	a.Complain("planning the deploy of %s again, since the live release has changed", s.Name)
+	return queue.Deploy(ctx, attempt)
+}
+
+// needsNewPlan reports whether the latest run has only rolled back another run's release.
+func needsNewPlan(a *cli.App) bool {
+	r := a.Shutdown.Runner.Load()
+	if r == nil || len(r.Live()) == 0 {
+		return false
+	}
+	run := r.Live()[0]
+	return run.Status == actions.Failed && slices.ContainsFunc(run.Steps, func(s actions.StepRecord) bool { return s.Notes[services.NotePlanAgain] != nil })
 }

@@ -1,0 +1,41 @@
+package deploy
+
+import (
+	"os/exec"
+	"strings"
+	"testing"
+
+	"ringside/actions"
+	"ringside/actions/reading/deployed"
+	"ringside/actions/reading/record"
+	"ringside/actions/services"
+	"ringside/backends/fleet"
+)
+
+// After a squash merge, no pull brings the live commit back.
+func TestALiveCommitThatTheRepositoryLacksNamesTheWayOn(t *testing.T) {
+	t.Parallel()
+	if _, err := exec.LookPath("git"); err != nil {
+		t.Skip("git is not installed")
+	}
+	dir := t.TempDir()
+	for _, line := range []string{"init -q", "-c user.name=test -c user.email=test@example.org -c commit.gpgsign=false commit -q --allow-empty -m first"} {
+		if out, err := exec.Command("git", append([]string{"-C", dir}, strings.Fields(line)...)...).CombinedOutput(); err != nil {
+			t.Fatalf("git %s: %v: %s", line, err, out)
+		}
+	}
+
+	st := deployed.Service{Service: fleet.Service{Name: "shop", Environment: "production", Compose: fleet.Compose{File: dir}}, Live: fleet.Blue}
+	st.Blue.Engines = []deployed.EngineColour{{Record: &record.Release{Run: "1", Origin: record.Origin{Commit: strings.Repeat("a", 40)}}}}
+	var found services.Findings
+	JudgeCheckout(t.Context(), &found, st, deployed.Release{})
+
+	if len(found) != 1 || found[0].Level != actions.Warn {
+		t.Fatalf("got %v, want one warning", found)
+	}
+	for _, want := range []string{"aaaaaaaa is not in this repository", "--accept differs/older-commit"} {
+		if got := found[0].Text; !strings.Contains(got, want) {
+			t.Errorf("got %q, want %q in it", got, want)
+		}
+	}
+}

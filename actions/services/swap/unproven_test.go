@@ -1,0 +1,93 @@
+//go:build unix
+
+package swap_test
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"ringside/actions"
+	"ringside/actions/reading/record"
+	"ringside/actions/services"
+	"ringside/backends/fleet"
+	"ringside/backends/lab"
+)
+
+func stopsOld(s *fleet.Service) { s.StopOld = true }
+
+// expectOneColour fails unless only the live colour has running web containers.
+func (r *rig) expectOneColour(t *testing.T) {
+	t.Helper()
+	st := r.look(t)
+	for _, colour := range fleet.Colours {
+		for _, at := range st.Colour(colour).Engines {
+			if got, want := slices.ContainsFunc(at.Web(), services.IsActive), colour == st.Live; got != want {
+				t.Errorf("%s on %s: got running %t, want %t", colour, at.Engine, got, want)
+			}
+		}
+	}
+}
+
+// Release 2 answers a few test requests, and then fails its users.
+func TestOnlyTheWatchProvesARelease(t *testing.T) {
+	t.Parallel()
+	for asked, wantsNewPlan := range map[string]bool{"2": false, "3": true} {
+		t.Run(asked, func(t *testing.T) {
+			t.Parallel()
+			o := roleOptions(shape{})
+			o.Releases["team/web:2"] = lab.Release{Errors: 100, GoodFor: 40}
+			l, dir, r := roleLab(t, o, stopsOld)
+			r.done(t, "service.deploy", release("good"))
+
+			r.fleet.Services[0].Verify = patience
+			writeFleet(t, dir, r.fleet)
+			killBefore(t, dir, r, "service.deploy", "watch")
+
+			next := r.withNewLedger(t)
+			p := next.build(t, "service.deploy", release(asked))
+			stopUsers := next.load(t)
+			id, err := next.Start(t.Context(), p, confirmed)
+			rec := next.ended(t, id, err)
+			stopUsers()
+
+			fails(t, rec, "Rolled back automatically")
+			if got := rec.Steps[0].Notes[services.NotePlanAgain] != nil; got != wantsNewPlan {
+				t.Errorf("got a new plan %t, want %t", got, wantsNewPlan)
+			}
+			next.expectReleases(t, "good", "2")
+			next.expectOneColour(t)
+			work(t, l, "good 2", all("good"))
+
+			st := next.look(t)
+			failed, _ := st.Colour(st.Live.Other()).Release()
+			if got := st.History.WatchOf(failed.Run); got != record.WatchFailed {
+				t.Errorf("got the state %v, want a failed watch", got)
+			}
+		})
+	}
+}
+
+func TestStopOldEndsWithOneColour(t *testing.T) {
+	t.Parallel()
+	for name, bad := range map[string]lab.Release{"its gate fails": {Errors: 100}, "its watch fails": {Errors: 100, GoodFor: 3}} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			o := roleOptions(shape{})
+			o.Releases["team/web:2"] = bad
+			_, _, r := roleLab(t, o, stopsOld)
+			r.done(t, "service.deploy", release("good"))
+
+			r.fleet.Services[0].Verify = time.Minute
+			stopUsers := r.load(t)
+			rec := r.act(t, "service.deploy", release("2"))
+			stopUsers()
+
+			if rec.Status != actions.Failed {
+				t.Fatalf("got %s, want a failure", rec.Status)
+			}
+			r.expectReleases(t, "good", "2")
+			r.expectOneColour(t)
+		})
+	}
+}
