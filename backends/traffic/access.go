@@ -34,9 +34,25 @@ func (p *Proxy) readAccess(ctx context.Context) *dynamic.Access {
 	}
 	if dir, err := t.readDirectory(ctx); err == nil { // the poll itself reports a host that does not answer
 		p.access.readAt = time.Now()
-		p.access.access = t.site.ReadAccess(dir)
+		p.access.access = p.ReadAccess(ctx, dir)
 	}
 	return p.access.access
+}
+
+// ReadAccess returns whom a Traefik lets in now. dir has its files. A router that it has disabled keeps no guard.
+func (p *Proxy) ReadAccess(ctx context.Context, dir dynamic.Directory) *dynamic.Access {
+	t := p.drv.(*traefik)
+	access := t.site.ReadAccess(dir)
+	if t.API == "" {
+		return access
+	}
+
+	listOnce := sync.OnceValues(func() ([]loadedRouter, error) { return t.listRouters(ctx) })
+	access.DropDisabled(func(name string) bool {
+		loaded, _ := listOnce() // the poll reports an API that does not answer
+		return slices.ContainsFunc(loaded, func(r loadedRouter) bool { return r.isCalled(name) && r.isDisabled() })
+	})
+	return access
 }
 
 // NeedsLabels reports whether a router of the site has a middleware from a container's labels, and whether it is

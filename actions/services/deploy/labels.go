@@ -60,14 +60,15 @@ func (ck LabelCheck) Judge(ctx context.Context, t *services.Findings) (keepsGuar
 
 	keepsGuards = true
 	for _, proxy := range ck.World.Proxies(s.Name) {
-		access := ck.previewAccess(ctx, proxy)
+		now, access := ck.previewAccess(ctx, proxy)
 		lost := access.FindLostGuards(written)
 		if lost == nil {
 			lost = access.FindLostGuards(running)
 		}
 		if lost != nil {
 			keepsGuards = false
-			ck.reportLoss(t, proxy, access, lost)
+			isAlreadyLost := ck.IsLive && (now == access || len(now.FindNewlyLost(written, lost)) == 0)
+			ck.reportLoss(t, proxy, access, lost, isAlreadyLost)
 		}
 	}
 	return keepsGuards
@@ -81,19 +82,23 @@ func (ck LabelCheck) listHosts() []string {
 	return hosts
 }
 
-// previewAccess returns whom a proxy lets in after the deploy. What cannot be read keeps no guard.
-func (ck LabelCheck) previewAccess(ctx context.Context, proxy *traffic.Proxy) *dynamic.Access {
+// previewAccess returns whom a proxy lets in now, and after the deploy. They are one value if the deploy
+// cannot change that. What cannot be read keeps no guard.
+func (ck LabelCheck) previewAccess(ctx context.Context, proxy *traffic.Proxy) (now, planned *dynamic.Access) {
 	if proxy.Spec().Traefik == nil {
-		return dynamic.Site{Name: ck.Service.Name, Domain: proxy.Domain()}.ReadAccess(nil)
+		now = dynamic.Site{Name: ck.Service.Name, Domain: proxy.Domain()}.ReadAccess(nil)
+		return now, now
 	}
 
 	site := proxy.Site()
 	dir, err := proxy.ReadDirectory(ctx)
+	now = proxy.ReadAccess(ctx, dir)
 	if err != nil || !proxy.OwnsFile() {
-		return site.ReadAccess(dir)
+		return now, now
 	}
 
 	// PlanRouting reports these errors.
+	before := dir
 	dir = proxy.PresumeFile(dir)
 	local, _ := readLocalFile(proxy)
 	if shipment, err := site.Ship(dir, local); err == nil {
@@ -102,10 +107,16 @@ func (ck LabelCheck) previewAccess(ctx context.Context, proxy *traffic.Proxy) *d
 	change, _ := site.ApplySettings(dir, dynamic.Settings{Routing: ck.Service.Routing, Next: ck.Service.Routes})
 	dir = dir.With(change.Files)
 	change, _ = site.ApplyRoutes(dir, ck.Service.Routes)
-	return site.ReadAccess(dir.With(change.Files))
+	dir = dir.With(change.Files)
+
+	keepsShipped := before[site.File] != "" && before[site.ShippedFile()] == dir[site.ShippedFile()]
+	if keepsShipped { // so a router that is disabled stays so
+		return now, proxy.ReadAccess(ctx, dir)
+	}
+	return now, site.ReadAccess(dir)
 }
 
-func (ck LabelCheck) reportLoss(t *services.Findings, proxy *traffic.Proxy, access *dynamic.Access, lost []dynamic.LostGuard) {
+func (ck LabelCheck) reportLoss(t *services.Findings, proxy *traffic.Proxy, access *dynamic.Access, lost []dynamic.LostGuard, isAlreadyLost bool) {
 	subject := ck.Service.Name + "/" + proxy.Spec().Name
 	if !access.IsKnown() {
 		if !ck.IsLive {
@@ -120,7 +131,7 @@ func (ck LabelCheck) reportLoss(t *services.Findings, proxy *traffic.Proxy, acce
 		lines = access.AdviseShipping(lost)
 	}
 	cause := sanitize.Line("its router lacks " + dynamic.DescribeLoss(lost) + "; to keep that, " + lines)
-	if ck.IsLive { // it is a problem, and a deploy makes it no worse
+	if isAlreadyLost { // it is a problem, and a deploy makes it no worse
 		t.Lead("proxy/label-guard", subject, "may be open to everyone: %s", cause)
 		(*t)[len(*t)-1].Unchecked = !slices.ContainsFunc(lost, dynamic.LostGuard.IsCertain)
 	} else {

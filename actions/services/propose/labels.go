@@ -52,9 +52,9 @@ func (s *Site) noteLabels() {
 	switch lost := access.FindLostGuards(project); {
 	case lost == nil:
 	case isUsersTraefik:
-		s.note("the router below keeps %s; without that, the site would be open to everyone", dynamic.DescribeLoss(lost))
+		s.note("the router below keeps %s; without that, the site would be open to everyone%s", dynamic.DescribeLoss(lost), dynamic.DescribeSpared(lost))
 		if undefined := access.DescribeUndefined(lost); undefined != "" {
-			s.note("Traefik switches that router off until you complete its file: %s", undefined)
+			s.note("complete its file before you add it, or Traefik switches the guarded router off: %s", undefined)
 		}
 	case s.RoutesDir != "":
 		s.note("the site would be open to everyone, so the first deploy is blocked: its router lacks %s; to keep that, %s", dynamic.DescribeLoss(lost), access.AdviseShipping(lost))

@@ -24,7 +24,7 @@ func (a *Access) AdviseShipping(lost []LostGuard) string {
 	var listed []string
 	lists := map[string][]string{} // by what gets them
 	for _, g := range lost {
-		name, definition := g.proposeMiddleware(a.site.Name)
+		name, definition := g.proposeMiddleware(a.site)
 		setAt(data, []string{"http", middlewares, name}, definition)
 
 		owner := "the service"
@@ -41,14 +41,38 @@ func (a *Access) AdviseShipping(lost []LostGuard) string {
 	for _, owner := range sortedKeys(lists) {
 		listed = append(listed, fmt.Sprintf(`"middlewares: %s" to %s, and `, describeList(lists[owner]), owner))
 	}
-	return fmt.Sprintf(`write %s to traefik.dynamic.yaml; in ringside.yaml, add %s"dynamic: traefik.dynamic.yaml" under traefik:`, encodeFlow(data), strings.Join(listed, ""))
+	return fmt.Sprintf(`write %s to traefik.dynamic.yaml; in ringside.yaml, add %s"dynamic: traefik.dynamic.yaml" under traefik:`, encodeFlow(data), strings.Join(listed, "")) + DescribeSpared(lost)
+}
+
+// DescribeSpared returns a clause about what the advised lines close, although the labels leave it open, or "".
+func DescribeSpared(lost []LostGuard) string {
+	var spared []string
+	for _, g := range lost {
+		spared = append(spared, g.spared...)
+	}
+	if len(spared) == 0 {
+		return ""
+	}
+
+	slices.Sort(spared)
+	return "; that also guards " + strings.Join(slices.Compact(spared), ", ") + ", which the labels leave open"
+}
+
+// prefixName returns the site's own name for a middleware, since all files share their names.
+func (s Site) prefixName(middleware string) string {
+	return s.Name + "-" + strings.TrimPrefix(withoutProvider(middleware), s.Name+"-")
+}
+
+// needsCopy reports whether a middleware guards only some paths, and is in no file.
+func (g LostGuard) needsCopy() bool {
+	return g.from.paths != nil && g.listedAs != "" && !isInFile(g.name)
 }
 
 // proposeMiddleware leaves the users and addresses of a login to the user: they may be secret.
-func (g LostGuard) proposeMiddleware(site string) (name string, definition any) {
-	name = withoutProvider(g.name)
+func (g LostGuard) proposeMiddleware(site Site) (name string, definition any) {
+	name = site.prefixName(g.name)
 	if g.listedAs == "" {
-		name = site + "-" + strings.ReplaceAll(g.kind, " ", "-")
+		name = site.prefixName(strings.ReplaceAll(g.kind, " ", "-"))
 	}
 
 	switch typeName := g.definition.typeName; {
@@ -100,7 +124,7 @@ func addMiddleware(router Object, name string) {
 }
 
 // proposeRouters returns what the routers in the user's own Traefik need. That one reads labels, so a
-// file can name their middlewares.
+// router for all paths can name their middlewares: it lets nobody in while they are gone.
 func (a *Access) proposeRouters(lost []LostGuard) Object {
 	data := Object{}
 	for _, g := range lost {
@@ -115,6 +139,10 @@ func (a *Access) proposeRouters(lost []LostGuard) Object {
 		}
 
 		switch {
+		case g.needsCopy():
+			addMiddleware(router, a.site.prefixName(g.name))
+		case g.listedAs != "" && g.from.paths != nil:
+			addMiddleware(router, g.name)
 		case g.listedAs != "":
 			addMiddleware(router, g.listedAs)
 		case g.kind == privateEntryPoint:
@@ -123,7 +151,7 @@ func (a *Access) proposeRouters(lost []LostGuard) Object {
 			setField(router, "tls", clone(field(a.inherited, "tls")))
 			setAt(router, []string{"tls", "options"}, g.name)
 		default: // until the user has defined it, Traefik keeps the router switched off
-			own, _ := g.proposeMiddleware(a.site.Name)
+			own, _ := g.proposeMiddleware(a.site)
 			addMiddleware(router, own)
 		}
 	}
@@ -136,7 +164,10 @@ func (a *Access) AdviseRouters(lost []LostGuard) string {
 	if undefined := a.DescribeUndefined(lost); undefined != "" {
 		text += ", and " + undefined
 	}
-	return text
+	if slices.ContainsFunc(lost, LostGuard.needsCopy) {
+		text += "; a middleware in labels is gone while its container starts, which would open those paths"
+	}
+	return text + DescribeSpared(lost)
 }
 
 // DescribeUndefined says which middlewares of AdviseRouters and KeepGuards are still to be written, or returns "".
@@ -144,8 +175,8 @@ func (a *Access) DescribeUndefined(lost []LostGuard) string {
 	data := Object{}
 	for _, g := range lost {
 		hasNoMiddleware := g.listedAs == "" && slices.Contains([]string{login, addressList, requiredHeader}, g.kind)
-		if hasNoMiddleware {
-			name, definition := g.proposeMiddleware(a.site.Name)
+		if hasNoMiddleware || g.needsCopy() {
+			name, definition := g.proposeMiddleware(a.site)
 			setAt(data, []string{"http", middlewares, name}, definition)
 		}
 	}
@@ -204,7 +235,19 @@ func (p Project) DescribeIgnored(hosts []string) string {
 	named := p.Labels.listHosts(p.Web)
 	isServed := func(host string) bool { return slices.Contains(hosts, host) }
 	if unserved := slices.DeleteFunc(slices.Clone(named), isServed); len(unserved) > 0 && len(unserved) < len(named) {
-		text += "; to serve " + strings.Join(unserved, ", ") + " too, use names: or redirects:"
+		text += "; to serve " + strings.Join(unserved, ", ") + " too, use names: or redirects:" + p.describeGuardsOf(unserved)
+	}
+	return text
+}
+
+// describeGuardsOf returns a clause for each host that has guards in the labels.
+func (p Project) describeGuardsOf(hosts []string) (text string) {
+	x := Site{}.ReadAccess(nil).newSearch(p)
+	for _, host := range hosts {
+		routers := slices.DeleteFunc(p.Labels.listGateways(p.Web), func(g gateway) bool { return !g.serves(host) })
+		if guards := x.compare(p.Web, routers, []gateway{{}}); guards != nil {
+			text += "; " + host + " has " + DescribeLoss(guards) + ", which names: alone would drop"
+		}
 	}
 	return text
 }

@@ -38,6 +38,7 @@ var (
 	negatedGroup  = lazyregexp.New(`!\s*\((?:[^()]|\([^()]*\))*\)`)
 	addressCall   = lazyregexp.New(`(?i)(?:^|[^!\w])ClientIP\(`)
 	headerCall    = lazyregexp.New(`(?i)(?:^|[^!\w])Headers?(Regexp)?\(`)
+	traefik2Call  = lazyregexp.New("(?i)\\b(Host|Path|PathPrefix|PathRegexp|HostRegexp|Method|ClientIP)\\(\\s*[`\"][^`\"]*[`\"]\\s*,|\\bPath(Prefix)?\\([`\"][^`\"]*\\{|\\b(Headers(Regexp)?|HostHeader)\\(")
 	quotedInARule = lazyregexp.New("[`\"]([^`\"]*)[`\"]")
 )
 
@@ -45,6 +46,7 @@ var (
 type gateway struct {
 	name, part  string // part is "" for a router in a file
 	service     string
+	rule        string
 	hosts       []string
 	paths       []string // as in PathPrefix(`/admin`); nil for all paths
 	middlewares []string // with their providers
@@ -58,6 +60,7 @@ func describeGateway(name, provider string, router Object) gateway {
 	rule := negatedGroup.ReplaceAllStringFunc(textOf(router, "rule"), func(string) string { return "" })
 	g := gateway{
 		name:          name,
+		rule:          rule,
 		service:       textOf(router, "service"),
 		tlsOptions:    strings.TrimSuffix(textOf(child(router, "tls"), "options"), "@file"),
 		entryPoints:   namesIn(field(router, "entryPoints")),
@@ -70,13 +73,40 @@ func describeGateway(name, provider string, router Object) gateway {
 	}
 
 	for _, call := range pathCall.FindAllStringSubmatch(rule, -1) {
-		if strings.EqualFold(call[1], "PathPrefix(`/`)") {
-			g.paths = nil
-			break
-		}
-		g.paths = append(g.paths, call[1])
+		g.paths = append(g.paths, splitPathMatcher(call[1])...)
+	}
+	if slices.ContainsFunc(g.paths, func(path string) bool { return strings.EqualFold(path, "PathPrefix(`/`)") }) {
+		g.paths = nil
 	}
 	return g
+}
+
+// splitPathMatcher returns one matcher for each path, which Traefik 2 and 3 read alike. A path with a
+// placeholder of Traefik 2, as in /users/{id}, becomes the prefix before that.
+func splitPathMatcher(call string) (matchers []string) {
+	function, _, _ := strings.Cut(call, "(")
+	if strings.EqualFold(function, "PathRegexp") {
+		return []string{call}
+	}
+
+	for _, path := range listQuoted(call) {
+		if prefix, _, hasPlaceholder := strings.Cut(path, "{"); hasPlaceholder {
+			matchers = append(matchers, "PathPrefix(`"+prefix+"`)")
+		} else {
+			matchers = append(matchers, function+"(`"+path+"`)")
+		}
+	}
+	return matchers
+}
+
+// isForHTTP reports whether a router takes no HTTPS.
+func (g gateway) isForHTTP() bool {
+	return len(g.entryPoints) == 1 && (g.entryPoints[0] == "web" || g.entryPoints[0] == "http")
+}
+
+// serves takes a name or a wildcard.
+func (g gateway) serves(name string) bool {
+	return g.hosts == nil || slices.Contains(g.hosts, name) || strings.Contains(g.rule, HostRule(name))
 }
 
 func listQuoted(text string) (values []string) {

@@ -9,9 +9,10 @@ import (
 // Access is whom the routers in a Traefik's files let in. It holds no secret.
 type Access struct {
 	site        Site
-	own         []gateway            // those for all of the site; nil if they cannot be read
-	routes      map[string][]gateway // by the parts that they lead to
-	all         []gateway
+	own         []gateway             // those for all of the site; nil if they cannot be read
+	routes      map[string][]gateway  // by the parts that they lead to
+	all         []gateway             // that Traefik can run, as far as is known
+	names       []string              // that lead to the site
 	middlewares map[string]middleware // by their names, with the provider
 	tlsOptions  map[string]bool       // whether each asks for a client certificate
 	inherited   Object                // what a further router needs to take the site's connections
@@ -32,15 +33,21 @@ func (s Site) ReadAccess(dir Directory) *Access {
 		for _, router := range sortedKeys(f.section(routers)) {
 			entry := f.entry(routers, router)
 			g := describeGateway(router, "file", entry)
-			a.all = append(a.all, g)
+			isMisread := name == s.ShippedFile() && traefik2Call.MatchString(g.rule) && textOf(entry, "ruleSyntax") != "v2" // Ringside sets up Traefik 3
+			if !isMisread {
+				a.all = append(a.all, g)
+			}
 			if name == s.File && g.paths == nil && (s.isOwnService(entry) || router == s.Router) {
 				a.own = append(a.own, g)
+				a.names = append(a.names, g.hosts...)
 				a.inherited = inheritTLS(entry)
 			}
 		}
 	}
 
-	for _, r := range readRecord(dir[s.FurtherFile()]).Routes {
+	recorded := readRecord(dir[s.FurtherFile()])
+	a.names = append(a.names, recorded.Settings.Names...)
+	for _, r := range recorded.Routes {
 		if i := slices.IndexFunc(a.all, func(g gateway) bool { return g.name == r.Router }); i >= 0 {
 			a.routes[r.Part] = append(a.routes[r.Part], a.all[i])
 		}
@@ -50,6 +57,28 @@ func (s Site) ReadAccess(dir Directory) *Access {
 
 // IsKnown reports whether the site's router could be read. a may be nil.
 func (a *Access) IsKnown() bool { return a != nil && a.own != nil }
+
+// DropDisabled forgets the routers with middlewares for some paths that Traefik has disabled. Their visitors
+// get to the site's router instead.
+func (a *Access) DropDisabled(isDisabled func(router string) bool) {
+	a.all = slices.DeleteFunc(a.all, func(g gateway) bool { return g.paths != nil && g.middlewares != nil && isDisabled(g.name) })
+}
+
+// FindLostNow is FindLostGuards without the names that no deploy has added yet.
+func (a *Access) FindLostNow(p Project) []LostGuard {
+	p.Names = slices.DeleteFunc(slices.Clone(p.Names), func(name string) bool { return !slices.Contains(a.names, name) })
+	return a.FindLostGuards(p)
+}
+
+// FindNewlyLost returns those guards of a plan that users have now. a is the proxy before the plan.
+func (a *Access) FindNewlyLost(p Project, planned []LostGuard) []LostGuard {
+	if !a.IsKnown() {
+		return planned
+	}
+
+	lostNow := a.FindLostNow(p)
+	return slices.DeleteFunc(slices.Clone(planned), func(g LostGuard) bool { return slices.ContainsFunc(lostNow, g.isSame) })
+}
 
 // LostGuard keeps visitors out of a router in labels, but not out of Ringside's.
 type LostGuard struct {
@@ -62,7 +91,10 @@ type LostGuard struct {
 	into       gateway // Ringside's router; has no name if that cannot be read
 	isOfRoute  bool
 	names      []string // of the site, besides its own
+	spared     []string // the hosts and paths that the labels leave open
 }
+
+func (g LostGuard) isSame(other LostGuard) bool { return g.String() == other.String() }
 
 // IsCertain is false for what may let everyone in after all.
 func (g LostGuard) IsCertain() bool { return g.kind != unreadGuard && g.kind != privateEntryPoint }
@@ -96,8 +128,7 @@ type guardSearch struct {
 	defined map[string]middleware
 }
 
-// FindLostGuards returns the guards in a project's labels that the routers in the files lack.
-func (a *Access) FindLostGuards(p Project) (lost []LostGuard) {
+func (a *Access) newSearch(p Project) guardSearch {
 	x := guardSearch{Access: a, Project: p, defined: maps.Clone(a.middlewares)}
 	for _, containers := range []Labels{p.Others, p.Labels} {
 		for _, name := range sortedKeys(containers) {
@@ -107,7 +138,12 @@ func (a *Access) FindLostGuards(p Project) (lost []LostGuard) {
 			}
 		}
 	}
+	return x
+}
 
+// FindLostGuards returns the guards in a project's labels that the routers in the files lack.
+func (a *Access) FindLostGuards(p Project) (lost []LostGuard) {
+	x := a.newSearch(p)
 	own := slices.DeleteFunc(slices.Clone(a.own), x.redirects)
 	if len(own) == 0 {
 		own = []gateway{{}}
@@ -126,11 +162,18 @@ func (a *Access) FindLostGuards(p Project) (lost []LostGuard) {
 	return lost
 }
 
+func (x guardSearch) listNames() []string {
+	return append([]string{strings.ToLower(x.site.Domain)}, x.Names...)
+}
+
 // listRoutersOfSite returns the routers in labels that the site's router stands in for.
 func (x guardSearch) listRoutersOfSite() []gateway {
-	names := append([]string{strings.ToLower(x.site.Domain)}, x.Names...)
+	names := x.listNames()
 	namesSite := func(g gateway) bool {
-		return slices.ContainsFunc(g.hosts, func(host string) bool { return slices.Contains(names, host) })
+		return slices.ContainsFunc(g.hosts, func(host string) bool {
+			_, domain, _ := strings.Cut(host, ".")
+			return slices.Contains(names, host) || slices.Contains(names, "*."+domain)
+		})
 	}
 
 	// If no rule has the site's name, the file was written for another, such as app.localhost.
@@ -157,7 +200,14 @@ func (x guardSearch) compare(part string, labelled, own []gateway) (lost []LostG
 		if x.redirects(g) {
 			continue
 		}
-		guards = append(guards, x.listMiddlewareGuards(g)...)
+
+		// Next to an open router for HTTPS, an unread middleware for HTTP keeps nobody out.
+		isOpenTwin := func(other gateway) bool {
+			lacksHost := slices.ContainsFunc(g.hosts, func(host string) bool { return !other.serves(host) })
+			return !other.isForHTTP() && other.paths == nil && !lacksHost && (g.hosts != nil || other.hosts == nil) && x.isOpen(other)
+		}
+		isBypassed := g.isForHTTP() && slices.ContainsFunc(labelled, isOpenTwin)
+		guards = append(guards, slices.DeleteFunc(x.listMiddlewareGuards(g), func(guard LostGuard) bool { return isBypassed && guard.kind == unreadGuard })...)
 
 		// Next to a router for everyone, a condition only spares some visitors the login.
 		for _, condition := range x.listConditions(g) {
@@ -172,14 +222,35 @@ func (x guardSearch) compare(part string, labelled, own []gateway) (lost []LostG
 
 	for _, guard := range guards {
 		i := slices.IndexFunc(own, func(g gateway) bool { return !x.keeps(g, guard) })
-		isRepeated := slices.ContainsFunc(lost, func(g LostGuard) bool { return g.String() == guard.String() })
+		isRepeated := slices.ContainsFunc(lost, guard.isSame)
 		if i >= 0 && !isRepeated && !x.guardsPaths(guard) {
 			guard.into = own[i]
 			guard.names = x.Names
+			guard.spared = x.listSpared(guard, labelled)
 			lost = append(lost, guard)
 		}
 	}
 	return lost
+}
+
+func (x guardSearch) listGuards(g gateway) []LostGuard {
+	return slices.Concat(x.listMiddlewareGuards(g), x.listConditions(g))
+}
+
+func (x guardSearch) isOpen(g gateway) bool { return !x.redirects(g) && len(x.listGuards(g)) == 0 }
+
+// listSpared returns what a guard for all of the site would close, although the labels leave it open.
+func (x guardSearch) listSpared(guard LostGuard, labelled []gateway) (spared []string) {
+	for _, g := range labelled {
+		switch {
+		case guard.from.paths != nil, !x.isOpen(g):
+		case g.paths != nil:
+			spared = append(spared, listQuoted(strings.Join(g.paths, " "))...)
+		default:
+			spared = append(spared, slices.DeleteFunc(slices.Clone(g.hosts), guard.from.serves)...)
+		}
+	}
+	return spared
 }
 
 func hasKind(guards []LostGuard, kind string) bool {
@@ -197,9 +268,9 @@ func listForeignGuards(part string, labels map[string]string) (guards []LostGuar
 	return guards
 }
 
-// lookUp falls back on a file's middleware of the same name, which is how a user keeps one.
+// lookUp falls back on a file's middleware of the same name, with or without the site's, which is how a user keeps one.
 func (x guardSearch) lookUp(name string) middleware {
-	for _, key := range []string{name, withoutProvider(name) + "@file"} {
+	for _, key := range []string{name, x.site.prefixName(name) + "@file", withoutProvider(name) + "@file"} {
 		if m, isDefined := x.defined[key]; isDefined {
 			return m
 		}
@@ -222,8 +293,7 @@ func (x guardSearch) expand(name string) []string {
 
 // redirects reports whether a router only sends visitors to HTTPS. One that may take HTTPS too serves them.
 func (x guardSearch) redirects(g gateway) bool {
-	isForHTTP := len(g.entryPoints) == 1 && (g.entryPoints[0] == "web" || g.entryPoints[0] == "http")
-	return isForHTTP && slices.ContainsFunc(g.middlewares, func(name string) bool { return x.lookUp(name).redirects })
+	return g.isForHTTP() && slices.ContainsFunc(g.middlewares, func(name string) bool { return x.lookUp(name).redirects })
 }
 
 func (x guardSearch) listMiddlewareGuards(g gateway) (guards []LostGuard) {
@@ -265,7 +335,7 @@ func (x guardSearch) listConditions(g gateway) (guards []LostGuard) {
 
 // keeps reports whether a router has that very guard, or another of its kind.
 func (x guardSearch) keeps(g gateway, wanted LostGuard) bool {
-	return slices.ContainsFunc(slices.Concat(x.listMiddlewareGuards(g), x.listConditions(g)), func(has LostGuard) bool {
+	return slices.ContainsFunc(x.listGuards(g), func(has LostGuard) bool {
 		switch {
 		case has.kind == unreadGuard:
 			return has.name == wanted.name
@@ -276,13 +346,34 @@ func (x guardSearch) keeps(g gateway, wanted LostGuard) bool {
 	})
 }
 
-// guardsPaths reports whether a guard of some paths has routers of its own for them.
+// guardsPaths reports whether a guard of some paths has routers of its own for them, under each of the site's names.
 func (x guardSearch) guardsPaths(wanted LostGuard) bool {
-	isOpen := func(path string) bool {
-		return !slices.ContainsFunc(x.all, func(g gateway) bool {
-			isOnSite := g.hosts == nil || slices.Contains(g.hosts, strings.ToLower(x.site.Domain))
-			return isOnSite && slices.Contains(g.paths, path) && x.keeps(g, wanted)
-		})
+	for _, name := range x.listNames() {
+		for _, path := range wanted.from.paths {
+			isGuarded := slices.ContainsFunc(x.all, func(g gateway) bool {
+				return g.serves(name) && slices.Contains(g.paths, path) && x.keeps(g, wanted) && x.needsOnlyFiles(g, wanted)
+			})
+			if !isGuarded {
+				return false
+			}
+		}
 	}
-	return wanted.from.paths != nil && !slices.ContainsFunc(wanted.from.paths, isOpen)
+	return wanted.from.paths != nil
 }
+
+// needsOnlyFiles reports whether files define all of a router's middlewares. One in labels is gone while its container
+// starts or is unhealthy. Traefik then disables the router, and the site's takes its paths.
+func (x guardSearch) needsOnlyFiles(g gateway, wanted LostGuard) bool {
+	for _, listed := range g.middlewares {
+		for _, name := range x.expand(listed) {
+			_, isRead := x.defined[name]
+			isInUse := slices.Contains(wanted.from.middlewares, name) || name == wanted.name // so some other file has it
+			if !isInFile(name) || !isRead && !isInUse {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+func isInFile(middleware string) bool { return strings.HasSuffix(middleware, "@file") }

@@ -23,9 +23,10 @@ func labelsOf(lines ...string) map[string]string {
 }
 
 const (
-	siteRule  = "r.shop.rule=Host(`shop.example`)"
-	adminRule = "r.admin.rule=Host(`shop.example`) && PathPrefix(`/admin`)"
-	teamLogin = "m.team.basicauth.users=team:hash"
+	siteRule     = "r.shop.rule=Host(`shop.example`)"
+	adminRule    = "r.admin.rule=Host(`shop.example`) && PathPrefix(`/admin`)"
+	twoPathsRule = "r.admin.rule=Host(`shop.example`) && PathPrefix(`/admin`, `/login`)"
+	teamLogin    = "m.team.basicauth.users=team:hash"
 )
 
 var guardedProjects = map[string]struct {
@@ -40,6 +41,10 @@ var guardedProjects = map[string]struct {
 	"another domain": {web: []string{"r.shop.rule=Host(`app.localhost`)", "r.shop.middlewares=team", teamLogin}, want: "the login team@docker"},
 	"no rule":        {web: []string{"r.shop.middlewares=team", teamLogin}, want: "the login team@docker"},
 	"one path":       {web: []string{siteRule, adminRule, "r.admin.middlewares=team", teamLogin}, want: "the login team@docker for /admin"},
+	"two paths":      {web: []string{siteRule, twoPathsRule, "r.admin.middlewares=team", teamLogin}, want: "the login team@docker for /admin, /login"},
+	"a placeholder":  {web: []string{siteRule, "r.admin.rule=Path(`/users/{id:[0-9]+}`)", "r.admin.middlewares=team", teamLogin}, want: "the login team@docker for /users/"},
+	"an unread path": {web: []string{siteRule, adminRule, "r.admin.middlewares=sso@file"}, want: "the middleware sso@file, whose definition cannot be read, for /admin"},
+	"only HTTP":      {web: []string{siteRule, "r.shop.entrypoints=http", "r.shop.middlewares=sso"}, want: "the middleware sso@docker, whose definition cannot be read,"},
 	"all but a path": {web: []string{siteRule + " && !PathPrefix(`/api`)", "r.shop.middlewares=team", teamLogin}, want: "the login team@docker"},
 	"in the rule":    {web: []string{siteRule + " && ClientIP(`10.0.0.0/8`)"}, want: "the address list in the rule of shop"},
 	"a bypass":       {web: []string{siteRule, "r.shop.middlewares=team", teamLogin, "r.lan.rule=Host(`shop.example`) && ClientIP(`10.0.0.0/8`)"}, want: "the login team@docker"},
@@ -50,6 +55,7 @@ var guardedProjects = map[string]struct {
 
 	"no middleware":    {web: []string{siteRule, "r.shop.entrypoints=websecure", "r.shop.tls.certresolver=le"}},
 	"harmless ones":    {web: []string{siteRule, "r.shop.middlewares=zip,https", "m.zip.compress=true"}, other: []string{"m.https.redirectscheme.scheme=https"}},
+	"open for HTTPS":   {web: []string{siteRule, "r.shop.entrypoints=https", "r.plain.rule=Host(`shop.example`)", "r.plain.entrypoints=http", "r.plain.middlewares=https-redirect"}},
 	"unused":           {web: []string{siteRule, teamLogin}},
 	"disabled":         {web: []string{"traefik.enable=false", siteRule, "r.shop.middlewares=team", teamLogin}},
 	"another name":     {web: []string{siteRule, "r.tool.rule=Host(`tool.example`)", "r.tool.middlewares=team", teamLogin}},
@@ -122,5 +128,77 @@ func TestIgnoredLabelsAreListedOnce(t *testing.T) {
 	const want = "these labels have no effect, because the proxy reads none: traefik.enable, traefik.http.routers.shop.*; to serve www.shop.example too, use names: or redirects:"
 	if got := project.DescribeIgnored([]string{"shop.example"}); got != want {
 		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+// shipPathRouter returns a server whose shipped file has the login "own", and one router.
+func shipPathRouter(rule, middlewares string) *Access {
+	shipped := `http: {middlewares: {own: {basicAuth: {}}}, routers: {paths: {rule: "` + rule + `", middlewares: [` + middlewares + `]}}}`
+	return shop.ReadAccess(Directory{shop.File: releasedSite, shop.ShippedFile(): shipped})
+}
+
+func TestOnlyARouterThatStaysOnGuardsPaths(t *testing.T) {
+	const rule = "Host(`shop.example`) && (PathPrefix(`/admin`) || PathPrefix(`/login`))"
+	for name, c := range map[string]struct {
+		rule, middlewares  string
+		names              []string
+		isDisabled, isKept bool
+	}{
+		"in a file":         {rule: rule, middlewares: "own", isKept: true},
+		"in labels":         {rule: rule, middlewares: "team@docker"},
+		"partly in labels":  {rule: rule, middlewares: "own, zip@docker"},
+		"undefined":         {rule: rule, middlewares: "own, missing"},
+		"for Traefik 2":     {rule: "Host(`shop.example`) && PathPrefix(`/admin`, `/login`)", middlewares: "own"},
+		"disabled":          {rule: rule, middlewares: "own", isDisabled: true},
+		"not for each name": {rule: rule, middlewares: "own", names: []string{"www.shop.example"}},
+	} {
+		access := shipPathRouter(c.rule, c.middlewares)
+		access.DropDisabled(func(string) bool { return c.isDisabled })
+		project := Project{Web: "web", Names: c.names, Labels: Labels{"web": labelsOf(siteRule, twoPathsRule, "r.admin.middlewares=team", teamLogin)}}
+		if got := access.FindLostGuards(project) == nil; got != c.isKept {
+			t.Errorf("%s: is kept: got %t, want %t", name, got, c.isKept)
+		}
+	}
+}
+
+func TestAdviceNamesTheSiteAndWhatItCloses(t *testing.T) {
+	access := shop.ReadAccess(Directory{shop.File: releasedSite})
+	for want, labels := range map[string]map[string]string{
+		"{" + shop.Name + "-team: {basicAuth:":            labelsOf(siteRule, adminRule, "r.admin.middlewares=team", teamLogin),
+		"also guards /admin, which the labels leave open": labelsOf(siteRule, adminRule, "r.shop.middlewares=team", teamLogin),
+	} {
+		lost := access.FindLostGuards(Project{Web: "web", Labels: Labels{"web": labels}})
+		for _, got := range []string{access.AdviseShipping(lost), access.AdviseRouters(lost)} {
+			if !strings.Contains(got, want) {
+				t.Errorf("got %q, want it to have %q", got, want)
+			}
+		}
+	}
+}
+
+func TestANewNameLosesItsGuard(t *testing.T) {
+	for _, name := range []string{"admin.shop.example", "*.shop.example"} {
+		routing := fleet.Routing{Names: []string{name}}
+		project := Project{Web: "web", Names: routing.Names, Labels: Labels{
+			"web": labelsOf(siteRule, "r.admin.rule=Host(`admin.shop.example`)", "r.admin.middlewares=team", teamLogin),
+		}}
+		const want = "admin.shop.example has the login team@docker"
+		if got := project.DescribeIgnored([]string{shop.Domain}); !strings.Contains(got, want) {
+			t.Errorf("got %q, want it to have %q", got, want)
+		}
+
+		s := newServer(t)
+		s.deploy(fleet.Routing{})
+		before := shop.ReadAccess(s.dir)
+		s.deploy(routing)
+		after := shop.ReadAccess(s.dir)
+
+		lost := after.FindLostGuards(project)
+		if got := before.FindNewlyLost(project, lost); len(got) != 1 {
+			t.Errorf("adding %s: got %v, want the login", name, got)
+		}
+		if got := after.FindNewlyLost(project, lost); len(got) != 0 {
+			t.Errorf("keeping %s: got %v, want nothing new", name, got)
+		}
 	}
 }

@@ -30,7 +30,7 @@ func lostGuardProblems(s *deployed.Service) (out []problem.Problem) {
 			continue
 		}
 		access := proxy.Rates.Access
-		lost := access.FindLostGuards(project)
+		lost := access.FindLostNow(project)
 		if live.Record().KeepsGuards { // its plan could read more definitions, such as those on other containers
 			lost = slices.DeleteFunc(lost, func(g dynamic.LostGuard) bool { return !g.IsCertain() })
 		}
