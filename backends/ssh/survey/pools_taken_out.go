@@ -19,6 +19,10 @@ const (
 	ForcedDrain           AdminState = 0x08
 )
 
+// IsOffInConfig reports whether the configuration explains why a server is out. It never explains a drain:
+// HAProxy keeps ConfiguredMaintenance after the server has been made ready.
+func (a AdminState) IsOffInConfig() bool { return a&ConfiguredMaintenance != 0 && a&ForcedDrain == 0 }
+
 // TakenOut says how somebody has taken a server out of its pool.
 type TakenOut struct {
 	IsDisabled bool      // otherwise it is drained
@@ -51,7 +55,7 @@ func markTakenOut(servers []PoolServer, rows [][]string, info map[string]string)
 
 		isEmptySlot := err != nil || address.IsUnspecified()
 		isForced := admin&(ForcedMaintenance|ForcedDrain) != 0
-		isExplained := admin&ConfiguredMaintenance != 0 || int(decimal(row[agentColumn]))&agentEnabled != 0
+		isExplained := admin.IsOffInConfig() || int(decimal(row[agentColumn]))&agentEnabled != 0
 		if server == nil || isEmptySlot || !isForced || isExplained {
 			continue
 		}

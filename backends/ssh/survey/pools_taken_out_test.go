@@ -17,6 +17,8 @@ web,configured,0,MAINT,0,9000,0,,10.0.0.4:80
 web,agent,0,DRAIN (agent),0,700,5,,10.0.0.5:80
 web,slot,0,MAINT,0,700,0,,0.0.0.0:80
 web,tracks,0,MAINT (via web/disabled),0,700,0,,10.0.0.3:80
+web,filled,0,DRAIN,0,700,5,L7OK,10.0.0.8:80
+2 web 8 filled 10.0.0.8 2 12 1 1 700 15 3 4 6 0 0 0 - 80
 2 web 2 drained 10.0.0.2 2 8 1 1 700 15 3 4 6 0 0 0 - 80
 2 web 3 disabled 10.0.0.3 0 1 1 1 700 15 3 0 14 0 0 0 - 80
 2 web 4 configured 10.0.0.4 0 5 1 1 9000 1 0 0 14 0 0 0 - 80
@@ -35,6 +37,7 @@ func TestWhichServersSomebodyHasTakenOut(t *testing.T) {
 	want := []string{
 		"echo 'set server web/drained state ready' | socat - /run/haproxy.sock",
 		"echo 'set server web/disabled state ready' | socat - /run/haproxy.sock",
+		"echo 'set server web/filled state ready' | socat - /run/haproxy.sock",
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
