@@ -40,6 +40,10 @@ type BalancedServer struct {
 	Sessions int   // open or queued
 	Picks    int64 // how often HAProxy has chosen it; that stands still while it is drained
 	Counts   Counts
+
+	// ServerErrors is its own answers with a 5xx status, which Counts.Errors lacks. The 502 or 503 that
+	// HAProxy sends in its place is not among them.
+	ServerErrors int64
 }
 
 // Counts is what HAProxy has counted for a server since it was started or reloaded.
@@ -89,7 +93,7 @@ func ReadBalancer(ctx context.Context, h Shell, sockets []string) (*Balancer, er
 func parseBalancedServers(tables string) map[string]BalancedServer {
 	counted, servers := map[string]BalancedServer{}, map[string]BalancedServer{}
 	for line := range strings.SplitSeq(sanitize.Lines(tables), "\n") {
-		if cells := strings.Split(line, ","); len(cells) == 10 {
+		if cells := strings.Split(line, ","); len(cells) == 11 {
 			counted[cells[0]+"/"+cells[1]] = parseStatRow(cells[2:])
 		} else if cells := strings.Fields(line); len(cells) == 9 {
 			name := cells[0] + "/" + cells[1]
@@ -106,7 +110,8 @@ func parseCount(text string) int64 {
 	return n
 }
 
-// parseStatRow reads qcur, scur, stot, econ, eresp, status, bck and lbtot, as in "0,2,950,0,1,UP,0,948".
+// parseStatRow reads qcur, scur, stot, econ, eresp, status, bck, lbtot and hrsp_5xx, as in
+// "0,2,950,0,1,UP,0,948,7".
 func parseStatRow(cells []string) BalancedServer {
 	status := cells[5]
 	return BalancedServer{
@@ -116,6 +121,8 @@ func parseStatRow(cells []string) BalancedServer {
 		Serves:   status == "UP" || status == "no check",
 		IsBackup: cells[6] == "1",
 		Picks:    parseCount(cells[7]),
+
+		ServerErrors: parseCount(cells[8]),
 	}
 }
 
@@ -141,7 +148,7 @@ func (s BalancedServer) withStateRow(cells []string) BalancedServer {
 	default:
 		s.Setting = Ready
 	}
-	s.IsOffInConfig = admin&survey.ConfiguredMaintenance != 0
+	s.IsOffInConfig = admin.IsOffInConfig()
 
 	hasWeight := parseCount(cells[3]) > 0
 	if !hasWeight { // it gets no visitors, though its status is UP

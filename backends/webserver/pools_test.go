@@ -67,7 +67,7 @@ func TestEachProxyNamesItsPools(t *testing.T) {
 
 func TestAServersStateComesFromSocketOrJournal(t *testing.T) {
 	fromSocket := func(name, status string, weight int) string {
-		return fmt.Sprintf("admin /run/sock\nshop,%s,0,0,9,0,0,%s,0,9\nshop %[1]s 10.0.0.1 2 0 %[3]d 6 - 80", name, status, weight)
+		return fmt.Sprintf("admin /run/sock\nshop,%s,0,0,9,0,0,%s,0,9,0\nshop %[1]s 10.0.0.1 2 0 %[3]d 6 - 80", name, status, weight)
 	}
 	for out, want := range map[string]MemberState{
 		fromSocket("a", "UP", 1):                               Up,

@@ -438,3 +438,45 @@ func TestAStoppedHAProxyTrapsNoRun(t *testing.T) {
 		t.Errorf("got %s, with %v left drained (%v); want a success that leaves nothing", run.Status, left, err)
 	}
 }
+
+func TestTheConfigurationDoesNotExplainADrainedSlot(t *testing.T) {
+	s := newSite(t, "server-template slot 2 0.0.0.0:80 disabled")
+	s.tell("set server shop/slot1 addr 127.0.1.1; set server shop/slot1 state ready; set server shop/slot1 state drain")
+	s.tell("set server shop/slot2 addr 127.0.1.2")
+
+	servers, _ := Find(t.Context(), s.env, []string{"web1", "web2"})
+	got := fmt.Sprint(servers["web1"], servers["web2"])
+	if want := "[shop/slot1 on lb shop/web1 on lb] [shop/web2 on lb]"; got != want || !servers["web1"][0].isTakenOut {
+		t.Errorf("got %s, want %s, with the first taken out", got, want)
+	}
+}
+
+func TestHAProxyCountsAServerErrorApartFromADroppedConnection(t *testing.T) {
+	app := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/drop" {
+			panic(http.ErrAbortHandler)
+		}
+		w.WriteHeader(http.StatusInternalServerError)
+	}))
+	defer app.Close()
+	s := newSite(t, "use_backend api", "backend api", "http-reuse never", "server app "+app.Listener.Addr().String())
+
+	for _, path := range []string{"/drop", "/fail", "/fail"} {
+		conn, err := net.Dial("unix", filepath.Join(filepath.Dir(s.socket), "shop"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		fmt.Fprintf(conn, "GET %s HTTP/1.0\r\n\r\n", path)
+		_, _ = io.ReadAll(conn)
+		conn.Close()
+	}
+
+	b, err := webserver.ReadBalancer(t.Context(), s, []string{s.socket})
+	if err != nil {
+		t.Fatal(err)
+	}
+	got, want := b.Servers["api/app"], webserver.Counts{Requests: 3, Errors: 1}
+	if got.Counts != want || got.ServerErrors != 2 {
+		t.Errorf("got %+v and %d server errors, want %+v and 2", got.Counts, got.ServerErrors, want)
+	}
+}

@@ -34,11 +34,7 @@ func (c Comparer) AskSites(ctx context.Context, host string, facts *survey.Facts
 		return visit
 	}
 	visit.Configured = slices.Clone(m.sites)
-	for _, port := range proxied {
-		if !slices.ContainsFunc(m.sites, func(site sitecheck.Site) bool { return site.Port == port }) {
-			m.sites = append(m.sites, sitecheck.Site{Port: port})
-		}
-	}
+	m = m.withBarePorts(proxied)
 
 	v := firstVisit{machine: m, budget: &requestBudget{memory: c.Memory, place: host}, asksInside: map[sitecheck.Site]bool{}}
 	for _, site := range m.sites {

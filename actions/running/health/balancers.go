@@ -1,6 +1,7 @@
 package health
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,14 +17,30 @@ type poolMember struct {
 	Name    string        `json:"name"`
 	Sockets []string      `json:"sockets,omitempty"`
 	Lag     time.Duration `json:"lag,omitempty"` // see webserver.PoolStates.Lag
+
+	IsLogged bool     `json:"logged,omitempty"` // its host's access log is judged, and has its 5xx answers
+	Peers    []string `json:"peers,omitempty"`  // the servers of its pool outside the wave
+}
+
+// sumCounts adds up some servers of the member's pool.
+func (member poolMember) sumCounts(states webserver.PoolStates, names ...string) (sum webserver.Counts) {
+	for _, name := range names {
+		server := states.Servers[name]
+		sum.Requests += server.Counts.Requests
+		sum.Errors += server.Counts.Errors
+		if !member.IsLogged {
+			sum.Errors += server.ServerErrors
+		}
+	}
+	return sum
 }
 
 // longestLag limits the wait for a load balancer that seldom checks.
 const longestLag = 30 * time.Second
 
 // noteServers adds the servers on a host that its proxies have up. A canary is also judged by their counts,
-// since its own log lacks the connections that it drops.
-func (n *neighbourhood) noteServers(ctx context.Context, want *expectation) {
+// since it may have no log, and a log lacks the connections that it drops.
+func (n *neighbourhood) noteServers(ctx context.Context, want *expectation, own *machine) {
 	s, host := &want.before, want.place.Name
 	for _, client := range n.readUpstreamsAround(ctx, want.place) {
 		if !client.proxies[host] || !client.front.HasStates() {
@@ -46,12 +63,28 @@ func (n *neighbourhood) noteServers(ctx context.Context, want *expectation) {
 				member := poolMember{Front: client.host, Name: m.Name, Sockets: client.front.Sockets, Lag: min(states.Lag(m), longestLag)}
 				s.add(component{Kind: kindServer, Name: name, Needs: []string{fmt.Sprint(kindPort, " ", m.Port)}, Member: member})
 
-				if counts := states.Servers[m.Name].Counts; want.isCanary && counts.Requests > 0 {
-					s.add(component{Kind: kindTraffic, Name: name, Member: member, Evidence: trafficEvidence{Before: counts.Mark(), From: counts.Mark()}})
+				member.IsLogged = s.hasAccessLog() && own.hasSiteOn(cmp.Or(m.Port, 80))
+				member.Peers = n.listServersOutsideWave(pool)
+				if counts := member.sumCounts(states, m.Name); want.isCanary && counts.Requests > 0 {
+					evidence := trafficEvidence{Before: counts.Mark(), From: counts.Mark(), Peers: member.sumCounts(states, member.Peers...).Mark()}
+					s.add(component{Kind: kindTraffic, Name: name, Member: member, Evidence: evidence})
 				}
 			}
 		}
 	}
+}
+
+func (n *neighbourhood) listServersOutsideWave(pool webserver.Pool) (names []string) {
+	for _, m := range pool.Members {
+		if !n.inWave[m.HostIn(n.hostAt)] {
+			names = append(names, m.Name)
+		}
+	}
+	return names
+}
+
+func (s *snapshot) hasAccessLog() bool {
+	return s.hasAny(func(part component) bool { return part.Kind == kindTraffic && !part.isCountedByProxy() })
 }
 
 // isCountedByProxy tells traffic that HAProxy counts from that in an access log.
@@ -63,15 +96,29 @@ func (part component) isCountedByProxy() bool {
 func (c Comparer) readCounts(ctx context.Context, q *inquiry, query webserver.LogQuery) webserver.LogReading {
 	member := q.current.Member
 	states, _ := c.readPoolStates(ctx, member.Front, member.Sockets)
-	server, isListed := states.Servers[member.Name]
-	if !isListed {
+	return q.takeCounts(states, query)
+}
+
+// takeCounts compares a server with its peers if those now fail more often than it used to. Its own earlier
+// counts may span months, and so say little of today's noise.
+func (q *inquiry) takeCounts(states webserver.PoolStates, query webserver.LogQuery) webserver.LogReading {
+	member := q.current.Member
+	if _, isListed := states.Servers[member.Name]; !isListed {
 		return webserver.LogReading{}
 	}
 
-	if server.Counts.Errors != q.lastError.Errors {
-		q.lastError = server.Counts.Mark()
+	counts := member.sumCounts(states, member.Name)
+	if counts.Errors != q.lastError.Errors {
+		q.lastError = counts.Mark()
 	}
-	return server.Counts.AsLog(query, q.lastError)
+	r := counts.AsLog(query, q.lastError)
+
+	peers := member.sumCounts(states, member.Peers...).AsLog(webserver.LogQuery{From: q.current.Evidence.Peers}, webserver.Mark{})
+	areNoisier := peers.Errors*r.Earlier > r.EarlierErrors*peers.Total
+	if areNoisier && !peers.AreTooFew() {
+		r.Earlier, r.EarlierErrors = peers.Total, peers.Errors
+	}
+	return r
 }
 
 func (c Comparer) readPoolStates(ctx context.Context, front string, sockets []string) (webserver.PoolStates, error) {

@@ -44,3 +44,36 @@ func TestAFrontIsAskedOnceItsServerHasSettled(t *testing.T) {
 		}
 	}
 }
+
+func TestACanarysServerErrorsCountWhereItsPoolHasFewer(t *testing.T) {
+	for name, c := range map[string]struct {
+		before, canary, peer int64 // 5xx answers in a hundred requests
+		isLogged             bool
+		want                 string
+	}{
+		"a broken page":           {canary: 50, want: "failed at 40"},
+		"the same amid noise":     {before: 20, canary: 70, peer: 20, want: "failed at 40"},
+		"steady noise":            {before: 20, canary: 20, peer: 20, want: "works at 10"},
+		"noise that began today":  {canary: 20, peer: 20, want: "works at 10"},
+		"always the noisiest":     {before: 20, canary: 20, want: "works at 10"},
+		"its own log counts them": {canary: 50, isLogged: true, want: "works at 10"},
+	} {
+		member := poolMember{Front: "lb", Name: "shop/web1", Peers: []string{"shop/web2"}, IsLogged: c.isLogged}
+		statesAt := func(second int) webserver.PoolStates {
+			serve := func(percent int64) webserver.BalancedServer {
+				requests := int64(10 * second)
+				return webserver.BalancedServer{Counts: webserver.Counts{Requests: 5000 + requests}, ServerErrors: 50*c.before + requests*percent/100}
+			}
+			return webserver.PoolStates{Servers: map[string]webserver.BalancedServer{"shop/web1": serve(c.canary), "shop/web2": serve(c.peer)}}
+		}
+		own, peers := member.sumCounts(statesAt(0), member.Name).Mark(), member.sumCounts(statesAt(0), member.Peers...).Mark()
+
+		q := &inquiry{current: component{Kind: kindTraffic, Member: member, Evidence: trafficEvidence{Before: own, From: own, Peers: peers}}}
+		got := inquire(q, func(second int) {
+			newPlaceWatch(&expectation{isCanary: true}, nil).logs.judgeTraffic(q, q.takeCounts(statesAt(second), q.current.queryTraffic()))
+		})
+		if got != c.want {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+	}
+}

@@ -83,6 +83,10 @@ func (n *neighbourhood) noteUsers(ctx context.Context, p *actions.Plan, place ac
 	if !n.fleet.NoProbes {
 		s.Unknown = append(s.Unknown, m.unknown...)
 		s.addConnections(ctx, m)
+		if len(m.ports) > 0 && !w.want.isRollback {
+			isClosed := func(port int) bool { return m.ports[port] == "" }
+			visit.machine = m.withBarePorts(slices.DeleteFunc(n.listProxiedPorts(ctx, w.want.place), isClosed))
+		}
 		visit.askFirst(ctx, s)
 	}
 	from := n.noteUse(ctx, w.want.place, m, s)
@@ -92,7 +96,7 @@ func (n *neighbourhood) noteUsers(ctx context.Context, p *actions.Plan, place ac
 	if s.facts != nil && !w.want.isRollback {
 		wg.Go("note the clients of "+w.want.place.Name, func() { s.Clients, unknown = n.noteClients(ctx, p, place, s.facts, from) })
 		if len(s.facts.LastingPorts()) > 0 {
-			n.noteServers(ctx, w.want)
+			n.noteServers(ctx, w.want, m)
 		}
 	}
 

@@ -180,7 +180,7 @@ func (w *placeWatch) addClientResult(c *actions.Comparison) {
 	c.Remarks = append(c.Remarks, w.latest.remarks...)
 	c.Uncompared = slices.Concat(c.Uncompared, w.latest.uncompared, unreached)
 
-	hasOwnLog := w.want.server.before.hasAny(func(part component) bool { return part.Kind == kindTraffic && !part.isCountedByProxy() })
+	hasOwnLog := w.want.server.before.hasAccessLog()
 	for _, what := range slices.Concat(w.want.before.Unknown, w.latest.now.Unknown) {
 		if hasOwnLog && strings.HasPrefix(what, unreadVisitors) { // the server's log has the same visitors
 			continue

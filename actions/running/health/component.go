@@ -58,6 +58,7 @@ type component struct {
 	Site        sitecheck.Site     `json:"site,omitzero"`
 	Answer      sitecheck.Response `json:"answer,omitzero"`
 	AskedInside bool               `json:"inside,omitempty"` // it is asked through SSH or its engine
+	IsBare      bool               `json:"bare,omitempty"`   // a site that is known only from its proxy on another host
 	Turns       int                `json:"turns,omitempty"`  // how many requests in a row reach all servers behind it
 
 	Member   poolMember      `json:"member,omitzero"`          // of a server

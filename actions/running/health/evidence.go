@@ -42,6 +42,7 @@ type trafficEvidence struct {
 
 	Before webserver.Mark `json:"before,omitzero"` // of an access log
 	From   webserver.Mark `json:"from,omitzero"`   // where the requests begin that have not passed yet
+	Peers  webserver.Mark `json:"peers,omitzero"`  // HAProxy's counts for poolMember.Peers, at Before
 }
 
 // logWatch follows the evidence at one place.

@@ -87,14 +87,20 @@ func (v *firstVisit) askFirst(ctx context.Context, s *snapshot) {
 			Site:        site,
 			Answer:      answer,
 			AskedInside: v.asksInside[site],
+			IsBare:      slices.Contains(v.bare, site.Port),
 			Turns:       v.turns,
 			Needs:       []string{port, connectionKey(site), kindContainer + " " + site.Container},
 			Journal:     s.Components[port].Journal,
+		}
+		if part.IsBare {
+			part.Needs = append(part.Needs, v.ports[site.Port])
 		}
 
 		switch {
 		case unasked != "":
 			s.Unknown = append(s.Unknown, part.key()+": "+unasked)
+		case part.IsBare && answer.DialErr != nil: // it may listen only on an address that its proxy reaches
+			s.Unknown = append(s.Unknown, part.key()+": unreachable from this machine before the run")
 		case answer.IsFromCatchAll(site, v.sites):
 			// No visitor asks for it.
 		case answer.IsBroken():

@@ -34,6 +34,7 @@ type machine struct {
 
 	ports   map[int]string // those for other machines, each with the key of what has bound it
 	sites   []sitecheck.Site
+	bare    []int // the ports of those sites that no web server's configuration has
 	pools   []webserver.Pool
 	logs    []string
 	unknown []string
@@ -92,6 +93,23 @@ func (m *machine) addProxiedPorts(ctx context.Context, h webserver.Shell, contai
 			}
 		}
 	}
+}
+
+// withBarePorts returns a copy that has a site on each of the ports.
+func (m *machine) withBarePorts(ports []int) *machine {
+	with := *m
+	with.sites, with.bare = slices.Clone(m.sites), slices.Clone(m.bare)
+	for _, port := range ports {
+		if !with.hasSiteOn(port) {
+			with.sites = append(with.sites, sitecheck.Site{Port: port})
+			with.bare = append(with.bare, port)
+		}
+	}
+	return &with
+}
+
+func (m *machine) hasSiteOn(port int) bool {
+	return slices.ContainsFunc(m.sites, func(s sitecheck.Site) bool { return s.Port == port })
 }
 
 func (c Comparer) serversAmong(containers []*docker.Container) (servers []webserver.Server) {

@@ -62,6 +62,7 @@ func (c Comparer) askAgain(ctx context.Context, w *placeWatch, s *snapshot) {
 			return
 		}
 
+		w.prober.machine = w.prober.machine.withBarePorts(listBarePorts(earlier))
 		w.prober.at = s.At
 		w.prober.lives = s.describeLives()
 		w.prober.connectAgain(ctx, due)
@@ -76,6 +77,15 @@ func (c Comparer) askAgain(ctx context.Context, w *placeWatch, s *snapshot) {
 		s.add(part)
 		s.markRead(part.Kind)
 	}
+}
+
+func listBarePorts(parts []component) (ports []int) {
+	for _, part := range parts {
+		if part.IsBare {
+			ports = append(ports, part.Site.Port)
+		}
+	}
+	return ports
 }
 
 // isDue says when a component is asked: at once, and when the place has settled. One that fails is asked at

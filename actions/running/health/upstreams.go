@@ -1,6 +1,7 @@
 package health
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"net/netip"
@@ -127,6 +128,20 @@ func (n *neighbourhood) hostsAmong(pools []webserver.Pool) map[string]bool {
 		}
 	}
 	return hosts
+}
+
+// listProxiedPorts returns the ports of a host to which a proxy on another one sends its visitors in plain HTTP.
+func (n *neighbourhood) listProxiedPorts(ctx context.Context, place fleet.Target) (ports []int) {
+	for _, client := range n.readUpstreamsAround(ctx, place) {
+		for _, pool := range client.front.Pools {
+			for _, m := range pool.Members {
+				if m.PlainHTTP && client.host != place.Name && m.HostIn(n.hostAt) == place.Name {
+					ports = append(ports, cmp.Or(m.Port, 80))
+				}
+			}
+		}
+	}
+	return ports
 }
 
 // findClients returns the monitored hosts outside the wave that use a place, and those that did not say.
