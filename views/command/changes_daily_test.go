@@ -2,6 +2,7 @@ package command
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"ringside/views/cli"
@@ -121,4 +122,15 @@ func TestARestartThatWasOwedIsOnlyANote(t *testing.T) {
 	b.write("files/run", "#!/bin/sh\ncd\n[ \"$1\" != -n ] || exec echo write /proc/self/cwd/etc/motd\necho hello >etc/motd\n")
 	b.want(0, "apply c -y --reason test --accept none", "already needs a restart")
 	b.want(0, "changes show c", "h1  needs a restart")
+}
+
+func TestApplyPrintsALeadingNoteOnce(t *testing.T) {
+	b := scriptBench(t, 1, "")
+	b.configure("dry_run: -n", "dry_run: -n, args: [db_password=hunter2222]")
+	b.write("files/run", "#!/bin/sh\ncase $* in *-n*) echo 'write /proc/self/cwd/etc/swiftd.conf' ;; esac\n")
+
+	r := b.run("apply", "c", "-y", "--reason", "test")
+	if got := strings.Count(r.err, "its args seem to contain a secret"); got != 1 {
+		t.Errorf("got the note %d times, want once:\n%s", got, r.err)
+	}
 }

@@ -338,7 +338,8 @@ func printCourse(ctx context.Context, a *cli.App, x chosenChange, store *watch.S
 		a.SayTof(a.Err, "%s\n", strings.Join(summary.Of(plan), "\n"))
 	}
 	for _, f := range plan.Findings {
-		if a.Flags.DryRun || f.Level == actions.Note {
+		isLeftToRun := f.Level > actions.Note || f.Leads // which prints those as it starts
+		if a.Flags.DryRun || !isLeftToRun {
 			a.Complain("%s: %s", f.Level, f.Line())
 		}
 	}
