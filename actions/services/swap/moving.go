@@ -197,11 +197,37 @@ func Follow(env *actions.Env, w services.World, s fleet.Service, names []string,
 	for _, x := range proxies {
 		st := m.switchStep(x)
 		st.Key, st.Name, st.Together = services.StepFollow, fmt.Sprintf("switch %s to %s, like the others", x.Spec().Name, live), ""
+		move := st.Do
+		st.Do = func(ctx context.Context, pr actions.Progress) error {
+			if err := m.checkWorthFollowing(ctx, x); err != nil {
+				return actions.NothingDone(err)
+			}
+			return move(ctx, pr)
+		}
 		st.Undo = func(context.Context, actions.Progress) error { return nil }
 		st.Undone = func(context.Context) (bool, error) { return true, nil }
 		out = append(out, st)
 	}
 	return out, err
+}
+
+// checkWorthFollowing fails if a proxy's users would leave a running colour for a stopped one.
+func (m *moving) checkWorthFollowing(ctx context.Context, x *traffic.Proxy) error {
+	limited, cancel := bound.Silence(ctx, livestate.AnswerLimit)
+	defer cancel()
+	if st := services.Look(limited, services.WithoutProxies(m.World), m.s); !isOnlyStoppedColour(&st, m.p.To) {
+		return nil
+	}
+
+	if v := livestate.ReadRoutes(ctx, []*traffic.Proxy{x})[0]; v != nil && v.Live != m.p.From {
+		return nil // no user is known to lose anything, and an unknown colour needs its reload
+	}
+	return fmt.Errorf("users of %s stay on %s, because %s is not running. Start %[3]s, or move all users to %[2]s", x.Spec().Name, m.p.From, m.p.To)
+}
+
+// isOnlyStoppedColour reports whether c is known not to run, while the other colour may.
+func isOnlyStoppedColour(st *deployed.Service, c fleet.Colour) bool {
+	return stopped(st.Colour(c)) && !stopped(st.Colour(c.Other()))
 }
 
 // upLimit is how long a rollback waits for the previous colour to be up.

@@ -15,6 +15,9 @@ import (
 	"ringside/backends/fleet/advice"
 )
 
+// findingFutileSwitch marks a plan that drops a missed switch. Tend never starts it unasked.
+const findingFutileSwitch = "proxy/late-stopped"
+
 // settled holds everything needed to rebuild a settle plan.
 type settled struct {
 	Run      string       `json:"run,omitempty"`
@@ -52,11 +55,19 @@ func settle(w services.World) actions.Action {
 			}
 			st := services.Now(ctx, env, w, s)
 			p := settled{Run: actions.NewID(env.Now()), Service: s.Name, Live: st.Meant}
+			isFutile := st.Meant != "" && st.Live == st.Meant.Other() && isOnlyStoppedColour(&st.Service, st.Meant)
+			if isFutile {
+				p.Live = st.Live
+			}
+
 			var t services.Findings
 			for _, x := range st.Proxies {
 				switch {
 				case x.View == nil:
 					t.Unseen("proxy/unread", actions.Warn, s.Name+"/"+x.Name, "cannot be read; skipped: %v", x.Err)
+				case slices.Contains(st.Behind, x.Name) && isFutile:
+					p.Behind = append(p.Behind, x.Name)
+					t.Add(findingFutileSwitch, actions.Note, s.Name+"/"+x.Name, "missed a switch to %s, which is not running: that switch is dropped, and users stay on %s", st.Meant, st.Live)
 				case slices.Contains(st.Behind, x.Name) && st.Meant != "":
 					p.Behind = append(p.Behind, x.Name)
 					t.Add("proxy/late", actions.Note, s.Name+"/"+x.Name, "missed the last switch: its users move from %s to %s", x.View.LiveName, st.Meant)

@@ -36,7 +36,7 @@ func Tend(ctx context.Context, env *actions.Env, reg *actions.Registry, start fu
 			if errors.Is(err, actions.ErrNothingToDo) {
 				delete(wait, s.Name)
 			}
-			if err == nil && !p.Blocked() {
+			if err == nil && !p.Blocked() && !actions.HasFinding(p.Findings, findingFutileSwitch) {
 				_, _ = start(ctx, p, actions.Approval{Confirmed: true, Reason: l.Proxy.Name + " is back after missing a switch"}) // failures are recorded and retried
 			}
 		}

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"ringside/actions"
+	"ringside/actions/planning/livestate"
 	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/record"
 	"ringside/actions/running/runner"
@@ -77,6 +78,7 @@ func (e *ender) run(ctx context.Context, pr actions.Progress) error {
 		}
 		e.hasPassed = true
 	}
+	e.endMissedSwitches(ctx, pr)
 	if err := e.runLastSteps(ctx, pr); err != nil {
 		return err
 	}
@@ -123,7 +125,10 @@ func (e *ender) handleFault(ctx context.Context, pr actions.Progress, fault erro
 		return e.goBack(ctx, pr)
 	case hasWayBack, network.WasLost(ctx):
 		return e.describeFailure(fault)
-	case e.IsAll:
+	}
+
+	e.endMissedSwitches(ctx, pr)
+	if e.IsAll {
 		return actions.Stale(fmt.Errorf("NOT ROLLED BACK: %s is failing and stays live, because %s cannot take over; deploy a fix: %w", e.Move.To, labelled(e.Move.From, e.Move.Was), fault))
 	}
 
@@ -138,6 +143,7 @@ func (e *ender) goBack(ctx context.Context, pr actions.Progress) error {
 	if err := back.moveUsersAndWork(ctx, pr); err != nil {
 		return err
 	}
+	back.endMissedSwitches(ctx, pr)
 	if err := back.runLastSteps(ctx, pr); err != nil {
 		return err
 	}
@@ -196,6 +202,37 @@ func (e *ender) moveUsersAndWork(ctx context.Context, pr actions.Progress) error
 		return err
 	}
 	return e.moveWork(ctx, pr)
+}
+
+// endMissedSwitches is called once the live colour is decided. A switch that the unfinished run has missed,
+// such as its undo, must not be carried out later. A proxy that is still behind follows to the new decision.
+func (e *ender) endMissedSwitches(ctx context.Context, pr actions.Progress) {
+	if e.env.Ledger == nil {
+		return
+	}
+
+	limited, cancel := context.WithTimeout(ctx, livestate.AnswerLimit)
+	defer cancel()
+	missed, err := e.env.Ledger.MissedSwitches(limited)
+	for _, x := range e.world.Proxies(e.service.Name) {
+		at := slices.IndexFunc(missed, func(m actions.MissedSwitch) bool {
+			return m.Proxy.Scope == e.service.Name && m.Proxy.Name == x.Spec().Name
+		})
+		if at < 0 {
+			continue
+		}
+
+		whyBehind := errors.New(missed[at].Why)
+		if !slices.Contains(e.Move.Silent, x.Spec().Name) {
+			if v := livestate.ReadRoutes(ctx, []*traffic.Proxy{x})[0]; v != nil && v.Only(e.Move.To) {
+				whyBehind = nil
+			}
+		}
+		err = errors.Join(err, services.RecordSwitch(e.env, e.service, x, e.Move.To, whyBehind))
+	}
+	if err != nil {
+		pr.Log("warning: cannot update the list of proxies that missed a switch: %v", err)
+	}
 }
 
 // moveWork fails only for a release that the run vouches for. Broken workers must not hold up their own fix.

@@ -3,6 +3,7 @@
 package swap_test
 
 import (
+	"errors"
 	"slices"
 	"testing"
 	"time"
@@ -89,5 +90,49 @@ func TestStopOldEndsWithOneColour(t *testing.T) {
 			r.expectReleases(t, "good", "2")
 			r.expectOneColour(t)
 		})
+	}
+}
+
+// missSwitch records that the first proxy could not be switched to a colour.
+func (r *rig) missSwitch(t *testing.T, want fleet.Colour) {
+	t.Helper()
+	if err := services.RecordSwitch(r.env, r.s, r.world.Proxies(r.s.Name)[0], want, errors.New("no connection")); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestKeepingAReleaseEndsItsMissedUndo(t *testing.T) {
+	t.Parallel()
+	_, dir, r := roleLab(t, roleOptions(shape{proxies: 1}), stopsOld)
+	r.done(t, "service.deploy", release("good"))
+	old := r.look(t).Live
+	killBefore(t, dir, r, "service.deploy", "watch")
+
+	next := r.withNewLedger(t)
+	next.missSwitch(t, old)
+	next.done(t, "service.deploy", release("2"))
+
+	if got := next.listed(t); got != "" {
+		t.Errorf("got the missed switch %q, want none", got)
+	}
+	next.expectReleases(t, "2", "good")
+	next.expectOneColour(t)
+}
+
+func TestNoProxyFollowsToAStoppedColour(t *testing.T) {
+	t.Parallel()
+	l, r := newLab(t, shape{proxies: 1})
+	r.done(t, "service.deploy", argsOf("service.deploy"))
+	r.missSwitch(t, fleet.Blue)
+
+	earlier := r.build(t, "service.settle", nil)
+	r.stopWeb(t, fleet.Blue)
+	id, err := r.Start(t.Context(), earlier, confirmed)
+	fails(t, r.ended(t, id, err), "blue is not running")
+
+	finds(t, r.build(t, "service.settle", nil), "proxy/late-stopped", actions.Note)
+	r.done(t, "service.settle", nil)
+	if on(l) != "green" || r.listed(t) != "" {
+		t.Errorf("got users on %s and the missed switch %q, want green and none", on(l), r.listed(t))
 	}
 }
