@@ -80,7 +80,7 @@ func (o jobContainer) runStep() actions.Step {
 		Do: func(ctx context.Context, pr actions.Progress) error {
 			waiting, cancel := context.WithTimeout(ctx, limit)
 			defer cancel()
-			c, err := o.startAndAwait(waiting)
+			c, err := o.startAndAwait(waiting, pr)
 			if c != nil {
 				o.logOutput(ctx, pr)
 			}
@@ -123,10 +123,11 @@ func (o jobContainer) checkNoOtherJob(ctx context.Context) error {
 }
 
 // startAndAwait starts the job if it has never run, and returns its container once it has ended.
-func (o jobContainer) startAndAwait(ctx context.Context) (last *docker.Container, err error) {
+func (o jobContainer) startAndAwait(ctx context.Context, pr actions.Progress) (last *docker.Container, err error) {
 	pause := retry.Backoff{Min: jobPace / 4, Max: 5 * jobPace}
 	lastAnswer := time.Now()
 	hasSentStart := false
+	isSilent := false
 	for {
 		limited, cancel := bound.Silence(ctx, askLimit)
 		c, err := o.find(limited)
@@ -144,12 +145,17 @@ func (o jobContainer) startAndAwait(ctx context.Context) (last *docker.Container
 		case err != nil && time.Since(lastAnswer) > jobSilent:
 			return nil, fmt.Errorf("the job may still be running; resume the run to follow it: %w", err)
 		case err != nil: // ask again
+			if !isSilent && ctx.Err() == nil {
+				pr.Log("%s does not answer; waiting for it, since the job may still be running", o.place.Engine)
+			}
+			isSilent = true
 		case c == nil:
 			return nil, o.errContainerGone()
 		case c.State == docker.Exited || c.State == docker.Dead:
 			return c, nil
 		default:
 			last = c
+			isSilent = false
 			lastAnswer = time.Now()
 		}
 		if !pause.Wait(ctx) {

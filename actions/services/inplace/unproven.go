@@ -96,7 +96,6 @@ func (r *run) leaveFailed(ctx context.Context, pr actions.Progress, before state
 	}
 
 	if whyStays == nil {
-		pr.Log("%s", earlier.wayBack.restored)
 		what := fmt.Sprintf("%s failed its watch: %v", earlier.plan.newName(), fault)
 		return services.EndAfterGoingBack(pr, what, earlier.plan.oldName(), r.requests(ctx, pr, before, before.Change.To))
 	}

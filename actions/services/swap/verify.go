@@ -97,6 +97,7 @@ func (v *verifying) watch(ctx context.Context, pr actions.Progress) error {
 	v.seen = began
 	v.blind, v.bad, v.down = 0, 0, 0 // of an attempt that has lost its connection
 	var unseen time.Duration
+	hadSight := true
 	for lastLook := began; ; {
 		past := time.Since(began) - unseen
 		over := past >= v.p.Verify
@@ -112,6 +113,10 @@ func (v *verifying) watch(ctx context.Context, pr actions.Progress) error {
 			past = time.Since(began) - unseen
 			over = over && past >= v.p.Verify
 		}
+		if hadSight && !hasSight && !v.p.Back {
+			pr.Log("lost the connection to the proxy; the watch is paused until it returns")
+		}
+		hadSight = hasSight
 		lastLook = time.Now()
 
 		pr.Amount(int64(min(past, v.p.Verify).Seconds()), int64(v.p.Verify.Seconds()), "seconds")
@@ -162,6 +167,9 @@ func (v *verifying) blame(ctx context.Context, err error) error {
 	v.keepLog(ctx)
 	if v.p.Contract {
 		return actions.Stale(fmt.Errorf("NOT ROLLED BACK: %s is failing and stays live, because %s cannot run after the contract migration; deploy a fix: %w", v.p.To, labelled(v.p.From, v.p.Was), err))
+	}
+	if errors.As(err, new(services.InconclusiveError)) {
+		return err
 	}
 	return fmt.Errorf("%s failed after the switch: %w", v.p.To, err)
 }
