@@ -15,8 +15,8 @@ import (
 	"ringside/backends/base/sanitize"
 )
 
-// ReadAuthorities returns those of the system, and those in a PEM file: a site may have one name under
-// each. For "" it returns nil, which stands for those of the system.
+// ReadAuthorities returns the system's authorities and those in a PEM file, since a site may use a public one
+// for one name and a private one for another. For "" it returns nil, which stands for those of the system.
 func ReadAuthorities(path string) (*x509.CertPool, error) {
 	if path == "" {
 		return nil, nil

@@ -132,8 +132,9 @@ func (d *downtime) store(engines map[string]*docker.Engine, down []record.Downti
 			}
 		}
 
-		mustWithdraw := own.Down != nil && !own.TakesEngineDown() // see EndDowntime
-		d.noteWritten(name, e, mustWithdraw)
+		// If the engine goes down, as in a reboot, the declaration is left to lapse.
+		withdrawsAtEnd := own.Down != nil && !own.TakesEngineDown()
+		d.noteWritten(name, e, withdrawsAtEnd)
 		isOutdated := func(old record.Declaration) bool { return old.Run == d.run && old.At.Before(own.At) }
 		if own.Down == nil {
 			return replace(ctx, e, nil, isOutdated)
@@ -142,12 +143,12 @@ func (d *downtime) store(engines map[string]*docker.Engine, down []record.Downti
 	})
 }
 
-func (d *downtime) noteWritten(name string, e *docker.Engine, mustWithdraw bool) {
+func (d *downtime) noteWritten(name string, e *docker.Engine, withdrawsAtEnd bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 
 	delete(d.written, name)
-	if mustWithdraw {
+	if withdrawsAtEnd {
 		d.written[name] = e
 	}
 }

@@ -95,7 +95,8 @@ func (l *Ledger) Holds(ctx context.Context) ([]actions.Hold, error) {
 
 	holds = slices.DeleteFunc(holds, func(h actions.Hold) bool {
 		by, hasEnded := findEnd(h, declarations)
-		if hasEnded && h.Account == "" && !h.Posted {
+		isOfThisAccount := h.Account == "" && !h.Posted
+		if hasEnded && isOfThisAccount {
 			_ = l.Ledger.Release(ctx, h, by) // or the next reading does
 		}
 		return hasEnded
@@ -111,7 +112,7 @@ func (l *Ledger) Holds(ctx context.Context) ([]actions.Hold, error) {
 		switch {
 		case i < 0 && !l.wasReleasedHere(ctx, h):
 			holds = append(holds, h)
-		case i >= 0 && holds[i].Account != "": // that of another account here, which now silences too
+		case i >= 0 && holds[i].Account != "": // another local account's: it silences alerts only once an engine has it
 			holds[i].IsDeclared = !h.Loud
 		}
 	}

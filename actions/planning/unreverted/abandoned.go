@@ -151,7 +151,7 @@ func brokenProblem(run actions.RunRecord, broken []actions.Left) problem.Problem
 	}
 
 	next := run.Continuation()
-	// Only a failed rollback leaves anything but a host broken. It may fail again, if a later run is in its way.
+	// If the target is not a host, a rollback has failed. Another attempt may fail too, so advise dismissing the run.
 	if broken[0].Target.Kind != fleet.KindHost {
 		next = advice.Command("runs dismiss", run.ID)
 	}

@@ -59,8 +59,8 @@ func Describe(left []actions.Left) string {
 	return strings.Join(parts, ", ")
 }
 
-// Rate makes the problem of each run name what it has still left, with the severity of that harm.
-// It drops those that the world shows mended.
+// Rate makes each run's problem name what the run still leaves down, drained or broken, and sets its severity.
+// It drops a problem once the readings show all of that fixed. quiet says, by host, why its alerts are silenced.
 func Rate(w deployed.Picture, problems []problem.Problem, quiet map[string]string) []problem.Problem {
 	groups := sync.OnceValue(func() peers.Groups { return peers.NewView(w.Fleet, w.State).Groups() })
 	isOutOfPool := map[string]bool{}
