@@ -20,7 +20,7 @@ import (
 
 // How much of its past a service's record keeps.
 const (
-	recordedReleases = 100
+	RecordedReleases = 100
 	carriedReleases  = 10 // in the label of a container
 	wholeReleases    = 3  // of each colour, with their settings
 )
@@ -140,7 +140,7 @@ func markServingAsKept(h *record.History, containers []*docker.Container) {
 // trimForStorage keeps the settings of only the newest releases in each colour.
 func trimForStorage(h record.History) record.History {
 	count := map[fleet.Colour]int{}
-	return h.Trimmed(recordedReleases, func(r record.Release) bool {
+	return h.Trimmed(RecordedReleases, func(r record.Release) bool {
 		if r.Kept {
 			count[r.Colour]++
 		}

@@ -188,6 +188,39 @@ func TestLatestWarnsOfABackupOfAServerThatAwaitsItsRestore(t *testing.T) {
 	}
 }
 
+func TestABackupOfANewServerKeepsItsWarning(t *testing.T) {
+	old, built, empty := newEntry(firstNight, 900), firstNight.Add(time.Hour), newEntry(firstNight.AddDate(0, 0, 1), 800)
+	newServer := record.History{Releases: []record.Release{{At: built}}}
+	from := source{folder: &folder{Manifest: Manifest{Began: empty.Began, NewServerSince: findNewServerSince(newServer)}}, isLatest: true, candidates: []Entry{empty, old}}
+
+	for name, h := range map[string]record.History{
+		"after a restore":   {Releases: newServer.Releases, Restore: record.Restore{Run: "run"}},
+		"on a third server": {Releases: []record.Release{{At: empty.Began.Add(time.Hour)}}},
+	} {
+		if got, isFound := from.findLastOfOldServer(h); got.Name != old.Name {
+			t.Errorf("%s: got %q, %t as the last backup of the old server, want %s", name, got.Name, isFound, old.Name)
+		}
+	}
+}
+
+func TestAServerWithManyReleasesIsNotNew(t *testing.T) {
+	busy := record.History{Releases: slices.Repeat([]record.Release{{At: firstNight}}, services.RecordedReleases)}
+	if got := findNewServerSince(busy); !got.IsZero() {
+		t.Errorf("got a server that is new since %v, want none that is new", got)
+	}
+}
+
+func TestLatestNamesTheBackupThatASlowClockHasDated(t *testing.T) {
+	right, older, slow := newEntry(firstNight, 900), newEntry(firstNight.Add(-time.Hour), 900), newEntry(firstNight.AddDate(0, 0, -3), 900)
+	from := source{folder: &folder{Manifest: Manifest{Began: right.Began}}, isLatest: true, candidates: []Entry{right, older, slow}}
+
+	var found services.Findings
+	from.judgeChoice(&found, newShop(fleet.Backups{}), record.History{Misdated: []time.Time{right.Began, older.Began}, BackedUp: slow.Began}, right.Began)
+	if len(found) != 1 || !strings.Contains(found[0].Text, right.Name+" or "+slow.Name) {
+		t.Errorf("got %+v, want a refusal that names %s and %s", found, right.Name, slow.Name)
+	}
+}
+
 func TestLatestWarnsOfDataThatHasShrunk(t *testing.T) {
 	full, drained := newEntry(firstNight, 92e3), newEntry(firstNight.AddDate(0, 0, 30), 900)
 	from := source{folder: &folder{Manifest: Manifest{Began: drained.Began}}, isLatest: true, shrunk: describeLosses(drained, []Entry{drained, full})}

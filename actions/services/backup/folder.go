@@ -49,6 +49,8 @@ type Manifest struct {
 	BeforeMigration bool   `json:"before_migration,omitempty"`
 	LiveRun         string `json:"live_run,omitempty"`    // the run that has deployed Release
 	ForOffsite      bool   `json:"for_offsite,omitempty"` // it is to be copied, until it has the mark of that
+
+	NewServerSince time.Time `json:"new_server_since,omitzero"` // see findNewServerSince
 }
 
 // Item is a source as it was saved.

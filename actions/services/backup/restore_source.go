@@ -243,7 +243,9 @@ func (from source) judgeChoice(t *services.Findings, s fleet.Service, h record.H
 	}
 	h.DropBackupsAhead(now)
 	if usable := keepUsable(from.candidates); h.IsMisdated(from.Began) && len(usable) > 1 {
-		t.Refuse("restore/misdated", s.Name, "cannot tell whether %s or %s is the latest: a fast clock has dated the first. Name the one to restore", usable[0].Name, usable[1].Name)
+		others := usable[1:]
+		recordedLast := max(0, slices.IndexFunc(others, func(e Entry) bool { return e.Began.Equal(h.LastGoodBackup().Began) }))
+		t.Refuse("restore/misdated", s.Name, "cannot tell whether %s or %s is the latest: a wrong clock has dated one of them. Name the one to restore", usable[0].Name, others[recordedLast].Name)
 	}
 
 	if other := from.namesake; other.Name != "" {
@@ -277,7 +279,7 @@ func (from source) judgeChoice(t *services.Findings, s fleet.Service, h record.H
 		if isKnownNewest := !copied.IsZero() && !copied.After(from.Began); isKnownNewest {
 			level = actions.Note
 		}
-		t.Unseen("restore/offsite-unread", level, s.Name, "not checked: whether a newer backup is off-site: %v", from.unread)
+		t.Unseen("restore/offsite-unread", level, s.Name, "whether a newer backup is off-site: %v", from.unread)
 	}
 }
 
@@ -312,12 +314,24 @@ func (p *restoring) judgeRoom(ctx context.Context, t *services.Findings, w servi
 // serverIsNewFor is how long after its first deploy a server may still await its restore.
 const serverIsNewFor = 7 * 24 * time.Hour
 
-// findLastOfOldServer matters if the chosen backup is of a new server that still awaits its restore. Little
+// findNewServerSince returns the first deploy to a server that has had no older data, and otherwise zero.
+func findNewServerSince(h record.History) time.Time {
+	hasOldData := h.Restore.Run != "" || h.Adoption != nil
+	mayLackFirstDeploy := len(h.Releases) >= services.RecordedReleases
+	if hasOldData || mayLackFirstDeploy {
+		return time.Time{}
+	}
+	return findFirstDeploy(h)
+}
+
+// findLastOfOldServer matters if the chosen backup is of a new server that still awaited its restore. Little
 // data does not shrink to a tenth.
 func (from source) findLastOfOldServer(h record.History) (_ Entry, isFound bool) {
-	built := findFirstDeploy(h)
-	hasOldData := h.Restore.Run != "" || h.Adoption != nil
-	if hasOldData || !from.Began.After(built) || from.Began.Sub(built) > serverIsNewFor {
+	built := from.NewServerSince
+	if built.IsZero() { // backups of 0.8 and earlier do not say
+		built = findNewServerSince(h)
+	}
+	if !from.Began.After(built) || from.Began.Sub(built) > serverIsNewFor {
 		return Entry{}, false
 	}
 

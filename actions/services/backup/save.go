@@ -176,6 +176,7 @@ func (s *saver) beginManifest(ctx context.Context, now time.Time) Manifest {
 	m.Engines = s.service.Engines
 	m.Release, m.LiveRun = readLiveRelease(ctx, s.world, s.service)
 	m.Jobs = s.found.History.JobsOnData()
+	m.NewServerSince = findNewServerSince(s.found.History)
 	m.LeftOut = listLeftOut(ctx, s.found)
 	m.BeforeMigration = s.isBeforeMigration
 	m.ForOffsite = s.isForOffsite
