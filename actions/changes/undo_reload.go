@@ -20,11 +20,12 @@ import (
 	"ringside/backends/ssh/survey"
 )
 
-// reloadedUnits returns the units that the change reloads or restarts, in its order.
+// reloadedUnits returns the units that the change reloads or restarts, in its order. A stop that a start follows
+// is a restart.
 func (x *hostStep) reloadedUnits() (reloaded []fleet.Unit) {
 	units := x.units(nil, nil)
 	for _, e := range x.effects {
-		i := slices.IndexFunc(units, func(u fleet.Unit) bool { return e.On(u, change.Restart) && !e.New })
+		i := slices.IndexFunc(units, func(u fleet.Unit) bool { return e.On(u, change.Restart, change.Stop) && !e.New })
 		if i >= 0 && !x.leavesStopped(units[i]) {
 			reloaded = append(reloaded, units[i])
 			units = slices.Delete(units, i, i+1)

@@ -103,6 +103,15 @@ func TestRollbackRestartsWhatItsRunBroke(t *testing.T) {
 	b.is("h1", "workers = 4 running")
 }
 
+func TestRollbackRestartsWhatItsRunStoppedAndStarted(t *testing.T) {
+	labtest.Slow(t)
+	b := scriptBench(t, 1, "")
+	b.write("files/run", shellChange(8, `stop swiftd\nstart swiftd`, "etc/init.d/swiftd stop; etc/init.d/swiftd start"))
+	b.want(0, "apply c"+anyway)
+	b.want(0, "runs rollback "+b.lastRun()+anyway, "restarted swiftd")
+	b.is("h1", "workers = 4 running")
+}
+
 func TestRollbackOffersToStartWhatDied(t *testing.T) {
 	labtest.Slow(t)
 	b := scriptBench(t, 1, "")

@@ -419,6 +419,19 @@ func TestAHostInNoPoolIsInDoubtOnlyBesideAServerWithoutAHost(t *testing.T) {
 	}
 }
 
+func TestADrainThatHasNotLastedIsInTheVerdict(t *testing.T) {
+	s := newSite(t)
+	s.whileDown = func(string) error { s.tell("set server shop/web1 state ready"); return nil }
+
+	var said []string
+	for _, step := range s.restart().Steps {
+		said = append(said, step.Notes[actions.NoteVerdict]...)
+	}
+	if len(said) != 1 || !strings.Contains(said[0], "web1 may have had visitors") {
+		t.Errorf("got %q for the verdict, want one line about web1's visitors", said)
+	}
+}
+
 func TestARunThatFindsItsHostDrainedSaysSo(t *testing.T) {
 	s := newSite(t)
 	s.tell("set server shop/web1 state drain")

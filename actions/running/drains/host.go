@@ -321,7 +321,9 @@ func (h Host) putBack(ctx context.Context, pr actions.Progress, known proof, ser
 		}
 
 		switch now, isListed := all.stateOf(s); {
-		case !isListed, now.Setting == webserver.Ready: // HAProxy has reloaded, or somebody has put it back
+		case !isListed:
+		case now.Setting == webserver.Ready:
+			failure = errors.Join(failure, h.noteEarlyReturn(ctx, s))
 		case !isStillOut(out[at], now):
 			pr.Log("somebody else has taken %s out of service, so Ringside leaves it as it is", s)
 		default:
@@ -340,6 +342,13 @@ func (h Host) putBack(ctx context.Context, pr actions.Progress, known proof, ser
 	}
 	h.awaitChecks(ctx, pr, enabled)
 	return nil
+}
+
+// noteEarlyReturn tells the verdict that a drain has not lasted.
+func (h Host) noteEarlyReturn(ctx context.Context, s Server) error {
+	line := fmt.Sprintf("%s may have had visitors during the work: %s was back in service already. A reload of HAProxy ends a drain, and so does an agent check that answers \"ready\".", h.Target.Name, s)
+	notes := actions.DrainNotes(ctx)
+	return actions.SaveDrainNotes(ctx, notes.With(actions.NoteVerdict, append(slices.Clip(notes[actions.NoteVerdict]), line)...))
 }
 
 func (h Host) enable(ctx context.Context, all balancers, s Server, known proof) error {
