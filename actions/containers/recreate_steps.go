@@ -371,15 +371,23 @@ func fit(c *docker.Container) bool {
 }
 
 func (x recreating) start() actions.Step {
+	owesWatch := false // since an attempt was cut short
+	isProven := func(c *docker.Container) bool { return fit(c) && !owesWatch }
+
 	return actions.Step{Key: "start", Name: "start the new container and check that it stays up", Timeout: max(health.StartLimit(x.StartPeriod)+x.Watch, stopLimit(params{}, x.Grace)),
 		ShowsWithin: actions.DefaultStepTimeout,
-		Done:        is(x.fresh, fit), Requires: []actions.Precondition{x.unrivalled(x.fresh, "resume or roll back this run")},
+		Done:        is(x.fresh, isProven), Requires: []actions.Precondition{x.unrivalled(x.fresh, "resume or roll back this run")},
 		Do: x.with(x.fresh, func(ctx context.Context, pr actions.Progress, c *docker.Container) error {
+			owesWatch = true
 			if err := x.e.Start(ctx, c.ID); err != nil {
-				return err
+				if now, _ := x.fresh(ctx); !fit(now) { // otherwise only the response was lost
+					return err
+				}
 			}
 			return x.neighbours.followDuring(ctx, pr, x.p, func() error {
-				return x.explainStart(ctx, health.AwaitStarts(ctx, x.e, health.Start{Container: c.ID, IsNew: true, MayMigrate: true, Watch: x.Watch}))
+				err := health.AwaitStarts(ctx, x.e, health.Start{Container: c.ID, IsNew: true, MayMigrate: true, Watch: x.Watch})
+				owesWatch = err != nil
+				return x.explainStart(ctx, err)
 			})
 		}),
 		Undo: x.with(x.fresh, func(ctx context.Context, _ actions.Progress, c *docker.Container) error {

@@ -114,16 +114,15 @@ func (h *Host) Verify(ctx context.Context, maxAge time.Duration) error {
 	}
 
 	l, err := h.resolve(ctx)
-	if err == nil {
-		u := routine
-		if maxAge == 0 {
-			u = urgent
-		}
-		err = l.refusals.check(l.describeCredentials, u)
+	if err != nil {
+		return h.fail(OpLogIn, err)
 	}
-	if err == nil {
-		err = l.connect(ctx, func() bool { return l.loggedInWithin(maxAge) })
+
+	u := routine
+	if maxAge == 0 {
+		u = urgent
 	}
+	err = l.connectUnlessPaused(ctx, u, func() bool { return l.loggedInWithin(maxAge) })
 	if errors.Is(err, ErrUnshared) {
 		return nil
 	}

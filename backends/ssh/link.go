@@ -114,16 +114,23 @@ func (l *link) loggedInWithin(maxAge time.Duration) bool {
 
 // ensure logs in if there is no connection.
 func (l *link) ensure(ctx context.Context) error {
-	l.tracked.NoteRequest(ctx)
 	if l.current() != nil {
+		l.tracked.NoteRequest(ctx)
 		return nil
 	}
+	return l.connectUnlessPaused(ctx, routine, func() bool { return l.conn != nil })
+}
 
-	err := l.refusals.check(l.describeCredentials, routine)
+// connectUnlessPaused is connect, with the pauses after a refusal. A failed login is no lost connection while
+// the old one lasts.
+func (l *link) connectUnlessPaused(ctx context.Context, u urgency, isNeedless func() bool) error {
+	l.tracked.NoteRequest(ctx)
+	err := l.refusals.check(l.describeCredentials, u)
 	if err == nil {
-		err = l.connect(ctx, func() bool { return l.conn != nil })
+		err = l.connect(ctx, isNeedless)
 	}
-	if r := reasonOf(err); r.Trouble == Refused || isSilence(r) {
+
+	if r := reasonOf(err); l.current() == nil && (r.Trouble == Refused || isSilence(r)) {
 		l.tracked.NoteBreak()
 	}
 	return err

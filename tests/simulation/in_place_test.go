@@ -245,6 +245,21 @@ func TestOnlyTheWatchProvesAReleaseInPlace(t *testing.T) {
 	}
 }
 
+func TestADeployThatPlansAgainPrintsOneDocument(t *testing.T) {
+	inCell(t, "", row{setup: []string{"add in-place"}}, func(c *cell) {
+		c.deployUntilWatch().kill()
+		c.pass(time.Second)
+		c.lab.Engine("e2").Crash("shop-app-1")
+
+		c.happen("aoi$ ringside deploy shop " + slowJob + " --swap --yes --output json")
+		c.happen("it says planning the deploy of shop again")
+		c.happen("it succeeded")
+		if got := strings.Count(c.newest().output.String(), `[{"target"`); got != 1 {
+			c.fail("untrue", "got %d lists, want one", got)
+		}
+	})
+}
+
 func (c *cell) setRestorePolicy(policy string) {
 	c.annexes[0].(*shop).more = "    restore_data: " + policy + "\n"
 	c.configure()

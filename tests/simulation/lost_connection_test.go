@@ -189,6 +189,30 @@ func TestARunThatWasTakenOverWhileAwayUndoesNothing(t *testing.T) {
 	})
 }
 
+func TestALostConnectionDoesNotEndTheWatchOfANewContainer(t *testing.T) {
+	withRemoteEngines(t, nil, func(c *cell) {
+		isRunningDatabase := func(t *thing) bool { return t.Name == "db" && t.State == "running" }
+		old := c.findIDs("e1", isRunningDatabase)
+		p := c.start("aoi", strings.Fields("containers recreate e1/db --image redis:8 --verify 60s"), "", 0)
+
+		c.pass(20 * time.Second)
+		c.locked(func() {
+			p.fault, p.struck = "away", true
+			p.loseConnection()
+		})
+		c.pass(30 * time.Second)
+		if p.dead.Load() {
+			c.fail("untrue", "got exit code %d before the end of the watch, want it to go on", p.code)
+		}
+
+		c.lab.Engine("e1").Crash("db")
+		c.finish()
+		if got := c.findIDs("e1", isRunningDatabase); p.code == 0 || got != old {
+			c.fail("untrue", "got exit code %d and the container %q, want a failure and the old one, %q", p.code, got, old)
+		}
+	})
+}
+
 func TestTheWaitForAServerEnds(t *testing.T) {
 	for name, want := range map[string]time.Duration{"by itself": 11 * time.Minute, "with ctrl-c": time.Minute} {
 		withRemoteEngines(t, []string{"add in-place"}, func(c *cell) {

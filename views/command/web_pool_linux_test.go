@@ -213,7 +213,10 @@ installs: [{name: base, machines: machines, logs: [boot.log], report: /report, s
 `)
 }
 
-func (p *webPool) run(line string) result {
+func (p *webPool) run(line string) result { return p.runWatched(line, io.Discard) }
+
+// runWatched also writes the command's progress to the watcher.
+func (p *webPool) runWatched(line string, watcher io.Writer) result {
 	env := map[string]string{
 		"HOME":            p.dir,
 		"XDG_STATE_HOME":  p.dir,
@@ -224,23 +227,30 @@ func (p *webPool) run(line string) result {
 	code := Main(p.t.Context(), cli.Options{
 		Args:   strings.Fields(line + " --yes --reason test"),
 		Out:    &out,
-		Err:    &errOut,
+		Err:    io.MultiWriter(&errOut, watcher),
 		Getenv: func(name string) string { return env[name] },
 	})
 	return result{code, out.String(), errOut.String()}
 }
 
-// serves requests a page from a web host or the balancer.
-func (p *webPool) serves(host, path string) bool {
+// fetch requests a page from a web host or the balancer, and returns "" if that fails.
+func (p *webPool) fetch(host, path string) string {
 	client := http.Client{Timeout: 30 * time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
 	response, err := client.Get("http://" + p.address[host] + path)
 	if err != nil {
-		return false
+		return ""
 	}
 	defer response.Body.Close()
 
 	body, err := io.ReadAll(response.Body)
-	return err == nil && response.StatusCode == http.StatusOK && bytes.Contains(body, []byte("Shop"))
+	if err != nil || response.StatusCode != http.StatusOK {
+		return ""
+	}
+	return string(body)
+}
+
+func (p *webPool) serves(host, path string) bool {
+	return strings.Contains(p.fetch(host, path), "Shop")
 }
 
 // countFailuresDuring has some watchers repeat a check while the work runs.

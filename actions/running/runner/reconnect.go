@@ -25,6 +25,9 @@ const (
 	witnesses         = 3  // other servers that are asked whether the fault is this machine's
 )
 
+// outageEdge is how far apart the servers may go and return in one outage. Each has its own pause after a refusal.
+const outageEdge = 10 * time.Second
+
 // track returns a context whose connections the run can lose and wait for.
 func (x *run) track(ctx context.Context) context.Context {
 	if x.r.opts.ReconnectLimit == 0 {
@@ -224,8 +227,16 @@ func (x *run) goesOnWithout(ctx context.Context, lost []*network.Link, skips fun
 	}
 
 	others := x.reached.ListOthers(lost, witnesses)
-	isAllSilent := len(others) > 0 && countAnswering(ctx, others) == 0
-	return !isAllSilent
+	if len(others) == 0 { // the attempt has lost every server that the run knows
+		return len(lost) == 1
+	}
+
+	for began := time.Now(); time.Since(began) < outageEdge && retry.Sleep(ctx, reconnectInterval) == nil; {
+		if countAnswering(ctx, lost) == len(lost) || countAnswering(ctx, others) == 0 {
+			return false
+		}
+	}
+	return true
 }
 
 // hasManyHosts is false for a service, which is one thing on however many servers.

@@ -1,6 +1,8 @@
 package cli
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -57,9 +59,20 @@ func (c *deployChoice) InTurn(ctx context.Context, a *cli.App, target fleet.Targ
 		err := act(ctx)
 		return cli.CodeOf(err) == cli.ExitBlocked, err
 	}
+	if !runsHere {
+		return queue.Deploy(ctx, attempt)
+	}
+
+	var document bytes.Buffer // a program gets one, of the last plan
+	out := a.Out
+	if a.Flags.Output != "table" && !a.Flags.Detach {
+		a.Out = &document
+	}
 	err := queue.Deploy(ctx, attempt)
+	a.Out = out
 	if err == nil || ctx.Err() != nil || !needsNewPlan(a) {
-		return err
+		_, unwritten := document.WriteTo(out)
+		return cmp.Or(err, unwritten)
 	}
 
 	a.Complain("planning the deploy of %s again, since the live release has changed", s.Name)
