@@ -24,6 +24,13 @@ func chooseExpired(series []Entry, keep fleet.Keep, now time.Time) []Entry {
 	})
 }
 
+// dropRecentHere leaves out what is recent by this machine's clock, since the server's may have jumped ahead.
+func dropRecentHere(expired []Entry, keep fleet.Keep, localTime time.Time) []Entry {
+	return slices.DeleteFunc(expired, func(e Entry) bool {
+		return isKeptAsRecent(e, keep, localTime) && !record.IsAhead(e.Began, localTime)
+	})
+}
+
 // chooseSpares returns the backups that the last retention has kept only because they were recent.
 func chooseSpares(series []Entry, keep fleet.Keep) []Entry {
 	newest := slices.IndexFunc(series, Entry.isGood)

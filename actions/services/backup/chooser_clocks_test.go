@@ -127,3 +127,17 @@ func TestHotfixesLeaveTheBackupsBeforeTheLastMigrations(t *testing.T) {
 		t.Errorf("got %q deleted, want %q", got, want)
 	}
 }
+
+func TestAServersClockThatJumpsAheadDeletesNothingRecent(t *testing.T) {
+	keep, serverTime := fleet.Keep{Days: 7}, firstNight.AddDate(0, 0, 10)
+	series := []Entry{newEntry(serverTime, 900)}
+	for minutes := range 4 {
+		series = append(series, newEntry(firstNight.Add(-time.Duration(minutes)*time.Minute), 900))
+	}
+
+	for localTime, want := range map[time.Time]int{firstNight: 0, serverTime: 2} {
+		if got := dropRecentHere(chooseExpired(series, keep, serverTime), keep, localTime); len(got) != want {
+			t.Errorf("at %v on this machine: got %q deleted, want %d backups", localTime, listNames(got), want)
+		}
+	}
+}

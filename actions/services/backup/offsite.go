@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"ringside/actions"
 	"ringside/actions/reading/record"
@@ -247,7 +248,8 @@ func (u uploader) forgetExpired(ctx context.Context, pr actions.Progress) error 
 
 	var names, ids []string
 	own := slices.DeleteFunc(stored, func(e Entry) bool { return !e.IsOf(u.service) })
-	for _, e := range chooseExpired(own, u.service.Backups.Offsite.Keep, now) {
+	keep := u.service.Backups.Offsite.Keep
+	for _, e := range dropRecentHere(chooseExpired(own, keep, now), keep, time.Now()) {
 		names = append(names, e.Name)
 		ids = append(append(ids, e.replaces...), e.Snapshot)
 	}

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"ringside/actions"
 	"ringside/actions/reading/record"
@@ -79,7 +80,7 @@ func planRetention(t *services.Findings, s fleet.Service, h record.History, plan
 
 	series, strangers := listSeries(planned, findInherited(planned, h))
 	series[0].IsVerified = hoped == record.Verified
-	names = listNames(chooseExpired(series, keep, planned.Began))
+	names = listNames(dropRecentHere(chooseExpired(series, keep, planned.Began), keep, time.Now()))
 
 	if names != nil {
 		t.Lead("backup/keep", s.Name, "keeps %s; once the new one is complete, deletes %s", keep, strings.Join(names, ", "))
