@@ -24,7 +24,7 @@ func (a *Access) AdviseShipping(lost []LostGuard) string {
 	var listed []string
 	lists := map[string][]string{} // by what gets them
 	for _, g := range lost {
-		name, definition := g.proposeMiddleware(a.site)
+		name, definition := g.proposeMiddleware(a.site, Object{"usersFile": "private/users"})
 		setAt(data, []string{"http", middlewares, name}, definition)
 
 		owner := "the service"
@@ -69,7 +69,7 @@ func (g LostGuard) needsCopy() bool {
 }
 
 // proposeMiddleware leaves the users and addresses of a login to the user: they may be secret.
-func (g LostGuard) proposeMiddleware(site Site) (name string, definition any) {
+func (g LostGuard) proposeMiddleware(site Site, users Object) (name string, definition any) {
 	name = site.prefixName(g.name)
 	if g.listedAs == "" {
 		name = site.prefixName(strings.ReplaceAll(g.kind, " ", "-"))
@@ -85,9 +85,9 @@ func (g LostGuard) proposeMiddleware(site Site) (name string, definition any) {
 	case typeName == "forwardauth":
 		return name, Object{"forwardAuth": Object{"address": "ITS_URL"}}
 	case typeName == "digestauth":
-		return name, Object{"digestAuth": Object{"usersFile": "private/users"}}
+		return name, Object{"digestAuth": users}
 	case g.kind == login, g.listedAs == "":
-		return name, Object{"basicAuth": Object{"usersFile": "private/users"}}
+		return name, Object{"basicAuth": users}
 	}
 	return name, "ITS_DEFINITION"
 }
@@ -151,7 +151,7 @@ func (a *Access) proposeRouters(lost []LostGuard) Object {
 			setField(router, "tls", clone(field(a.inherited, "tls")))
 			setAt(router, []string{"tls", "options"}, g.name)
 		default: // until the user has defined it, Traefik keeps the router switched off
-			own, _ := g.proposeMiddleware(a.site)
+			own, _ := g.proposeMiddleware(a.site, nil)
 			addMiddleware(router, own)
 		}
 	}
@@ -176,7 +176,7 @@ func (a *Access) DescribeUndefined(lost []LostGuard) string {
 	for _, g := range lost {
 		hasNoMiddleware := g.listedAs == "" && slices.Contains([]string{login, addressList, requiredHeader}, g.kind)
 		if hasNoMiddleware || g.needsCopy() {
-			name, definition := g.proposeMiddleware(a.site)
+			name, definition := g.proposeMiddleware(a.site, Object{"users": []any{"ITS_USERS"}}) // Ringside ships no file there
 			setAt(data, []string{"http", middlewares, name}, definition)
 		}
 	}

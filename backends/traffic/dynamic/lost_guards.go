@@ -163,7 +163,20 @@ func (a *Access) FindLostGuards(p Project) (lost []LostGuard) {
 }
 
 func (x guardSearch) listNames() []string {
-	return append([]string{strings.ToLower(x.site.Domain)}, x.Names...)
+	return append([]string{strings.ToLower(x.site.Domain)}, x.listFurtherNames()...)
+}
+
+// listFurtherNames includes those that the user has written into the rule of the site's router.
+func (x guardSearch) listFurtherNames() []string {
+	domain, names := strings.ToLower(x.site.Domain), slices.Clone(x.Names)
+	for _, g := range x.own {
+		for _, host := range g.hosts {
+			if slices.Contains(g.hosts, domain) && host != domain && !slices.Contains(names, host) && !x.redirects(g) {
+				names = append(names, host)
+			}
+		}
+	}
+	return names
 }
 
 // listRoutersOfSite returns the routers in labels that the site's router stands in for.
@@ -225,7 +238,7 @@ func (x guardSearch) compare(part string, labelled, own []gateway) (lost []LostG
 		isRepeated := slices.ContainsFunc(lost, guard.isSame)
 		if i >= 0 && !isRepeated && !x.guardsPaths(guard) {
 			guard.into = own[i]
-			guard.names = x.Names
+			guard.names = x.listFurtherNames()
 			guard.spared = x.listSpared(guard, labelled)
 			lost = append(lost, guard)
 		}

@@ -161,6 +161,20 @@ func TestOnlyARouterThatStaysOnGuardsPaths(t *testing.T) {
 	}
 }
 
+func TestANameInTheSitesOwnRuleNeedsItsGuardToo(t *testing.T) {
+	const guarded = "http: {middlewares: {own: {basicAuth: {}}}, routers: {paths: {rule: 'Host(`shop.example`) && PathPrefix(`/admin`)', middlewares: [own]}}}"
+	project := Project{Web: "web", Labels: Labels{"web": labelsOf(siteRule, adminRule, "r.admin.middlewares=team", teamLogin)}}
+	twoNames := strings.ReplaceAll(releasedSite, "Host(`shop.example`)", "Host(`shop.example`) || Host(`www.shop.example`)")
+
+	access := shop.ReadAccess(Directory{shop.File: twoNames, "guards.yml": guarded})
+	got := access.AdviseRouters(access.FindLostGuards(project))
+	for _, want := range []string{"|| Host(`www.shop.example`)) && PathPrefix(`/admin`)", "users: [ITS_USERS]"} {
+		if !strings.Contains(got, want) {
+			t.Errorf("got %q, want it to have %q", got, want)
+		}
+	}
+}
+
 func TestAdviceNamesTheSiteAndWhatItCloses(t *testing.T) {
 	access := shop.ReadAccess(Directory{shop.File: releasedSite})
 	for want, labels := range map[string]map[string]string{
