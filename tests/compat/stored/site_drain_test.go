@@ -31,6 +31,12 @@ hosts:
 units: [{name: d, hosts: "server,server2", pid_file: /run/d.pid, settle: 10ms}]
 `
 
+// hideEarlierJobs is needed because the servers share root's home with this machine. The recorded run always
+// has the same ID, so it would take the job of an earlier test for its own.
+const hideEarlierJobs = `mkdir -p -m 700 /root/.ringside
+mount -t tmpfs -o mode=700 jobs /root/.ringside
+`
+
 // startDaemon gives a server the unit d, which serves a page.
 const startDaemon = `mkdir -p /etc/ringside /run/www
 echo environment=development >/etc/ringside/marker
@@ -71,7 +77,7 @@ func balancedServers(w *world) {
 	w.startServers(2)
 	w.write(initFile, balancedFleet)
 	for _, server := range []string{"server", "server2"} {
-		w.rig("server", "in", server, "sh", "-ec", startDaemon)
+		w.rig("server", "in", server, "sh", "-ec", hideEarlierJobs+startDaemon)
 	}
 	w.onServer(startBalancer)
 	sshtest.Until(w.t, "a checked server", func() bool { return strings.Count(w.tellBalancer("show stat -1 4 -1"), "L4OK") == 2 })
