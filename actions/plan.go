@@ -62,9 +62,9 @@ type Plan struct {
 	// a guard warns, a single key confirms it, even in production.
 	Harmless bool
 
-	// ProductionLast means that the plan is meant to span environments: it reaches production only
-	// after the others have been compared with before.
-	ProductionLast bool
+	// SpansEnvironments means that the plan is meant to: it reaches production only after the others
+	// have been compared with before, or it removes only what nothing uses and can be fetched again.
+	SpansEnvironments bool
 
 	// Urgent marks a rollback that users are waiting for. The plan runs, with a warning,
 	// even if the ledger is broken and cannot record it.

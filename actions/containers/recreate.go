@@ -11,7 +11,6 @@ import (
 	"ringside/actions"
 	"ringside/actions/containers/remains"
 	"ringside/actions/containers/updates"
-	"ringside/backends/base/human"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -215,7 +214,7 @@ func (b *recreateBuilder) buildOne(ctx context.Context, t fleet.Target) (*action
 	if err := b.finishDraft(ctx, d); err != nil {
 		return nil, err
 	}
-	d.tell("rollback/kept", actions.Note, "the old container is kept as "+d.aside()+" for a rollback, for "+human.Span(d.Retain))
+	d.tell("rollback/kept", actions.Note, d.describeKeeping(d.aside()))
 
 	reaches, err := readReach(ctx, b.env, b.engines, []*docker.Container{c})
 	if err != nil {

@@ -37,17 +37,15 @@ func timesCopied(c *docker.Container) int {
 	return n
 }
 
+func (d *draft) keepsImageName() bool { return d.Ref == d.c.Image+":"+d.c.Tag && !d.c.Pinned }
+
 // planForCompose decides whether the old container is hidden from Compose.
 func (d *draft) planForCompose(ctx context.Context, behind remains.Legacy, replaced []*docker.Container) error {
 	if d.c.Project == "" {
 		return nil
 	}
 
-	sameName := d.Ref == d.c.Image+":"+d.c.Tag && !d.c.Pinned
-	d.Compose = sameName && d.c.Labels[docker.LabelComposeImage] != ""
-	if !sameName {
-		d.tell("compose/outdated", actions.Note, "change the Compose file of "+d.c.Project+" too")
-	}
+	d.Compose = d.keepsImageName() && d.c.Labels[docker.LabelComposeImage] != ""
 	if d.c.Labels[docker.LabelComposeImage]+d.c.Labels["com.docker.compose.config-hash"] == "" {
 		return nil // Compose built only its image, and ignores the container
 	}
@@ -185,18 +183,6 @@ func (x recreating) hide() actions.Step {
 	}
 }
 
-// retagForCompose gives the tag back to the new image, after a rollback that did not last.
-func (x recreating) retagForCompose(ctx context.Context) error {
-	if !x.p.Undo || !x.Compose {
-		return nil
-	}
-	c, err := x.fresh(ctx)
-	if c == nil || x.Offered == "" {
-		return err
-	}
-	return x.e.TagAs(ctx, c.ImageID, x.Ref)
-}
-
 // exchangeOld replaces the old container with its opposite, unless it is as wanted. It can be killed
 // and called again at any point.
 func (x recreating) exchangeOld(ctx context.Context, pr actions.Progress, wanted func(*docker.Container) bool) error {
@@ -208,7 +194,7 @@ func (x recreating) exchangeOld(ctx context.Context, pr actions.Progress, wanted
 		return actions.NothingDone(errors.New(old.Name + " is running"))
 	}
 
-	if err := x.copyOld(ctx, old); err != nil {
+	if err := x.copyOld(ctx, pr, old); err != nil {
 		_, left := x.settleCopy(ctx, pr)
 		return cmp.Or(left, actions.NothingDone(err))
 	}
@@ -240,7 +226,7 @@ func (x recreating) settleCopy(ctx context.Context, pr actions.Progress) (*docke
 	}
 }
 
-func (x recreating) copyOld(ctx context.Context, old *docker.Container) error {
+func (x recreating) copyOld(ctx context.Context, pr actions.Progress, old *docker.Container) error {
 	original, err := x.e.Original(ctx, old.ID)
 	if err != nil {
 		return err
@@ -253,6 +239,7 @@ func (x recreating) copyOld(ctx context.Context, old *docker.Container) error {
 	spec.SetLabel(docker.LabelCopyOf, x.Old.ID)
 	spec.SetLabel(labelCopies, strconv.Itoa(timesCopied(old)+1))
 	x.FileRule.LabelConfigs(&spec)
+	needsTag := false
 	if isHidden(old) {
 		if err := x.rejoinRestored(ctx, &spec); err != nil {
 			return err
@@ -260,11 +247,7 @@ func (x recreating) copyOld(ctx context.Context, old *docker.Container) error {
 
 		// The container must have its image by name again, and Compose must not update it once more.
 		spec.Config.Image = cmp.Or(x.OldRef, x.Ref)
-		if ref := spec.Config.Image; !strings.Contains(ref, "@") && !namesID(ref, old.ImageID) {
-			if err := x.e.TagAs(ctx, old.ImageID, ref); err != nil {
-				return err
-			}
-		}
+		needsTag = !strings.Contains(spec.Config.Image, "@") && !namesID(spec.Config.Image, old.ImageID)
 		spec.ShowToCompose()
 	} else {
 		if err := x.checkNoGuestIsLeft(ctx, old); err != nil {
@@ -273,7 +256,12 @@ func (x recreating) copyOld(ctx context.Context, old *docker.Container) error {
 		spec.HideFromCompose()
 	}
 
-	id, _, err := x.e.Create(ctx, x.copyName(), spec)
+	var id string
+	if needsTag {
+		id, err = x.createUnderTag(ctx, pr, old, spec)
+	} else {
+		id, _, err = x.e.Create(ctx, x.copyName(), spec)
+	}
 	if err != nil {
 		return err
 	}

@@ -71,6 +71,11 @@ func (b *recreateBuilder) planFiles(ctx context.Context, d *draft) error {
 
 	conflict := actions.NewFinding(findingConflict, actions.Warn, d.Old.String(), "")
 	d.YieldsAll = actions.UnattendedIn(ctx).Names(d.Old, conflict) || b.env.NamesWarning(findingConflict)
+
+	if d.c.Project != "" && !d.keepsImageName() {
+		text := "change the Compose file of " + d.c.Project + " too, or Compose will bring the old image back"
+		b.findings = append(b.findings, leadingNote("compose/outdated", d.Old.String(), text))
+	}
 	return d.planForCompose(ctx, legacy, b.replaced)
 }
 

@@ -8,6 +8,7 @@ import (
 	"ringside/actions"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 )
 
 // This file keeps two recreates of one container apart.
@@ -19,7 +20,9 @@ func (r recreation) halfRecreated(ctx context.Context, env *actions.Env, e *dock
 		return found
 	}
 	if _, err := e.Get(ctx, r.staged()); err == nil { // the run may be another account's
-		return blockHalfRecreated(r.Old, "a recreate has not finished, and left "+r.staged())
+		found := blockHalfRecreated(r.Old, "a recreate has not finished, and left "+r.staged())
+		found[0] = found[0].Advise(" on the machine that started it. If that is gone, start the container, check its restart policy, and run ", advice.Command("containers remove", r.Old.Scope+"/"+r.staged()))
+		return found
 	} else if !docker.IsNotFound(err) {
 		return []actions.Finding{actions.NotChecked("state/rival-unread", r.Old.String(), "whether an earlier recreate has finished: "+fleet.Reason(err))}
 	}

@@ -42,7 +42,7 @@ func (r recreation) plan(env *actions.Env, engines Engines) (*actions.Plan, erro
 		return nil, fmt.Errorf("engine %s of container %s is not in the fleet any more", r.Old.Scope, r.Old.Name)
 	}
 	p := &actions.Plan{Kind: RecreateID, Title: "recreate " + r.Old.String() + " from " + docker.ShortImage(r.Ref), Params: raw, Parallel: 1,
-		Restored: "The old container was restored as " + r.Old.Name + "."}
+		Restored: "The old container was restored as " + r.Old.Name + "." + describeStayingTag([]member{{Recreates: &r}})}
 	if !r.Running {
 		p.Restored = r.leftStopped()
 	}

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"ringside/actions"
 	"ringside/actions/containers/updates"
@@ -86,12 +87,14 @@ func (b *recreateBuilder) buildRollback(ctx context.Context, targets []fleet.Tar
 
 // findLatestUpdates returns the attempts that made the targets. In a project, only its latest run counts.
 func (b *recreateBuilder) findLatestUpdates(ctx context.Context, targets []fleet.Target) (chosen []attempt, _ error) {
+	var present []*docker.Container
 	made := map[string]*docker.Container{}
 	for _, r := range readAll(ctx, b.engines, targets) {
 		if r.err != nil {
 			return nil, r.err
 		}
 		if !isSpare(r.c) {
+			present = append(present, r.c)
 			made[r.c.Labels[labelRecreated]] = r.c
 		}
 	}
@@ -112,9 +115,32 @@ func (b *recreateBuilder) findLatestUpdates(ctx context.Context, targets []fleet
 	}
 
 	if chosen == nil {
-		return nil, fmt.Errorf("nothing to roll back; %w: %s was not created by a recorded update. Without a team database, only the account that ran an update has its record", actions.ErrNoWay, subject(targets, "container"))
+		return nil, b.history.explainNoRollback(present, subject(targets, "container"))
 	}
 	return b.addSiblings(ctx, chosen, made)
+}
+
+// explainNoRollback says why no recorded update has made any of the containers.
+func (h history) explainNoRollback(present []*docker.Container, subject string) error {
+	var run string
+	var commands []string
+	for _, a := range slices.Backward(h) {
+		i := slices.IndexFunc(present, func(c *docker.Container) bool { return c.Engine == a.Old.Scope && c.Name == a.Old.Name })
+		if i < 0 || a.Offered == "" || !a.Compose {
+			continue
+		}
+
+		run = cmp.Or(run, a.run)
+		if a.run == run && present[i].ImageID != a.OldImage && !slices.Contains(commands, a.tagCommand()) {
+			commands = append(commands, a.tagCommand())
+		}
+	}
+
+	if commands == nil {
+		return fmt.Errorf("nothing to roll back; %w: no recorded update has created %s. Without a team database, only the account that ran an update has its record", actions.ErrNoWay, subject)
+	}
+	return fmt.Errorf("cannot roll back; %w: since the update in run %s, Compose or another tool has created %s anew. For the earlier image, run %s, and then `docker compose up -d`",
+		actions.ErrNoWay, run, subject, strings.Join(commands, " and "))
 }
 
 // addSiblings adds the containers that have gone from the same image to the same image, in whichever run

@@ -13,7 +13,6 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/containers/updates"
-	"ringside/backends/base/human"
 	"ringside/backends/base/stable"
 	"ringside/backends/docker"
 	"ringside/backends/docker/sharing"
@@ -258,7 +257,7 @@ func (b *recreateBuilder) prepareMember(ctx context.Context, c *docker.Container
 		d.guardAgainstOlder()
 	}
 
-	d.tell("rollback/kept", actions.Note, "the old container is kept as NAME-old-ID for a rollback, for "+human.Span(d.Retain))
+	d.tell("rollback/kept", actions.Note, d.describeKeeping("NAME-old-ID"))
 	d.Change = d.describeChange()
 	_, change := d.sides()
 	b.findings = append(b.findings, change)

@@ -33,6 +33,16 @@ func (b *recreateBuilder) retentionOn(e *docker.Engine) time.Duration {
 	return cmp.Or(asked, e.Spec().Updates.Keep, defaultRetention)
 }
 
+// describeKeeping says what becomes of the old container, which is kept under the given name.
+func (d *draft) describeKeeping(name string) string {
+	text := "the old container is kept as " + name + " for a rollback, for " + human.Span(d.Retain)
+	hasVolume := slices.ContainsFunc(d.c.Storage, func(s docker.Storage) bool { return s.Volume != "" })
+	if d.c.Project != "" && hasVolume {
+		text += "; until then, `docker compose down -v` cannot delete its volumes"
+	}
+	return text
+}
+
 // expired is a container or an image that an earlier update kept, and whose time is over.
 type expired struct {
 	fleet.Target

@@ -253,6 +253,9 @@ func RejectedImages(runs []actions.RunRecord, state *watch.State) (problems []pr
 
 		p := problem.Problem{ID: problem.ImageRejected.Of(a.Old.String()), Severity: problem.Warning, System: "docker", Subject: c.Target(), Since: a.ended,
 			Text: "not updated: its new image " + a.fate(), Why: fmt.Sprintf("updates skip %s (%.19s)", docker.ShortImage(a.Ref), a.Offered)}
+		if a.outcome == failedToStart && a.Compose {
+			p.Why += "; `docker compose up` does not, unless you move the tag back with " + a.tagCommand()
+		}
 		p.Advise("publish a fixed image, or try this one again: %s", adviseImage(c, facts.Containers, a.Ref))
 		problems = append(problems, p)
 	}

@@ -25,6 +25,7 @@ type keptFiles struct {
 	successor  string
 	places     []string
 	isOnlyCopy bool // of a database or of users' data
+	isOrphan   bool // its successor has been removed
 	since      time.Time
 }
 
@@ -61,6 +62,7 @@ func readKeptFiles(s actions.StepRecord, state *watch.State, now time.Time) kept
 	// A container that Compose has made since then got none of the files.
 	expires, _ := time.Parse(time.RFC3339, cmp.Or(s.Notes[noteExpires]...))
 	successor := sharing.Of(facts).Named(s.Target.Name)
+	kept.isOrphan = successor == nil
 	hasLostHeir := now.After(expires) && successor != nil && !succeeds(successor, kept.Container)
 
 	kept.places = s.Notes[noteOnlyCopy]
@@ -109,7 +111,7 @@ const fromBeforeUpdate = " from before an update"
 // DescribeKeptFiles returns a quiet line for each other old container with files of its own, or one for many.
 func DescribeKeptFiles(runs []actions.RunRecord, state *watch.State, now time.Time) (lines []notices.Notice) {
 	for _, kept := range findKeptFiles(runs, state, now) {
-		if kept.isOnlyCopy {
+		if kept.isOnlyCopy || kept.isOrphan {
 			continue
 		}
 		lines = append(lines, notices.Notice{
@@ -148,4 +150,48 @@ func foldKeptFiles(lines []notices.Notice) notices.Notice {
 	all.Why = strings.Join(each, "; ")
 	all.Subject = fleet.Fold(slices.Compact(slices.Sorted(slices.Values(engines))))
 	return all
+}
+
+// DescribeOrphans returns a quiet line for each engine with old containers whose successors have been removed.
+// No update comes to those again, so they never expire.
+func DescribeOrphans(engines []fleet.Engine, state *watch.State) (lines []notices.Notice) {
+	for _, e := range engines {
+		facts, _ := docker.Latest(state, e.Name)
+		if facts == nil {
+			continue
+		}
+
+		var orphans []fleet.Target
+		var names []string
+		for _, c := range facts.Containers {
+			if isOrphan(c, sharing.Of(facts)) {
+				orphans = append(orphans, c.Target())
+				names = append(names, c.Target().String())
+			}
+		}
+		if orphans == nil {
+			continue
+		}
+
+		remove := advice.Command("containers remove", names...)
+		lines = append(lines, notices.Notice{
+			Kind:    notices.Kept,
+			Subject: fleet.Fold(names),
+			Targets: orphans,
+			Text:    "kept for a rollback, but the new container is gone",
+			Why:     "such an old container does not expire, and keeps its volumes in use",
+			Do:      "to delete it, run " + remove.String(),
+			Advice:  remove,
+			Count:   len(orphans),
+		})
+	}
+	return lines
+}
+
+func isOrphan(c *docker.Container, all sharing.Picture) bool {
+	if c.State == docker.Running || !strings.Contains(c.Name, "-old-") { // spares most containers the search
+		return false
+	}
+	name, isKept := c.Replaced()
+	return isKept && all.Named(name) == nil && all.Named(stagedName(name, c.ID)) == nil
 }

@@ -82,7 +82,9 @@ func (g *groupGate) recover(ctx context.Context, m actions.Mover) actions.Recove
 	anyRan, allLive := g.readNewContainers(ctx)
 	if anyRan && failed != nil {
 		if kept := g.goBackInPart(ctx, m, failed); kept != nil {
-			return actions.Recovered{Text: fmt.Sprintf("Rolled back automatically: %s. That fixed the failure; still on the new image: %s.", namesOfNew(g.members[len(kept):]), namesOfNew(kept))}
+			returned := g.members[len(kept):]
+			text := fmt.Sprintf("Rolled back automatically: %s. That fixed the failure; still on the new image: %s.", namesOfNew(returned), namesOfNew(kept))
+			return actions.Recovered{Text: text + describeStayingTag(returned)}
 		}
 	}
 

@@ -49,12 +49,9 @@ func (u update) plan(env *actions.Env, engines Engines) (*actions.Plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &actions.Plan{Kind: RecreateID, Params: raw, Parallel: 1, ProductionLast: true,
+	p := &actions.Plan{Kind: RecreateID, Params: raw, Parallel: 1, SpansEnvironments: true,
 		Restored: "That container and the containers stopped with it are back in their previous state."}
-	isByHand := func(m member) bool { return m.Recreates != nil && !m.Recreates.Compose }
-	if !slices.ContainsFunc(slices.Concat(u.Groups...), isByHand) {
-		p.Restored += " The tag still points to the new image, so `docker compose up` would install it."
-	}
+	p.Restored += describeStayingTag(slices.Concat(u.Groups...))
 
 	var replaced []fleet.Target
 	var groupOf []int // by step

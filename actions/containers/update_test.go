@@ -124,6 +124,31 @@ func TestKeptContainersExpireUnlessTheyHaveData(t *testing.T) {
 	}
 }
 
+func TestAnOldContainerWithoutASuccessorIsNamed(t *testing.T) {
+	t.Parallel()
+	l, r := newLab(t)
+	gone, stays := r.addProject("gone"), r.addProject("stays")
+	l.Push(image)
+	r.carryOut(t, r.build(t, containers.RecreateID, sweeping, gone, stays), actions.Succeeded)
+	l.Engine("tokyo-1").Remove(gone.Name)
+
+	r.look(t)
+	got := containers.DescribeOrphans(r.specs, r.state)
+	if len(got) != 1 || got[0].Count != 1 || !strings.Contains(got[0].Do, "containers remove tokyo-1/gone-web-1-old-") {
+		t.Errorf("got %+v, want one line on the old container of gone", got)
+	}
+}
+
+func TestANewTagLeadsToTheComposeFile(t *testing.T) {
+	t.Parallel()
+	l, r := newLab(t)
+	l.Push("team/wiki:2")
+	p := r.build(t, containers.RecreateID, actions.Args{"image": "team/wiki:2"}, r.addProject("wiki"))
+	if !slices.ContainsFunc(p.Findings, func(f actions.Finding) bool { return f.ID() == "compose/outdated" && f.Leads }) {
+		t.Errorf("got %s, want a note on the Compose file that --yes prints too", said(p.Findings))
+	}
+}
+
 func TestTheJobUpdatesOnceInItsWindow(t *testing.T) {
 	t.Parallel()
 	l, first := newLab(t)

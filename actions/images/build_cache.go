@@ -87,7 +87,7 @@ func (p cacheParams) plan(engines Engines) (*actions.Plan, error) {
 		return nil, err
 	}
 
-	plan := &actions.Plan{Kind: pruneCacheID, Params: raw, Parallel: askMost}
+	plan := &actions.Plan{Kind: pruneCacheID, Params: raw, Parallel: askMost, SpansEnvironments: true}
 	var total int64
 	for _, prune := range p.Engines {
 		e, ok := engines.Engine(prune.Engine.Name)

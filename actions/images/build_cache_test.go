@@ -19,6 +19,9 @@ func TestPruneOfTheBuildCacheKeepsWhatIsRecent(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	if !p.SpansEnvironments {
+		t.Error("got a plan that warns of a second environment, want a prune of all engines to pass")
+	}
 	if err := p.Steps[0].Do(t.Context(), unheard{}); err != nil {
 		t.Fatal(err)
 	}

@@ -50,7 +50,7 @@ func kept(kind string, items []*stock.Item, r stock.Removal) []actions.Finding {
 	}
 	why := map[stock.Use]string{stock.Running: "in use", stock.Stopped: "for stopped containers"}
 	if why[stock.Kept], why[stock.Unused] = "base images, releases or on hold", "not in this prune"; kind == fleet.KindVolume {
-		why[stock.Kept], why[stock.Unused] = "for sandboxes, holds or external storage", "named or too recent"
+		why[stock.Kept], why[stock.Unused] = "for sandboxes, holds, records or external storage", "named or too recent"
 	}
 	var parts []string
 	for _, u := range slices.Backward(stock.Uses) {

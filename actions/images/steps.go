@@ -66,7 +66,7 @@ func (p params) plan(kind string, engines Engines) (*actions.Plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	plan := &actions.Plan{Kind: kind, Title: p.Title, Params: raw, Parallel: 1, StopAt: 3}
+	plan := &actions.Plan{Kind: kind, Title: p.Title, Params: raw, Parallel: 1, StopAt: 3, SpansEnvironments: kind == fleet.KindImage+".prune"}
 	for _, it := range p.Items {
 		e, ok := engines.Engine(it.Scope)
 		if !ok {

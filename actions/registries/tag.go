@@ -190,6 +190,9 @@ func deleteAction(r Registries) actions.Action {
 				if registry.IsDigest(tag) {
 					return nil, &actions.ArgumentError{Err: fmt.Errorf("delete: %s is a digest, which would delete all of its tags: name the tags", t)}
 				}
+				if !registry.IsTag(tag) {
+					return nil, &actions.ArgumentError{Err: fmt.Errorf("delete: %s is no valid tag, and patterns are not expanded: name each tag", t)}
+				}
 				digest, err := reg.Digest(ctx, repository, tag)
 				if registry.IsMissing(err) {
 					notes = append(notes, t.String()+" does not exist")

@@ -8,6 +8,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/services/data"
+	"ringside/backends/base/human"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/docker"
 	"ringside/backends/docker/routes"
@@ -122,5 +123,11 @@ func (b *planner) reroute(s *sandbox.Sandbox, recipe sandbox.Recipe) []routes.Ro
 		b.say("mapped-route", actions.Note, s, "its routes are already in use, so %s", strings.Join(changes, ", "))
 	}
 	recipe.Reroute(renaming)
+
+	// A live site that is down at this moment claims nothing, and will share its name when it returns.
+	isOwn := func(host string) bool { return strings.Contains(host, strings.ToLower(s.Name)) }
+	if common := slices.DeleteFunc(recipe.Hosts(), isOwn); len(common) > 0 {
+		b.say("mapped-route", actions.Note, s, "it gets the requests for %s; if a live site uses that name too, put ${COMPOSE_PROJECT_NAME} in the route", sanitize.Line(human.Few(common, 3)))
+	}
 	return renaming.Taken
 }

@@ -65,6 +65,7 @@ func TestATakenRouteIsRenamedOrStopped(t *testing.T) {
 		blocked        bool
 	}{
 		{"labels: {traefik.http.routers.w.rule: 'Host(`wiki.test`)'}", "router w becomes two-w, host wiki.test becomes two.wiki.test", false},
+		{"environment: [VIRTUAL_HOST=down.test]", "it gets the requests for down.test; if a live site", false},
 		{"environment: [VIRTUAL_HOST=shop.test]", "host shop.test becomes two.shop.test", false},
 		{"labels: {traefik.http.routers.x.rule: 'Path(`/x`)'}", "both claim the Traefik rule", true},
 		{"labels: {traefik.http.routers.x.rule: 'Path(`/x`)', traefik.enable: 'false'}", "", false},

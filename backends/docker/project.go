@@ -54,6 +54,9 @@ func (c *Container) IsProjectMember() bool {
 	return c.Project != "" && !kept && !c.IsOneOff()
 }
 
+// Project returns the Compose project that the container will belong to, or "".
+func (s *Spec) Project() string { return s.Config.Labels[composeProject] }
+
 // HideFromCompose renames Compose's labels, so that it neither starts nor removes the container.
 func (s *Spec) HideFromCompose() {
 	s.renameLabels(composePrefix, hiddenPrefix)

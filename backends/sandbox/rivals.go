@@ -40,6 +40,22 @@ func (r Recipe) MayHaveRivals() bool {
 	return false
 }
 
+// Hosts returns the host names under which proxies will find the containers that are made from r.
+func (r Recipe) Hosts() (hosts []string) {
+	if r.project == nil {
+		return nil
+	}
+	for _, m := range r.project.Members {
+		for _, route := range routes.Of(m.Routing()) {
+			if route.Kind == routes.Host {
+				hosts = append(hosts, route.Name+route.Within)
+			}
+		}
+	}
+	slices.Sort(hosts)
+	return slices.Compact(hosts)
+}
+
 // Reroute changes the routes of the containers that will be made from r.
 func (r Recipe) Reroute(renaming routes.Renaming) {
 	if r.project == nil || renaming.Taken == nil {

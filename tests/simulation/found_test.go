@@ -130,6 +130,7 @@ var found = map[string]string{
 		aoi$ ringside containers recreate e1/cache --image redis:8 # kill-after 17
 		ben$ ringside containers recreate e1/cache --image redis:8
 		it says a recreate has not finished
+		it says ringside containers remove e1/cache-new-bac8d8
 		aoi$ ringside containers recreate e1/cache --image redis:8
 		it says did not finish recreating it`,
 	"a killed recreate is resumed after another has replaced the container": `

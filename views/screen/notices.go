@@ -34,6 +34,7 @@ func (s *Snapshot) listNotices(world deployed.Picture, hidden []notices.HiddenPr
 		notices.DescribeUnread(world),
 		notices.DescribeDrained(drained),
 		containers.DescribeKeptFiles(s.Runs, s.State, s.Now),
+		containers.DescribeOrphans(s.Fleet.Engines, s.State),
 		notices.DescribeStops(s.listStopsWithHolds(), s.Services),
 	)
 }

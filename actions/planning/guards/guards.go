@@ -72,7 +72,7 @@ func checkEnvironments(_ context.Context, _ *actions.Env, p *actions.Plan) actio
 	slices.Sort(parts)
 
 	level := actions.Warn
-	if p.ProductionLast {
+	if p.SpansEnvironments {
 		level = actions.Note
 	}
 	return actions.Found(actions.Finding{Guard: "environment", Level: level, Text: fmt.Sprintf("the targets span %d environments: %s", len(names), strings.Join(parts, ", "))})
