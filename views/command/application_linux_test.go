@@ -213,6 +213,7 @@ func (b bareServers) killRestore(arguments string) string {
 until my 'SHOW PROCESSLIST' | grep -q SLEEP; do sleep 0.1; done`)
 	pid := b.shell("ringside services restore shop " + arguments + quickRestore + " >../killed 2>&1 & echo $!")
 	b.withData(`until docker exec shop-wiki-1 mariadb -phunter2 -e 'SHOW PROCESSLIST' | grep -q 'DROP DATABASE'; do [ $SECONDS -lt 180 ] || { cat ../killed; exit 1; }; sleep 0.2; done`)
+	b.expect("XDG_STATE_HOME=$PWD/../other ringside services backup shop --dry-run | grep -c 'may be incomplete' || true", "0") // it would wait
 	b.shell("kill -9 " + pid)
 	b.withData("docker restart shop-wiki-1; until docker exec shop-wiki-1 mariadb -phunter2 -e 'DO 1'; do [ $SECONDS -lt 180 ]; sleep 0.2; done")
 

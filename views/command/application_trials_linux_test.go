@@ -48,6 +48,7 @@ my 'CREATE TABLE past (n int) WITH SYSTEM VERSIONING; INSERT INTO past VALUES (7
 	b.expect("curl -fsS https://shop.example/uploads/1", "1")
 	b.expectOnServer("write 3; my 'SELECT n FROM past FOR SYSTEM_TIME ALL'", "7")
 	b.expect("! ringside runs resume "+run+" --yes --reason test", "the latest restore is")
+	b.expect("ringside runs rollback "+run+" --dry-run | cat", "the latest restore is")
 	b.expectData("count '> 0'", 2)
 
 	// No dump of this database loads, since pg_restore clears the search path.

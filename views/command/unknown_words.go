@@ -36,7 +36,7 @@ var foreignWords = map[string][]wish{
 	"dump snapshot snapshots":            {wishBackup, wishListBackups},
 	"describe show":                      {wishShowService, {"show a host", "ringside hosts show"}, {"show a container", "ringside containers show"}},
 	"drain cordon":                       {{"patch hosts in turn, without an outage", "ringside hosts maintain"}, {"move a Swift disk's data away", "ringside swift rings drain"}},
-	"lock locks freeze":                  {{"block plans on a target", "ringside hold add"}, {"see which runs hold a lock", "ringside runs list --unfinished"}},
+	"lock locks freeze":                  {{"block plans on a target", "ringside hold add"}, {"see which runs hold a lock", "ringside runs list"}},
 	"pull":                               {{"pull an image", "ringside engines pull"}, {"pull the images of a Compose project", "ringside projects pull"}},
 	"scale":                              {{"apply a new number of replicas from Compose", "ringside deploy --swap"}},
 	"undo revert":                        {wishRollback, {"undo the steps of a run", "ringside runs rollback"}},

@@ -155,11 +155,7 @@ func (find ProjectFinder) buildBackup(ctx context.Context, env *actions.Env, w s
 		return nil, fmt.Errorf("backup: %w", cmp.Or(found.CheckWhole(), checkPartsExist(found), nothing))
 	}
 
-	t.Include(services.CheckRestore(s, found.History))
-	if found.History.Restore.Unfinished {
-		p.Despite = found.History.Restore.Run
-	}
-	p.judgeClosedSite(ctx, &t, env, w, found)
+	p.judgeUnfinishedRuns(ctx, &t, env, w, found)
 	t.Add("backup/sources", actions.Note, s.Name, "saves %s in %s", cmp.Or(data.Describe(found.Wanted()), "its data"), p.Dir)
 	for _, text := range leftOut {
 		t.Add("backup/left-out", actions.Note, s.Name, "leaves out %s", text)

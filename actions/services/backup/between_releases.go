@@ -29,13 +29,23 @@ func checkNotBetweenReleases(found *data.List) error {
 	return advice.Errorf("its data may be half migrated: run %s has left a release of the service unfinished. First deploy again, or run: %s", change.Run, advice.Action("service.rollback", found.Target()))
 }
 
-// judgeClosedSite blocks the backup of such data, unless that run is alive: then the backup waits for its turn.
-func (p *saving) judgeClosedSite(ctx context.Context, t *services.Findings, env *actions.Env, w services.World, found *data.List) {
+// judgeUnfinishedRuns blocks the backup of such data, and of half-restored data, unless that run is alive:
+// then the backup waits for its turn, and looks again.
+func (p *saving) judgeUnfinishedRuns(ctx context.Context, t *services.Findings, env *actions.Env, w services.World, found *data.List) {
 	unsound := checkNotBetweenReleases(found)
-	if unsound == nil {
+	halfRestored := services.CheckRestore(found.Service, found.History)
+	if unsound == nil && halfRestored == nil {
 		return
 	}
-	if holder, _ := lock.FindHolder(ctx, env, w, found.Service); holder == "" {
+	if holder, _ := lock.FindHolder(ctx, env, w, found.Service); holder != "" {
+		return
+	}
+
+	t.Include(halfRestored)
+	if found.History.Restore.Unfinished {
+		p.Despite = found.History.Restore.Run
+	}
+	if unsound != nil {
 		t.Add("in-place/unfinished", actions.Block, found.Name, "%v", unsound)
 		p.Despite = cmp.Or(p.Despite, found.History.Change.Run)
 	}

@@ -22,7 +22,7 @@ func RestoreGuard(w services.World) actions.Guard {
 	return actions.Guard{Name: "restore", Check: func(ctx context.Context, env *actions.Env, p *actions.Plan) actions.Answer {
 		started := findStarted(p)
 
-		var t services.Findings
+		t := refuseOvertaken(ctx, env, w, p)
 		for _, engine := range slices.Sorted(maps.Keys(started)) {
 			on, err := readRestores(ctx, env, w, engine, started[engine])
 			if err != nil {

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
 	"ringside/actions/services/data"
+	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet/advice"
 )
 
@@ -85,11 +87,35 @@ func (r *restorer) isLatest() actions.Precondition {
 		if err != nil {
 			return err
 		}
-		if latest := estate.History.Restore.Run; !slices.Contains([]string{"", r.Run, r.Earlier.Run}, latest) {
-			return actions.Stale(advice.Errorf("the latest restore is run %s, so this run has nothing left to do; to end this run: %s", latest, advice.Command("runs dismiss", r.Run)))
+		if latest := estate.History.Restore.Run; r.isOvertakenBy(latest) {
+			return actions.Stale(advice.Errorf(overtakenText, latest, advice.Command("runs dismiss", r.Run)))
 		}
 		return nil
 	}}
+}
+
+const overtakenText = "the latest restore is run %s, so this run has nothing left to do; to end this run: %s"
+
+func (p restoring) isOvertakenBy(latest string) bool {
+	return !slices.Contains([]string{"", p.Run, p.Earlier.Run}, latest)
+}
+
+// refuseOvertaken says in the plan what isLatest would find in the run.
+func refuseOvertaken(ctx context.Context, env *actions.Env, w services.World, plan *actions.Plan) (found services.Findings) {
+	var p restoring
+	if plan.Kind != RestoreID || !plan.Continues() || json.Unmarshal(plan.Params, &p) != nil {
+		return nil
+	}
+	if !plan.Undo && hasSucceeded(plan, "start") { // a resume only checks
+		return nil
+	}
+
+	s, _ := env.Fleet.Service(p.Service)                 // the plan has found it
+	estate, _ := services.ReadReachableEstate(ctx, w, s) // the steps ask again
+	if latest := estate.History.Restore.Run; p.isOvertakenBy(latest) {
+		found.Refuse("restore/overtaken", s.Name, overtakenText, sanitize.Line(latest), advice.Command("runs dismiss", p.Run))
+	}
+	return found
 }
 
 func (r *restorer) beginStep() actions.Step {

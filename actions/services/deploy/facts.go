@@ -74,6 +74,7 @@ func (f *facts) readService(ctx context.Context, findings *services.Findings) (e
 	wg.Go("read the clock of "+f.service.Name, func() { f.requested = lock.ReadRequestTime(ctx, f.World, f.service) })
 	f.present = services.NowWithin(ctx, f.env, f.World, f.service, askLimit)
 	wg.Wait()
+	f.run = services.AfterAllReleases(f.run, f.present)
 
 	if f.setups, err = PresumeProxies(ctx, f.World, &f.present); err != nil {
 		return fmt.Errorf("deploy: %w", err)

@@ -359,7 +359,7 @@ func (o newContainer) addLabels(spec *docker.Spec, copies []string) {
 	spec.SetLabel(fleet.LabelRun, o.params.Run)
 	spec.SetLabel(fleet.LabelImage, o.params.Release.Image)
 	spec.SetLabel(fleet.LabelBy, o.params.Release.By)
-	spec.SetLabel(fleet.LabelOrder, actions.NewID(time.Now()))
+	spec.SetLabel(fleet.LabelOrder, max(o.params.Run, actions.NewID(time.Now())))
 	o.params.Release.Label(spec.SetLabel)
 
 	if o.place.Role.Name != "" {

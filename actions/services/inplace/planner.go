@@ -52,6 +52,7 @@ func (strategy Strategy) newPlanner(ctx context.Context, env *actions.Env, s fle
 		return nil, fmt.Errorf("nothing was changed: %w", err)
 	}
 	if kind == deployID {
+		p.plan.Run = services.AfterAllReleases(p.plan.Run, p.present)
 		if p.plan.Setups, err = deploy.PresumeProxies(ctx, p.world, &p.present); err != nil {
 			return nil, err
 		}

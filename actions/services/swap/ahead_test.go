@@ -3,6 +3,7 @@ package swap_test
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"ringside/actions"
 )
@@ -42,6 +43,23 @@ func TestRollbackGoesBack(t *testing.T) {
 	until(t, "blue is up", func() bool { st := r.look(t); ok, _ := st.Blue.Up(); return ok })
 	r.done(t, "service.rollback", nil)
 	r.expect(t, afterDeploy)
+}
+
+func TestAColleaguesFastClockDoesNotReorderReleases(t *testing.T) {
+	t.Parallel()
+	_, r := newLab(t, shape{})
+	own := r.env
+	fast := *own
+	fast.Now = func() time.Time { return time.Now().Add(10 * time.Minute) }
+
+	r.env = &fast
+	first := r.done(t, "service.deploy", actions.Args{"image": "2", "swap": "true"})
+	r.env = own
+	second := r.done(t, "service.deploy", actions.Args{"image": "3", "swap": "true"})
+
+	if p := r.build(t, "service.rollback", nil); p.Blocked() || second.ID <= first.ID {
+		t.Errorf("got run %s after %s, and\n%s\nwant a later ID and a rollback", second.ID, first.ID, said(p.Findings))
+	}
 }
 
 // If the live containers are removed, those that they replaced do not make the previous
