@@ -9,6 +9,7 @@ import (
 
 	"ringside/actions/services"
 	"ringside/actions/services/data"
+	"ringside/backends/docker/dump"
 	"ringside/backends/fleet"
 )
 
@@ -31,6 +32,22 @@ func TestARestoreNamesTheCommitToDeploy(t *testing.T) {
 		new(restoring).judgeFit(&tell, nil, fleet.Service{}, live, Manifest{Release: Release{Version: "1", Commit: "c0ffee"}})
 		if got := tell[0].Text; !strings.Contains(got, "commit c0ffee") {
 			t.Errorf("with %+v live: got %q, want the commit", live, got)
+		}
+	}
+}
+
+func TestAGapInWhatIsLoadedDoesNotStay(t *testing.T) {
+	queue := Item{Source: data.Source{Part: "queue", Database: dump.Redis, Volume: "shop_queue"}, Files: []string{"shop_queue.tar"}}
+	unread := Item{Source: data.Source{Volume: "shop_uploads"}}
+	p := restoring{Loads: []load{{Item: 0}, {Item: 1}}}
+
+	for gap, want := range map[string]bool{
+		queue.String() + ": its writes since the database's last snapshot": true,
+		"cache.db of " + queue.String() + ": it is too large":              false,
+		unread.String() + ": no space left":                                false,
+	} {
+		if got := p.replacesDespite(gap, []Item{queue, unread}); got != want {
+			t.Errorf("%s: got replaced %v, want %v", gap, got, want)
 		}
 	}
 }

@@ -114,6 +114,8 @@ func buildRestore(ctx context.Context, env *actions.Env, w services.World, s fle
 	for _, text := range slices.Concat(dropOutside(from.LeftOut), p.Outside, p.Kept) {
 		if named, isInDoubt := strings.CutPrefix(text, doubtfulDatabase); isInDoubt {
 			t.Lead("restore/left-out", s.Name, "may also replace the database %s", named)
+		} else if p.replacesDespite(text, from.Items) {
+			t.Lead("restore/left-out", s.Name, "gets an incomplete copy of %s", sanitize.Line(text))
 		} else {
 			t.Add("restore/left-out", actions.Note, s.Name, "stays as it is: %s", sanitize.Line(text))
 		}
@@ -143,6 +145,15 @@ func buildRestore(ctx context.Context, env *actions.Env, w services.World, s fle
 		t.Refuse("restore/backing-up", s.Name, "is being backed up by run %s; wait for it, or cancel it", l.Run)
 	}
 	return t.Into(plan, nil)
+}
+
+// replacesDespite reports whether a gap of the backup is in something that is loaded all the same,
+// as in "Redis in cache: its writes since the database's last snapshot".
+func (p *restoring) replacesDespite(gap string, items []Item) bool {
+	return slices.ContainsFunc(p.Loads, func(l load) bool {
+		it := items[l.Item]
+		return len(it.Files) > 0 && strings.HasPrefix(gap, it.Source.String()+": ")
+	})
 }
 
 // judgeOrigin decides whether the backup is restored whole, fills a copy, or is refused.

@@ -371,10 +371,32 @@ func withUndo(step actions.Step, undo func(context.Context, actions.Progress) er
 	return step
 }
 
+// verifySafety keeps a rollback from emptying a working database for a dump that does not load.
+func (r *restorer) verifySafety(ctx context.Context, pr actions.Progress, saved *folder) error {
+	for _, it := range saved.Items {
+		if !it.IsServer() {
+			continue
+		}
+		if err := (loader{r.copier, saved, pr, asItWas}).verifyServer(ctx, it); lacksRoom(err) {
+			pr.Log("not checked: whether the earlier data of %s loads: %v", it.Source, err)
+		} else if err != nil {
+			untried := advice.Command("services restore", r.Service, r.Safety).WithFlag("without-verifying")
+			return advice.Errorf("the earlier data of %s does not load: %w. The service keeps the restored data. If only the temporary container is at fault, run %s", it.Source, err, untried)
+		}
+	}
+	return nil
+}
+
 // prepareRollback stops the writers, and saves what they have written since the restore.
 func (r *restorer) prepareRollback(ctx context.Context, pr actions.Progress) error {
-	if _, err := r.openSafety(ctx, pr); err != nil {
+	saved, err := r.openSafety(ctx, pr)
+	if err != nil {
 		return err
+	}
+	if r.plan.Undo && r.Verify {
+		if err := r.verifySafety(ctx, pr, saved); err != nil {
+			return actions.NothingDone(err)
+		}
 	}
 	if err := r.writers.stop(ctx, pr); err != nil || !r.plan.Undo {
 		return err

@@ -70,8 +70,11 @@ func (v surveyor) addServer(ctx context.Context, c *docker.Container) error {
 	}
 
 	if dump.Knows(kind) {
-		v.addSQLServer(c, kind, mounts)
-		return nil
+		isSuperseded, err := v.isSuperseded(ctx, c)
+		if !isSuperseded {
+			v.addSQLServer(c, kind, mounts)
+		}
+		return err
 	}
 	if kind == "" {
 		return nil
@@ -90,6 +93,16 @@ func (v surveyor) addServer(ctx context.Context, c *docker.Container) error {
 		v.seen[m.Source()] = true
 	}
 	return nil
+}
+
+// isSuperseded reports whether a stopped server's files are served by another part, as after a rename.
+func (v surveyor) isSuperseded(ctx context.Context, c *docker.Container) (bool, error) {
+	if services.IsActive(c) {
+		return false, nil
+	}
+	running := sharing.Picture{Containers: v.on.LongLived}.Where(services.IsActive)
+	successor, err := sharing.SecondServer(ctx, v.on.Engine, c, running)
+	return successor != nil, err
 }
 
 // addSQLServer adds a server that runs during a backup and a restore. So neither may touch its other

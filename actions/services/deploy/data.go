@@ -191,11 +191,21 @@ func checkOnlyServer(ctx context.Context, e *docker.Engine, c *docker.Container)
 		return err
 	}
 
-	rival, err := sharing.SecondServer(ctx, e, c, slices.DeleteFunc(all, isStopped))
-	if rival != nil {
-		return fmt.Errorf("%s would corrupt the database of %s, which serves the same files; stop that container first", c.Name, rival.Name)
+	for {
+		rival, err := sharing.SecondServer(ctx, e, c, all)
+		if rival == nil {
+			return err
+		}
+		all = slices.DeleteFunc(all, func(o *docker.Container) bool { return o == rival })
+
+		// The engine starts a stopped container with this policy at its next boot.
+		if rival, err = e.Get(ctx, rival.ID); err != nil {
+			return err
+		}
+		if !isStopped(rival) || rival.Policy == "always" {
+			return fmt.Errorf("%s would corrupt the database of %s, which serves the same files; stop and remove that container first, which keeps its named volumes", c.Name, rival.Name)
+		}
 	}
-	return err
 }
 
 // FindExternalVolumes returns the volumes that a service uses, but does not own. It asks the record

@@ -226,6 +226,9 @@ func awaitAnswer(ctx context.Context, w services.World, s fleet.Service, c fleet
 					return nil
 				}
 				failure = fmt.Errorf("%s has started, but does not serve requests", c)
+				if err == nil && sitecheck.Serving.Fails(a, err) {
+					failure = fmt.Errorf("%w: it %s", failure, a)
+				}
 			}
 		}
 		return failure
