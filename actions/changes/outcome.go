@@ -54,6 +54,8 @@ func (x *hostStep) addUnit(o *outcome, spec fleet.Unit, u survey.Unit, before ma
 	ours := !listed || slices.ContainsFunc(x.watched(), isIt)
 	held := holds[x.name()+"/"+u.Name] != ""
 	pid, known := before[u.Name]
+	changesItsFiles := slices.ContainsFunc(x.effects, func(e change.Effect) bool { return e.On(spec, change.File) })
+	isStale := u.State == survey.Stale || (changesItsFiles && u.MayHaveLostFile())
 
 	if ours && !held && (pid != 0 && u.State == survey.Stopped || died(u, x.running)) {
 		o.down = append(o.down, u.Name)
@@ -68,7 +70,7 @@ func (x *hostStep) addUnit(o *outcome, spec fleet.Unit, u survey.Unit, before ma
 		o.broken = fmt.Errorf("cannot check %s: %s", u.Name, u.Why)
 	case !held && u.Rejected:
 		o.broken = &actions.BrokenError{Why: describeRejection(u.Name)}
-	case u.State == survey.Stale && (listed || unloaded[u.Name] != nil):
+	case isStale && (listed || unloaded[u.Name] != nil):
 		o.stale = append(o.stale, u.Name)
 		if held || holds[x.name()] != "" {
 			o.held = append(o.held, u.Name)

@@ -329,6 +329,9 @@ func (s *Set) unverified(ctx context.Context, f *change.Facts) string {
 	}
 
 	text := "revision " + change.Short(f.Revision) + " has not been applied cleanly in verification, with the same arguments; apply it there first"
+	if owing := change.DescribeOwing(f, others); owing != "" {
+		return "revision " + change.Short(f.Revision) + " has been applied in verification, but " + owing + "; restart or reload that first"
+	}
 	if !slices.ContainsFunc(others, func(o *change.Facts) bool { return o.Change.Entry() == f.Change.Entry() }) {
 		text += `, or set "no_staging: true" in the change`
 	}

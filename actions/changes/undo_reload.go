@@ -73,7 +73,8 @@ func (x *hostStep) reloadRestored(ctx context.Context, progress actions.Progress
 	for i, u := range units {
 		now := facts.Units[i]
 		isDown := now.State == survey.Stopped || now.Sub == "exited"
-		mayBeStale := now.State == survey.Stale || now.State == survey.Unknown || now.Missing != nil
+		mayLackFile := now.Missing != nil || now.MayHaveLostFile()
+		mayBeStale := now.State == survey.Stale || now.State == survey.Unknown || mayLackFile
 
 		switch {
 		case !x.ranBefore(u.Name):

@@ -69,6 +69,7 @@ func (r *round) build(ctx context.Context, targets []fleet.Target) (*actions.Pla
 	if err != nil {
 		return nil, err
 	}
+	b.warnOfCutShortRuns(ctx)
 	b.leaveOut(o.held)
 	b.leaveOut(b.unfit(ctx))
 	now, err := r.read(ctx, time.Now())

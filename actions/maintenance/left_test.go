@@ -89,3 +89,16 @@ func TestARepeatedMaintenanceBeginsWithTheDepooledHost(t *testing.T) {
 		t.Errorf("once it is back in its pool: got %q, want no finding", got)
 	}
 }
+
+func TestANewMaintenanceNamesTheHostThatADeadRunHasLeft(t *testing.T) {
+	r, dead := pauseWithOneDepooled(t)
+	r.must(r.env.Ledger.Hold(t.Context(), actions.Hold{Target: r.target("sw003"), By: "ops", Why: "maintenance", Purpose: actions.InWave(dead.ID), Since: time.Now()}))
+
+	for hosts, warns := range map[string]bool{"sw002": true, "sw001": false} {
+		p, err := r.build(hosts + pooling)
+		r.must(err)
+		if got := finding(p, "maintenance/cut-short"); strings.Contains(got, "runs resume "+dead.ID) != warns {
+			t.Errorf("a maintenance of %s: got %q, want a warning: %v", hosts, got, warns)
+		}
+	}
+}

@@ -35,13 +35,25 @@ ringside hold list --output json.`}
 		var list []actions.Hold
 		for _, arg := range args {
 			found, err := findHolds(ctx, a, all, arg)
-			if err == nil && len(found) > 1 && !*everyones {
-				found, err = keepOwnHolds(found, arg, user, role)
-			}
 			if err != nil {
 				return err
 			}
-			list = append(list, found...)
+
+			for _, onOne := range found {
+				if len(found) > 1 && !*everyones { // a colleague may have held one of the group
+					onOne = slices.DeleteFunc(onOne, func(h actions.Hold) bool { return h.Posted || !h.BelongsTo(user, role) })
+				}
+				if len(onOne) > 1 && !*everyones {
+					if onOne, err = keepOwnHolds(onOne, arg, user, role); err != nil {
+						return err
+					}
+				}
+				list = append(list, onOne...)
+			}
+		}
+
+		if list == nil {
+			return cli.Usagef("nothing was removed: none of those holds is yours; to remove them all, add --everyone")
 		}
 
 		err = changeHolds(ctx, a, list, "removed", func(ctx context.Context, h actions.Hold) error { return a.Stores.Ledger().Release(ctx, h, user) })
@@ -53,27 +65,35 @@ ringside hold list --output json.`}
 	return c
 }
 
-// findHolds returns the holds that this account can remove on the one target that arg names.
-func findHolds(ctx context.Context, a *cli.App, all []actions.Hold, arg string) ([]actions.Hold, error) {
+// findHolds returns the holds that this account can remove, for each target that arg names. Only a range
+// or a tag names several.
+func findHolds(ctx context.Context, a *cli.App, all []actions.Hold, arg string) (byTarget [][]actions.Hold, _ error) {
 	found, others := named(all, arg)
 	if len(found) == 0 && others.Account == "" {
 		found, others = holdsOn(ctx, a, all, arg)
 	}
 
-	targets := map[string]string{}
+	targets := map[string][]actions.Hold{}
 	for _, h := range found {
-		targets[h.Target.Key()] = h.Target.String()
+		targets[h.Target.Key()] = append(targets[h.Target.Key()], h)
 	}
+	var names []string
+	for _, key := range slices.Sorted(maps.Keys(targets)) {
+		byTarget = append(byTarget, targets[key])
+		names = append(names, targets[key][0].Target.String())
+	}
+
+	isGroup := strings.Contains(arg, "[") || strings.HasPrefix(arg, "tag:")
 	switch {
 	case len(found) == 0 && others.Account != "":
 		return nil, cli.Usagef("the hold on %q belongs to %s, and only that account can remove it; ask its owner, or remove it after sudo -iu %s; "+
 			"to go ahead despite the hold, add --override WHY to the blocked command", arg, others.By, shellquote.Join(strings.Replace(others.Account, "uid ", "#", 1)))
 	case len(found) == 0:
 		return nil, cli.Usagef("there is no hold on %q; see %s", arg, advice.Command("hold list"))
-	case len(targets) > 1:
-		return nil, cli.Usagef("%q is ambiguous: %s", arg, strings.Join(slices.Sorted(maps.Values(targets)), ", "))
+	case len(targets) > 1 && !isGroup:
+		return nil, cli.Usagef("%q is ambiguous: %s", arg, strings.Join(slices.Sorted(slices.Values(names)), ", "))
 	}
-	return found, nil
+	return byTarget, nil
 }
 
 // keepOwnHolds returns the caller's among several holds on one target. Those that the caller's runs

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"ringside/actions/planning/livestate"
 	"ringside/backends/base/human"
 	"ringside/backends/endpoint"
 	"ringside/backends/fleet"
@@ -21,6 +22,7 @@ import (
 // holdTargets resolves racks, sites, engines and hosts from the configuration, and
 // containers by querying the engines.
 func holdTargets(ctx context.Context, a *cli.App, args []string) ([]fleet.Target, error) {
+	a.HostList.Wait = max(a.HostList.Wait, livestate.WaitIfOld)
 	f, err := a.Load()
 	if err != nil {
 		return nil, err

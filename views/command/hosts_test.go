@@ -238,6 +238,8 @@ hosts_from: {command: [cat, list], every: 1ms, ssh: {config: none, port: %d, ide
 units: [{name: swiftd, hosts: "tag:db", pid_file: /nowhere}]`, to.Port, to.Identity, to.KnownHosts), 0o600)
 	os.WriteFile(list, []byte(`{"all": {"vars": {"ansible_host": "127.0.0.1"}}, "db": ["h1", "h2"],
 		"_meta": {"hostvars": {"h1": {"ansible_user": "h1", "site": "osaka"}, "h2": {"ansible_user": "h2"}}}}`), 0o600)
+	b.want(0, "hold add tag:db --reason first", "h1") // before any other command has read the inventory
+	b.want(0, "hold remove tag:db", "removed 2 holds")
 	b.want(0, "hosts run site:osaka tag:own -- cat etc/hostname", "h1\n    h1\n", "h2\n    h2\n")
 	os.WriteFile(list, []byte("{}"), 0o600)
 	b.want(cli.ExitFailed, "hosts inventory", "shrank from 2 to 0 hosts")

@@ -8,6 +8,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/planning/impact"
 	"ringside/actions/planning/livestate"
+	"ringside/actions/planning/peers"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
 )
@@ -15,8 +16,14 @@ import (
 // nameDaemons says what runs on the hosts that a plan takes down. Every host runs something, so it
 // is only a note. So is a host that does not answer, since that is often why it is switched.
 func nameDaemons(_ context.Context, env *actions.Env, p *actions.Plan) actions.Answer {
-	if env.State == nil || p.TakesTurns() {
+	if env.State == nil {
 		return actions.DoesNotApply
+	}
+
+	down := actions.TargetsOf(p.EffectsAhead(), func(e actions.Effect) bool { return peers.HostTakenBy(e) != "" })
+	found := impact.NameEndpointsOn(env.Fleet, env.State(), down)
+	if p.TakesTurns() { // it names the daemons itself
+		return actions.FoundIfAny(found)
 	}
 
 	ifLeftDown := actions.Note
@@ -26,7 +33,6 @@ func nameDaemons(_ context.Context, env *actions.Env, p *actions.Plan) actions.A
 	}
 
 	silent := actions.DetailsOf[impact.FoundSilent](p)
-	var found []actions.Finding
 	for _, host := range impact.OutageOf(p.EffectsAhead()).Hosts {
 		if slices.Contains(silent, impact.FoundSilent(host)) {
 			continue

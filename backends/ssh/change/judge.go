@@ -3,6 +3,7 @@ package change
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"reflect"
 	"slices"
 	"strings"
@@ -350,4 +351,18 @@ func Verified(f *Facts, others []*Facts) bool {
 		}
 		return applied
 	})
+}
+
+// DescribeOwing names a host in a verification environment that has the same files, but owes a restart.
+// Another apply would not mend that. It returns "" if there is none.
+func DescribeOwing(f *Facts, others []*Facts) string {
+	for _, o := range others {
+		for _, host := range slices.Sorted(maps.Keys(o.Records)) {
+			r := o.Records[host]
+			if fleet.CareOf(o.Change.Environment) == fleet.Verification && r.Applied == f.Revision && len(r.Owed) > 0 {
+				return host + " " + Owes(r.Owed)
+			}
+		}
+	}
+	return ""
 }

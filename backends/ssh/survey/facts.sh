@@ -70,7 +70,7 @@ links() (
 	[ "$found" = "$nl" ] || stat -c 'link:%z %n' $found 2>/dev/null
 )
 
-# directories reports those that may have lost a file, each with its newest entry.
+# directories reports those that may have lost a file.
 directories() (
 	IFS=$nl
 	for f in $1; do
@@ -79,7 +79,7 @@ directories() (
 		*\** | *\?* | *\[*) continue ;;
 		*) [ ! -e "$f" ] && f=${f%/*}/./ || continue ;;
 		esac
-		[ ! -d "$f" ] || stat -c 'entry:%z|%y|%n' "$f" "$f$(ls -Atc "$f" | head -n 1)"
+		[ ! -d "$f" ] || stat -c 'entry:%z %n' "$f"
 	done 2>/dev/null
 )
 

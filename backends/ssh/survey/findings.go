@@ -203,8 +203,7 @@ func (u Unit) crashes() []Finding {
 	return []Finding{f}
 }
 
-// deletions reports deleted files. It is only a note if a directory has gained a file of
-// another kind, although that could hide an earlier deletion.
+// deletions reports deleted files. A directory's time alone proves none, so that is only a note.
 func (u Unit) deletions() (out []Finding) {
 	for _, file := range u.Missing {
 		out = append(out, Finding{Kind: KindDeleted, Key: u.Name + "/" + file, Level: Warning, Text: u.Name + " lacks " + file, Detail: "it is missing",

@@ -175,32 +175,13 @@ func unreadable(v values) string {
 	return ""
 }
 
-// findDeleted looks for directories that changed after the unit loaded its files, although
-// none of those files did. That counts as a deletion, unless the change is explained by a
-// new file that is not the unit's. A renamed file is not new: it keeps its mtime.
+// findDeleted looks for a directory that changed after the unit loaded its files, although none of those
+// files did. A deletion does that, but so does an editor that has only opened a file.
 func (u *Unit) findDeleted(entries []string) {
-	const tick = 10 * time.Millisecond
-	for i := range entries {
-		at, _, name := entry(entries[i])
-		dir, ok := strings.CutSuffix(name, directory)
-		if !ok || !at.After(u.Loaded) {
-			continue
-		}
-		if i+1 < len(entries) {
-			changed, written, newest := entry(entries[i+1])
-			if after := changed.Sub(at); newest != name && strings.HasPrefix(newest, name) && written.After(u.Loaded) && after > -tick && after < time.Second {
-				u.emptied = short(dir)
-				continue
-			}
-		}
-		u.File, u.Changed = short(dir)+"/", at
+	if dir, changed := latest(ctimes(entries)); changed.After(u.Loaded) {
+		u.emptied = strings.TrimSuffix(dir, directory)
 	}
 }
 
-// entry parses "CTIME|MTIME|FILE".
-func entry(line string) (changed, written time.Time, file string) {
-	f := append(strings.SplitN(line, "|", 3), "", "")
-	changed, _ = stamp(f[0])
-	written, _ = stamp(f[1])
-	return changed, written, f[2]
-}
+// MayHaveLostFile reports whether a directory of the unit's files has changed since it loaded them.
+func (u Unit) MayHaveLostFile() bool { return u.emptied != "" }
