@@ -67,6 +67,9 @@ func KeepSince(events []Event, since, now time.Time, ahead time.Duration) []Even
 		if e.At.IsZero() || isFuture(at) || hasFallenBack {
 			continue
 		}
+		if mayPredateJump := !isFuture(e.At) && !e.At.Before(since); mayPredateJump && at.Before(since) {
+			continue
+		}
 
 		if at.After(latest) {
 			latest = at

@@ -42,6 +42,7 @@ func TestKeepSince(t *testing.T) {
 	}{
 		"a right clock":                {[]time.Duration{5 * hour, hour, 0}, 0, "21"},
 		"a clock on local time":        {[]time.Duration{hour, -4 * hour, -8 * hour}, 9 * hour, "2"},
+		"a clock that has just jumped": {[]time.Duration{5 * hour, hour}, 9 * hour, "1"},
 		"a clock that has fallen back": {[]time.Duration{5 * hour, hour, decade + hour}, -decade, "21"},
 		"a clock that is right again":  {[]time.Duration{5 * hour, decade}, 0, "1"},
 		"an old fall":                  {[]time.Duration{9 * hour, decade, 5 * hour}, 0, ""},

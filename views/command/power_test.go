@@ -117,7 +117,7 @@ func TestPowerSelSaysWhatItLeavesOut(t *testing.T) {
 	labtest.Slow(t)
 	t.Parallel()
 	b := newRack(t)
-	if r := b.line(t, "power sel sw001 --max 1 -o json"); len(decode(t, r.out)) != 1 || !strings.Contains(r.err, "left out; to see more, raise --max") {
+	if r := b.line(t, "power sel sw001 --max 1 -o json"); len(decode(t, r.out)) != 1 || !strings.Contains(r.err, "left out; to see more, raise --limit") {
 		t.Errorf("got %+v, want one entry and a count of the others", r)
 	}
 	if r := b.line(t, "power sel sw001 --since 2001-01-01"); r.code != cli.ExitDone || r.err != "" {

@@ -142,7 +142,7 @@ func (e *eventsCommand) printRemarks() {
 			text += " in total"
 		}
 		if e.hitsMax {
-			text += "; to see more, raise --max"
+			text += "; to see more, raise --limit"
 		}
 		e.Complain("%s: %s", fleet.Fold(e.cut), text)
 	}
