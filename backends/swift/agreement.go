@@ -223,3 +223,17 @@ func (o *Overview) markNodes() {
 
 // ProxyMember, followed by its address, stands for a proxy among the members of a group.
 const ProxyMember = "proxy "
+
+// FindOddProxy returns a proxy whose ring or swift.conf is not the cluster's, or "". It looks for data
+// on other disks than the figures assume.
+func (o *Overview) FindOddProxy() string {
+	isProxy := func(member string) bool { return strings.HasPrefix(member, ProxyMember) }
+	for _, file := range o.Files {
+		for i, group := range file.Groups {
+			if at := slices.IndexFunc(group.Members, isProxy); at >= 0 && file.Right >= 0 && i != file.Right {
+				return group.Members[at]
+			}
+		}
+	}
+	return ""
+}

@@ -265,12 +265,22 @@ func code(err error) error {
 		{507, Rejected, "no space (507)", ""},
 	} {
 		if gophercloud.ResponseCodeIs(err, row.status) {
-			return &reason{Trouble: row.trouble, Why: row.why, Hint: row.hint}
+			return &reason{Trouble: row.trouble, Why: row.why, Hint: row.hint, Err: errorOfStatus(row.status)}
 		}
 	}
 	var unexpected gophercloud.ErrUnexpectedResponseCode
 	if errors.As(err, &unexpected) {
-		return &reason{Trouble: Rejected, Why: fmt.Sprintf("unexpected status %d", unexpected.Actual)}
+		return &reason{Trouble: Rejected, Why: fmt.Sprintf("unexpected status %d", unexpected.Actual), Err: errorOfStatus(unexpected.Actual)}
 	}
 	return err
+}
+
+// ErrServerError matches the API's answers of 500 and above, which its users get too.
+var ErrServerError = errors.New("server error")
+
+func errorOfStatus(status int) error {
+	if status >= http.StatusInternalServerError {
+		return ErrServerError
+	}
+	return nil
 }

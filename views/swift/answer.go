@@ -2,6 +2,7 @@ package swift
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -33,9 +34,14 @@ func DescribeCluster(o *swift.Overview) (summary.Sign, string) {
 		return unsure, "Some nodes have not reported yet."
 	case proxies.Total > 0 && proxies.Down == proxies.Total:
 		return bad, "No proxy serves users. Partitions: " + f.text() + "."
+	case errors.Is(o.APIErr, swift.ErrServerError):
+		return bad, "The API answers with errors. Partitions: " + f.text() + "."
 	}
 
 	look, text := f.describe()
+	if proxy := o.FindOddProxy(); proxy != "" && look != bad {
+		return unsure, "Users may get errors: " + proxy + " has another ring or swift.conf. Partitions: " + f.text() + "."
+	}
 	if len(o.Rings.Broken) > 0 && look != bad {
 		return unsure, "A ring file cannot be read. In the other rings: " + f.text() + "."
 	}

@@ -3,6 +3,9 @@ package swift
 import (
 	"strings"
 	"testing"
+
+	"ringside/actions/reading/readingtest"
+	"ringside/backends/swift"
 )
 
 func TestTheSentenceNeverHidesDoubt(t *testing.T) {
@@ -16,6 +19,22 @@ func TestTheSentenceNeverHidesDoubt(t *testing.T) {
 	} {
 		if look, got := f.describe(); !strings.Contains(got, want) || (look == good) != (f == figures{}) {
 			t.Errorf("%+v: got %s, %q; want %q", f, look, got, want)
+		}
+	}
+}
+
+func TestTheSentenceDoesNotVouchForAFailingProxy(t *testing.T) {
+	const proxy = swift.ProxyMember + "192.0.2.1:8080"
+	oddRing := swift.Agreement{Name: "object", Groups: []swift.Group{{Members: []string{"n1", "n2"}}, {Members: []string{proxy}}}}
+
+	for want, change := range map[string]func(*swift.Overview){
+		"The API answers with errors": func(o *swift.Overview) { o.APIErr = swift.ErrServerError },
+		proxy + " has another ring":   func(o *swift.Overview) { o.Files = []swift.Agreement{oddRing} },
+	} {
+		o := readingtest.NewCluster(t).Poll()
+		change(o)
+		if look, got := DescribeCluster(o); look == good || !strings.Contains(got, want) {
+			t.Errorf("got %s, %q; want %q", look, got, want)
 		}
 	}
 }

@@ -72,7 +72,7 @@ func diskSuspicion(d *disk) string {
 		return "drained, but still holds " + few(d.Remains, 3)
 	case d.Leftover():
 		return fmt.Sprintf("weight 0, but still %.0f%% full", 100*part)
-	case known && filling && in < ringpush.FullWithin && part > 0.5:
+	case known && filling && in < ringpush.FullWithin && part > ringpush.FillingFrom:
 		return fmt.Sprintf("%.0f%% full, 100%% in %s at this rate", 100*part, kit.Age(in))
 	case known && part >= ringpush.FullLimit:
 		return fmt.Sprintf("%.0f%% full", 100*part)

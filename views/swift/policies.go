@@ -160,7 +160,7 @@ func (p *page) capacityLines(o *swift.Overview) {
 		if d := k.Fullest; d != nil {
 			part, _ := d.Fullness()
 			text, look := fmt.Sprintf("%s, %s", d.Label(), percent(part)), good
-			if in, ok := d.Full(); ok && in < ringpush.FullWithin {
+			if in, ok := d.Full(); ok && in < ringpush.FullWithin && part > ringpush.FillingFrom {
 				text, look = text+", full in "+kit.Age(in)+" at this rate", warn
 			}
 			if part >= ringpush.FullLimit {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"ringside/actions"
 	"ringside/actions/monitoring/rules/endpointrules"
 	"ringside/actions/problem"
 	"ringside/backends/alertmanager"
@@ -56,7 +57,8 @@ func about(t fleet.Target, why string) Quiet {
 }
 
 // silenceAbsences returns the silences for what runs have taken down, and for the warnings of the
-// services and clusters on those hosts. What is critical for these still alerts.
+// services and clusters on those hosts. What is critical for these still alerts, unless the run's plan has
+// announced it.
 func (p *Planner) silenceAbsences(m Moment) (out []Quiet) {
 	hosts := map[string][]string{} // by run
 	for _, a := range p.findAbsences(m) {
@@ -78,6 +80,9 @@ func (p *Planner) silenceAbsences(m Moment) (out []Quiet) {
 		for _, o := range m.Clusters {
 			if slices.ContainsFunc(hosts[run], func(h string) bool { return len(o.NodesOf(h)) > 0 }) {
 				warnings(o.Cluster.Target())
+				if hasAcceptedHandoffs(m.Runs, run) && o.WithHosts(hosts[run]).BelowQuorum == 0 {
+					out = append(out, Quiet{Why: why, Labels: map[string]string{"problem": string(problem.BelowQuorum.Of(o.Cluster.Name))}})
+				}
 			}
 		}
 		for _, s := range m.Fleet.Services {
@@ -87,6 +92,14 @@ func (p *Planner) silenceAbsences(m Moment) (out []Quiet) {
 		}
 	}
 	return out
+}
+
+// hasAcceptedHandoffs reports whether somebody has accepted that a live run takes partitions below quorum.
+func hasAcceptedHandoffs(runs []actions.RunRecord, id string) bool {
+	return slices.ContainsFunc(runs, func(r actions.RunRecord) bool {
+		isAccepted := slices.ContainsFunc(r.Consent.Accepted, func(a actions.Acceptance) bool { return a.ID == "maintenance/handoffs" })
+		return r.ID == id && r.Alive && isAccepted
+	})
 }
 
 // matchers returns one list for each silence that q needs in an Alertmanager.

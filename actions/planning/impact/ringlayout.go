@@ -25,13 +25,13 @@ type Setback struct {
 
 // FindSetbacks compares two tolerances of a ring, and returns the gravest setback first. A new kind of harm
 // always counts. Where writes on handoffs are usual, as with three replicas in two regions, only a leap
-// in them does. An erasure code in few zones always needs them.
-func FindSetbacks(before, after ring.Tolerance, q ring.Quorum) (setbacks []Setback) {
+// in them does.
+func FindSetbacks(before, after ring.Tolerance) (setbacks []Setback) {
 	const usual, leap = 0.1, 0.25
 	grows := func(was, is float64) bool { return (was == 0 && is > 0) || is > was+RingNoise }
 	for tier, was := range before {
 		is := after[tier]
-		leaps := !q.Erasure() && is.BelowQuorum > was.BelowQuorum+leap
+		leaps := is.BelowQuorum > was.BelowQuorum+leap
 		quorumCounts := was.Unreadable == 0 && (was.BelowQuorum < usual || leaps)
 		if grows(was.Unreadable, is.Unreadable) || (quorumCounts && grows(was.BelowQuorum, is.BelowQuorum)) {
 			setbacks = append(setbacks, Setback{Tier: tier, Before: was, After: is})

@@ -51,7 +51,7 @@ func (r *rehearsal) listObjections(g goal, o *swift.Overview) (findings []action
 }
 
 func (c *ringCourse) judgeTolerance(g goal, o *swift.Overview) (f actions.Finding, objects bool) {
-	if lasting := impact.FindSetbacks(c.before, c.after, c.final.Quorum()); lasting != nil {
+	if lasting := impact.FindSetbacks(c.before, c.after); lasting != nil {
 		worst := lasting[0]
 		f = warn(ring.Tiers[worst.Tier]+"s", "%s", worst.Describe(o))
 
@@ -62,7 +62,7 @@ func (c *ringCourse) judgeTolerance(g goal, o *swift.Overview) (f actions.Findin
 		return f, true
 	}
 
-	passing := impact.FindSetbacks(c.before, c.worst, c.final.Quorum())
+	passing := impact.FindSetbacks(c.before, c.worst)
 	if passing == nil {
 		return f, false
 	}
@@ -81,7 +81,7 @@ func (c *ringCourse) easesDeadDisks() bool {
 			dead.Add(id)
 		}
 	}
-	return dead.Len() > 0 && impact.FindSetbacks(c.present.Ring.Tolerance(dead), c.after, c.final.Quorum()) == nil
+	return dead.Len() > 0 && impact.FindSetbacks(c.present.Ring.Tolerance(dead), c.after) == nil
 }
 
 // addForRing makes one line of what is true of several rings.
@@ -131,7 +131,7 @@ func (p params) checkBounds(l *swift.Outlook, rings []ring.Named) error {
 	for _, next := range rings {
 		v, _ := l.Now.Policy(next.Name)
 		now := v.Ring.Tolerance(nil)
-		for _, s := range impact.FindSetbacks(now.Worst(shown.Tolerance[next.Name]), next.Tolerance(nil), next.Quorum()) {
+		for _, s := range impact.FindSetbacks(now.Worst(shown.Tolerance[next.Name]), next.Tolerance(nil)) {
 			isSlight := s.After.Unreadable == 0 && (p.Bounds == nil || s.After.BelowQuorum <= impact.RingNoise)
 			if !isSlight && !slices.ContainsFunc([]string{"nodes", "zones", "regions"}, wasOverridden) {
 				s.Before = now[s.Tier]

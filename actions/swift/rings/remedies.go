@@ -83,7 +83,7 @@ const maxOverload = 10000
 func (s stage) proposeOverload(ctx context.Context, g goal, r *rehearsal, order *advice.Advice) []remedy {
 	given := g.Overload
 	for _, c := range r.rings {
-		if impact.FindSetbacks(c.before, c.after, c.final.Quorum()) == nil {
+		if impact.FindSetbacks(c.before, c.after) == nil {
 			continue
 		}
 		required, err := s.tool.AskOverload(ctx, c.final.Name, r.files[c.final.Name+builderSuffix])
@@ -172,7 +172,7 @@ func (r *rehearsal) explainWeights(names string) string {
 	name, _, _ := strings.Cut(names, ",")
 	c := r.rings[slices.IndexFunc(r.rings, func(c *ringCourse) bool { return c.final.Name == name })]
 	quorum := c.final.Quorum()
-	s := impact.FindSetbacks(c.before, c.after, c.final.Quorum())[0]
+	s := impact.FindSetbacks(c.before, c.after)[0]
 
 	spare := c.final.Rows() - quorum.Read()
 	if s.After.Unreadable == 0 {

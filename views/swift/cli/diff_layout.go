@@ -39,7 +39,7 @@ func judgeLayouts(rows []DiffRow, pairs []ringPair, outlook *swift.Outlook) (lin
 		}
 
 		row.Worse = []string{}
-		if setbacks := impact.FindSetbacks(before, after, p.new.Quorum()); setbacks != nil {
+		if setbacks := impact.FindSetbacks(before, after); setbacks != nil {
 			row.Worse = append(row.Worse, setbacks[0].Describe(cluster))
 		}
 		isElsewhere := func(f swift.Fill) bool {

@@ -136,7 +136,7 @@ func checkFullDisks(c *cluster) {
 		switch {
 		case known && used >= ringpush.FullLimit:
 			full = append(full, d)
-		case fills && in <= ringpush.FullWithin:
+		case fills && in <= ringpush.FullWithin && used > ringpush.FillingFrom:
 			soon = append(soon, d)
 		}
 	}

@@ -1,6 +1,8 @@
 package swiftrules_test
 
 import (
+	"errors"
+	"strings"
 	"testing"
 	"time"
 
@@ -71,6 +73,37 @@ func TestProblemsInProxyFacts(t *testing.T) {
 		r.Store.Put(fleet.Reading{Source: swift.ProxySource("objects", r.Spec().Proxies[0]), At: p.At, Facts: &facts})
 		if got := texts(swiftrules.Problems(r.Known(), nil)); got != want {
 			t.Errorf("%q, want %q", got, want)
+		}
+	}
+}
+
+func TestAnAPIThatFailsItsUsersIsCritical(t *testing.T) {
+	t.Parallel()
+	o := readingtest.NewCluster(t).Poll()
+	for failure, want := range map[error]string{
+		swift.ErrServerError:   "critical objects: API requests fail",
+		errors.New("no route"): "warning objects: API requests fail",
+	} {
+		o.APIErr = failure
+		if got := texts(swiftrules.Problems(o, nil)); got != want {
+			t.Errorf("%v: got %q, want %q", failure, got, want)
+		}
+	}
+}
+
+func TestANearlyEmptyDiskThatGainsDataIsNoProblem(t *testing.T) {
+	t.Parallel()
+	o := readingtest.NewCluster(t).Poll()
+	for used, want := range map[int64]bool{8: false, 80: true} {
+		d := o.Devices[0]
+		usage := *d.Usage
+		usage.Size, usage.Used, usage.Avail = 100e9, used*1e9, (100-used)*1e9
+		usage.Pace = swift.Pace{BytesPerSecond: 1e7, Over: time.Hour}
+		d.Usage = &usage
+		d.Expected = usage.Used
+
+		if got := texts(swiftrules.Problems(o, nil)); strings.Contains(got, "at this rate") != want {
+			t.Errorf("%d%% full: got %q, want a forecast: %v", used, got, want)
 		}
 	}
 }

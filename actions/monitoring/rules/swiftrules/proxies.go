@@ -1,6 +1,8 @@
 package swiftrules
 
 import (
+	"errors"
+
 	"ringside/actions/problem"
 	"ringside/actions/reading/ringpush"
 	"ringside/backends/base/human"
@@ -72,9 +74,13 @@ func checkProxiesAnswer(c *cluster) {
 			})
 			c.adviseCheck()
 		} else {
+			severity := problem.Warning
+			if errors.Is(c.overview.APIErr, swift.ErrServerError) {
+				severity = problem.Critical
+			}
 			c.add(problem.Problem{
 				ID:       c.idOf(problem.Swift.Symptom("api")),
-				Severity: problem.Warning,
+				Severity: severity,
 				Since:    c.overview.APISince,
 				Text:     "API requests fail",
 				Why:      c.overview.APIErr.Error(),
