@@ -139,7 +139,7 @@ func (h history) explainNoRollback(present []*docker.Container, subject string) 
 	if commands == nil {
 		return fmt.Errorf("nothing to roll back; %w: no recorded update has created %s. Without a team database, only the account that ran an update has its record", actions.ErrNoWay, subject)
 	}
-	return fmt.Errorf("cannot roll back; %w: since the update in run %s, Compose or another tool has created %s anew. For the earlier image, run %s, and then `docker compose up -d`",
+	return fmt.Errorf("cannot roll back; %w: since the update in run %s, Compose or another tool has replaced %s. For the earlier image, run %s, and then `docker compose up -d`",
 		actions.ErrNoWay, run, subject, strings.Join(commands, " and "))
 }
 

@@ -13,6 +13,7 @@ import (
 	"ringside/actions/reading/identity"
 	"ringside/actions/store/ledger"
 	"ringside/backends/base/shellquote"
+	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
 	"ringside/backends/watch"
 	"ringside/views/cli"
@@ -167,7 +168,8 @@ func holdsOn(ctx context.Context, a *cli.App, all []actions.Hold, name string) (
 	}
 	keys := identity.KeysOf(a.Env(a.Fleet, func() *watch.State { return &watch.State{} }, "command"), targets...)
 	for _, h := range all {
-		if !h.Keys.Meet(keys) {
+		isOnTarget := h.Account == "" && slices.ContainsFunc(targets, func(t fleet.Target) bool { return t.Key() == h.Target.Key() })
+		if !isOnTarget && !h.Keys.Meet(keys) {
 			continue
 		} else if h.Account != "" {
 			others = h
