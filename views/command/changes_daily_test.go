@@ -134,3 +134,16 @@ func TestApplyPrintsALeadingNoteOnce(t *testing.T) {
 		t.Errorf("got the note %d times, want once:\n%s", got, r.err)
 	}
 }
+
+func TestOnlyAChangeThatDeletesAUnitsFileOwesARestart(t *testing.T) {
+	b := scriptBench(t, 1, "")
+	b.configure("etc/swiftd.conf", "etc/conf.d/*")
+	b.in("h1", "mkdir etc/conf.d; touch etc/conf.d/a etc/conf.d/b; etc/init.d/swiftd restart; sleep 0.1")
+
+	b.in("h1", "touch etc/conf.d/.a.swp; rm etc/conf.d/.a.swp") // as an editor does
+	b.write("files/run", "#!/bin/sh\ncd\n[ \"$1\" != -n ] || exec echo write /proc/self/cwd/etc/motd\necho hello >etc/motd\n")
+	b.want(0, "apply c -y --reason test --accept none")
+
+	b.write("files/run", "#!/bin/sh\ncd\n[ \"$1\" != -n ] || exec echo write /proc/self/cwd/etc/conf.d/b\nrm etc/conf.d/b\n")
+	b.want(cli.ExitFailed, "apply c -y --reason test", "needs a restart")
+}
