@@ -32,6 +32,8 @@ type TeamState struct {
 	Restore  *Restore  // nil unless there was one lately
 	At       time.Time // when it was read; zero if never
 	Err      error     // why it is not current
+
+	ClockAhead time.Duration // the database's, of this machine's, in whole seconds
 }
 
 // Overlap reports two runs that worked on a target at the same time, since one of them ran without

@@ -22,6 +22,11 @@ func AckOf(p Problem, all []Problem) actions.Ack {
 	}
 	p.extendToLabels(a.Members)
 
+	isServiceDown := p.IsFailingSite() && p.Subject.Name == p.Service && FaultOf(string(p.ID), true).Partial == ""
+	if isServiceDown { // its proxy may count its users' errors only later
+		a.Members[string(UsersGetErrors.Of(p.Service))] = true
+	}
+
 	related := slices.Clone(p.SharesAlert)
 	for _, other := range all {
 		if other.Under == p.ID {

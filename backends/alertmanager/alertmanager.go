@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+	"sync"
 	"time"
 
 	"ringside/backends/base/bound"
@@ -50,6 +51,7 @@ type Client struct {
 	Spec  fleet.Alertmanager
 	login *fleet.Credential // nil for none
 	http  *http.Client
+	leads sync.Map // by member; see noteClock
 }
 
 // A list of 10,000 silences takes about 4 MB.
@@ -75,7 +77,7 @@ func (c *Client) Post(ctx context.Context, alerts []Alert) error {
 	errs := make([]error, len(c.Spec.URLs))
 	var wg safe.Group
 	for i, member := range c.Spec.URLs {
-		wg.Go("post alerts", func() { errs[i] = c.call(ctx, member, "send alerts", http.MethodPost, "alerts", alerts, nil) })
+		wg.Go("post alerts", func() { errs[i] = c.postTo(ctx, member, alerts) })
 	}
 	wg.Wait()
 	for _, err := range errs {
@@ -84,6 +86,19 @@ func (c *Client) Post(ctx context.Context, alerts []Alert) error {
 		}
 	}
 	return errors.Join(errs...)
+}
+
+// postTo sends the alerts once more if the response shows another clock than they were made for.
+func (c *Client) postTo(ctx context.Context, member string, alerts []Alert) error {
+	post := func(lead time.Duration) error {
+		return c.call(ctx, member, "send alerts", http.MethodPost, "alerts", adjustAlerts(alerts, lead), nil)
+	}
+
+	assumed := c.leadOf(member)
+	if err := post(assumed); err != nil || c.leadOf(member) == assumed {
+		return err
+	}
+	return post(c.leadOf(member))
 }
 
 // Status is what an Alertmanager says of itself.
@@ -123,6 +138,7 @@ func (c *Client) Silences(ctx context.Context, author string) (list []Silence, s
 		}
 		for _, x := range all {
 			if x.CreatedBy == author && x.Status.State != "expired" {
+				x.EndsAt = x.EndsAt.Add(-max(c.leadOf(member), 0))
 				list = append(list, x.Silence)
 			}
 		}
@@ -133,7 +149,7 @@ func (c *Client) Silences(ctx context.Context, author string) (list []Silence, s
 
 // Put creates a silence, or changes the one with its ID.
 func (s Silencer) Put(ctx context.Context, x Silence) error {
-	return s.c.call(ctx, s.member, "set a silence", http.MethodPost, "silences", x, nil)
+	return s.c.call(ctx, s.member, "set a silence", http.MethodPost, "silences", adjustSilence(x, s.c.leadOf(s.member)), nil)
 }
 
 // Expire ends a silence.
@@ -177,6 +193,7 @@ func (c *Client) send(ctx context.Context, member, method, path string, body, in
 		return errors.Unwrap(err) // without the URL, which Where names
 	}
 	defer res.Body.Close()
+	c.noteClock(member, res)
 	if res.StatusCode != http.StatusOK {
 		return fmt.Errorf("%s: %s", res.Status, explain(res, method == http.MethodGet || path == "alerts"))
 	}

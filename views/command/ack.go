@@ -126,6 +126,9 @@ spreads, or if a warning turns critical.`,
 			list[i].By, list[i].Note = env.Actor.User, sanitize.Line(a.Flags.Reason)
 			list[i] = list[i].Lasting(asked, env.Now())
 		}
+		if reach := snap.DescribeAckReach(); reach != "" {
+			a.Complain("%s", reach)
+		}
 		return changeAcks(ctx, a, list, "acknowledged", a.Stores.Ledger().Acknowledge)
 	})
 	return c

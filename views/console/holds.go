@@ -182,6 +182,10 @@ func (f *noteForms) acknowledge(problems []problem.Problem) tea.Cmd {
 	if len(problems) > listed {
 		lines = append(lines, "and "+human.Count(len(problems)-listed, "other"))
 	}
+	if reach := f.overview.snap.DescribeAckReach(); reach != "" {
+		lines = append(lines, "", reach)
+	}
+
 	what, shown := human.Count(len(problems), "problem"), f.overview.snap.Problems
 	form := kit.NewForm("Acknowledge "+what, strings.Join(lines, "\n"), []kit.Field{
 		{Name: "note", Title: "note", Help: "optional: a ticket, or what you are doing about it"},

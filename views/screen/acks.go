@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"ringside/actions/monitoring/causes"
+	"ringside/actions/monitoring/engineholds"
 	"ringside/actions/problem"
 )
 
@@ -15,4 +16,12 @@ func (s *Snapshot) acknowledge() {
 	slices.SortStableFunc(s.Problems, func(a, b problem.Problem) int {
 		return cmp.Or(min(1, len(a.Acked))-min(1, len(b.Acked)), cmp.Compare(b.Urgency(), a.Urgency()))
 	})
+}
+
+// DescribeAckReach says that an acknowledgement made here may stop no message. Otherwise it returns "".
+func (s *Snapshot) DescribeAckReach() string {
+	if s.Fleet.Team != nil || !engineholds.NotifiesAnybody(s.Fleet) || s.Memory.HasServe() {
+		return ""
+	}
+	return "ringside serve on another machine or account will still send messages; to stop them, acknowledge there too"
 }

@@ -120,7 +120,7 @@ func (p *Painter) Paint(state *watch.State, l Ledger, now time.Time) Snapshot {
 	}
 
 	s.Problems = slices.Concat(s.Problems, teamrules.Problems(l.Team, now), ofRuns, unreverted.OverdueRuns(l.Runs, now), l.Own)
-	s.Problems = append(s.Problems, teamrules.SilentServes(p.fleet, l.Memory.SilentServes(), l.Team)...)
+	s.Problems = append(s.Problems, teamrules.SilentServes(p.fleet, l.Memory.SilentServes(), l.Team, now)...)
 	s.Problems = servicerules.AddRestores(s.Problems, s.Services, state, l.Runs, now)
 	s.Problems = append(s.Problems, servicerules.LateBackups(s.Services, now)...)
 	s.Problems = append(s.Problems, p.findUsersErrors(&s)...)

@@ -118,6 +118,9 @@ func (t *Tracker) timeSomeErrors(r *round) {
 	}
 }
 
+// slowSwiftSymptoms come from facts that a node is asked for once a minute, and repeats in between.
+var slowSwiftSymptoms = []problem.Symptom{problem.Swift.Symptom("replication"), problem.Swift.Symptom("replication-to"), problem.Swift.Symptom("async-never")}
+
 // isConfirmed reports whether two readings have shown a symptom's fault.
 func (t *Tracker) isConfirmed(r *round, s symptom) bool {
 	o := t.observed[s.Fault]
@@ -131,6 +134,8 @@ func (t *Tracker) isConfirmed(r *round, s symptom) bool {
 		return r.Now.Sub(cmp.Or(t.SomeErrors[s.id].First, o.first)) >= someErrorsLast
 	case s.single.ID.Has(problem.SiteRateLimited): // it waits for the site's own next reading
 		return o.listAwaited(r.Moment) == nil
+	case s.single.ID.Has(slowSwiftSymptoms...) && !s.Critical:
+		return age >= patience
 	case s.single.Recalled && s.sources != nil: // a failed reading confirms nothing
 		return age >= patience
 	case age < witnessTime && lacksWitness(r.Moment, *s.single, o.first):

@@ -68,3 +68,11 @@ func TestUsersErrorsThatFollowTheirSitesFailurePageNoMore(t *testing.T) {
 	s.giveUsersErrors(problem.Critical, 5*time.Minute)
 	s.expect("critical endpoint/api/status")
 }
+
+func TestUsersErrorsOfAnAcknowledgedOutagePageNoMore(t *testing.T) {
+	s := newShop(t, 2)
+	s.set("status", 100*time.Second, "endpoint/api")
+	s.acknowledge(s.snap.Problems[0])
+	s.giveUsersErrors(problem.Critical, 5*time.Minute)
+	s.expect("critical endpoint/api/status")
+}

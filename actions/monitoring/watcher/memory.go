@@ -34,6 +34,7 @@ type Memory struct {
 	recovered map[problem.Component]time.Time // when the last problem of each has closed
 
 	silentServes map[string]time.Time
+	hasServe     bool
 
 	forgotten   map[string]time.Time // when parts were, by key
 	faultyHosts map[string]bool      // those with a forgotten part or an open fault
@@ -103,13 +104,14 @@ func (m *Memory) Complete(problems []problem.Problem, state *watch.State, quiet 
 	}
 
 	listed := map[string]bool{}
+	relapses := m.findRelapses(problems)
 	for i := range problems {
 		p := &problems[i]
 		p.LastRecovery = m.recovered[p.Component()]
 		for _, single := range p.Singles() {
 			key := problemKey(single)
 			listed[key] = true
-			if since := knownSince(m.open[key]); !since.IsZero() && (p.Since.IsZero() || since.Before(p.Since)) {
+			if since := m.dateStored(single, relapses); !since.IsZero() && (p.Since.IsZero() || since.Before(p.Since)) {
 				p.Since = since
 			}
 		}

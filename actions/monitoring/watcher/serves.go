@@ -5,17 +5,15 @@ import (
 	"strings"
 	"time"
 
+	"ringside/actions/monitoring/rules/teamrules"
 	"ringside/actions/store/timeline"
 )
 
 // Each serve renews an observation under servePrefix and its machine's name, and empties it when it stops.
 const servePrefix = "serve/"
 
-const (
-	serveSilentAfter = time.Minute
-	// forgetServeAfter ends the problem of a machine that no longer exists.
-	forgetServeAfter = 7 * 24 * time.Hour
-)
+// forgetServeAfter ends the problem of a machine that no longer exists.
+const forgetServeAfter = 7 * 24 * time.Hour
 
 func (w *Watcher) beatAsServe(now time.Time) []timeline.Event {
 	last := w.stored[servePrefix+w.host]
@@ -36,8 +34,13 @@ func (w *Watcher) findSilentServes(m *Memory, news []timeline.Event, now time.Ti
 	}
 
 	silent := map[string]time.Time{}
+	m.hasServe = false
 	for host, beat := range w.serves {
-		if age := now.Sub(beat.At); beat.Value != "" && age >= serveSilentAfter && age < forgetServeAfter {
+		switch age := now.Sub(beat.At); {
+		case beat.Value == "": // it was stopped
+		case age < teamrules.ServeSilentAfter:
+			m.hasServe = true
+		case age < forgetServeAfter:
 			silent[host] = beat.At
 		}
 	}
@@ -54,3 +57,6 @@ func (m *Memory) SilentServes() map[string]time.Time {
 	}
 	return m.silentServes
 }
+
+// HasServe reports whether a live serve shares this timeline, and so its acknowledgements.
+func (m *Memory) HasServe() bool { return m != nil && m.hasServe }

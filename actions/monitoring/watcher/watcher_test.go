@@ -615,3 +615,27 @@ func TestAServeThatWasNotStoppedIsAProblem(t *testing.T) {
 	serve.Stop(w.now)
 	w.expectStatus(time.Hour)
 }
+
+func TestASecondOutageIsNotDatedFromTheFirst(t *testing.T) {
+	w := newWorld(t, 1)
+	w.app.State, w.app.ExitCode, w.app.Policy = docker.Exited, 1, "on-failure"
+	for range 2 { // it has run in between, while nobody looked
+		w.now = w.now.Add(time.Hour)
+		w.app.Finished = w.now
+		if got := w.start(watcher.Command)(time.Minute); len(got) != 1 || !got[0].Since.Equal(w.app.Finished) {
+			t.Errorf("got %+v, want one problem since %v", got, w.app.Finished)
+		}
+	}
+}
+
+func TestOnlyALiveServeCountsAsOne(t *testing.T) {
+	w := newWorld(t, 1)
+	w.start(watcher.Serve)(0)
+	for after, want := range map[time.Duration]bool{time.Second: true, time.Hour: false} {
+		memory, err := watcher.New(w.ledger, w.ledger, watcher.Command).Recall(t.Context(), w.now.Add(after))
+		w.must(err)
+		if got := memory.HasServe(); got != want {
+			t.Errorf("%v after its last beat: got a serve: %v, want %v", after, got, want)
+		}
+	}
+}

@@ -98,6 +98,9 @@ func (l *Ledger) cached() (s state) {
 func (l *Ledger) State(ctx context.Context) actions.TeamState {
 	s := l.read(ctx)
 	out := actions.TeamState{Role: sanitize.Line(s.Role), Overlaps: slices.Clone(s.Overlaps), Restore: l.DB.Restore(), At: s.At, Err: s.err}
+	ahead, _ := l.DB.ClockAhead()
+	out.ClockAhead = ahead.Truncate(time.Second)
+
 	clean(reflect.ValueOf(out.Overlaps))
 	for _, row := range s.Requests {
 		if q, ok := row.request(s.Role); ok {

@@ -64,13 +64,20 @@ func FailedJob(f *fleet.Fleet, bastion, job string, err error, since time.Time) 
 	return p
 }
 
+// ServeSilentAfter is how old the last sign of life of a serve may be.
+const ServeSilentAfter = time.Minute
+
 // SilentServes takes the last sign of life of each. Without the team's database, none can arrive.
-func SilentServes(f *fleet.Fleet, lastSeen map[string]time.Time, team actions.TeamState) (out []problem.Problem) {
+func SilentServes(f *fleet.Fleet, lastSeen map[string]time.Time, team actions.TeamState, now time.Time) (out []problem.Problem) {
 	if team.Err != nil {
 		return nil
 	}
 
 	for _, host := range slices.Sorted(maps.Keys(lastSeen)) {
+		if now.Add(team.ClockAhead).Sub(lastSeen[host]) < ServeSilentAfter { // this machine's clock is fast
+			continue
+		}
+
 		bastion := sanitize.Line(host)
 		p := newServeProblem(f, problem.ServeSilent.Of(bastion), bastion, lastSeen[host])
 		p.Text = "serve has stopped reporting, so alerts may reach nobody"

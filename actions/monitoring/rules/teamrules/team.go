@@ -30,7 +30,6 @@ func Problems(s actions.TeamState, now time.Time) (out []problem.Problem) {
 		add(problem.Problem{
 			ID:      problem.TeamUnreachable.Alone(),
 			Subject: fleet.Target{Kind: "team", Name: "team"},
-			Since:   s.At,
 			Text:    "no database: new plans are blocked",
 			Why:     fmt.Sprintf("%s; %v", seen, s.Err),
 			Do:      "rollbacks still work",
