@@ -97,7 +97,7 @@ func Unproven(runs []actions.RunRecord, s deployed.Service) string {
 	switch s.History.WatchOf(live.Run) {
 	case record.WatchAwaited, record.WatchFailed:
 		return s.History.Release(live.Run).SwappedBy
-	case record.WatchPassed:
+	case record.WatchPassed, record.SwapFinished:
 		return ""
 	}
 	return findUnprovenInLedger(runs, s)

@@ -114,7 +114,7 @@ func CheckEarlierFailure(st deployed.Service, runs []actions.RunRecord, r deploy
 // the data has that migration, as far as is known.
 func CheckContract(st deployed.Service, r deployed.Release, level actions.Level) (found Findings) {
 	h := st.History
-	contract := st.History.Contract()
+	contract := h.ContractOnData()
 	live, _ := st.Colour(st.Live).Release()
 	if contract == nil || r.Digest == live.Digest || !h.Predates(r.Digest, r.Version, *contract) {
 		return found

@@ -41,8 +41,16 @@ func (t tracking) RoundTrip(r *http.Request) (*http.Response, error) {
 	return res, nil
 }
 
-// probe returns nil if the engine answers now.
+// probe returns nil if the engine takes a new connection now. One that is shutting down still answers
+// on the old ones, while it stops its containers.
 func (e *Engine) probe(ctx context.Context) error {
+	e.mu.Lock()
+	line := e.line
+	e.mu.Unlock()
+	if line != nil {
+		line.CloseIdleConnections()
+	}
+
 	cl, err := e.open()
 	if err == nil {
 		_, err = cl.Ping(ctx, client.PingOptions{})

@@ -22,7 +22,7 @@ const maxSearched = 10_000
 func runsList(a *cli.App) *cobra.Command {
 	c := &cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List runs: running, unfinished, then most recent", Args: cobra.NoArgs}
 	limit := c.Flags().Int("limit", 50, "maximum number to list (0 for all)")
-	unfinished := c.Flags().Bool("unfinished", false, "only runs whose process ended before they did")
+	unfinished := c.Flags().Bool("unfinished", false, "only runs that were killed halfway")
 	filter := c.Flags().StringArray("filter", nil, "`QUERY`: words, ~fuzzy, !not, target: user: host: status: kind: id: (repeatable)")
 	since := c.Flags().String("since", "", "only runs that started or ended after this `TIME`: 12h, 03:12 or a date")
 	target := c.Flags().StringArray("target", nil, "only runs on this `TARGET`, named as for ringside history (repeatable)")

@@ -194,6 +194,24 @@ func (h History) JobsOnData() map[string]string {
 	return jobs
 }
 
+// HasUndoneJobs reports whether a restore has brought back data on which only the jobs of older releases have run.
+func (h History) HasUndoneJobs(r Release) bool {
+	if h.Restore.Run <= r.Run || h.Restore.Unfinished || len(h.Restore.Jobs) == 0 {
+		return false
+	}
+	for _, digest := range h.JobsOnData() {
+		if !h.Predates(digest, "", r) {
+			return false
+		}
+	}
+	return true
+}
+
+// ContractOnData returns the newest release with a contract migration that no restore has undone, or nil.
+func (h History) ContractOnData() *Release {
+	return h.find(func(r Release) bool { return r.Contract && !h.HasUndoneJobs(r) })
+}
+
 // Upgrade is the move of a database to another major version, in another volume or directory.
 type Upgrade struct {
 	Run     string `json:"run"`

@@ -51,3 +51,13 @@ func TestAGapInWhatIsLoadedDoesNotStay(t *testing.T) {
 		}
 	}
 }
+
+func TestInPlaceTheSameProxyIsNotTheSameRelease(t *testing.T) {
+	then, live := Release{Version: "1", Digest: "sha256:nginx"}, Release{Version: "2", Digest: "sha256:nginx"}
+	for inPlace, want := range map[bool]bool{true: false, false: true} {
+		var p restoring
+		if p.judgeFit(new(services.Findings), &fleet.Fleet{}, fleet.Service{InPlace: inPlace}, live, Manifest{Release: then}); p.Fits != want {
+			t.Errorf("in place: %v: got a fit: %v, want %v", inPlace, p.Fits, want)
+		}
+	}
+}

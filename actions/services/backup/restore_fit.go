@@ -33,9 +33,12 @@ func (r Release) withCommit() string {
 	return fmt.Sprintf("%s (commit %s)", r, sanitize.Line(r.Commit))
 }
 
-func (r Release) is(other Release) bool {
+// is reports whether two releases of a service have the same code. In place, the digest is only that of the
+// web container, which may be a stock proxy.
+func (r Release) is(other Release, s fleet.Service) bool {
 	sameCommit := r.Commit != "" && r.Commit == other.Commit
-	return sameCommit || r == other || (r.Digest != "" && r.Digest == other.Digest)
+	sameImage := r.Digest != "" && r.Digest == other.Digest
+	return sameCommit || r == other || (sameImage && !s.InPlace)
 }
 
 // readLiveRelease also returns the run that has deployed it. Both are zero if that is unknown.
@@ -58,14 +61,14 @@ func readLiveRelease(ctx context.Context, w services.World, s fleet.Service) (r 
 func (p *restoring) judgeFit(t *services.Findings, f *fleet.Fleet, s fleet.Service, live Release, from Manifest) {
 	isKnown := from.Release != Release{} && live != Release{}
 	hasItsJobs := !slices.ContainsFunc(slices.Collect(maps.Values(from.Jobs)), func(digest string) bool { return digest != from.Release.Digest })
-	if p.Fits = isKnown && live.is(from.Release) && hasItsJobs; p.Fits {
+	if p.Fits = isKnown && live.is(from.Release, s) && hasItsJobs; p.Fits {
 		t.Add("restore/fits", actions.Note, s.Name, "the backup was made with the live release, %s", live)
 		return
 	}
 
 	why := "cannot tell whether the live release works with the backup's data"
 	switch {
-	case isKnown && live.is(from.Release):
+	case isKnown && live.is(from.Release, s):
 		why = "the backup's data was last migrated by a release other than the live release"
 	case isKnown:
 		why = fmt.Sprintf("the backup was made under release %s, and %s is live", from.Release.withCommit(), live)
@@ -73,7 +76,7 @@ func (p *restoring) judgeFit(t *services.Findings, f *fleet.Fleet, s fleet.Servi
 		why += ", which was made under release " + from.Release.withCommit()
 	}
 
-	if s.Has(fleet.Job) {
+	if s.Has(fleet.Job) || s.InPlace {
 		t.Lead("restore/other-release", s.Name, "%s: pages may fail until you deploy the backup's release, or migrate with: %s", why, services.RedeployLine(f, s))
 	} else {
 		t.Lead("restore/other-release", s.Name, "%s: unless it can use or migrate that data as it starts, deploy the backup's release", why)

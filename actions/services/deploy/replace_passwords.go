@@ -197,7 +197,7 @@ func (ck dataCheck) judgePasswords(ctx context.Context) {
 // JudgePassword warns if a definition gives a database another password, which its image only reads once.
 func JudgePassword(ctx context.Context, t *services.Findings, e *docker.Engine, s fleet.Service, c *docker.Container, in compose.Container) {
 	if has, gets, err := readLogins(ctx, e, sharing.ServerIn(c), c, in); err == nil && has.ChangesPassword(gets) {
-		t.Add("data/password", actions.Warn, s.Name, "%s still has its old password, and may refuse this release; to set the new one, first run: %s",
+		t.Add("data/password", actions.Warn, s.Name, "%s has another password than your files, and may refuse this release. If a colleague has changed it, get theirs; to set yours, first run: %s",
 			c.Service, advice.Command("services replace", s.Name, c.Service))
 	}
 }

@@ -256,7 +256,7 @@ func (b *wayBack) describeReturn(change record.Change, hasStarted, restored bool
 	text := fmt.Sprintf("Users are on %s, after %s of downtime.", b.plan.oldName(), human.Span(b.earlierDowntime+time.Since(change.Since)))
 	switch {
 	case restored:
-		return text + " Its data is back in its previous state."
+		return text + " Its data is back in its previous state, without anything that `docker exec` has written meanwhile."
 	case !hasStarted, change.Saved == "", b.plan.isRollback():
 		return text
 	}

@@ -152,7 +152,7 @@ func (d *definition) nameImages(s fleet.Service, image string) error {
 	web := d.findNamesake(s)
 	repository, oldTag := familiarName(web.Image)
 	if image != "" && repository == "" {
-		return refuseArgument("%s sets no image for %s, so a tag cannot be used: deploy without a tag", s.Compose.File, web.Name)
+		return refuseArgument("%s sets no image for %s, so a tag cannot be used: check out the version that you want, and deploy without a tag", s.Compose.File, web.Name)
 	}
 
 	for i, part := range d.Parts {

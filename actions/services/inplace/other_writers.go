@@ -142,7 +142,7 @@ func (p *planner) noteRestore(open []string) {
 		p.Add("in-place/keeps-data", actions.Note, p.service.Name, "a failed release is rolled back without restoring the data, since %s; to restore it then, run: %s", why, withData)
 		return
 	}
-	p.Add("in-place/restores-data", actions.Note, p.service.Name, "if %s fails before users reach it, the data is restored too, provided that all of it was saved", p.plan.newName())
+	p.Add("in-place/restores-data", actions.Note, p.service.Name, "if %s fails before users reach it, the data is restored too, provided that all of it was saved; that also undoes what `docker exec` writes meanwhile", p.plan.newName())
 }
 
 // describeWhyKept says why the copy of a change does not go back unasked.

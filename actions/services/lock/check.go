@@ -58,7 +58,8 @@ func (l Lock) Check(ctx context.Context, t *services.Findings, env *actions.Env)
 		} else if mayLapse {
 			remedy += "; if that run has died, its lock expires within two minutes"
 		}
-		if l.Deploys && level == actions.Warn && record.IsRenewed(on.container) { // its process is gone, and a deploy ends what it has left
+		endsWhatItLeft := l.Deploys || l.Back
+		if endsWhatItLeft && level == actions.Warn && record.IsRenewed(on.container) { // its process is gone
 			level = actions.Note
 		}
 		if level == actions.Block {

@@ -220,7 +220,15 @@ func (u User) run(ctx context.Context, pr actions.Progress, e *docker.Engine, t 
 		pr.Log("the shell exited with code %d", code)
 	case code != 0:
 		pr.Note(actions.Notes{actions.NoteExitCode: {strconv.Itoa(code)}})
-		return fmt.Errorf("exit code %d", code)
+		return explainExitCode(code)
 	}
 	return nil
+}
+
+func explainExitCode(code int) error {
+	const killed = 128 + 9
+	if code == killed {
+		return fmt.Errorf("exit code %d: it was killed before it finished, as when a deploy stops its container or memory runs out", code)
+	}
+	return fmt.Errorf("exit code %d", code)
 }

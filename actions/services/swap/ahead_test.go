@@ -1,6 +1,7 @@
 package swap_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -83,5 +84,25 @@ func TestRollbackAfterLiveIsRemoved(t *testing.T) {
 				t.Errorf("users are on %s", on(l))
 			}
 		})
+	}
+}
+
+func TestASwapWarnsIfAColleagueHasReplacedItsRelease(t *testing.T) {
+	t.Parallel()
+	_, r := newLab(t, shape{})
+	own := r.env
+	colleague := *own
+	colleague.Actor.User = "mika"
+
+	r.done(t, "service.deploy", actions.Args{"image": "2"})
+	r.env = &colleague
+	r.done(t, "service.deploy", actions.Args{"image": "3", "swap": "true"})
+
+	for env, want := range map[*actions.Env]actions.Level{own: actions.Warn, &colleague: actions.Note} {
+		r.env = env
+		p := r.build(t, "service.swap", nil)
+		if !slices.ContainsFunc(p.Findings, func(f actions.Finding) bool { return f.ID() == "swap/older" && f.Level == want }) {
+			t.Errorf("for %s: got\n%s\nwant swap/older as %v", env.Actor.User, said(p.Findings), want)
+		}
 	}
 }

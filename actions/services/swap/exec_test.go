@@ -35,3 +35,11 @@ func TestExecShellAndRole(t *testing.T) {
 		t.Errorf("%s\n%s", rec.Status, steps(rec))
 	}
 }
+
+func TestAKilledCommandIsExplained(t *testing.T) {
+	t.Parallel()
+	_, _, r := roleLab(t, roleOptions(shape{}), nil)
+	if rec := r.act(t, oneoff.ID, actions.Args{"command": "exit 137"}); !strings.Contains(steps(rec), "as when a deploy stops its container") {
+		t.Errorf("got\n%s\nwant the usual causes of code 137", steps(rec))
+	}
+}

@@ -3,20 +3,12 @@ package swap
 import (
 	"cmp"
 	"context"
-	"errors"
 	"slices"
-	"strings"
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/reading/deployed"
-	"ringside/actions/reading/record"
 	"ringside/actions/services"
-	"ringside/actions/services/lock"
-	"ringside/backends/base/human"
 	"ringside/backends/base/safe"
-	"ringside/backends/base/sanitize"
-	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
 	"ringside/backends/sitecheck"
@@ -72,60 +64,4 @@ func (m move) judgeReturn(ctx context.Context, t *services.Findings, st services
 		}
 		return
 	}
-}
-
-// readLocksAndVariables checks the locks. A rollback reads the variables beside it, so that they cost no round trip.
-func (p Params) readLocksAndVariables(ctx context.Context, env *actions.Env, w services.World, t *services.Findings, st services.Present) (takeover []string) {
-	var names []string
-	var reading safe.Group
-	if p.Back {
-		reading.Go("compare the variables of "+st.Name, func() { names = findReturningVariables(ctx, w, st) })
-	}
-	takeover = lock.Lock{World: w, Service: st.Service.Service, Back: p.Back, Rival: p.Rival}.Check(ctx, t, env)
-	reading.Wait()
-
-	if names != nil {
-		t.Lead("differs/variables-changed", st.Name, "these variables are rolled back too: %s", sanitize.Line(human.Few(names, 12)))
-	}
-	return takeover
-}
-
-// findReturningVariables names the variables of the Compose file that differ between the colours' web containers.
-func findReturningVariables(ctx context.Context, w services.World, st services.Present) (names []string) {
-	for _, live := range st.Colour(st.Live).Engines {
-		old, _ := st.Colour(st.Live.Other()).On(live.Engine)
-		e, isConfigured := w.Engine(live.Engine)
-		if isConfigured && live.Container != nil && old.Container != nil {
-			return compareVariables(ctx, e, live, old)
-		}
-	}
-	return nil
-}
-
-func compareVariables(ctx context.Context, e *docker.Engine, sides ...deployed.EngineColour) []string {
-	ctx, cancel := context.WithTimeout(ctx, returnLimit)
-	defer cancel()
-
-	specs, errs := make([]docker.Spec, len(sides)), make([]error, len(sides))
-	safe.Each("read variables", sides, safe.AllAtOnce, func(i int, side deployed.EngineColour) {
-		specs[i].Config.Env, errs[i] = e.VariablesOf(ctx, side.Container.ID)
-		specs[i].Config.Env = slices.DeleteFunc(specs[i].Config.Env, func(variable string) bool { return isOfImage(variable, side.Record) })
-	})
-	if errors.Join(errs...) != nil {
-		return nil
-	}
-
-	var v record.Variables
-	v.Compare(specs[0], "", specs[1])
-	return slices.Sorted(slices.Values(slices.Concat(v.Changed, v.Added, v.Removed)))
-}
-
-// isOfImage reports whether a variable is none of those that a release was recorded with.
-func isOfImage(variable string, release *record.Release) bool {
-	name, _, _ := strings.Cut(variable, "=")
-	setsIt := func(p record.Part) bool {
-		sealed, _ := p.Sealed()
-		return slices.ContainsFunc(sealed.Config.Env, func(own string) bool { return strings.HasPrefix(own, name+"=") })
-	}
-	return release != nil && !slices.ContainsFunc(release.Parts, setsIt)
 }

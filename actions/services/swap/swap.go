@@ -232,6 +232,7 @@ func (a *way) build(ctx context.Context, env *actions.Env, targets []fleet.Targe
 	}
 
 	if !p.Back {
+		p.judgeDirection(&t, st)
 		if err := p.AddCanary(&t, st, args[CanaryArg.Name]); err != nil {
 			return nil, err
 		}
@@ -394,7 +395,9 @@ func Migrations(t *services.Findings, st deployed.Service, contract, migrated bo
 	if contract {
 		t.Add("migration/new", actions.Warn, st.Name, "rollback will not be safe: the new release includes a contract migration, so users stay on it even if it fails")
 	}
-	if st.Colour(st.Live).Migration() && !migrated {
+
+	live := st.Colour(st.Live)
+	if live.Migration() && !migrated && !st.History.HasUndoneJobs(live.Record()) {
 		t.Add("migration/live", actions.Block, st.Name, "%s (live) included a contract migration: the older release may no longer work", st.Live)
 	}
 }

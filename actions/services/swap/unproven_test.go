@@ -188,3 +188,15 @@ func TestSettleAfterAKillDoesWhatHomeAdvises(t *testing.T) {
 	r.done(t, "service.settle", actions.Args{"roles": "true"})
 	work(t, l, "good 2", all("2"))
 }
+
+func TestAColleaguesRollbackEndsTheDoubtOfAKilledDeploy(t *testing.T) {
+	t.Parallel()
+	_, dir, r := roleLab(t, roleOptions(shape{}), nil)
+	r.done(t, "service.deploy", release("good"))
+	killBefore(t, dir, r, "service.deploy", "watch")
+	r.withNewLedger(t).done(t, "service.rollback", nil)
+
+	if run := services.Unproven(services.Runs(t.Context(), r.env, r.s), r.look(t)); run != "" {
+		t.Errorf("got the live release as unproven since run %s, want no doubt", run)
+	}
+}
