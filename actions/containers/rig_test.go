@@ -72,7 +72,12 @@ func (r *rig) watched() *watch.State {
 // newLab starts an idle lab with two engines that have the test image.
 func newLab(t testing.TB) (*lab.Lab, *rig) {
 	t.Helper()
-	l, err := lab.Start(lab.Options{Engines: []lab.EngineOptions{
+	return newLabWithClock(t, time.Now)
+}
+
+func newLabWithClock(t testing.TB, now func() time.Time) (*lab.Lab, *rig) {
+	t.Helper()
+	l, err := lab.Start(lab.Options{Now: now, Engines: []lab.EngineOptions{
 		{Name: "tokyo-1", Site: "tokyo", Environment: "development", Images: []string{image}, PullTakes: 20 * time.Millisecond},
 		{Name: "tokyo-2", Site: "tokyo", Environment: "production", Images: []string{image}},
 	}})

@@ -115,9 +115,34 @@ func (b *recreateBuilder) findLatestUpdates(ctx context.Context, targets []fleet
 	}
 
 	if chosen == nil {
+		if err := b.explainForeignUpdate(ctx, present); err != nil {
+			return nil, err
+		}
 		return nil, b.history.explainNoRollback(present, subject(targets, "container"))
 	}
 	return b.addSiblings(ctx, chosen, made)
+}
+
+// explainForeignUpdate returns an error if the engine keeps the old container of an update that this ledger lacks.
+func (b *recreateBuilder) explainForeignUpdate(ctx context.Context, present []*docker.Container) error {
+	var commands []string
+	for _, c := range present {
+		isRecorded := slices.ContainsFunc(b.history, func(a attempt) bool { return a.Token == c.Labels[labelRecreated] })
+		if c.Labels[labelRecreated] == "" || isRecorded {
+			continue
+		}
+
+		kept := read(ctx, b.engines, fleet.Target{Scope: c.Engine, Name: docker.KeptName(c.Name, c.Labels[labelReplaces])})
+		if kept.err == nil && kept.c.ImageID != c.ImageID {
+			commands = append(commands, advice.Command("containers recreate", c.Engine+"/"+c.Name).With("image", kept.c.ImageID).String())
+		}
+	}
+
+	if commands == nil {
+		return nil
+	}
+	return fmt.Errorf("cannot roll back here; %w: another account or machine ran that update, and only it has the record. Roll back there, as with sudo -u. "+
+		"Or install the old image by its ID, which later updates then leave alone: %s", actions.ErrNoWay, strings.Join(commands, "; "))
 }
 
 // explainNoRollback says why no recorded update has made any of the containers.
@@ -139,8 +164,8 @@ func (h history) explainNoRollback(present []*docker.Container, subject string) 
 	if commands == nil {
 		return fmt.Errorf("nothing to roll back; %w: no recorded update has created %s. Without a team database, only the account that ran an update has its record", actions.ErrNoWay, subject)
 	}
-	return fmt.Errorf("cannot roll back; %w: since the update in run %s, Compose or another tool has replaced %s. For the earlier image, run %s, and then `docker compose up -d`",
-		actions.ErrNoWay, run, subject, strings.Join(commands, " and "))
+	return fmt.Errorf("cannot roll back; %w: since the update in run %s, Compose or another tool has replaced %s. For the earlier image, run %s, and then `docker compose up -d`. %s",
+		actions.ErrNoWay, run, subject, strings.Join(commands, " and "), tagIsShared)
 }
 
 // addSiblings adds the containers that have gone from the same image to the same image, in whichever run

@@ -96,6 +96,15 @@ func (a attempt) isOutlivedBy(c *docker.Container) bool {
 func (b *recreateBuilder) findExpiredOn(ctx context.Context, e *docker.Engine, due []attempt) (found []expired, _ error) {
 	ctx, cancel := bound.Silence(ctx, prepareLimit)
 	defer cancel()
+
+	// A fast clock on this machine must not delete the way back, so the slower of the two counts.
+	theirs, err := e.Now(ctx)
+	if err != nil {
+		return nil, err
+	}
+	now := b.env.Now().Add(min(time.Until(theirs), 0).Truncate(time.Minute))
+	due = slices.DeleteFunc(due, func(a attempt) bool { return now.Sub(a.ended) < a.Retain })
+
 	images, err := e.Images(ctx, false)
 	if err != nil {
 		return nil, err

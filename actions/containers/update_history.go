@@ -72,6 +72,8 @@ type attempt struct {
 	stayed     []string // the places of the files that did not come along
 	leftData   bool     // see noteOnlyCopy; also if that is unknown
 	wasDropped bool     // from an update of several that has failed
+
+	hasFailedRun bool
 }
 
 func (a attempt) isRejected() bool {
@@ -142,6 +144,7 @@ func attemptOf(run actions.RunRecord, m member, group []member, isOneOfSeveral b
 	}
 
 	a.group = group
+	a.hasFailedRun = run.Status == actions.Failed
 	a.outcome = outcomeOf(run, m, group)
 	a.wasDropped = isOneOfSeveral && a.outcome == undecided && run.Status == actions.Failed && !run.Back
 	for _, s := range run.Steps {
@@ -212,12 +215,16 @@ func (h history) rejected() map[string]attempt {
 	return found
 }
 
+// ifWithdrawn ends an advice. An update that finds nothing to do leaves no run, so it cannot end a problem.
+const ifWithdrawn = "; if the image has been withdrawn: %s"
+
 // RejectedImages reports the containers that stay on their image because the newer one was bad, or
 // because a run could not get to them.
 func RejectedImages(runs []actions.RunRecord, state *watch.State) (problems []problem.Problem) {
 	var unsuccessful []actions.RunRecord
 	for i := range runs {
-		if runs[i].Kind == rollbackID || (runs[i].Kind == RecreateID && runs[i].Status != actions.Succeeded) {
+		isFailedUpdate := runs[i].Kind == RecreateID && runs[i].Status != actions.Succeeded && !runs[i].Dismissed()
+		if runs[i].Kind == rollbackID || isFailedUpdate {
 			unsuccessful = append(unsuccessful, runs[i])
 		}
 	}
@@ -247,16 +254,24 @@ func RejectedImages(runs []actions.RunRecord, state *watch.State) (problems []pr
 			if a.conflicts != nil {
 				why = describeConflicts(a.conflicts)
 			}
-			problems = append(problems, problemOfSkip(c, why, a.ended))
+			p := problemOfSkip(c, why, a.ended)
+			p.Advise("fix the cause, or review the update: %s"+ifWithdrawn, p.Advice, advice.Command("runs dismiss", a.run))
+			problems = append(problems, p)
 			continue
 		}
 
 		p := problem.Problem{ID: problem.ImageRejected.Of(a.Old.String()), Severity: problem.Warning, System: "docker", Subject: c.Target(), Since: a.ended,
 			Text: "not updated: its new image " + a.fate(), Why: fmt.Sprintf("updates skip %s (%.19s)", docker.ShortImage(a.Ref), a.Offered)}
 		if a.outcome == failedToStart && a.Compose {
-			p.Why += "; `docker compose up` does not, unless you move the tag back with " + a.tagCommand()
+			p.Why += "; `docker compose up` does not, unless you move the tag back with " + a.tagCommand() + ". " + tagIsShared
 		}
-		p.Advise("publish a fixed image, or try this one again: %s", adviseImage(c, facts.Containers, a.Ref))
+
+		const tryAgain = "publish a fixed image, or try this one again: %s"
+		if again := adviseImage(c, facts.Containers, a.Ref); a.hasFailedRun {
+			p.Advise(tryAgain+ifWithdrawn, again, advice.Command("runs dismiss", a.run))
+		} else {
+			p.Advise(tryAgain, again)
+		}
 		problems = append(problems, p)
 	}
 	return problems
@@ -284,6 +299,10 @@ func AddSkipped(problems []problem.Problem, skips []actions.Skip, state *watch.S
 func problemOfSkip(c *docker.Container, why string, since time.Time) problem.Problem {
 	t := c.Target()
 	consequence, _, _ := strings.Cut(why, ", ")
+	if open := strings.LastIndex(consequence, " ("); open > strings.LastIndex(consequence, ")") {
+		consequence = consequence[:open]
+	}
+
 	p := problem.Problem{
 		ID:       problem.UpdateSkipped.Of(t.String()),
 		Severity: problem.Warning,

@@ -25,7 +25,6 @@ type keptFiles struct {
 	successor  string
 	places     []string
 	isOnlyCopy bool // of a database or of users' data
-	isOrphan   bool // its successor has been removed
 	since      time.Time
 }
 
@@ -62,7 +61,6 @@ func readKeptFiles(s actions.StepRecord, state *watch.State, now time.Time) kept
 	// A container that Compose has made since then got none of the files.
 	expires, _ := time.Parse(time.RFC3339, cmp.Or(s.Notes[noteExpires]...))
 	successor := sharing.Of(facts).Named(s.Target.Name)
-	kept.isOrphan = successor == nil
 	hasLostHeir := now.After(expires) && successor != nil && !succeeds(successor, kept.Container)
 
 	kept.places = s.Notes[noteOnlyCopy]
@@ -111,7 +109,7 @@ const fromBeforeUpdate = " from before an update"
 // DescribeKeptFiles returns a quiet line for each other old container with files of its own, or one for many.
 func DescribeKeptFiles(runs []actions.RunRecord, state *watch.State, now time.Time) (lines []notices.Notice) {
 	for _, kept := range findKeptFiles(runs, state, now) {
-		if kept.isOnlyCopy || kept.isOrphan {
+		if kept.isOnlyCopy {
 			continue
 		}
 		lines = append(lines, notices.Notice{
@@ -119,7 +117,7 @@ func DescribeKeptFiles(runs []actions.RunRecord, state *watch.State, now time.Ti
 			Subject: kept.Target().String(),
 			Targets: []fleet.Target{kept.Target()},
 			Text:    sanitize.Line("keeps " + human.Few(kept.places, mostListed) + fromBeforeUpdate),
-			Do:      "until it expires, you can copy them out: " + remains.DescribeFetch(kept.Name, kept.places),
+			Do:      "while it is kept, you can copy them out: " + remains.DescribeFetch(kept.Name, kept.places),
 			Since:   kept.since,
 			Count:   1,
 		})
@@ -136,7 +134,7 @@ func foldKeptFiles(lines []notices.Notice) notices.Notice {
 	all := notices.Notice{
 		Kind:  notices.Kept,
 		Text:  human.Count(len(lines), "old container") + " keep files from before an update",
-		Do:    "until they expire, you can copy the files out; the result of each update shows the command",
+		Do:    "while they are kept, you can copy the files out; the result of each update shows the command",
 		Since: lines[0].Since,
 		Count: len(lines),
 	}
@@ -180,7 +178,7 @@ func DescribeOrphans(engines []fleet.Engine, state *watch.State) (lines []notice
 			Targets: orphans,
 			Text:    "kept for a rollback, but the new container is gone",
 			Why:     "such an old container does not expire, and keeps its volumes in use",
-			Do:      "to delete it, run " + remove.String(),
+			Do:      "to delete it with the files in it, run " + remove.String(),
 			Advice:  remove,
 			Count:   len(orphans),
 		})

@@ -23,6 +23,8 @@ func describeStayingTag(returned []member) string {
 	return " The tag still points to the new image, so `docker compose up` would install it."
 }
 
+const tagIsShared = "The tag is shared by every project on the engine"
+
 // tagCommand returns the command that moves the tag back to the old image.
 func (r recreation) tagCommand() string {
 	return fmt.Sprintf("`docker tag %.12s %s`", strings.TrimPrefix(r.OldImage, "sha256:"), cmp.Or(r.OldRef, r.Ref))

@@ -13,6 +13,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/containers"
 	"ringside/actions/reading/record"
+	"ringside/actions/running/runner"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/lab"
@@ -270,4 +271,57 @@ func TestALinkBlocksOnlyTheRecreateOfADatabase(t *testing.T) {
 			t.Errorf("%s: got %q, want the level %v", spec.Name, said(p.Findings), want)
 		}
 	}
+}
+
+func TestTheProblemOfAWithdrawnImageCanBeDismissed(t *testing.T) {
+	t.Parallel()
+	l, r := newLab(t)
+	api, twin := r.add(lab.ContainerSpec{Name: "api"}), r.add(lab.ContainerSpec{Name: "twin"})
+	l.Push(image)
+	l.Engine("tokyo-1").Refuse("POST /containers/*/start", http.StatusInternalServerError, "no", 1)
+	run := r.carryOut(t, r.build(t, containers.RecreateID, atOnce, api, twin), actions.Failed)
+
+	r.look(t)
+	problems := containers.RejectedImages([]actions.RunRecord{run}, r.state)
+	if len(problems) == 0 || !strings.Contains(problems[0].Do, "runs dismiss "+run.ID) {
+		t.Fatalf("got %v, want the command that ends the problem", problems)
+	}
+
+	if err := runner.Dismiss(t.Context(), r.env, run, "withdrawn"); err != nil {
+		t.Fatal(err)
+	}
+	run, err := r.env.Ledger.Run(t.Context(), run.ID)
+	if got := containers.RejectedImages([]actions.RunRecord{run}, r.state); err != nil || got != nil {
+		t.Errorf("got %v and %v, want no problem", got, err)
+	}
+	r.wantSkipped(t, api, "failed in run "+run.ID)
+}
+
+func TestAnotherAccountLearnsHowToGoBack(t *testing.T) {
+	t.Parallel()
+	l, r := newLab(t)
+	other := newRig(t, r.specs)
+	wiki := r.addProject("wiki")
+	old := r.named(t, wiki).ImageID
+	l.Push(image)
+	r.carryOut(t, r.build(t, containers.RecreateID, sweeping, wiki), actions.Succeeded)
+
+	_, err := other.reg.Build(t.Context(), other.env, "container.rollback", []fleet.Target{r.named(t, wiki).Target()}, nil)
+	if !errors.Is(err, actions.ErrNoWay) || !strings.Contains(err.Error(), "--image "+old) {
+		t.Errorf("got %v, want the command that installs %s", err, old)
+	}
+}
+
+func TestAFastClockExpiresNothing(t *testing.T) {
+	t.Parallel()
+	const fast = 8 * 24 * time.Hour
+	l, r := newLabWithClock(t, func() time.Time { return time.Now().Add(-fast) })
+	plain := r.addService("tokyo-1", "", lab.ContainerSpec{Name: "plain", Image: image})
+	l.Push(image)
+	r.carryOut(t, r.build(t, containers.RecreateID, atOnce, plain), actions.Succeeded)
+
+	later := *r.env
+	later.Now = func() time.Time { return time.Now().Add(fast) }
+	r.env = &later
+	r.wantSkipped(t, plain, "1 current")
 }

@@ -1,6 +1,8 @@
 package sharing
 
 import (
+	"time"
+
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 )
@@ -29,3 +31,31 @@ func IsLeftover(c *docker.Container) bool {
 	_, isKept := c.Replaced()
 	return c.State != docker.Running && (isKept || c.IsLease() || HasCompleted(c))
 }
+
+// IsFinishedTask reports whether c has ended by itself, and nothing in its project depends on it. A server
+// without a restart policy can exit with 0 too. But a task ends before any stop of the project can have begun,
+// and the others outlive it by more than it has run.
+func IsFinishedTask(c *docker.Container, project []*docker.Container, now time.Time) bool {
+	if !c.Known || !HasCompleted(c) || len(c.Ports) > 0 {
+		return false
+	}
+
+	var lastAlive time.Time
+	var longestStop time.Duration
+	for _, other := range project {
+		if _, depends := Dependency(other, c); depends {
+			return false
+		}
+
+		longestStop += max(other.Grace, defaultGrace)
+		if other.State == docker.Running {
+			lastAlive = now
+		} else if other.Finished.After(lastAlive) {
+			lastAlive = other.Finished
+		}
+	}
+	return lastAlive.Sub(c.Finished) > longestStop+c.Finished.Sub(c.Started)
+}
+
+// defaultGrace is how long Docker waits before it kills a container.
+const defaultGrace = 10 * time.Second

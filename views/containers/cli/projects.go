@@ -7,11 +7,13 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"ringside/actions"
 	"ringside/backends/docker"
+	"ringside/backends/docker/sharing"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
 	"ringside/backends/watch"
@@ -167,7 +169,24 @@ func (c *projectChoice) Targets(ctx context.Context, a *cli.App, args []string) 
 	if err == nil && c.verb == "restart" {
 		members, err = dropStoppedProjects(a, members)
 	}
+	if c.verb == "start" {
+		members = dropFinishedTasks(a, members)
+	}
 	return ContainerTargets(members), w.State, err
+}
+
+// dropFinishedTasks keeps a project's start from repeating a task, such as one that resets its data.
+func dropFinishedTasks(a *cli.App, members []*docker.Container) []*docker.Container {
+	var tasks []*docker.Container
+	for _, p := range projectsOf(members) {
+		for _, c := range p.members {
+			if sharing.IsFinishedTask(c, p.members, time.Now()) {
+				a.Complain("%s is not started, since it had finished by itself; to run it again: %s", c.Name, advice.Command("containers start", c.Target().String()))
+				tasks = append(tasks, c)
+			}
+		}
+	}
+	return slices.DeleteFunc(members, func(c *docker.Container) bool { return slices.Contains(tasks, c) })
 }
 
 // dropStoppedProjects leaves out those of which nothing runs.
