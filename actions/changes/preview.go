@@ -181,6 +181,9 @@ func (s *Set) previewAll(ctx context.Context, env *actions.Env, b *change.Store,
 			if err == nil {
 				p.Effects, err = markUnsavable(running, NewRun(b, run.Host, f.Revision, id, p.Effects), p.Effects)
 			}
+			if err == nil {
+				s.noteStoppedUnlisted(running, b, h.Name, p)
+			}
 			b.OfferDiffs(h.Name, p.Effects)
 			p.Effects = conceal(running, NewRun(b, run.Host, f.Revision, id, p.Effects), p.Effects)
 
@@ -271,6 +274,9 @@ func (s *Set) admit(ctx context.Context, b *change.Store, run change.Run, bundle
 		}
 	}
 	for _, u := range facts.Units {
+		if u.State == survey.Running && u.MayHaveLostFile() && slices.Contains(was.Owed, u.Name) {
+			u.State = survey.Stale // the change has deleted that file
+		}
 		if p.Units[u.Name] = u.State; (was.Open || was.Failed != "" || was.Down != nil) && died(u, was.Running) {
 			p.Units[u.Name] = survey.Stopped
 		}

@@ -141,7 +141,8 @@ func (x *hostStep) undo(ctx context.Context, progress actions.Progress) error {
 	for _, name := range slices.Concat(files, others) {
 		progress.Log("not undone: %s", name)
 	}
-	if began && files == nil {
+	if began {
+		x.nameAddedUnits(progress)
 		left = cmp.Or(left, x.reloadRestored(ctx, progress))
 	}
 	if err := x.checkRestored(ctx, progress, paths, files == nil); err != nil {
@@ -200,6 +201,9 @@ func (x *hostStep) checkRestored(ctx context.Context, progress actions.Progress,
 	if restored != nil {
 		made := slices.Concat(x.effects, lasting(x.store, x.name(), x.run.ID, nil))
 		unloaded = findUnlisted(made, x.store.Units[x.name()])
+		for _, added := range x.listAddedUnits() {
+			delete(unloaded, added)
+		}
 	}
 	o, err := x.inspect(ctx, before, unloaded)
 	if err != nil {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -34,6 +35,31 @@ func (x *hostStep) reloadedUnits() (reloaded []fleet.Unit) {
 	return reloaded
 }
 
+// isRestorable reports whether a rollback can restore all files. If not, a restart might load a mix that
+// stops a working daemon, whereas one that rejects a reload keeps running.
+func (x *hostStep) isRestorable() bool {
+	files, _ := change.Lasting(lasting(x.store, x.name(), x.run.ID, x.effects), x.store.Units[x.name()])
+	return files == nil
+}
+
+// listAddedUnits returns the services that did not exist before the change.
+func (x *hostStep) listAddedUnits() (names []string) {
+	for _, e := range x.effects {
+		name := strings.TrimSuffix(e.Name, ".service")
+		isStarted := e.Kind == change.Start || e.Kind == change.Restart
+		if e.New && e.Host == "" && isStarted && !slices.Contains(names, name) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+func (x *hostStep) nameAddedUnits(progress actions.Progress) {
+	for _, name := range x.listAddedUnits() {
+		progress.Log("the change added %s; to remove it, run on the host: systemctl stop %[2]s; systemctl disable %[2]s; systemctl daemon-reload; systemctl reset-failed %[2]s", name, shellquote.Join(name))
+	}
+}
+
 // hasBroken reports whether the run has broken something on the host, or on a client, which any of its
 // hosts may have caused. Only then does a rollback start a daemon that is down.
 func (x *hostStep) hasBroken() bool {
@@ -46,7 +72,7 @@ func (x *hostStep) describeReloads() []actions.Finding {
 	for _, u := range x.reloadedUnits() {
 		if x.onlyReloads(u) {
 			commands = append(commands, "reloads "+u.Name)
-		} else {
+		} else if x.isRestorable() {
 			commands = append(commands, "restarts "+u.Name)
 		}
 	}
@@ -80,6 +106,8 @@ func (x *hostStep) reloadRestored(ctx context.Context, progress actions.Progress
 		case !x.ranBefore(u.Name):
 		case x.onlyReloads(u) && !isDown:
 			failed = cmp.Or(failed, x.load(ctx, progress, reload, u, facts))
+		case !x.isRestorable():
+			progress.Log("not restarted, since some files are not restored: %s", u.Name)
 		case isDown && x.hasBroken():
 			failed = cmp.Or(failed, x.restartAgain(ctx, progress, u, facts))
 		case !isDown && (mayBeStale || x.hasRestarted(now)):

@@ -45,20 +45,29 @@ func (j Job) title() string {
 	return j.Plan.Title
 }
 
+func (a *App) isBlocked(p *actions.Plan) bool {
+	return p.Refused() || (p.Blocked() && a.Flags.Override == "")
+}
+
+// CheckWouldStart returns the error with which a dry run ends if its plan could not start.
+func (a *App) CheckWouldStart(p *actions.Plan) error {
+	if a.isBlocked(p) {
+		return ExitQuietly(ExitBlocked)
+	}
+	return a.CheckAccepted(p)
+}
+
 // CarryOut shows a plan, confirms it, runs it and reports progress and results.
 func (a *App) CarryOut(ctx context.Context, env *actions.Env, j Job) error {
 	if a.HandsOver() {
 		return a.handOver(j.forConsole())
 	}
-	blocked := j.Plan.Refused() || (j.Plan.Blocked() && a.Flags.Override == "")
+	blocked := a.isBlocked(j.Plan)
 	if a.Flags.DryRun {
 		if err := a.printDryRun(j); err != nil {
 			return err
 		}
-		if blocked {
-			return ExitQuietly(ExitBlocked)
-		}
-		return cmp.Or(a.CheckAccepted(j.Plan), ExitQuietly(ExitPlanned))
+		return cmp.Or(a.CheckWouldStart(j.Plan), ExitQuietly(ExitPlanned))
 	}
 
 	if !blocked && a.isStrictWith(j.Plan) {

@@ -54,6 +54,7 @@ func TestFirstChangeNeedsNoOverride(t *testing.T) {
 	b.want(cli.ExitPlanned, "hosts stamp swift --dry-run", `"environment=production host=h1"`, "environment from the configuration")
 	b.want(0, "hosts stamp swift -y --reason test")
 	b.want(cli.ExitBlocked, "apply c -y --reason test", "no_staging: true")
+	b.want(cli.ExitBlocked, "apply c --dry-run --accept none")
 	b.configure("dry_run: -n", "dry_run: -n, no_staging: true")
 	b.want(0, "apply c -y --reason test", "has no staging", "runs as the SSH user")
 	b.want(0, "apply c --unchanged -y --reason test", "apply on h1")
@@ -146,4 +147,8 @@ func TestOnlyAChangeThatDeletesAUnitsFileOwesARestart(t *testing.T) {
 
 	b.write("files/run", "#!/bin/sh\ncd\n[ \"$1\" != -n ] || exec echo write /proc/self/cwd/etc/conf.d/b\nrm etc/conf.d/b\n")
 	b.want(cli.ExitFailed, "apply c -y --reason test", "needs a restart")
+
+	b.write("files/run", "#!/bin/sh\n")
+	b.run("changes", "preview", "c")
+	b.want(0, "changes show c", "h1  needs a restart")
 }

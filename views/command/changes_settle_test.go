@@ -145,6 +145,12 @@ func quietFailures(t *testing.T) {
 	}
 	b.want(0, "runs rollback "+b.lastRun()+anyway, "reloaded swiftd")
 
+	// A directory cannot be restored, but the configuration can.
+	b.write("files/run", "#!/bin/sh\nif [ \"$1\" = -n ]; then echo write /etc/swiftd.conf /etc/ringside; echo systemctl reload swiftd; exit; fi\n"+
+		"sleep 0.06; echo '# more' >>/etc/swiftd.conf; touch /etc/ringside/new; systemctl reload swiftd\n")
+	b.want(0, "apply c s004"+anyway)
+	b.want(cli.ExitFailed, "runs rollback "+b.lastRun()+anyway, "there is no backup of", "reloaded swiftd")
+
 	b.in("s005", `systemctl stop swiftd; cat >etc/systemd/system/swiftd.service <<'END'
 [Service]
 Type=forking

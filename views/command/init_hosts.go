@@ -114,6 +114,9 @@ func writeProposal(ctx context.Context, a *cli.App, q initRequest, sources *setu
 		return cli.Exitf(cli.ExitFailed, "%s was not written, because no host could be read:\n  %s", q.path, strings.Join(failures, "\n  "))
 	}
 
+	if _, err := os.Lstat(q.path); err == nil && a.Flags.DryRun && !a.IsUntouchedStarter(q.path) {
+		proposal.DropDefault()
+	}
 	text := proposal.Text(dir)
 	f, err := fleet.Parse(q.path, text)
 	if err != nil {

@@ -143,3 +143,15 @@ func TestCheckNamesWhatInitCouldNotRead(t *testing.T) {
 		}
 	}
 }
+
+func TestEntriesToCopyCarryTheirEnvironment(t *testing.T) {
+	t.Parallel()
+	n := arrive(t)
+	command := []string{"init", n.file(fleet.FileName), "--ssh-config", n.file("ssh_config"), "--yes"}
+	n.run(cli.ExitDone, "", append(command, "--host", "shop1", "--environment", "production")...)
+
+	said := n.run(cli.ExitPlanned, "", append(command, "--host", "web1", "--environment", "staging", "--dry-run")...)
+	if !strings.Contains(strings.Join(strings.Fields(said), " "), "name: web1 environment: staging") {
+		t.Errorf("got\n%s\nwant the environment in the entry of web1", said)
+	}
+}

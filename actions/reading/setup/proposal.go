@@ -151,6 +151,14 @@ func (p *Proposal) listHosts(s *Sources) {
 	}
 }
 
+// DropDefault moves the environment from the top of the file into the hosts' entries, which are to be
+// copied into a file with a default of its own.
+func (p *Proposal) DropDefault() {
+	if p.Fleet.HostsFrom == nil { // an inventory's hosts have no entries
+		p.Fleet.Environment = ""
+	}
+}
+
 // Left returns what is left to fill in, with one line for each cause.
 func (p *Proposal) Left() (lines []string) {
 	for _, alike := range fleet.GroupBy(p.tasks, func(t task) string { return t.text }) {

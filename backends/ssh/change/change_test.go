@@ -202,7 +202,7 @@ func TestVerified(t *testing.T) {
 
 func TestTheHostThatOwesARestartIsNamed(t *testing.T) {
 	f := &Facts{Change: puppet, Revision: "1"}
-	records := map[string]Record{"a": {Applied: "1"}, "b": {Applied: "1", Owed: []string{"nginx"}}}
+	records := map[string]Record{"a": {Applied: "1"}, "b": {Applied: "1", With: Behaviour(puppet), Owed: []string{"nginx"}}}
 	got := DescribeOwing(f, []*Facts{{Change: fleet.Change{Environment: "verification"}, Records: records}})
 	if want := "b " + Owes([]string{"nginx"}); got != want {
 		t.Errorf("got %q, want %q", got, want)

@@ -41,7 +41,11 @@ func (r Run) Lasting(previewed, made []Effect, unreadable []string) []Effect {
 	for _, e := range made {
 		saved := slices.ContainsFunc(previewed, func(p Effect) bool { return p.Kind == File && p.Label() == e.Label() && !p.Lost }) ||
 			e.Host == "" && slices.ContainsFunc(r.Patterns, func(pattern string) bool { ok, _ := path.Match(pattern, e.Name); return ok })
-		if e.Kind == File && !e.isNewDirectory() && (!saved || slices.Contains(unreadable, e.Label())) {
+		isAdded := slices.ContainsFunc(previewed, func(p Effect) bool {
+			return p.isNewDirectory() && p.Host == e.Host && strings.HasPrefix(e.Name, strings.TrimSuffix(p.Name, "/")+"/")
+		})
+		replacesFile := e.Kind == File && !e.isNewDirectory() && !isAdded
+		if replacesFile && (!saved || slices.Contains(unreadable, e.Label())) {
 			e.Lost = true
 		}
 		if exact || e.Kind == File { // outside a dry run, Puppet's report may know a file only by its title

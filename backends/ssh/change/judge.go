@@ -283,6 +283,14 @@ func (b *Store) foresee(host string, p *Preview, holds Holds) Group {
 			g.Warnings = append(g.Warnings, u.Name+" is restarted before its files change, so it keeps the old configuration")
 		}
 	}
+	for _, e := range g.Effects {
+		name := strings.TrimSuffix(e.Name, ".service")
+		isListed := slices.ContainsFunc(b.Units[host], func(u fleet.Unit) bool { return u.Is(name) })
+		if e.Reload && !isListed && p.Units[name] == survey.Stopped {
+			spared = append(spared, "its reload starts "+name+", which is stopped")
+		}
+	}
+
 	commands, blind := 0, 0
 	for _, e := range g.Effects {
 		if e.Kind == Command {
@@ -347,10 +355,15 @@ func Verified(f *Facts, others []*Facts) bool {
 			if r.Trouble(Situation{}) != "" || len(r.Owed) > 0 {
 				return false
 			}
-			applied = applied || r.Applied == f.Revision && cmp.Or(r.With, Behaviour(o.Change)) == Behaviour(f.Change)
+			applied = applied || r.hasSameAs(f, o.Change)
 		}
 		return applied
 	})
+}
+
+// hasSameAs reports whether the change own has applied the files of f, with the arguments of f.
+func (r Record) hasSameAs(f *Facts, own fleet.Change) bool {
+	return r.Applied == f.Revision && cmp.Or(r.With, Behaviour(own)) == Behaviour(f.Change)
 }
 
 // DescribeOwing names a host in a verification environment that has the same files, but owes a restart.
@@ -359,7 +372,7 @@ func DescribeOwing(f *Facts, others []*Facts) string {
 	for _, o := range others {
 		for _, host := range slices.Sorted(maps.Keys(o.Records)) {
 			r := o.Records[host]
-			if fleet.CareOf(o.Change.Environment) == fleet.Verification && r.Applied == f.Revision && len(r.Owed) > 0 {
+			if fleet.CareOf(o.Change.Environment) == fleet.Verification && r.hasSameAs(f, o.Change) && len(r.Owed) > 0 {
 				return host + " " + Owes(r.Owed)
 			}
 		}

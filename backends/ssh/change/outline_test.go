@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"ringside/backends/fleet"
+	"ringside/backends/ssh/survey"
 )
 
 func TestTiersKeepTheOrderOfTasks(t *testing.T) {
@@ -52,5 +53,12 @@ func TestHoldOnAnUnlistedService(t *testing.T) {
 	effects, _ := parseScript([]byte("service queue restart\n"), nil)
 	if g := new(Store).foresee("h1", &Preview{Effects: effects}, Holds{"h1/queue": "on hold"}); g.State != Held {
 		t.Errorf("got %+v, want the host to be skipped", g)
+	}
+}
+
+func TestAReloadOfAStoppedServiceIsAStart(t *testing.T) {
+	p := &Preview{Effects: []Effect{{Kind: Restart, Name: "queue", Reload: true}}, Units: map[string]survey.UnitState{"queue": survey.Stopped}}
+	if g := new(Store).foresee("h1", p, nil); !strings.Contains(g.Says, "starts queue, which is stopped") {
+		t.Errorf("got %q, want the start named", g.Says)
 	}
 }

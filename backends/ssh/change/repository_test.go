@@ -111,6 +111,7 @@ func TestCompareWithPreview(t *testing.T) {
 		{[]Effect{a}, []Effect{a, b}, "{[] [/srv/b] false true} [/srv/b]"},
 		{[]Effect{a, {Kind: Command}}, []Effect{a, b}, "{[] [/srv/b] false false} [/srv/b]"},
 		{[]Effect{dir}, []Effect{b}, "{[] [] false false} [/srv/b]"},
+		{[]Effect{{Kind: File, Name: "/srv", Bare: true}}, []Effect{b}, "{[] [] false false} []"},
 	} {
 		lost, _ := Lasting(Run{Change: ansible}.Lasting(c.previewed, c.made, nil), nil)
 		if got := fmt.Sprint(Compare(c.previewed, c.made), lost); got != c.want {

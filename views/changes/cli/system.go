@@ -302,7 +302,7 @@ reused. The exit code is 3 if a host did not get the change, failed, or needs a 
 			if err != nil {
 				return err
 			}
-			outcome = cmp.Or(a.CheckAccepted(plan), outcome)
+			outcome = cmp.Or(a.CheckWouldStart(plan), outcome)
 		}
 		if a.Flags.DryRun {
 			return cmp.Or(outcome, cli.ExitQuietly(cli.ExitPlanned))
@@ -322,7 +322,7 @@ func applyOnTerminal(ctx context.Context, a *cli.App, x chosenChange, env *actio
 	j := cli.Job{Plan: plan, Asked: targets, Diff: changes.Picture(a.Theme(), groups)}
 	if a.Flags.DryRun {
 		a.PrintBriefPlan(a.Out, j)
-		return a.CheckAccepted(plan)
+		return a.CheckWouldStart(plan)
 	}
 	return a.CarryOut(ctx, env, j)
 }
