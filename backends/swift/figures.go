@@ -153,7 +153,7 @@ func (d *DeviceView) StateIn(m Member) State {
 		return d.State.up()
 	}
 
-	server := d.Node.serverAt(m.Port)
+	server := d.Node.serverFor(m)
 	if server == Up && d.State == ReadOnly {
 		return Unknown
 	}

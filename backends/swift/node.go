@@ -266,8 +266,8 @@ func (n *node) alive(ctx context.Context, p *place) error {
 	return failed
 }
 
-// found records which port answered and which did not. Ports whose probes were abandoned are
-// retried soon.
+// found records which port has recon and which did not answer. The servers on the others are asked
+// next, since recon may answer in front of a server that hangs.
 func (n *node) found(s sign, missed []sign, asked []port) {
 	for _, o := range asked {
 		delete(n.servers, o.number)
@@ -278,7 +278,6 @@ func (n *node) found(s sign, missed []sign, asked []port) {
 		}
 	}
 	n.port, n.facts.Clock = s.port, Timed[Clock]{Value: s.clock, At: s.answer.read}
-	n.answered(s.port, s.answer)
 }
 
 // probe requests the time from one port.
@@ -326,16 +325,12 @@ func (n *node) check(ctx context.Context, p *place, i int) error {
 }
 
 // askServers probes the node's ports concurrently, since each is a separate process, and
-// records each server's type. The recon port is known to be up, but recon does not report
-// its type.
+// records each server's type.
 func (n *node) askServers(ctx context.Context, p *place) {
 	signs := make(chan sign, len(p.ports))
 	asked := 0
 	for _, o := range p.ports {
-		s := n.server(o.number)
-		s.Kinds = o.kinds
-		lacksType := o.number == n.port && (s.Up.Value == "" || s.IsWrongKind())
-		if time.Now().Before(n.servers[o.number]) && !lacksType {
+		if time.Now().Before(n.servers[o.number]) {
 			continue
 		}
 		asked++
@@ -362,9 +357,6 @@ func (n *node) askServers(ctx context.Context, p *place) {
 func (n *node) answered(number int, a answer) {
 	s := n.server(number)
 	says, _, _ := strings.Cut(sanitize.Line(a.header.Get("Server")), "/")
-	if says == "" {
-		says = s.Up.Value // recon responses lack this header
-	}
 	s.Up = Timed[string]{Value: says, At: a.read}
 	n.setServer(s)
 	n.servers[number] = time.Now().Add(pace(serversEvery))

@@ -92,6 +92,18 @@ func (n *NodeView) serverAt(number int) State {
 	return Unknown
 }
 
+// serverFor is serverAt for one ring. A port that several rings name serves only those of its own kind.
+func (n *NodeView) serverFor(m Member) State {
+	isOfOtherKind := func(s Server) bool {
+		s.Kinds = []Kind{m.Kind}
+		return s.Port == m.Port && s.IsWrongKind()
+	}
+	if slices.ContainsFunc(n.Facts.Servers, isOfOtherKind) {
+		return Down
+	}
+	return n.serverAt(m.Port)
+}
+
 // State is Unknown until the server has been asked. One of the wrong kind is Down, since it serves
 // none of the data that the rings expect there.
 func (s Server) State() State {

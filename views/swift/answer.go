@@ -40,7 +40,7 @@ func DescribeCluster(o *swift.Overview) (summary.Sign, string) {
 
 	look, text := f.describe()
 	if proxy := o.FindOddProxy(); proxy != "" && look != bad {
-		return unsure, "Users may get errors: " + proxy + " has another ring or swift.conf. Partitions: " + f.text() + "."
+		return unsure, "The " + proxy + " has another ring or swift.conf. On the nodes: " + f.text() + "."
 	}
 	if len(o.Rings.Broken) > 0 && look != bad {
 		return unsure, "A ring file cannot be read. In the other rings: " + f.text() + "."

@@ -63,6 +63,7 @@ func disksOf(o *swift.Overview, f *ringFigures) []*disk {
 func diskSuspicion(d *disk) string {
 	part, known := d.Fullness()
 	in, filling := d.Full()
+	isFullSoon := filling && in < ringpush.FullWithin && part > ringpush.FillingFrom
 	switch {
 	case d.State != swift.DeviceOK:
 		return d.Why
@@ -72,7 +73,7 @@ func diskSuspicion(d *disk) string {
 		return "drained, but still holds " + few(d.Remains, 3)
 	case d.Leftover():
 		return fmt.Sprintf("weight 0, but still %.0f%% full", 100*part)
-	case known && filling && in < ringpush.FullWithin && part > ringpush.FillingFrom:
+	case known && isFullSoon:
 		return fmt.Sprintf("%.0f%% full, 100%% in %s at this rate", 100*part, kit.Age(in))
 	case known && part >= ringpush.FullLimit:
 		return fmt.Sprintf("%.0f%% full", 100*part)

@@ -44,5 +44,5 @@ func TestAgainstTheLab(t *testing.T) {
 	r.Await("what if", "If sw001 (5 disks) goes down, on top of what is down now")
 	r.screen.Show("node/objects/sw003")
 	r.Press("enter")
-	r.Await("a node", "! d1             unmounted", "object-server")
+	r.Await("a node", "! d1             unmounted", "storage-server")
 }

@@ -112,7 +112,7 @@ func (w *world) node(i, disks int) {
 	n := &swift.Node{Cluster: "objects", Node: address(i), Version: seen("2.33.0"), Clock: seen(swift.Clock{Skew: time.Duration(i%3) * time.Millisecond, Round: 2 * time.Millisecond}),
 		Unmounted: seen([]swift.Mount{}), Quarantined: seen(swift.Quarantine{Since: noon.Add(-time.Hour)}), Async: seen(swift.Async{Pending: int64(i % 4), Counted: noon.Add(-2 * time.Minute)}),
 		RingMD5: seen(sums(sum)), SwiftConf: seen(otherSum), Load: seen(swift.Load{One: 1 + float64(i%5)/2, Five: 1, Fifteen: 1}), Reconstruction: seen(swift.Reconstruction{Took: 50 * time.Minute, Last: noon.Add(-20 * time.Minute)})}
-	n.Servers = []swift.Server{{Port: 6200, Kinds: swift.Kinds, Up: seen("object-server")}}
+	n.Servers = []swift.Server{{Port: 6200, Kinds: swift.Kinds, Up: seen("storage-server")}}
 	dirs := swift.Directories{Root: "/srv/node", Readable: true}
 	var usage []swift.Usage
 	for d := range disks {

@@ -15,6 +15,7 @@ import (
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
 	"ringside/backends/swift"
+	"ringside/backends/swift/ring"
 	"ringside/backends/watch"
 )
 
@@ -86,6 +87,9 @@ func partitionsOn(f *fleet.Fleet, s *watch.State, hosts map[string]bool, now tim
 // usualReplicas is the most that a replicated policy commonly has.
 const usualReplicas = 4
 
+// MayBeErasureCoded reports whether a ring that no swift.conf describes has too many replicas to pass for a replicated one.
+func MayBeErasureCoded(r ring.Named) bool { return r.Assumed && r.Rows() > usualReplicas }
+
 // describeAssumptions says what the what-if takes for granted. Without swift.conf, a ring with many
 // replicas is probably erasure coded, and its figures are too good.
 func describeAssumptions(o *swift.Overview) (out []Loss) {
@@ -97,7 +101,7 @@ func describeAssumptions(o *swift.Overview) (out []Loss) {
 			continue
 		}
 		assumed = append(assumed, v.Ring.Name)
-		if v.Ring.Rows() > usualReplicas {
+		if MayBeErasureCoded(v.Ring) {
 			id = "partitions/unread"
 			level = "warn"
 		}

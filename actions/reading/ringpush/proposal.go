@@ -1,6 +1,7 @@
 package ringpush
 
 import (
+	"fmt"
 	"slices"
 
 	"ringside/backends/base/human"
@@ -38,6 +39,7 @@ func JudgeEffect(l *swift.Outlook, v *swift.PolicyView, effect swift.PushEffect,
 
 	p.checkRemainingCopies(effect)
 	p.checkReceivers(effect)
+	p.checkNewAddresses(l.After)
 	if failure := DescribeFailingReplication(o, v); failure != "" && effect.Live > 0 {
 		p.addReason(No, "%s", failure)
 	}
@@ -102,6 +104,33 @@ func (p *Push) checkReceivers(e swift.PushEffect) {
 	}
 	if unknown != nil {
 		p.addReason(Uncertain, "data would move to disks that do not report: %s; check recon there", human.Some(unknown))
+	}
+}
+
+// checkNewAddresses is for the disks that keep their data, but get another address or port.
+func (p *Push) checkNewAddresses(after *swift.Overview) {
+	name := p.Policy.Ring.Name
+	proposed, _ := after.Policy(name)
+	memberOf := func(d *swift.DeviceView, id int) swift.Member {
+		return d.In[slices.IndexFunc(d.In, func(m swift.Member) bool { return m.Ring == name && m.ID == id })]
+	}
+
+	var silent []string
+	for id, was := range p.Policy.At[:min(len(p.Policy.At), len(proposed.At))] {
+		is := proposed.At[id]
+		if was == nil || is == nil {
+			continue
+		}
+
+		member := memberOf(is, id)
+		hasMoved := is.Node.Name != was.Node.Name || member.Port != memberOf(was, id).Port
+		if hasMoved && member.Parts > 0 && is.StateIn(member) != swift.Up {
+			silent = append(silent, fmt.Sprintf("%s on port %d", is.Label(), member.Port))
+		}
+	}
+
+	if silent != nil {
+		p.addReason(No, "no %s server has these disks at their new addresses: %s; correct the ring, or start the servers", p.Policy.Ring.Kind, human.Some(silent))
 	}
 }
 

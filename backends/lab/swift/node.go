@@ -44,7 +44,7 @@ func (n *storageNode) handler() http.Handler {
 			<-r.Context().Done() // powered off: never respond
 			return
 		}
-		w.Header().Set("Server", "object-server/"+n.cluster.versionOf(n))
+		w.Header().Set("Server", "storage-server/"+n.cluster.versionOf(n)) // one port serves all rings
 		switch {
 		case r.Method == http.MethodOptions:
 			w.Header().Set("Allow", "DELETE, GET, HEAD, OPTIONS, POST, PUT, REPLICATE, SSYNC")

@@ -99,7 +99,7 @@ func dateFigures(a *cli.App, list []*swift.Overview) {
 			a.Complain("%s: %s", o.Cluster.Name, ringpush.DataEvidence(o))
 		}
 		if slices.ContainsFunc(o.Policies, func(v *swift.PolicyView) bool { return v.Ring.Assumed }) {
-			a.Complain("%s: policies that no swift.conf describes are assumed to be replicated; set the cluster's swift_conf", o.Cluster.Name)
+			a.Complain("%s: policies that no swift.conf describes are assumed to be replicated, so their figures may be wrong; set the cluster's swift_conf to a file that this account can read", o.Cluster.Name)
 		}
 	}
 }

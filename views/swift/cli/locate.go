@@ -274,7 +274,7 @@ func (l *locating) lookUpName(d *ring.Dir, arg, path string, isWanted func(ring.
 		return nil, cli.Usagef("%w", err)
 	}
 	if d.Conf == nil {
-		return nil, cli.Usagef("%s has no swift.conf, which is needed to hash a path; add --conf FILE", d.Path)
+		return nil, cli.Usagef("%s has no swift.conf that this account can read, which is needed to hash a path; add --conf FILE", cmp.Or(d.Path, "the cluster"))
 	}
 	sum, err := d.Conf.Hash.Sum(account, container, object)
 	if err != nil {

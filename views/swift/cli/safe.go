@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"ringside/actions/planning/impact"
 	"ringside/backends/fleet/advice"
 	"ringside/backends/swift/ring"
 	"ringside/views/cli"
@@ -62,6 +63,10 @@ Name hosts or zones to see only their rows.`,
 		if err != nil {
 			return err
 		}
+		if i := slices.IndexFunc(d.Rings, impact.MayBeErasureCoded); i >= 0 && files.live != nil {
+			return fmt.Errorf("cannot tell: %s may be erasure coded, and this account can read no swift.conf that describes it; set the cluster's swift_conf to a readable copy", d.Rings[i].Name)
+		}
+
 		_, layers, err := files.layers(d)
 		if err != nil {
 			return err

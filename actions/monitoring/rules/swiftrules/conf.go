@@ -75,7 +75,7 @@ func checkConfAndQuarantine(c *cluster) {
 		text:       func(*swift.NodeView) string { return "swift.conf differs from " + right },
 		textOfMany: "have a swift.conf that differs from " + right,
 		why:        always("its MD5 differs; a changed hash suffix would quarantine all its objects"),
-		do:         "compare it with a healthy node before the auditor's next pass",
+		do:         "compare it with a healthy node before the auditor's next pass; restart Swift there after a correction",
 	})
 
 	c.addForNodes(rising, nodeProblem{

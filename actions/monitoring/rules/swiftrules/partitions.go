@@ -25,7 +25,7 @@ func checkPartitions(c *cluster) {
 			Severity: problem.Critical,
 			Text:     "partitions are unreadable: " + lost.String(),
 			Why:      "all their primaries are down; " + why,
-			Do:       "bring back one of their nodes or disks; press 4 to see which are down",
+			Do:       "bring back one of their nodes or disks",
 		})
 	}
 
@@ -45,7 +45,7 @@ func checkPartitions(c *cluster) {
 			Severity: problem.Critical,
 			Text:     "below primary quorum: " + weak.String() + "; " + weak.DescribeWrites(),
 			Why:      why,
-			Do:       "take nothing else down; press 4 to see what is down",
+			Do:       "take nothing else down, and bring back what is down",
 		})
 	}
 }

@@ -18,7 +18,7 @@ func checkProxySettings(c *cluster) {
 				Severity: problem.Warning,
 				Text:     "proxy " + p.Address + " has a different swift.conf",
 				Why:      "with a changed hash suffix, it finds no objects and stores new ones in the wrong place",
-				Do:       "compare it with a healthy node",
+				Do:       "copy the file from a healthy node, and restart the proxy, which reads it only as it starts",
 			})
 		}
 
