@@ -34,3 +34,14 @@ func TestARollbackKnowsTheFilesOfListedUnits(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyAUnitThatWasNewCountsAsAdded(t *testing.T) {
+	x := hostStep{effects: []change.Effect{
+		{Kind: change.Start, Name: "exporter.service", New: true},
+		{Kind: change.Restart, Name: "exporter", New: true},
+		{Kind: change.Restart, Name: "nginx"},
+	}}
+	if got := fmt.Sprint(x.listAddedUnits()); got != "[exporter]" {
+		t.Errorf("got %s, want [exporter]", got)
+	}
+}

@@ -301,3 +301,13 @@ func TestWhatIfOnAConfiguredCluster(t *testing.T) {
 		t.Errorf("got %v, want sw002 alone, and down", rows)
 	}
 }
+
+func TestSafeDoesNotGuessAnErasureCode(t *testing.T) {
+	t.Parallel()
+	b := newStore(t)
+	b.change = func(f *fleet.Fleet) {
+		patient(f)
+		f.Clusters[0].SwiftConf = t.TempDir() + "/swift.conf"
+	}
+	b.says(t, cli.ExitFailed, "swift safe", "may be erasure coded")
+}
