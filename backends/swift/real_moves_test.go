@@ -148,9 +148,9 @@ func (m *realMove) tryOrphan() {
 		}
 	}
 
-	m.build("set_info d0 --change-port 6201", "write_ring") // that of the container server
+	m.build("set_info --id 0 --change-port 6201", "write_ring") // that of the container server
 	m.expectDiff("no object server has these disks at their new addresses")
-	m.build("set_info d0 --change-port 6200")
+	m.build("set_info --id 0 --change-port 6200")
 
 	m.build("set_weight d0 60", "rebalance --seed 1")
 	m.expectDiff("yes")
