@@ -4,9 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"net/url"
 	"slices"
-	"strings"
 	"time"
 
 	"ringside/actions"
@@ -23,22 +21,6 @@ import (
 	"ringside/backends/fleet/advice"
 )
 
-// loginIn reads a server's variables. read returns a file of its container.
-func loginIn(kind string, env []string, read func(file string) string) dump.Login {
-	values := map[string]string{}
-	for _, variable := range env {
-		name, value, _ := strings.Cut(variable, "=")
-		values[name] = value
-	}
-
-	return dump.ReadLogin(kind, func(name string) string {
-		if file := values[name+"_FILE"]; file != "" && values[name] == "" {
-			return strings.TrimRight(read(file), "\n")
-		}
-		return values[name]
-	})
-}
-
 // readLogin returns what a container's variables set up.
 func readLogin(ctx context.Context, e *docker.Engine, kind, container string) (dump.Login, error) {
 	original, err := e.Original(ctx, container)
@@ -47,7 +29,7 @@ func readLogin(ctx context.Context, e *docker.Engine, kind, container string) (d
 	}
 
 	files := data.SmallFiles{Engine: e, Container: container}
-	login := loginIn(kind, original.Settings().Config.Env, func(file string) string { return files.Read(ctx, file) })
+	login := dump.ReadLogin(kind, original.Settings().Config.Env, func(file string) string { return files.Read(ctx, file) })
 	return login, files.Err
 }
 
@@ -59,7 +41,7 @@ func readLogins(ctx context.Context, e *docker.Engine, kind string, c *docker.Co
 	}
 
 	files := data.SmallFiles{Engine: e, Container: c.ID}
-	gets = loginIn(kind, slices.Concat(image.Env, in.Config.Env), func(file string) string {
+	gets = dump.ReadLogin(kind, slices.Concat(image.Env, in.Config.Env), func(file string) string {
 		return cmp.Or(data.ReadShipped(in.Spec, file), files.Read(ctx, file))
 	})
 	has, err = readLogin(ctx, e, kind, c.ID)
@@ -88,7 +70,7 @@ func (ck *replaceCheck) judgeLogin(ctx context.Context, p *replaceParams) error 
 	default:
 		p.Passwords = ck.server.Kind
 		ck.Lead("replace/password", ck.subject(), "gets the new password; you cannot roll back to a release with the old password")
-		p.LocksOut = has.Password != gets.Password && !ck.hasReleaseWith(ctx, gets.Password)
+		p.LocksOut = has.Password != gets.Password && !ck.hasReleaseWith(ctx, gets)
 		if p.LocksOut {
 			ck.Add("replace/locks-out", actions.Warn, ck.service.Name, "cannot connect to %s until you deploy again, because it has the old password", ck.old.Service)
 		}
@@ -97,13 +79,10 @@ func (ck *replaceCheck) judgeLogin(ctx context.Context, p *replaceParams) error 
 }
 
 // hasReleaseWith reports whether a running container of a release is known to have a password in its variables.
-func (ck *replaceCheck) hasReleaseWith(ctx context.Context, password string) bool {
-	hasIt := func(variable string) bool {
-		return strings.Contains(variable, password) || strings.Contains(variable, url.QueryEscape(password))
-	}
+func (ck *replaceCheck) hasReleaseWith(ctx context.Context, login dump.Login) bool {
 	return slices.ContainsFunc(ck.found.On(ck.old.Engine).Releases, func(c *docker.Container) bool {
 		original, err := ck.engine.Original(ctx, c.ID)
-		return err == nil && services.IsActive(c) && slices.ContainsFunc(original.Settings().Config.Env, hasIt)
+		return err == nil && services.IsActive(c) && login.HasPasswordIn(original.Settings().Config.Env)
 	})
 }
 

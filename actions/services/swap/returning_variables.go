@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"net/url"
 	"slices"
 	"strings"
 
@@ -12,6 +11,7 @@ import (
 	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
+	"ringside/actions/services/data"
 	"ringside/actions/services/lock"
 	"ringside/backends/base/human"
 	"ringside/backends/base/safe"
@@ -23,8 +23,9 @@ import (
 
 // variableChanges is what a return to the old colour does to the variables of the web container.
 type variableChanges struct {
-	names       []string
-	lockedOutOf []string // the databases whose present password only the live colour has
+	names        []string
+	lockedOutOf  []string // the databases whose present password only the live colour has
+	loginsUnread error
 }
 
 // readLocksAndVariables checks the locks. A way back reads the variables beside it, so that they cost no round trip.
@@ -39,6 +40,9 @@ func (p Params) readLocksAndVariables(ctx context.Context, env *actions.Env, w s
 
 	if changes.names != nil {
 		t.Lead("differs/variables-changed", st.Name, "these variables are rolled back too: %s", sanitize.Line(human.Few(changes.names, 12)))
+	}
+	if changes.loginsUnread != nil { // a warning would hold up the way back
+		t.Lead("differs/variables-changed", st.Name, "one of them may be an old password of the database, which could not be read: %s", sanitize.Line(changes.loginsUnread.Error()))
 	}
 	for _, database := range changes.lockedOutOf {
 		t.Add("data/password", actions.Warn, st.Name, "%s has an old password for %s, which may be rejected; deploy the old version with the current variables instead", p.Will.Name(), database)
@@ -75,40 +79,29 @@ func compareVariables(ctx context.Context, e *docker.Engine, project string, sid
 	v.Compare(specs[0], "", specs[1])
 	changes.names = slices.Sorted(slices.Values(slices.Concat(v.Changed, v.Added, v.Removed)))
 	if v.Changed != nil && project != "" {
-		changes.lockedOutOf = findLockouts(ctx, e, project, specs[0].Config.Env, specs[1].Config.Env)
+		changes.lockedOutOf, changes.loginsUnread = findLockouts(ctx, e, project, specs[0].Config.Env, specs[1].Config.Env)
 	}
 	return changes
 }
 
 // findLockouts names the databases of a project whose password is in the live variables, but not in the old ones.
-// What cannot be read in time is left out: the changed variables are named anyway.
-func findLockouts(ctx context.Context, e *docker.Engine, project string, live, old []string) (databases []string) {
-	parts, _ := services.Project(ctx, e, project)
+func findLockouts(ctx context.Context, e *docker.Engine, project string, live, old []string) (databases []string, unread error) {
+	parts, unread := services.Project(ctx, e, project)
 	for _, c := range parts {
 		kind := sharing.ServerIn(c)
 		if !dump.Knows(kind) || !c.IsProjectMember() {
 			continue
 		}
 
-		variables, _ := e.VariablesOf(ctx, c.ID)
-		password := dump.ReadLogin(kind, func(name string) string { return findValue(variables, name) }).Password
-		hasIt := func(variable string) bool {
-			return strings.Contains(variable, password) || strings.Contains(variable, url.QueryEscape(password))
-		}
-		if slices.ContainsFunc(live, hasIt) && !slices.ContainsFunc(old, hasIt) {
+		variables, err := e.VariablesOf(ctx, c.ID)
+		files := data.SmallFiles{Engine: e, Container: c.ID}
+		login := dump.ReadLogin(kind, variables, func(file string) string { return files.Read(ctx, file) })
+		unread = cmp.Or(unread, err, files.Err)
+		if login.HasPasswordIn(live) && !login.HasPasswordIn(old) {
 			databases = append(databases, c.Service)
 		}
 	}
-	return databases
-}
-
-func findValue(variables []string, name string) string {
-	for _, variable := range variables {
-		if value, isIt := strings.CutPrefix(variable, name+"="); isIt {
-			return value
-		}
-	}
-	return ""
+	return databases, unread
 }
 
 // isOfImage reports whether a variable is none of those that a release was recorded with.

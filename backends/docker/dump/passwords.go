@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"io"
+	"net/url"
+	"slices"
 	"strings"
 )
 
@@ -14,8 +16,20 @@ type Login struct {
 	Password, RootPassword string
 }
 
-// ReadLogin takes a function that returns the value of a variable, or the contents of its NAME_FILE.
-func ReadLogin(kind string, get func(variable string) string) Login {
+// ReadLogin takes a server's variables. read returns a file of its container, as a NAME_FILE names one.
+func ReadLogin(kind string, variables []string, read func(file string) string) Login {
+	values := map[string]string{}
+	for _, variable := range variables {
+		name, value, _ := strings.Cut(variable, "=")
+		values[name] = value
+	}
+	get := func(name string) string {
+		if file := values[name+"_FILE"]; file != "" && values[name] == "" {
+			return strings.TrimRight(read(file), "\n")
+		}
+		return values[name]
+	}
+
 	if kind == PostgreSQL {
 		user := cmp.Or(get("POSTGRES_USER"), "postgres")
 		return Login{User: user, Database: cmp.Or(get("POSTGRES_DB"), user), Password: get("POSTGRES_PASSWORD")}
@@ -23,6 +37,13 @@ func ReadLogin(kind string, get func(variable string) string) Login {
 
 	either := func(ending string) string { return cmp.Or(get("MARIADB_"+ending), get("MYSQL_"+ending)) }
 	return Login{User: either("USER"), Database: either("DATABASE"), Password: either("PASSWORD"), RootPassword: either("ROOT_PASSWORD")}
+}
+
+// HasPasswordIn reports whether a client's variables have the password, alone or in a URL.
+func (l Login) HasPasswordIn(variables []string) bool {
+	return slices.ContainsFunc(variables, func(variable string) bool {
+		return strings.Contains(variable, l.Password) || strings.Contains(variable, url.QueryEscape(l.Password))
+	})
 }
 
 // ChangesPassword reports whether the other login sets another password for the same accounts.
