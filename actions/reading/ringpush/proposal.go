@@ -115,7 +115,7 @@ func (p *Push) checkNewAddresses(after *swift.Overview) {
 		return d.In[slices.IndexFunc(d.In, func(m swift.Member) bool { return m.Ring == name && m.ID == id })]
 	}
 
-	var silent []string
+	var silent, unknown []string
 	for id, was := range p.Policy.At[:min(len(p.Policy.At), len(proposed.At))] {
 		is := proposed.At[id]
 		if was == nil || is == nil {
@@ -124,13 +124,23 @@ func (p *Push) checkNewAddresses(after *swift.Overview) {
 
 		member := memberOf(is, id)
 		hasMoved := is.Node.Name != was.Node.Name || member.Port != memberOf(was, id).Port
-		if hasMoved && member.Parts > 0 && is.StateIn(member) != swift.Up {
-			silent = append(silent, fmt.Sprintf("%s on port %d", is.Label(), member.Port))
+		if !hasMoved || member.Parts == 0 {
+			continue
+		}
+
+		address := fmt.Sprintf("%s on port %d", is.Label(), member.Port)
+		if state := is.StateIn(member); state == swift.Unknown {
+			unknown = append(unknown, address)
+		} else if state != swift.Up {
+			silent = append(silent, address)
 		}
 	}
 
 	if silent != nil {
 		p.addReason(No, "no %s server has these disks at their new addresses: %s; correct the ring, or start the servers", p.Policy.Ring.Kind, human.Some(silent))
+	}
+	if unknown != nil {
+		p.addReason(Uncertain, "these disks do not report at their new addresses: %s; check the ring, and recon there", human.Some(unknown))
 	}
 }
 
