@@ -304,6 +304,10 @@ func (b *recreateBuilder) finishDraft(ctx context.Context, d *draft) error {
 		d.Offered = cmp.Or(d.image.Digest, d.ImageID)
 	}
 	b.judgeRetry(ctx, d)
+	b.checkMountedPaths(ctx, d)
+	if err := b.checkAwaitedJobs(ctx, d); err != nil {
+		return err
+	}
 
 	// Whoever names a rejected image again may mean its site to differ, and gets a pause to accept that.
 	insists := d.Retries && b.args["image"] != ""

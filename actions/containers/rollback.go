@@ -106,6 +106,10 @@ func (b *recreateBuilder) findLatestUpdates(ctx context.Context, targets []fleet
 			continue
 		}
 
+		if c.Name != a.Old.Name {
+			return nil, advice.Errorf("cannot roll back; %w: %s was updated under another name. First run: %s", actions.ErrNoWay, c.Target(), advice.Command("containers rename", c.Target().String(), a.Old.Name))
+		}
+
 		application := c.Engine + "/" + cmp.Or(c.Project, c.ID)
 		if latest[application] = cmp.Or(latest[application], a.run); latest[application] == a.run {
 			chosen = append(chosen, a)
@@ -133,6 +137,9 @@ func (b *recreateBuilder) explainForeignUpdate(ctx context.Context, present []*d
 		}
 
 		kept := read(ctx, b.engines, fleet.Target{Scope: c.Engine, Name: docker.KeptName(c.Name, c.Labels[labelReplaces])})
+		if kept.err != nil && !docker.IsNotFound(kept.err) {
+			return kept.err
+		}
 		if kept.err == nil && kept.c.ImageID != c.ImageID {
 			commands = append(commands, advice.Command("containers recreate", c.Engine+"/"+c.Name).With("image", kept.c.ImageID).String())
 		}

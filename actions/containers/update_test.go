@@ -325,3 +325,37 @@ func TestAFastClockExpiresNothing(t *testing.T) {
 	r.env = &later
 	r.wantSkipped(t, plain, "1 current")
 }
+
+func TestAnUpdateNamesAJobWhoseContainerIsGone(t *testing.T) {
+	t.Parallel()
+	for job, want := range map[string]actions.Level{"db-migrate": actions.Warn, "fix-owners": actions.Note} {
+		l, r := newLab(t)
+		app := r.addService("tokyo-1", job+":service_completed_successfully:false", lab.ContainerSpec{Name: "app", Image: image})
+		l.Push(image)
+
+		p := r.build(t, containers.RecreateID, atOnce, app)
+		if !slices.ContainsFunc(p.Findings, func(f actions.Finding) bool { return f.ID() == "job/skipped" && f.Level == want }) {
+			t.Errorf("%s: got %q, want the level %v", job, said(p.Findings), want)
+		}
+	}
+}
+
+func TestTheRollbackOfARenamedContainerSaysHowToGoOn(t *testing.T) {
+	t.Parallel()
+	l, r := newLab(t)
+	wiki := r.add(lab.ContainerSpec{Name: "wiki"})
+	l.Push(image)
+	r.carryOut(t, r.build(t, containers.RecreateID, atOnce, wiki), actions.Succeeded)
+
+	e, _ := r.set.Engine("tokyo-1")
+	renamed := r.named(t, wiki).Target()
+	if err := e.Rename(t.Context(), renamed.ID, "docs"); err != nil {
+		t.Fatal(err)
+	}
+	renamed.Name = "docs"
+
+	_, err := r.reg.Build(t.Context(), r.env, "container.rollback", []fleet.Target{renamed}, nil)
+	if !errors.Is(err, actions.ErrNoWay) || !strings.Contains(err.Error(), "containers rename tokyo-1/docs wiki") {
+		t.Errorf("got %v, want the command that renames it back", err)
+	}
+}

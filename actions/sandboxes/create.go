@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/containers/proxies"
 	"ringside/actions/services"
 	"ringside/backends/base/retry"
 	"ringside/backends/docker/routes"
@@ -26,7 +27,8 @@ const createLimit = 30 * time.Minute
 type creation struct {
 	sandbox.Handle
 	order
-	lease sandbox.Lease
+	lease     sandbox.Lease
+	addresses proxies.Addresses // of the containers that an update replaces
 }
 
 func (o order) assemble(set *sandbox.Set) (*actions.Plan, error) {
@@ -35,7 +37,7 @@ func (o order) assemble(set *sandbox.Set) (*actions.Plan, error) {
 		return nil, err
 	}
 	p := &actions.Plan{Kind: UpID, Params: raw, Harmless: true}
-	c := creation{order: o}
+	c := creation{order: o, addresses: proxies.Addresses{}}
 	if c.Handle, err = Ordered(set, p); err != nil {
 		return nil, err
 	}
@@ -72,6 +74,7 @@ func (o order) assemble(set *sandbox.Set) (*actions.Plan, error) {
 	}
 	if o.Revision != nil {
 		steps[0] = c.updateStep()
+		steps[1].Do = c.withReloads(start)
 	}
 	if o.Wait {
 		steps = append(steps, actions.Step{Key: "healthy", Name: "wait until " + t.String() + " is healthy", Looks: true, Do: await,

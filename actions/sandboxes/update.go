@@ -8,11 +8,13 @@ import (
 	"strings"
 
 	"ringside/actions"
+	"ringside/actions/containers/proxies"
 	"ringside/actions/containers/remains"
 	"ringside/actions/services"
 	"ringside/backends/base/human"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/docker"
+	"ringside/backends/docker/sharing"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
 	"ringside/backends/sandbox"
@@ -134,8 +136,38 @@ func (c creation) update(ctx context.Context, p actions.Progress) error {
 	}
 
 	e, _ := c.Set.Engine(c.Items[0].Target.Scope)
+	before, err := e.Brief(ctx)
+	if err != nil {
+		return actions.NothingDone(err)
+	}
+	for _, old := range before {
+		if _, isNoted := c.addresses[old.Name]; c.Revision.Includes(old.Name) && !isNoted {
+			c.addresses[old.Name] = sharing.AddressesOf(old)
+		}
+	}
+
 	r.Revision = c.Revision
 	r.Builder = services.NewBuilder(ctx, e, p)
 	defer services.NoteUnpulled(p, r.Builder)
 	return c.Revise(ctx, r, c.lease, p.Log)
+}
+
+// withReloads has the sandbox's own proxies follow the replaced containers, once start has given those addresses.
+func (c creation) withReloads(start func(context.Context, actions.Progress) error) func(context.Context, actions.Progress) error {
+	return func(ctx context.Context, p actions.Progress) error {
+		if err := start(ctx, p); err != nil {
+			return err
+		}
+
+		before := proxies.Before{Addresses: proxies.Addresses{}, Sandbox: c.lease.Name}
+		for _, r := range c.Revision.Replaces {
+			before.Addresses[r.Name] = c.addresses[r.Name] // unknown after a resume
+		}
+
+		e, _ := c.Set.Engine(c.Items[0].Target.Scope)
+		if err := proxies.Follow(ctx, e, before, p.Log); err != nil {
+			p.Note(actions.Notes{actions.NoteVerdict: {"Check " + c.lease.Name + ": " + sanitize.Line(err.Error())}})
+		}
+		return nil
+	}
 }

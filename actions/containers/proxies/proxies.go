@@ -79,6 +79,7 @@ type Before struct {
 	Addresses Addresses
 	Outdated  bool    // they may have learned other addresses since
 	Reloads   Reloads // Follow adds to it, unless it is nil
+	Sandbox   string  // if set, only the containers with this docker.LabelSandbox are neighbours
 }
 
 // Reloads holds the reloads that were tried, and whether each succeeded.
@@ -111,6 +112,10 @@ func Follow(ctx context.Context, e *docker.Engine, before Before, log func(strin
 	all, err := sharing.Inspect(ctx, e)
 	if err != nil {
 		return err
+	}
+
+	if before.Sandbox != "" {
+		all.Containers = all.Where(func(c *docker.Container) bool { return c.Labels[docker.LabelSandbox] == before.Sandbox })
 	}
 
 	moved := all.Where(before.hasMoved)

@@ -170,17 +170,22 @@ func (c *projectChoice) Targets(ctx context.Context, a *cli.App, args []string) 
 		members, err = dropStoppedProjects(a, members)
 	}
 	if c.verb == "start" {
-		members = dropFinishedTasks(a, members)
+		members = dropFinishedTasks(a, w.State, members)
 	}
 	return ContainerTargets(members), w.State, err
 }
 
 // dropFinishedTasks keeps a project's start from repeating a task, such as one that resets its data.
-func dropFinishedTasks(a *cli.App, members []*docker.Container) []*docker.Container {
+func dropFinishedTasks(a *cli.App, state *watch.State, members []*docker.Container) []*docker.Container {
 	var tasks []*docker.Container
 	for _, p := range projectsOf(members) {
+		engineTime := time.Now()
+		if facts, _ := docker.Latest(state, p.Engine); facts != nil {
+			engineTime = engineTime.Add(facts.ClockAhead)
+		}
+
 		for _, c := range p.members {
-			if sharing.IsFinishedTask(c, p.members, time.Now()) {
+			if sharing.IsFinishedTask(c, p.members, engineTime) {
 				a.Complain("%s is not started, since it had finished by itself; to run it again: %s", c.Name, advice.Command("containers start", c.Target().String()))
 				tasks = append(tasks, c)
 			}

@@ -93,8 +93,21 @@ func (w *World) Problems(rebuildable func(*Trace) []fleet.Target) (out []problem
 	return out
 }
 
-// adviseCure recommends a rebuild while users reach the flawed base. After that, only idle colours have it.
+// adviseCure recommends a rebuild while users reach the flawed base. After that, only idle colours have it,
+// or the old containers of updates.
 func (t *Trace) adviseCure(p *problem.Problem, rebuildable []fleet.Target) {
+	var kept []string
+	for _, c := range t.Containers {
+		if _, isKept := c.Replaced(); isKept && !c.Live {
+			kept = append(kept, c.Target().String())
+		}
+	}
+	if len(kept) == len(t.Containers) {
+		p.Text += "; only kept for a rollback"
+		p.Advise("once you no longer need to roll back, run %s", advice.Command("containers remove", kept...))
+		return
+	}
+
 	isOnlyIdle := func(service fleet.Target) bool {
 		return !slices.ContainsFunc(t.Containers, func(c Container) bool { return c.Labels[fleet.LabelService] == service.Name && !c.Idle })
 	}

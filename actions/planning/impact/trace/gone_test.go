@@ -29,3 +29,17 @@ func TestAContainerWithoutItsImageIsUnknown(t *testing.T) {
 		t.Errorf("with a label: %s; %s", tr.Summary(), tr.Gap())
 	}
 }
+
+func TestAFlawInAKeptContainerIsCuredByItsRemoval(t *testing.T) {
+	t.Parallel()
+	kept := &docker.Container{Engine: "a", ID: "b7ec5f0123456789", State: docker.Exited}
+	kept.Name = docker.KeptName("crm", kept.ID)
+	base := &docker.Image{ID: "sha256:1", Tags: []string{"debian:12"}, Layers: docker.Stack([]string{"a"}), Users: []*docker.Container{kept}}
+	w := &trace.World{Fleet: &fleet.Fleet{}, Engines: []*docker.Images{{List: []*docker.Image{base}}}}
+	fleet.FlawedBases.Set(w.Fleet, fleet.Base{Name: "flaw", Image: "debian:12"})
+
+	p := w.Problems(func(*trace.Trace) []fleet.Target { return nil })
+	if len(p) != 1 || !strings.Contains(p[0].Do, "containers remove a/"+kept.Name) {
+		t.Errorf("got %+v, want the command that removes the kept container", p)
+	}
+}

@@ -196,8 +196,13 @@ func (w *World) Containers() (out []Container) {
 
 func (w *World) users(e fleet.Engine, img *docker.Image) (out []Container) {
 	for _, c := range img.Users {
+		name := c.Name
+		if replaced, isKept := c.Replaced(); isKept {
+			name = replaced
+		}
+
 		x := Container{Container: c, From: img, Host: cmp.Or(e.Host, e.Name), Colour: fleet.Colour(c.Labels[fleet.LabelColour]),
-			Service: cmp.Or(c.Labels[fleet.LabelService], strings.Trim(c.Project+"/"+c.Service, "/"), c.Name), Live: c.State == docker.Running}
+			Service: cmp.Or(c.Labels[fleet.LabelService], strings.Trim(c.Project+"/"+c.Service, "/"), name), Live: c.State == docker.Running}
 		if Idle(w.Services, c) {
 			x.Live = false
 			x.Idle = true
