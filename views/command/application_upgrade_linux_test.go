@@ -58,6 +58,35 @@ func TestRealApplicationUpgradesItsDatabase(t *testing.T) {
 	b.expectOnServer(`docker exec -e "PGPASSWORD=it's-new" shop-db-1 psql -At -U shop -c 'SELECT count(*) FROM t'`, "3")
 }
 
+func TestRealApplicationEndsAnUpgradeWithoutItsMachine(t *testing.T) {
+	t.Parallel()
+	newer := os.Getenv("RINGSIDE_TEST_POSTGRES_18")
+	if newer == "" {
+		t.Skip("set RINGSIDE_TEST_POSTGRES_18 to a directory with conda-forge's postgresql 18, or run .ci/run all-site")
+	}
+	b := startApplication(t)
+	b.addImage("postgres:18", "postgres", newer)
+	b.shell("ringside deploy shop --swap --start-missing --yes --reason test")
+	b.withData(`pg "CREATE TABLE kept AS SELECT 1 n"`)
+
+	b.shell("sed -i 's/postgres:15/postgres:18/; s,postgresql/data,postgresql,' compose.yaml")
+	run := b.killUpgrade()
+	b.expect("! ringside services backup shop --yes --reason test", "The old data is intact")
+	b.shell("! ringside services backup shop --yes --reason test --override test") // without its database
+	b.expect("! ringside services start shop --yes --reason test", "The old data is intact")
+
+	b.withData(`docker rm -f ringside-scratch-shop-upgrade shop-db-1
+docker rename $(docker ps -a --format '{{.Names}}' | grep shop-db-1-old-) shop-db-1 && docker start shop-db-1
+for _ in $(seq 100); do pg 'SELECT 1' && break; sleep 0.2; done`)
+	b.shell("ringside services backup shop --yes --reason test --override test && ringside services start shop --yes --reason test")
+	b.expectOnServer("pg 'INSERT INTO kept VALUES (2)' >/dev/null; pg 'SELECT count(*) FROM kept'", "2")
+
+	b.expect("! ringside runs resume "+run+" --yes --reason test", "has been brought back in another way")
+	b.expect("! ringside runs rollback "+run+" --yes --reason test", "has been brought back in another way")
+	b.shell("ringside runs dismiss " + run + " --yes --reason test && " + replaceDB)
+	b.expectOnServer("pg 'SELECT count(*) FROM kept'", "2")
+}
+
 // killUpgrade kills an upgrade once it has begun its dump, and returns its run.
 func (b bareServers) killUpgrade() string {
 	b.shell(replaceDB + ` >../killed 2>&1 &

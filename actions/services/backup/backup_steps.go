@@ -217,7 +217,8 @@ func (p saving) saveAndRecord(ctx context.Context, s *saver) (m Manifest, err er
 	err = s.amendReachable(ctx, m, func(h *record.History) {
 		h.DropBackupsAhead(m.Began)
 		h.SetBackup(p.summarise(m, s.env.Actor.Host))
-		if p.Despite != "" && h.Restore.Run == p.Despite {
+		hasFailed := slices.ContainsFunc(m.Missing, func(gap Gap) bool { return !gap.isLasting() })
+		if p.Despite != "" && h.Restore.Run == p.Despite && !hasFailed {
 			h.Restore = record.Restore{Run: p.Despite}
 		}
 	})

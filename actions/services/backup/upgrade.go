@@ -150,7 +150,7 @@ func (x *upgrader) reserveStep() actions.Step {
 	})
 
 	return withUndo(step, func(ctx context.Context, pr actions.Progress) error {
-		if x.hasOpened() || path.IsAbs(x.To) {
+		if x.plan.Continues() || path.IsAbs(x.To) { // somebody may have used it since the run stopped
 			pr.Log("the files of %s stay in %s", x.Version, x.To)
 		} else if err := x.engine.RemoveVolume(ctx, x.To); err != nil && !docker.IsNotFound(err) {
 			pr.Log("the unused volume %s stays: %v", x.To, err)
@@ -185,7 +185,7 @@ func (x *upgrader) beginStep() actions.Step {
 }
 
 func (x *upgrader) releaseWriters(h *record.History) {
-	if h.Restore.Run == x.Run {
+	if h.Restore.Run == x.Run && h.Restore.Unfinished {
 		h.Restore = x.Earlier
 	}
 }
@@ -254,15 +254,41 @@ func (x *upgrader) siteStep() actions.Step {
 	})
 }
 
-// UpgradeGuard blocks the rollback of an upgrade whose writers have started.
+// UpgradeGuard blocks the rollback of an upgrade whose writers have started. It also blocks the
+// rest of one whose service somebody else has brought back since.
 func UpgradeGuard() actions.Guard {
-	return actions.Guard{Name: "upgrade", Check: func(_ context.Context, _ *actions.Env, p *actions.Plan) actions.Answer {
+	return actions.Guard{Name: "upgrade", Check: func(ctx context.Context, _ *actions.Env, p *actions.Plan) actions.Answer {
 		var t services.Findings
 		for _, late := range actions.DetailsOf[lateWrites](p) {
 			if x := late.upgrade; x.hasOpened() {
 				t.Add("upgrade/writes", actions.Block, x.service.Name, "goes back to the data from before %s; data written since then stays in %s", x.Version, x.To)
 			}
 		}
+		if x := findUpgrader(p); x != nil && p.Continues() && !p.Underway() && !x.hasOpened() && x.isOvertaken(ctx) {
+			t.Add("upgrade/overtaken", actions.Block, x.service.Name, "has been brought back in another way, and would lose what was written since; to end this run: %s", advice.Command("runs dismiss", x.Run))
+		}
 		return actions.FoundIfAny(t)
 	}}
+}
+
+// findUpgrader returns nil for any other plan.
+func findUpgrader(p *actions.Plan) *upgrader {
+	for _, step := range p.Steps {
+		for _, e := range step.UndoEffects {
+			if late, isIt := e.Detail.(lateWrites); isIt {
+				return late.upgrade
+			}
+		}
+	}
+	return nil
+}
+
+// isOvertaken reports whether a restore has run since, or a backup has declared the data whole.
+func (x *upgrader) isOvertaken(ctx context.Context) bool {
+	estate, _ := services.ReadReachableEstate(ctx, x.world, x.service) // a silent engine fails the steps
+	latest := estate.History.Restore
+	if latest.Run == x.Run {
+		return !latest.Unfinished
+	}
+	return latest.Run != "" && latest.Run != x.Earlier.Run
 }

@@ -113,7 +113,7 @@ func (f *facts) readReleases(ctx context.Context) (err error) {
 	f.present.History = record.Merge(f.present.History, services.HistoryIn(f.runs, f.service))
 	f.state = f.present.Service
 	f.live, _ = f.liveColour().Release()
-	if err := lock.CheckNewest(ctx, f.service, f.state.History.Release(f.live.Run), f.requested); err != nil {
+	if err := lock.CheckNewest(ctx, f.service, f.state.History, f.live.Run, f.requested); err != nil {
 		return err
 	}
 

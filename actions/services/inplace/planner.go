@@ -254,7 +254,7 @@ func (m move) newName() string { return cmp.Or(m.Will.NameBeside(m.Was), "nothin
 func (p *planner) finish(ctx context.Context) (*actions.Plan, error) {
 	if p.plan.Kind == deployID {
 		p.plan.Origin.Requested = lock.ReadRequestTime(ctx, p.world, p.service)
-		if err := lock.CheckNewest(ctx, p.service, p.now.Release(p.plan.Was.Run), p.plan.Origin.Requested); err != nil {
+		if err := lock.CheckNewest(ctx, p.service, p.now.History, p.plan.Was.Run, p.plan.Origin.Requested); err != nil {
 			return nil, err
 		}
 	}

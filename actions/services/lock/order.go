@@ -35,21 +35,28 @@ func ReadRequestTime(ctx context.Context, w services.World, s fleet.Service) tim
 	return now.UTC()
 }
 
-// CheckNewest refuses a waiting deploy if the live release, which may be nil, was requested while it waited.
-func CheckNewest(ctx context.Context, s fleet.Service, live *record.Release, requested time.Time) error {
+// CheckNewest refuses a waiting deploy if the live release was requested, or a person rolled back, while it waited.
+func CheckNewest(ctx context.Context, s fleet.Service, h record.History, liveRun string, requested time.Time) error {
 	q := queueOf(ctx)
-	if q == nil || live == nil || requested.IsZero() {
+	waits := q != nil && (q.Limit > 0 || q.reported != "")
+	if !waits || requested.IsZero() {
 		return nil
 	}
 
-	waits := q.Limit > 0 || q.reported != ""
-	lead := live.Requested.Sub(requested)
-	isInTheFuture := lead > time.Since(q.Began.Round(0)) // the server's clock has been set back
-	if !waits || lead <= 0 || isInTheFuture {
-		return nil
+	isDuringWait := func(at time.Time) bool {
+		lead := at.Sub(requested)
+		return lead > 0 && lead <= time.Since(q.Began.Round(0)) // one in the future is from a wrong clock
 	}
-	return fmt.Errorf("%w: a deploy of %s that was started after this one has gone live (%s, run %s)",
-		errSuperseded, s.Name, deployed.Recorded(*live).Name(), live.Run)
+	if live := h.Release(liveRun); live != nil && isDuringWait(live.Requested) {
+		return fmt.Errorf("%w: a deploy of %s that was started after this one has gone live (%s, run %s)",
+			errSuperseded, s.Name, deployed.Recorded(*live).Name(), live.Run)
+	}
+	for _, o := range h.Outcomes {
+		if o.Trial == record.Rollback && o.Failed && isDuringWait(time.UnixMilli(o.At)) {
+			return fmt.Errorf("%w: while this deploy waited, %s %s; if this release has the fix, deploy it again", errSuperseded, s.Name, services.DescribeRollback(o))
+		}
+	}
+	return nil
 }
 
 // readClock returns the engine's time, or this machine's if that cannot be read.

@@ -74,9 +74,16 @@ func restoreProblem(s *deployed.Service, state *watch.State, runs []actions.RunR
 	p.Why = "the restore in run " + id + " has not finished"
 	p.Do = "restore again, or roll that run back on the machine that started it"
 
+	part := sanitize.Line(s.History.Restore.Upgrades)
+	if part != "" {
+		p.Text = "the upgrade of " + part + " was cut short"
+		p.Why = "run " + id + " has not finished; the old data is intact"
+		p.Do = `resume that run on the machine that started it, or see "An upgrade that was cut short" in the guide on backups`
+	}
+
 	switch {
 	case at < 0 || runs[at].Elsewhere != "":
-	case hasSavedWhatItOverwrites(runs[at]):
+	case part != "", hasSavedWhatItOverwrites(runs[at]):
 		p.Advise("resume that run, or bring the earlier data back: %s", advice.Command("runs rollback", id))
 	default:
 		p.Advise("restore again, or continue: %s", advice.Command("runs resume", id))
@@ -91,7 +98,11 @@ func hasSavedWhatItOverwrites(run actions.RunRecord) bool {
 // hasFreshClaim reports whether a run of another machine has lately shown that it is alive.
 func hasFreshClaim(s *deployed.Service, state *watch.State, run string, now time.Time) bool {
 	return slices.ContainsFunc(s.Engines, func(engine string) bool {
-		facts, _ := docker.Latest(state, engine)
-		return facts != nil && record.IsAlive(run, facts.Records, now)
+		facts, entry := docker.Latest(state, engine)
+		at := now
+		if entry.Err != nil { // a silent engine shows no renewal
+			at = entry.At
+		}
+		return facts != nil && record.IsAlive(run, facts.Records, at)
 	})
 }

@@ -2,6 +2,7 @@ package servicerules_test
 
 import (
 	"cmp"
+	"errors"
 	"testing"
 	"time"
 
@@ -11,8 +12,10 @@ import (
 	"ringside/actions/problem"
 	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/record"
+	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
+	"ringside/backends/watch"
 )
 
 func TestNoProblemRecommendsAStartOnHalfRestoredData(t *testing.T) {
@@ -42,6 +45,26 @@ func TestAnotherMachinesRestoreEndsAKilledOne(t *testing.T) {
 
 		if got := servicerules.AddRestores(unreverted.AbandonedRuns(runs), []deployed.Service{shop}, nil, runs, time.Now()); len(got) != want {
 			t.Errorf("if the latest restore is run %s: got %+v, want %d problems", latest, got, want)
+		}
+	}
+}
+
+func TestASilentEngineDoesNotShowThatARestoreHasDied(t *testing.T) {
+	shop := deployed.Service{Service: fleet.Service{Name: "shop", Engines: []string{"e"}}, History: record.History{Restore: record.Restore{Run: "r", Unfinished: true}}}
+	then := time.Now().Add(-10 * time.Minute)
+	facts := &docker.Facts{Records: []docker.Record{record.Claim{Run: "r", At: then}.Record()}}
+
+	for want, latest := range map[string]fleet.Reading{
+		"service/restoring/shop":     {Err: errors.New("no route to the host")},
+		"service/half-restored/shop": {Facts: facts},
+	} {
+		store := watch.NewStore()
+		store.Put(fleet.Reading{Source: docker.SourceOf("e"), At: then, Facts: facts})
+		latest.Source, latest.At = docker.SourceOf("e"), time.Now()
+		store.Put(latest)
+
+		if got := servicerules.AddRestores(nil, []deployed.Service{shop}, store.State(), nil, time.Now()); len(got) != 1 || string(got[0].ID) != want {
+			t.Errorf("got %+v, want %s", got, want)
 		}
 	}
 }
