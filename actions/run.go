@@ -174,6 +174,7 @@ const (
 	NoteLog           = "log"             // the name of that program, if its output is saved with the run
 	NoteUnreadLog     = "unread-log"      // the engine and the container whose log did not arrive in time
 	NoteUndoneInUse   = "undone-in-use"   // units that still run the configuration that a rollback has undone
+	NoteNotUndone     = "not-undone"      // what the step has done, and its rollback leaves
 	NoteNothingToUndo = "nothing-to-undo" // the failed step has done nothing that a rollback restores
 
 	NoteStale    = "stale"    // the run cannot get past the step

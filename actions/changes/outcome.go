@@ -22,6 +22,7 @@ type outcome struct {
 	down             []string // the units that were up before, and are stopped without a hold
 	disturbed        string   // a unit that was restarted or stopped despite a hold
 	undoneInUse      []string // see findUndoneInUse
+	notUndone        []string // what a rollback leaves, apart from files
 	nothingToRestore bool     // the change failed before it wrote a file
 	broken           error
 	facts            *survey.Facts
@@ -126,6 +127,9 @@ func (o outcome) log(progress actions.Progress, down []string) {
 	}
 
 	notes := actions.Notes{actions.NoteStarted: o.started, actions.NoteOwed: owed, actions.NoteReload: o.reloadable, actions.NoteDown: down, actions.NoteUndoneInUse: o.undoneInUse}
+	if o.notUndone != nil {
+		notes = notes.With(actions.NoteNotUndone, o.notUndone...)
+	}
 	if o.nothingToRestore {
 		notes = notes.With(actions.NoteNothingToUndo, "yes")
 	}

@@ -182,7 +182,7 @@ func (s *Set) previewAll(ctx context.Context, env *actions.Env, b *change.Store,
 				p.Effects, err = markUnsavable(running, NewRun(b, run.Host, f.Revision, id, p.Effects), p.Effects)
 			}
 			if err == nil {
-				s.noteStoppedUnlisted(running, b, h.Name, p)
+				err = s.noteStoppedUnlisted(running, b, h.Name, p)
 			}
 			b.OfferDiffs(h.Name, p.Effects)
 			p.Effects = conceal(running, NewRun(b, run.Host, f.Revision, id, p.Effects), p.Effects)

@@ -93,6 +93,10 @@ func lastingFindings(subject string, effects []change.Effect, units []fleet.Unit
 	if others != nil {
 		out = append(out, actions.NewFinding("restore/others", actions.Note, subject, "a rollback does not undo "+human.Few(others, 5)))
 	}
+
+	for i := range out {
+		out[i].Leads = true
+	}
 	return out
 }
 
@@ -145,7 +149,7 @@ func (x *hostStep) undo(ctx context.Context, progress actions.Progress) error {
 		x.nameAddedUnits(progress)
 		left = cmp.Or(left, x.reloadRestored(ctx, progress))
 	}
-	if err := x.checkRestored(ctx, progress, paths, files == nil); err != nil {
+	if err := x.checkRestored(ctx, progress, paths, others, files == nil); err != nil {
 		return actions.Alone(fmt.Errorf("its files are restored, but its units could not be checked: %s; retry the rollback", why(err)))
 	}
 	if left == nil && files != nil {
@@ -176,7 +180,7 @@ func (x *hostStep) stopTool(ctx context.Context) (began bool, _ error) {
 // checkRestored inspects the host after a rollback and resets its record. If the run was
 // killed while working on this host, the units on hold have not been checked yet. whole says
 // that no file was left as the run wrote it.
-func (x *hostStep) checkRestored(ctx context.Context, progress actions.Progress, restored []string, whole bool) error {
+func (x *hostStep) checkRestored(ctx context.Context, progress actions.Progress, restored, notUndone []string, whole bool) error {
 	r, err := x.store.Record(x.name())
 	if err != nil {
 		return err
@@ -219,6 +223,7 @@ func (x *hostStep) checkRestored(ctx context.Context, progress actions.Progress,
 		failed, lost = r.Failed, r.Lost
 		o = outcome{started: o.started}
 	}
+	o.notUndone = notUndone
 	o.log(progress, o.down)
 	return x.store.Update(x.name(), func(r *change.Record) {
 		*r = change.Record{Owed: o.stale, Started: o.started, Down: o.down, Failed: failed, Run: r.Run, Before: r.Before, Running: r.Running, Lasting: r.Lasting,

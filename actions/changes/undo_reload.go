@@ -47,7 +47,8 @@ func (x *hostStep) listAddedUnits() (names []string) {
 	for _, e := range x.effects {
 		name := strings.TrimSuffix(e.Name, ".service")
 		isStarted := e.Kind == change.Start || e.Kind == change.Restart
-		if e.New && e.Host == "" && isStarted && !slices.Contains(names, name) {
+		isAddedHere := e.New && e.Host == ""
+		if isAddedHere && isStarted && !slices.Contains(names, name) {
 			names = append(names, name)
 		}
 	}

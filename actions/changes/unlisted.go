@@ -123,20 +123,21 @@ func (x *hostStep) units(holds change.Holds, more unitFiles) []fleet.Unit {
 func (x *hostStep) unlisted() unitFiles { return findUnlisted(x.effects, x.store.Units[x.name()]) }
 
 // noteStoppedUnlisted reads the unlisted services that a change reloads, since a tool starts them if they are stopped.
-func (s *Set) noteStoppedUnlisted(ctx context.Context, b *change.Store, host string, p *change.Preview) {
+func (s *Set) noteStoppedUnlisted(ctx context.Context, b *change.Store, host string, p *change.Preview) error {
 	reloads := slices.DeleteFunc(slices.Clone(p.Effects), func(e change.Effect) bool { return !e.Reload || e.New })
 	units := findUnlisted(reloads, b.Units[host]).units()
 	if len(units) == 0 || p.Units == nil {
-		return
+		return nil
 	}
 
 	facts, err := s.readUnits(ctx, host, units)
 	if err != nil {
-		return // the preview itself stands
+		return err
 	}
 	for _, u := range facts.Units {
 		if u.State == survey.Stopped {
 			p.Units[u.Name] = u.State
 		}
 	}
+	return nil
 }

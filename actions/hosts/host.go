@@ -178,7 +178,7 @@ func (k kind) build(ctx context.Context, env *actions.Env, hosts Hosts, targets 
 	}
 	plan, err := k.plan(env, hosts, p, nil)
 	if err == nil {
-		plan.Findings = append(plan.Findings, findings...)
+		plan.Findings = slices.Concat(plan.Findings, findings, p.findRunningCopies(ctx, env, list))
 	}
 	return plan, err
 }

@@ -131,8 +131,9 @@ func offerRetry(run actions.RunRecord) (next actions.Next, ok bool) {
 
 		step := run.Steps[at]
 		switch {
-		case step.Status == actions.NotStarted:
+		case step.Status == actions.NotStarted, step.Status == actions.Running && !step.Acted:
 			untouched = append(untouched, e.Name)
+		case step.Status == actions.Running: // when Ringside was killed, and the resume has not reached it
 		case step.Status != actions.Failed, !step.Acted:
 			continue
 		}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"testing"
 	"time"
 
@@ -85,6 +86,14 @@ func TestALaterFailureStopsAReinstallAndOneCommandContinuesIt(t *testing.T) {
 		if next.Action != RetryID || len(next.Targets) != 3 || next.Args["release"] != "h[2-4]" || next.Args["wave"] != "1" {
 			t.Fatalf("got the advice %+v, want a retry of h[2-4], one at a time", next)
 		}
+
+		killed := run
+		killed.Steps = slices.Clone(run.Steps)
+		killed.Steps[2].Status = actions.Running // as a resume leaves a host that it does not reach
+		if same, _ := r.registry.Next(killed); same.Args["release"] != "h[2-4]" {
+			t.Errorf("after a kill: got the advice %+v, want a retry of h[2-4]", same)
+		}
+
 		if r.wait(r.start(RetryID, "h[2-4]", next.Args)); r.countBoots() != "1200" {
 			t.Fatalf("with the same fault: got the boots %s, want 1200", r.countBoots())
 		}

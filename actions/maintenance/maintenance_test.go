@@ -314,3 +314,16 @@ func TestThePlanSaysWhenWritesRelyOnHandoffs(t *testing.T) {
 		t.Errorf("want a warning for every partition of the erasure-coded ring: %q", got)
 	}
 }
+
+func TestACancelledRunRemovesItsHold(t *testing.T) {
+	r := newRig(t, web(2))
+	r.onReboot = func(host string) { r.lab.BMC(host).Cut() }
+	id := r.start("sw001 sw002")
+	r.until(id, func(p Progress) bool { return p.Hosts[0].State == Rebooting })
+
+	r.runner.Cancel(id)
+	r.ends(id, actions.Cancelled)
+	if holds, err := r.env.Ledger.Holds(t.Context()); len(holds) > 0 || err != nil {
+		t.Errorf("got the holds %v (%v), want none", holds, err)
+	}
+}

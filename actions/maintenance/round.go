@@ -167,12 +167,25 @@ func (r *round) turn(ctx context.Context, pr actions.Progress, wave []string) er
 	switch {
 	case errors.Is(stopped, actions.ErrPaused):
 		return stopped
+	case stopped != nil && errors.Is(context.Cause(ctx), context.Canceled) && !r.ByHand:
+		return errors.Join(errors.New("cancelled during a wave, whose hosts may still be out of their load balancers"), r.releaseAll(ctx, pr, failed))
 	case stopped != nil:
 		return errors.New("stopped during a wave, whose hosts may still be on hold and out of their load balancers")
 	case len(failed) > 0:
 		return advice.Errorf("paused at %s. To retry: %s. To set a host aside, first put it on hold: %s", fleet.Fold(failed), advice.Command("runs resume", r.ID), advice.Command("hold add", failed[0]).Needing("reason"))
 	}
 	return nil
+}
+
+// releaseAll ends the holds of a cancelled run, as a failure does. They would silence its hosts for good.
+func (r *round) releaseAll(ctx context.Context, pr actions.Progress, hosts []string) (failed error) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), readLimit)
+	defer cancel()
+	for _, name := range hosts {
+		h := host{round: r, member: r.members[name]}
+		failed = errors.Join(failed, h.release(ctx, pr))
+	}
+	return failed
 }
 
 // pick plans the remaining waves from the current state. If the next one cannot start yet, why says

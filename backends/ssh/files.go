@@ -98,7 +98,9 @@ exit 1
 
 // CopyWhole defines the shell function "copy FROM TO", for one file or link. Unlike cp -p, it keeps
 // extended attributes such as an SELinux label, wherever the host's cp and file system can.
+// "restore FROM TO" also gives the copy the present time, since systemd and HTTP caches overlook a file that has become older.
 const CopyWhole = `copy() { cp -a "$1" "$2" 2>/dev/null || cp -pPf "$1" "$2"; }
+restore() { copy "$1" "$2" && { [ -h "$2" ] || touch -c "$2"; }; }
 `
 
 const putFile = CopyWhole + sha256Of + stage + sameOwner + `if [ -e "$f" ]; then copy "$f" "$part" && same_owner; else true >"$part" && chmod "$3" "$part"; fi || exit
@@ -114,7 +116,7 @@ mv -f "$part" "$f"`
 
 const restoreFile = CopyWhole + stage + `d=$HOME/.ringside/jobs/$2
 [ -e "$d/kept" ] || { echo "the old $f was not kept" >&2; exit 1; }
-if [ -e "$d/before" ]; then copy "$d/before" "$part" && mv -f "$part" "$f"; else rm -f "$f"; fi`
+if [ -e "$d/before" ]; then restore "$d/before" "$part" && mv -f "$part" "$f"; else rm -f "$f"; fi`
 
 // WriteFile replaces a file atomically: it writes a temporary file in the same directory,
 // verifies the checksum, and renames it.

@@ -34,7 +34,7 @@ func TestHealthCheck(t *testing.T) {
 	if out := b.want(cli.ExitPlanned, "runs rollback "+b.lastRun()+" --dry-run", "a rollback does not undo kick"); strings.Contains(out, "is changed first") {
 		t.Errorf("a rollback has no canary:\n%s", out)
 	}
-	b.want(0, "runs rollback "+b.lastRun()+" -y --reason test", "not undone: kick")
+	b.want(0, "runs rollback "+b.lastRun()+" -y --reason test", "not undone: kick", "Not undone: kick.")
 	b.is("h1", "workers = 8 running")
 }
 
@@ -150,6 +150,15 @@ func quietFailures(t *testing.T) {
 		"sleep 0.06; echo '# more' >>/etc/swiftd.conf; touch /etc/ringside/new; systemctl reload swiftd\n")
 	b.want(0, "apply c s004"+anyway)
 	b.want(cli.ExitFailed, "runs rollback "+b.lastRun()+anyway, "there is no backup of", "reloaded swiftd")
+
+	// systemd reads a drop-in again only if that is newer.
+	const dropIn = "/etc/systemd/system/swiftd.service.d/a.conf"
+	b.in("s006", "mkdir -p etc/systemd/system/swiftd.service.d; printf '[Service]\\nNice=1\\n' >"+dropIn+"; systemctl daemon-reload; systemctl restart swiftd")
+	b.write("files/run", "#!/bin/sh\nif [ \"$1\" = -n ]; then echo write "+dropIn+"; echo systemctl restart swiftd; exit; fi\n"+
+		"sleep 0.06; echo Nice=2 >>"+dropIn+"; systemctl daemon-reload; systemctl restart swiftd\n")
+	b.want(0, "apply c s006"+anyway)
+	b.want(0, "runs rollback "+b.lastRun()+anyway, "restarted swiftd")
+	b.in("s006", "systemctl show swiftd -p Nice | grep -x Nice=1 && rm "+dropIn+" && systemctl daemon-reload")
 
 	b.in("s005", `systemctl stop swiftd; cat >etc/systemd/system/swiftd.service <<'END'
 [Service]

@@ -141,6 +141,19 @@ func TestHostsRunPlan(t *testing.T) {
 	b.want(cli.ExitFailed, "hosts run h[2-3] -y --parallel 1 --max-failures 1 -- [ ! -e fail ]", "h3  not started")
 }
 
+func TestHostsRunWarnsOfACopyThatStillRuns(t *testing.T) {
+	b := newSSHBench(t, 1)
+	const run = "hosts run h1 -y --accept none --timeout 2s -- until [ -e end ]; do sleep 0.1; done"
+	defer b.Write("h1", "end", "")
+	b.want(cli.ExitFailed, run, "still running after the timeout")
+	first := b.lastRun()
+	b.want(cli.ExitBlocked, run, "command/running", "runs resume "+first)
+
+	b.Write("h1", "end", "")
+	b.want(0, "runs resume -y "+first)
+	b.want(cli.ExitPlanned, strings.Replace(run, "-y", "--dry-run", 1))
+}
+
 // Promise (strangers): A host whose marker contradicts the configuration blocks every plan that would run a command or write a file there.
 func TestHostsMarkers(t *testing.T) {
 	b := newSSHBench(t, 3)

@@ -10,18 +10,19 @@ import (
 	"ringside/actions/planning/livestate"
 	"ringside/actions/planning/peers"
 	"ringside/backends/fleet"
+	"ringside/backends/ssh/survey"
 	"ringside/backends/watch"
 )
 
 // nameDaemons says what runs on the hosts that a plan takes down. Every host runs something, so it
 // is only a note. So is a host that does not answer, since that is often why it is switched.
-func nameDaemons(_ context.Context, env *actions.Env, p *actions.Plan) actions.Answer {
+func nameDaemons(ctx context.Context, env *actions.Env, p *actions.Plan) actions.Answer {
 	if env.State == nil {
 		return actions.DoesNotApply
 	}
 
 	down := actions.TargetsOf(p.EffectsAhead(), func(e actions.Effect) bool { return peers.HostTakenBy(e) != "" })
-	found := impact.NameEndpointsOn(env.Fleet, env.State(), down)
+	found := impact.NameEndpointsOn(env.Fleet, env.State(), down, newHostReader(ctx, env))
 	if p.TakesTurns() { // it names the daemons itself
 		return actions.FoundIfAny(found)
 	}
@@ -48,6 +49,18 @@ func nameDaemons(_ context.Context, env *actions.Env, p *actions.Plan) actions.A
 		}
 	}
 	return actions.FoundIfAny(found)
+}
+
+// newHostReader reads each host at most once. A plan for a daemon has no reading of that daemon's host.
+func newHostReader(ctx context.Context, env *actions.Env) func(name string) *survey.Facts {
+	state := env.State()
+	return func(name string) *survey.Facts {
+		if env.Read != nil && !state.Heard(survey.SourceOf(name)) {
+			state = state.With(env.Read(ctx, []fleet.Target{{Kind: fleet.KindHost, Name: name}}, state))
+		}
+		facts, _ := survey.Latest(state, name)
+		return facts
+	}
 }
 
 // checkRestarts warns of a command that restarts a daemon on so many hosts at once that users notice.

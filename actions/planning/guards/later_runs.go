@@ -28,7 +28,8 @@ func findLaterChanges(ctx context.Context, env *actions.Env, run actions.RunReco
 	}
 	open := map[string]fleet.Target{}
 	for _, s := range run.Steps {
-		if !undo || s.Status != actions.Pending && s.Status != actions.NotStarted {
+		hasBegun := s.Status != actions.Pending && s.Status != actions.NotStarted
+		if s.Target != actions.Turns && (hasBegun || !undo) { // all runs that take turns share that target
 			open[s.Target.Key()] = s.Target
 		}
 	}

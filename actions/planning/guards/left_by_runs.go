@@ -72,7 +72,7 @@ func confirmLeft(ctx context.Context, env *actions.Env, left []actions.Left) (st
 		if !l.Depooled || l.NeedsProof { // no reading could end that
 			hosts = append(hosts, fleet.Target{Kind: fleet.KindHost, Name: hostOf(l.Target)})
 		}
-		for _, balancer := range unreverted.ListBalancers(l) {
+		for _, balancer := range unreverted.ListBalancers(env.Fleet, l) {
 			hosts = append(hosts, fleet.Target{Kind: fleet.KindHost, Name: balancer})
 		}
 	}

@@ -13,8 +13,8 @@ import (
 )
 
 // NameEndpointsOn returns a note for each host or daemon that is taken down, and is the only address of an endpoint.
-// The endpoints of services are left to their own guards.
-func NameEndpointsOn(f *fleet.Fleet, state *watch.State, down []fleet.Target) (notes []actions.Finding) {
+// The endpoints of services are left to their own guards. readHost is called only for a host that has such an endpoint.
+func NameEndpointsOn(f *fleet.Fleet, state *watch.State, down []fleet.Target, readHost func(name string) *survey.Facts) (notes []actions.Finding) {
 	sites := slices.DeleteFunc(endpoint.Of(f), func(e endpoint.Target) bool { return e.Service != "" })
 	if len(sites) == 0 || len(down) == 0 {
 		return nil
@@ -26,7 +26,7 @@ func NameEndpointsOn(f *fleet.Fleet, state *watch.State, down []fleet.Target) (n
 		host, port := findOnlyHost(e, state, hostAt)
 		for _, t := range down {
 			isHost := t.Kind == fleet.KindHost && t.Name == host
-			isListener := t.Kind == fleet.KindUnit && t.Scope == host && listensOn(state, t, port)
+			isListener := t.Kind == fleet.KindUnit && t.Scope == host && listensOn(readHost(host), t, port)
 			if isHost || isListener {
 				served[t] = append(served[t], e.Name)
 			}
@@ -72,8 +72,7 @@ func findOnlyHost(e endpoint.Target, state *watch.State, hostAt map[string]strin
 	return hosts[0], port
 }
 
-func listensOn(state *watch.State, unit fleet.Target, port int) bool {
-	facts, _ := survey.Latest(state, unit.Scope)
+func listensOn(facts *survey.Facts, unit fleet.Target, port int) bool {
 	return facts != nil && slices.ContainsFunc(facts.Ports.Items, func(p survey.Port) bool {
 		return p.Number == port && p.Unit == strings.TrimSuffix(unit.Name, ".service")
 	})

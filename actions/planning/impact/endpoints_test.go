@@ -3,7 +3,6 @@ package impact
 import (
 	"fmt"
 	"testing"
-	"time"
 
 	"ringside/backends/fleet"
 	"ringside/backends/ssh/survey"
@@ -23,8 +22,7 @@ endpoints:
 
 	var facts survey.Facts
 	facts.Ports.Items = []survey.Port{{Protocol: "tcp", Number: 80, Unit: "haproxy"}}
-	store := watch.NewStore()
-	store.Put(fleet.Reading{Source: survey.SourceOf("lb1"), At: time.Now(), Facts: &facts})
+	readHost := func(string) *survey.Facts { return &facts }
 
 	for down, want := range map[fleet.Target]string{
 		{Kind: fleet.KindHost, Name: "lb1"}:                   "[www admin]",
@@ -33,7 +31,7 @@ endpoints:
 		{Kind: fleet.KindUnit, Scope: "lb1", Name: "cron"}:    "[]",
 	} {
 		var got []string
-		for _, note := range NameEndpointsOn(f, store.State(), []fleet.Target{down}) {
+		for _, note := range NameEndpointsOn(f, watch.NewStore().State(), []fleet.Target{down}, readHost) {
 			got = append(got, note.Affects...)
 		}
 		if fmt.Sprint(got) != want {

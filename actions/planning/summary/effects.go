@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"ringside/actions"
+	"ringside/actions/planning/peers"
 	"ringside/backends/base/human"
 	"ringside/backends/base/stable"
 	"ringside/backends/fleet"
@@ -26,6 +27,7 @@ const (
 	stopped
 	frozen
 	signalled
+	reloaded
 	started
 	putBack
 	rebalanced
@@ -49,6 +51,7 @@ var predicates = [unremarkable][2]string{
 	stopped:     {"goes down, and stays down", "go down, and stay down"},
 	frozen:      {"is frozen, and does not answer", "are frozen, and do not answer"},
 	signalled:   {"gets a signal, and may stop", "get a signal, and may stop"},
+	reloaded:    {"is reloaded", "are reloaded"},
 	started:     {"starts", "start"},
 	putBack:     {"gets users again", "get users again"},
 	rebalanced:  {"moves data between its disks", "move data between their disks"},
@@ -69,6 +72,8 @@ func fateOf(e actions.Effect) fate {
 		return overwritten
 	case e.Manner == actions.ByRebalance:
 		return rebalanced
+	case e.Detail == peers.Reload{}:
+		return reloaded
 	case e.Manner == actions.ByRestart, e.Verb == actions.TakesDown && e.Awaited:
 		return restarted
 	case e.Manner == actions.ByPause:

@@ -10,6 +10,7 @@ import (
 	"ringside/actions/reading/deployed"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
+	"ringside/backends/ssh/survey"
 	"ringside/backends/traffic"
 	"ringside/backends/watch"
 )
@@ -37,6 +38,22 @@ func TestTheWorldDecidesWhetherADrainCounts(t *testing.T) {
 		c.left.Target = f.Hosts[0].Target()
 		if got := StillLeft(deployed.Picture{Fleet: f, Services: []deployed.Service{s}}, c.left).IsOutOfPool(); got != c.want {
 			t.Errorf("%s: it counts: %t, want %t", name, got, c.want)
+		}
+	}
+}
+
+func TestHAProxyDecidesWhetherAColleaguesDrainCounts(t *testing.T) {
+	f := &fleet.Fleet{Hosts: []fleet.Host{{Name: "web", SSH: &fleet.SSH{Address: "192.0.2.1"}}, {Name: "lb", Drain: true}}}
+	left := actions.Left{Run: &actions.RunRecord{IsPoolChange: true}, Target: f.Hosts[0].Target(), Drained: true}
+
+	for status, want := range map[string]bool{"UP": false, "DRAIN": true, "MAINT": true, "DOWN": true} {
+		var facts survey.Facts
+		facts.Pools = survey.ParsePools("# pxname,svname,status,addr\nshop,web," + status + ",192.0.2.1:80")
+		store := watch.NewStore()
+		store.Put(fleet.Reading{Source: survey.SourceOf("lb"), At: time.Now(), Facts: &facts})
+
+		if got := StillLeft(deployed.Picture{Fleet: f, State: store.State()}, left).Drained; got != want {
+			t.Errorf("%s: it counts: %t, want %t", status, got, want)
 		}
 	}
 }

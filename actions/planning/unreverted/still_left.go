@@ -40,7 +40,7 @@ func StillLeft(w deployed.Picture, l actions.Left) actions.Left {
 	l.Down = l.Down && seeRunning(w, l.Target) == seenHarmed
 	l.Depooled = l.Depooled && !l.NeedsProof
 	if l.Drained {
-		pooled := seePooled(w, l.Target.Name)
+		pooled := seePooled(w, l)
 		if l.Servers != nil && pooled != seenHarmed {
 			pooled = seeServers(w, l)
 		}
@@ -162,7 +162,8 @@ func parseServer(thing string) (_ actions.DrainedServer, isServer bool) {
 }
 
 // ListBalancers returns the hosts of the HAProxies whose readings StillLeft needs.
-func ListBalancers(l actions.Left) (hosts []string) {
+func ListBalancers(f *fleet.Fleet, l actions.Left) (hosts []string) {
+	hosts = listColleaguesBalancers(f, l)
 	for _, s := range l.Servers {
 		hosts = append(hosts, s.Front)
 	}
@@ -172,6 +173,36 @@ func ListBalancers(l actions.Left) (hosts []string) {
 		}
 	}
 	return hosts
+}
+
+// listColleaguesBalancers returns where another account's ended run may have drained a host. Its post names no servers.
+func listColleaguesBalancers(f *fleet.Fleet, l actions.Left) (hosts []string) {
+	if l.Run == nil || !l.Run.IsPoolChange || l.Run.Alive || !l.Drained {
+		return nil
+	}
+
+	for _, h := range f.Hosts {
+		if h.Drain && fleet.SameEnvironment(h.Environment, l.Target.Environment) {
+			hosts = append(hosts, h.Name)
+		}
+	}
+	return hosts
+}
+
+// seeInBalancer looks at a host's servers in one HAProxy. Any server without a known host may be its own.
+func seeInBalancer(w deployed.Picture, balancer, host string, hostAt map[string]string) sighting {
+	facts, _ := findHost(w, balancer)
+	if facts == nil || facts.Pools == nil {
+		return notSeen
+	}
+
+	for _, s := range facts.Pools {
+		owner := hostAt[s.Address]
+		if (owner == host && !s.IsUp()) || (owner == "" && s.TakenOut != nil) {
+			return notSeen
+		}
+	}
+	return seenWell
 }
 
 // seeServers looks at the servers that a run has drained.
@@ -209,8 +240,9 @@ func seeServer(w deployed.Picture, server actions.DrainedServer, since time.Time
 
 // seePooled looks at the proxies of the services on a host, and at its Swift proxies. Any server that is
 // taken out may be the host's.
-func seePooled(w deployed.Picture, host string) sighting {
+func seePooled(w deployed.Picture, l actions.Left) sighting {
 	var seen []sighting
+	host := l.Target.Name
 	placed := w.Fleet.WithEnginesPlaced()
 	isOnHost := func(engine string) bool { e, _ := placed.Engine(engine); return e.Host == host }
 	isOut := func(s traffic.Server) bool { return s.State == traffic.Off }
@@ -229,6 +261,9 @@ func seePooled(w deployed.Picture, host string) sighting {
 	}
 
 	hostAt := w.Fleet.Addresses()
+	for _, balancer := range listColleaguesBalancers(w.Fleet, l) {
+		seen = append(seen, seeInBalancer(w, balancer, host, hostAt))
+	}
 	for _, c := range w.Clusters {
 		for _, p := range c.Proxies {
 			if hostAt[(&url.URL{Host: p.Address}).Hostname()] == host && (p.Disabled || p.State == swift.Up) {

@@ -442,6 +442,17 @@ func TestARunThatFindsItsHostDrainedSaysSo(t *testing.T) {
 	}
 }
 
+func TestAServerThatTheWorkHasEnabledIsNotInTheVerdict(t *testing.T) {
+	s := newSite(t)
+	s.tell("disable server shop/web1")
+	s.whileDown = func(string) error { s.tell("set server shop/web1 state ready"); return nil }
+
+	run := s.restart()
+	if said := strings.Join(verdict.Lines(&run), "\n"); strings.Contains(said, "gets no visitors") {
+		t.Errorf("got the verdict %q, want no host out of service", said)
+	}
+}
+
 func TestARollbackSaysHowToPutBackAServerThatTheWorkHasDisabled(t *testing.T) {
 	s := newSite(t)
 	s.whileDown = func(host string) error { s.tell("disable server shop/web1"); return breaks("web1")(host) }

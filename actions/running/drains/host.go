@@ -366,7 +366,7 @@ func (h Host) putBack(ctx context.Context, pr actions.Progress, known proof, ser
 
 // noteEarlyReturn tells the verdict that a drain has not lasted.
 func (h Host) noteEarlyReturn(ctx context.Context, s Server) error {
-	line := fmt.Sprintf("%s may have had visitors during the work: %s was back in service already. A reload of HAProxy ends a drain, and so does an agent check that answers \"ready\".", h.Target.Name, s)
+	line := fmt.Sprintf("%s may have had visitors during the work: %s was back in service already. A task of the work may have enabled it; a reload of HAProxy also ends a drain, and so does an agent check that answers \"ready\".", h.Target.Name, s)
 	notes := actions.DrainNotes(ctx)
 	return actions.SaveDrainNotes(ctx, notes.With(actions.NoteVerdict, append(slices.Clip(notes[actions.NoteVerdict]), line)...))
 }

@@ -131,7 +131,7 @@ func (l *lane) returnStep() actions.Step {
 
 func (l *lane) doReturn(ctx context.Context, pr actions.Progress) error {
 	if !l.IsDrained(ctx) && !l.recordOfReturn().Ran() { // it was judged with its visitors
-		return nil
+		return l.PutBack(ctx, pr) // only to read whether it is still out of service
 	}
 
 	result, err := l.Return(ctx, pr)

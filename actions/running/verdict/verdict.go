@@ -31,7 +31,7 @@ func describe(r *actions.RunRecord, listChecks bool) []string {
 	if speaksOfUsers {
 		targets = slices.DeleteFunc(targets, func(line string) bool { return !namesGap(line) })
 	}
-	lines := slices.Concat(targets, describeDrained(r), users, DescribeUndoneInUse(r), linesFromSteps(r), compared)
+	lines := slices.Concat(targets, describeDrained(r), users, describeNotUndone(r), DescribeUndoneInUse(r), linesFromSteps(r), compared)
 	if listChecks && r.Consent.Checked != nil {
 		lines = append(lines, "Checked: "+strings.Join(r.Consent.Checked, ", ")+".")
 	}
@@ -293,6 +293,22 @@ func linesFromSteps(r *actions.RunRecord) (lines []string) {
 		lines[i] = strings.Replace(line, anyTarget, " "+listNames(targets[line])+" ", 1)
 	}
 	return lines
+}
+
+// describeNotUndone names what a rollback has left of the steps that it has undone.
+func describeNotUndone(r *actions.RunRecord) []string {
+	var left []string
+	for _, s := range r.Steps {
+		if s.Status == actions.RolledBack {
+			left = append(left, s.Notes[actions.NoteNotUndone]...)
+		}
+	}
+
+	if left == nil {
+		return nil
+	}
+	slices.Sort(left)
+	return []string{"Not undone: " + human.Few(slices.Compact(left), 5) + "."}
 }
 
 // DescribeUndoneInUse names the daemons that still run what a rollback has undone. It is nil if there are none.

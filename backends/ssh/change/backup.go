@@ -195,7 +195,7 @@ while there "$kept"; do kept=$kept~; done
 (umask 077; mkdir -p "${kept%/*}") && copy "$f" "$kept" || exit
 fi
 if there "$old"; then
-{ [ -d "${f%/*}/" ] || mkdir -p "${f%/*}"; } && copy "$old" "$f.ringside" && { [ ! -d "$f" ] || rm -f "$f"; } && mv -f "$f.ringside" "$f" || exit
+{ [ -d "${f%/*}/" ] || mkdir -p "${f%/*}"; } && restore "$old" "$f.ringside" && { [ ! -d "$f" ] || rm -f "$f"; } && mv -f "$f.ringside" "$f" || exit
 else
 rm -f "$f" || exit
 fi
