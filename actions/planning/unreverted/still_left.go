@@ -177,7 +177,8 @@ func ListBalancers(f *fleet.Fleet, l actions.Left) (hosts []string) {
 
 // listColleaguesBalancers returns where another account's ended run may have drained a host. Its post names no servers.
 func listColleaguesBalancers(f *fleet.Fleet, l actions.Left) (hosts []string) {
-	if l.Run == nil || !l.Run.IsPoolChange || l.Run.Alive || !l.Drained {
+	isColleaguesEndedRun := l.Run != nil && l.Run.IsPoolChange && !l.Run.Alive
+	if !isColleaguesEndedRun || !l.Drained {
 		return nil
 	}
 
@@ -198,7 +199,8 @@ func seeInBalancer(w deployed.Picture, balancer, host string, hostAt map[string]
 
 	for _, s := range facts.Pools {
 		owner := hostAt[s.Address]
-		if (owner == host && !s.IsUp()) || (owner == "" && s.TakenOut != nil) {
+		isOut, mayBeOut := owner == host && !s.IsUp(), owner == "" && s.TakenOut != nil
+		if isOut || mayBeOut {
 			return notSeen
 		}
 	}

@@ -264,7 +264,10 @@ func UpgradeGuard() actions.Guard {
 				t.Add("upgrade/writes", actions.Block, x.service.Name, "goes back to the data from before %s; data written since then stays in %s", x.Version, x.To)
 			}
 		}
-		if x := findUpgrader(p); x != nil && p.Continues() && !p.Underway() && !x.hasOpened() && x.isOvertaken(ctx) {
+
+		x := findUpgrader(p)
+		takesUpUnfinished := x != nil && p.Continues() && !x.hasOpened()
+		if takesUpUnfinished && !p.Underway() && x.isOvertaken(ctx) {
 			t.Add("upgrade/overtaken", actions.Block, x.service.Name, "has been brought back in another way, and would lose what was written since; to end this run: %s", advice.Command("runs dismiss", x.Run))
 		}
 		return actions.FoundIfAny(t)

@@ -42,7 +42,7 @@ func (p Params) readLocksAndVariables(ctx context.Context, env *actions.Env, w s
 		t.Lead("differs/variables-changed", st.Name, "these variables are rolled back too: %s", sanitize.Line(human.Few(changes.names, 12)))
 	}
 	if changes.loginsUnread != nil { // a warning would hold up the way back
-		t.Lead("differs/variables-changed", st.Name, "one of them may be an old password of the database, which could not be read: %s", sanitize.Line(changes.loginsUnread.Error()))
+		t.Lead("differs/variables-changed", st.Name, "not checked: whether it has an old password for its database: %s", sanitize.Line(changes.loginsUnread.Error()))
 	}
 	for _, database := range changes.lockedOutOf {
 		t.Add("data/password", actions.Warn, st.Name, "%s has an old password for %s, which may be rejected; deploy the old version with the current variables instead", p.Will.Name(), database)
