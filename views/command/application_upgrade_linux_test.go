@@ -73,12 +73,12 @@ func TestRealApplicationEndsAnUpgradeWithoutItsMachine(t *testing.T) {
 	run := b.killUpgrade()
 	b.expect("! ringside services backup shop --yes --reason test", "The old data is intact")
 	b.shell("! ringside services backup shop --yes --reason test --override test") // without its database
-	b.expect("! ringside services start shop --yes --reason test", "The old data is intact")
+	b.expect("! ringside containers start shop --yes --reason test", "The old data is intact")
 
 	b.withData(`docker rm -f ringside-scratch-shop-upgrade shop-db-1
 docker rename $(docker ps -a --format '{{.Names}}' | grep shop-db-1-old-) shop-db-1 && docker start shop-db-1
 for _ in $(seq 100); do pg 'SELECT 1' && break; sleep 0.2; done`)
-	b.shell("ringside services backup shop --yes --reason test --override test && ringside services start shop --yes --reason test")
+	b.shell("ringside services backup shop --yes --reason test --override test && ringside containers start shop --yes --reason test")
 	b.expectOnServer("pg 'INSERT INTO kept VALUES (2)' >/dev/null; pg 'SELECT count(*) FROM kept'", "2")
 
 	b.expect("! ringside runs resume "+run+" --yes --reason test", "has been brought back in another way")
