@@ -258,7 +258,7 @@ func (c *caddy) patch(ctx context.Context, from, to fleet.Colour) error {
 	want := c.Upstreams(to)
 	if _, upstream := n.body["dial"]; upstream {
 		if len(want) != 1 {
-			return &reason{why: "this @id is a single upstream, but the colour has several", hint: "put @id on the reverse_proxy handler"}
+			return &reason{why: "the @id names one upstream, but the release has several addresses", hint: "put @id on the reverse_proxy handler"}
 		}
 		one := maps.Clone(n.body)
 		one["dial"] = want[0]

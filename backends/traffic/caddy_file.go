@@ -229,7 +229,7 @@ func setDials(text []byte, id string, to []string) ([]byte, error) {
 	}
 	out = append(out, text[found[len(found)-1].object[1]:]...)
 	if now, err := dialsIn(out, id); err != nil || len(now) != len(to) {
-		return nil, errors.New("this @id is a single upstream, but the colour has several")
+		return nil, errors.New("the @id names one upstream, but the release has several addresses; put @id on the reverse_proxy handler")
 	}
 	return out, nil
 }

@@ -101,5 +101,5 @@ func WarnOfReturn(disks ...*swift.DeviceView) string {
 
 // DescribeLateReturn says how a disk has come back with its old contents.
 func DescribeLateReturn(d *swift.DeviceView) string {
-	return fmt.Sprintf("%s is back after %s, and was not seen empty", d.Label(), human.About(d.Return.LateAfter))
+	return fmt.Sprintf("%s is back after %s, and may still hold its old contents", d.Label(), human.About(d.Return.LateAfter))
 }

@@ -42,7 +42,7 @@ func (ck *roleCheck) judgeJob(ctx context.Context, role fleet.Role, i int, files
 	}
 
 	if startedBy != "" && last.isBefore(startedBy) {
-		ck.Add("job/again", actions.Warn, ck.service.Name, "%s runs again: run %s started it for this image; to skip it, deploy with %s", role.Name, startedBy, advice.Flag("skip-jobs"))
+		ck.Add("job/again", actions.Warn, ck.service.Name, "%s runs again, although run %s already started it with this image; to skip it, deploy with %s", role.Name, startedBy, advice.Flag("skip-jobs"))
 	}
 	return true
 }

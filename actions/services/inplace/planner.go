@@ -101,7 +101,7 @@ func (p *planner) findLive() error {
 	}
 	if p.Back {
 		p.plan.From = cmp.Or(p.plan.From, colour)
-		p.Include(services.CheckSilentProxies(p.present, actions.Warn, "its users reach the release only when this proxy is back; then resume the run"))
+		p.Include(services.CheckSilentProxies(p.present, actions.Warn, "requests through it will not reach the release; resume the run when it answers again"))
 	} else {
 		p.Include(services.CheckProxies(p.present, false))
 		p.Include(services.CheckSilentProxies(p.present, actions.Block, "Ringside would be unable to bring the site back online"))
