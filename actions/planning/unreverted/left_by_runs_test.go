@@ -58,6 +58,21 @@ func TestHAProxyDecidesWhetherAColleaguesDrainCounts(t *testing.T) {
 	}
 }
 
+func TestAReadingFromBeforeAColleaguesDrainDoesNotEndIt(t *testing.T) {
+	f := &fleet.Fleet{Hosts: []fleet.Host{{Name: "web", SSH: &fleet.SSH{Address: "192.0.2.1"}}, {Name: "lb", Drain: true}}}
+	drained := time.Now()
+	left := actions.Left{Run: &actions.RunRecord{IsPoolChange: true, Created: drained}, Target: f.Hosts[0].Target(), Drained: true}
+
+	var facts survey.Facts
+	facts.Pools = survey.ParsePools("# pxname,svname,status,addr\nshop,web,UP,192.0.2.1:80")
+	store := watch.NewStore()
+	store.Put(fleet.Reading{Source: survey.SourceOf("lb"), At: drained.Add(-time.Second), Facts: &facts})
+
+	if !StillLeft(deployed.Picture{Fleet: f, State: store.State()}, left).Drained {
+		t.Error("the host counts as back in its pool")
+	}
+}
+
 func TestAFailedRestartIsAProblemUntilItsContainerRuns(t *testing.T) {
 	ended := time.Now().Add(-time.Hour)
 	web := fleet.Target{Kind: fleet.KindContainer, Scope: "e", Name: "web", Environment: "production"}

@@ -191,9 +191,9 @@ func listColleaguesBalancers(f *fleet.Fleet, l actions.Left) (hosts []string) {
 }
 
 // seeInBalancer looks at a host's servers in one HAProxy. Any server without a known host may be its own.
-func seeInBalancer(w deployed.Picture, balancer, host string, hostAt map[string]string) sighting {
-	facts, _ := findHost(w, balancer)
-	if facts == nil || facts.Pools == nil {
+func seeInBalancer(w deployed.Picture, balancer, host string, hostAt map[string]string, since time.Time) sighting {
+	facts, readAt := findHost(w, balancer)
+	if facts == nil || facts.Pools == nil || readAt.Before(since) {
 		return notSeen
 	}
 
@@ -264,7 +264,7 @@ func seePooled(w deployed.Picture, l actions.Left) sighting {
 
 	hostAt := w.Fleet.Addresses()
 	for _, balancer := range listColleaguesBalancers(w.Fleet, l) {
-		seen = append(seen, seeInBalancer(w, balancer, host, hostAt))
+		seen = append(seen, seeInBalancer(w, balancer, host, hostAt, l.Run.Created)) // a colleague's run dates from its last post
 	}
 	for _, c := range w.Clusters {
 		for _, p := range c.Proxies {
