@@ -44,20 +44,24 @@ func BenchmarkLargeFleet(b *testing.B) {
 	}
 }
 
-func measureUntilPartsAreRead(b *testing.B, l *lab.Lab, s *ptytest.Session) {
+func awaitFirstReadingOfParts(b *testing.B, l *lab.Lab, s *ptytest.Session) {
 	const patience = 5 * time.Minute // for one host
 
-	for b.Loop() {
-		for _, h := range l.Fleet().Hosts {
-			end := time.Now().Add(patience)
-			for l.BMC(h.Name).Counters().Commands["Get Sensor Reading"] == 0 {
-				if time.Now().After(end) {
-					b.Fatalf("the parts of %s were not read: %s", h.Name, s.Screen())
-				}
-				time.Sleep(time.Second)
+	for _, h := range l.Fleet().Hosts {
+		end := time.Now().Add(patience)
+		for l.BMC(h.Name).Counters().Commands["Get Sensor Reading"] == 0 {
+			if time.Now().After(end) {
+				b.Fatalf("the parts of %s were not read: %s", h.Name, s.Screen())
 			}
+			time.Sleep(time.Second)
 		}
-		time.Sleep(polls / 2) // the last readings end, and reach the screen
+	}
+	time.Sleep(polls / 2) // the last readings end, and reach the screen
+}
+
+func measureUntilPartsAreRead(b *testing.B, l *lab.Lab, s *ptytest.Session) {
+	for b.Loop() {
+		awaitFirstReadingOfParts(b, l, s)
 	}
 
 	b.ReportMetric(0, "ns/op")
@@ -169,8 +173,7 @@ func BenchmarkTwentyConsoles(b *testing.B) {
 		}
 		return float64(n) / time.Since(began).Seconds()
 	}
-	start("serve", "--listen", amtest.Address(b)).See("serving")
-	time.Sleep(polls / 2) // its logins
+	awaitFirstReadingOfParts(b, l, start("serve", "--listen", amtest.Address(b)))
 	for b.Loop() {
 		b.ReportMetric(rate(func() {}), "alone-datagrams/s")
 		b.ReportMetric(rate(func() {
