@@ -72,11 +72,18 @@ func (e *Engine) Kill(ctx context.Context, id, signal string) error {
 	})
 }
 
-// Pause freezes a container.
+// Pause freezes a container. It asks up to five times: on a busy host with cgroup v1, runc may fail
+// to catch all processes at once, and then leaves the container running.
 func (e *Engine) Pause(ctx context.Context, id string) error {
 	return e.act(id, "pause", func(cl client.APIClient) error {
-		_, err := cl.ContainerPause(ctx, id, client.ContainerPauseOptions{})
-		return err
+		backoff := retry.Backoff{Min: 50 * time.Millisecond}
+		for try := 1; ; try++ {
+			_, err := cl.ContainerPause(ctx, id, client.ContainerPauseOptions{})
+			missedProcesses := err != nil && says("unable to freeze")(err)
+			if try == 5 || !missedProcesses || !backoff.Wait(ctx) {
+				return err
+			}
+		}
 	})
 }
 
