@@ -212,9 +212,14 @@ func TestRealSiteInPlaceWithoutRoom(t *testing.T) {
 	before := b.onServer(leaveFree("/srv/ringside", 20) + "; " + starts)
 	b.setVersion(1)
 	b.expect("! ringside deploy shop --swap --yes --accept compose/older", "add --without-saving")
-	b.expect("! ringside rollback shop --with-data --yes --reason test", "leave out --with-data")
+	b.expect("! ringside rollback shop --with-data --yes --reason test", "add data/no-room to --accept")
 	b.expectOnServer(starts, before)
 
-	b.expect("ringside deploy shop --swap --yes --without-saving --accept compose/older,in-place/unsaved", "Not saved before the release")
+	b.addRow()
+	b.shell("ringside rollback shop --with-data --yes --reason test --accept data/no-room,data/restored")
 	b.expectPage(1, 1)
+
+	b.setVersion(2)
+	b.expect("ringside deploy shop --swap --yes --without-saving --accept in-place/unsaved,rollback/repeated", "Not saved before the release")
+	b.expectPage(2, 1)
 }

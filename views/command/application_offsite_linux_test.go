@@ -106,7 +106,7 @@ timeout 300 sh -c 'until curl -s ` + offsiteURL + ` && curl -sf 10.59.0.1:9333/d
 
 // startServe stands in for "serve install", since this server has no systemd.
 func (o offsiteSite) startServe() {
-	o.run("in", "server", "bash", "-ec", o.tools+`mkdir -p /srv/serve; cp -rp ~ops/ringside.yaml ~ops/.restic /srv/serve; cd /srv/serve
+	o.run("in", "server", "bash", "-ec", o.tools+`mkdir -p /srv/serve; cp -r --preserve=mode ~ops/ringside.yaml ~ops/.restic /srv/serve; cd /srv/serve
 printf 'IdentityFile %s/id\nUserKnownHostsFile %s/known_hosts\n' `+o.rig+" "+o.rig+` >/etc/ssh/ssh_config
 export HOME=$PWD XDG_STATE_HOME=$PWD RINGSIDE_SHARED=/run SSL_CERT_FILE=`+o.rig+`/root.pem
 ringside --read-timeout 1m check --serve
