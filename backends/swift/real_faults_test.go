@@ -265,9 +265,22 @@ func realBuilder(t *testing.T, r *rig, w *world) {
 	}
 	back()
 
+	// The rig's own hour may have passed since it built the ring.
+	defer r.edit(filepath.Join(r.dir, "rings", "account.builder"), func(s string) string { return s })()
+	r.builder("account", "set_min_part_hours", "20")
+	o = w.until("a wait of hours", func(o *Overview) bool {
+		p, _ := o.Policy("account")
+		return p.Builder.Hints(p.Ring.Ring, time.Now()).Wait > time.Hour
+	})
+
+	if text := r.builder("account", "rebalance"); !strings.Contains(text, "must be at least min_part_hours") {
+		t.Errorf("swift-ring-builder:\n%s", text)
+	}
+
+	// The refusal counts from now if the ring is over an hour old. The listing has the true time.
 	p, _ := o.Policy("account")
-	text := r.builder("account", "rebalance")
-	m := regexp.MustCompile(`min_part_hours: 1 hours \((\d+):(\d\d):(\d\d) remaining\)`).FindStringSubmatch(text)
+	text := r.builder("account")
+	m := regexp.MustCompile(`can be reassigned is 20 \((\d+):(\d\d):(\d\d) remaining\)`).FindStringSubmatch(text)
 	if m == nil {
 		t.Fatalf("swift-ring-builder:\n%s", text)
 	}
