@@ -249,7 +249,7 @@ func realStaleRing(t *testing.T, r *rig, w *world) {
 // A weight change without a rebalance is visible only in the builder. A second rebalance is
 // refused for as long as we predict.
 func realBuilder(t *testing.T, r *rig, w *world) {
-	o := w.until("a builder that agrees with its ring", func(o *Overview) bool {
+	w.until("a builder that agrees with its ring", func(o *Overview) bool {
 		p, _ := o.Policy("container")
 		return p.Builder != nil && !p.Builder.Hints(p.Ring.Ring, time.Now()).Obsolete
 	})
@@ -268,7 +268,7 @@ func realBuilder(t *testing.T, r *rig, w *world) {
 	// The rig's own hour may have passed since it built the ring.
 	defer r.edit(filepath.Join(r.dir, "rings", "account.builder"), func(s string) string { return s })()
 	r.builder("account", "set_min_part_hours", "20")
-	o = w.until("a wait of hours", func(o *Overview) bool {
+	o := w.until("a wait of hours", func(o *Overview) bool {
 		p, _ := o.Policy("account")
 		return p.Builder.Hints(p.Ring.Ring, time.Now()).Wait > time.Hour
 	})
