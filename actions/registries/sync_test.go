@@ -119,6 +119,15 @@ func (r *rig) run(p *actions.Plan) actions.RunRecord {
 	return r.wait(id)
 }
 
+func (r *rig) waitUntil(what string, holds func() bool) {
+	r.Helper()
+	for end := time.Now().Add(time.Minute); !holds(); time.Sleep(time.Millisecond) {
+		if time.Now().After(end) {
+			r.Fatalf("waited a minute until %s; its counts are %+v", what, r.b.Counts())
+		}
+	}
+}
+
 func (r *rig) wait(id string) actions.RunRecord {
 	r.Helper()
 	ctx, cancel := context.WithTimeout(r.Context(), 60*time.Second)
@@ -345,17 +354,15 @@ func TestCancelAndResume(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for end := time.Now().Add(60 * time.Second); r.b.Counts().Up < 500<<10; time.Sleep(time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatal("waited a minute for the first bytes")
-		}
-	}
+	r.waitUntil("the target has the first bytes", func() bool { return r.b.Counts().Up >= 500<<10 })
 	r.Cancel(id)
 	release()
 	rec := r.wait(id)
 	if rec.Status != actions.Cancelled {
 		t.Errorf("the run ended as %s", rec.Status)
 	}
+	// The target may still be storing layers that were sent whole. A resume would send them again.
+	r.waitUntil("the target is idle", r.b.IsIdle)
 	if b := r.b.Broken(); b != nil {
 		t.Errorf("broken: %v", b)
 	}

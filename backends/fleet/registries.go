@@ -191,7 +191,7 @@ var registryShape = &shape{kind: kindObject, doc: "One container registry.", fie
 	{name: "plain_http", shape: yes("Use plain HTTP. Anyone on the network can read and change images. The console shows a warning.")},
 	{name: "ca", shape: fileAt("CA file for the registry's certificate. Default: the system's CAs.")},
 	{name: "skip_verify", shape: yes("Do not verify the registry's certificate. The console shows a warning.")},
-	{name: "concurrency", shape: &shape{kind: kindNumber, min: 1, max: 64, doc: "Maximum parallel requests. Default: 10."}},
+	{name: "concurrency", shape: &shape{kind: kindNumber, min: 1, max: 64, doc: "Maximum parallel requests. With 1, an upload may run beside one other request. Default: 10."}},
 	{name: "rate", shape: &shape{kind: kindNumber, min: 1, max: 10000, doc: "Maximum requests per second. Default: no limit."}},
 	{name: "bandwidth", shape: &shape{kind: kindText, max: 20, syntax: rateSyntax,
 		doc: "Maximum transfer rate in each direction, shared by all syncs, such as 20MB/s."}},

@@ -50,7 +50,7 @@ func NewCopier(from, to *Registry, o Options) *Copier {
 	return &Copier{
 		from: from, to: to, options: o, bandwidth: newPace(o.Bandwidth), activity: newActivity(""),
 		line: newLine(max(from.spec.Streams, to.spec.Streams)), sisters: newSisters(from, o.Sisters),
-		slots: make(chan struct{}, max(1, to.spec.Concurrency)), sending: map[string]chan struct{}{}, listed: map[string]*lister{},
+		slots: make(chan struct{}, maxUploads(to.spec)), sending: map[string]chan struct{}{}, listed: map[string]*lister{},
 		there: map[string]bool{}, fresh: map[string]bool{},
 	}
 }

@@ -104,9 +104,10 @@ func (l *line) next() {
 	}
 }
 
-// allow blocks until up to n bytes may be sent, and returns how many.
+// allow blocks until up to n bytes may be sent, and returns how many. A cancelled transfer may
+// send nothing, even if it is first in line.
 func (t *turn) allow(ctx context.Context, n int) (int, error) {
-	for {
+	for ctx.Err() == nil {
 		may, changed := t.may(int64(n))
 		if may > 0 {
 			return int(may), nil
@@ -114,9 +115,9 @@ func (t *turn) allow(ctx context.Context, n int) (int, error) {
 		select {
 		case <-changed:
 		case <-ctx.Done():
-			return 0, ctx.Err()
 		}
 	}
+	return 0, ctx.Err()
 }
 
 func (t *turn) may(n int64) (may int64, changed chan struct{}) {

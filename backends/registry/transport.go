@@ -45,7 +45,7 @@ const (
 type transport struct {
 	spec  fleet.Registry
 	base  *bound.Transport
-	slots chan struct{} // limits the requests awaiting a response
+	slots slots
 	rate  *pace
 	gate  gate
 	basic atomic.Pointer[string] // last accepted Basic Authorization header
@@ -64,7 +64,7 @@ func newTransport(spec fleet.Registry) (*transport, error) {
 	conf.RootCAs = roots
 	concurrency := max(1, spec.Concurrency)
 	return &transport{
-		spec: spec, slots: make(chan struct{}, concurrency), rate: newPace(int64(spec.Rate)),
+		spec: spec, slots: newSlots(spec), rate: newPace(int64(spec.Rate)),
 		base: bound.NewTransport(&http.Transport{
 			Proxy:                 http.ProxyFromEnvironment,
 			DialContext:           dial,
@@ -198,11 +198,13 @@ func dial(ctx context.Context, kind, address string) (net.Conn, error) {
 // host returns the registry's own host. Its token server may be on a different one.
 func (t *transport) host() string { return hostname(t.spec) }
 
+func hasBody(req *http.Request) bool { return req.Body != nil && req.Body != http.NoBody }
+
 // replayable reports whether a request can be resent, and returns its body if it had to be
 // buffered.
 func replayable(req *http.Request) (ok bool, body []byte, err error) {
 	switch {
-	case req.Body == nil || req.Body == http.NoBody:
+	case !hasBody(req):
 		return true, nil, nil
 	case req.ContentLength > 0 && req.ContentLength <= maxReplay && strings.Contains(req.URL.Path, "/manifests/"):
 		body, err = bound.All(req.Body, maxReplay)
@@ -228,12 +230,17 @@ func (t *transport) once(req *http.Request, c *call) (*http.Response, error) {
 	if err := t.rate.wait(ctx, 1); err != nil {
 		return nil, err
 	}
-	select {
-	case t.slots <- struct{}{}:
-	case <-ctx.Done():
-		return nil, ctx.Err()
+
+	take := t.slots.take
+	if c.upload != nil && hasBody(req) {
+		take = t.slots.takeForUpload
 	}
-	defer func() { <-t.slots }()
+	release, err := take(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer release()
+
 	c.stats.request()
 	resp, err := t.answer(req)
 	if err != nil {
@@ -250,7 +257,7 @@ func (t *transport) once(req *http.Request, c *call) (*http.Response, error) {
 
 // answer sends a request. Requests without a body time out after answerLimit.
 func (t *transport) answer(req *http.Request) (*http.Response, error) {
-	if req.Body != nil && req.Body != http.NoBody {
+	if hasBody(req) {
 		return t.base.RoundTrip(req)
 	}
 	ctx, cancel := context.WithCancel(req.Context())

@@ -66,6 +66,13 @@ func (r *Registry) Counts() Counts {
 	return out
 }
 
+// IsIdle reports whether the registry has answered or dropped every request that it has received.
+func (r *Registry) IsIdle() bool {
+	r.seen.mu.Lock()
+	defer r.seen.mu.Unlock()
+	return r.seen.active == 0
+}
+
 // Reset clears the statistics.
 func (r *Registry) Reset() {
 	r.seen.mu.Lock()
