@@ -9,6 +9,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/containers/remains"
 	"ringside/actions/monitoring/notices"
+	"ringside/actions/monitoring/rules/containerrules"
 	"ringside/actions/problem"
 	"ringside/backends/base/human"
 	"ringside/backends/base/sanitize"
@@ -152,7 +153,7 @@ func foldKeptFiles(lines []notices.Notice) notices.Notice {
 
 // DescribeOrphans returns a quiet line for each engine with old containers whose successors have been removed.
 // No update comes to those again, so they never expire.
-func DescribeOrphans(engines []fleet.Engine, state *watch.State) (lines []notices.Notice) {
+func DescribeOrphans(m *containerrules.Memo, engines []fleet.Engine, state *watch.State) (lines []notices.Notice) {
 	for _, e := range engines {
 		facts, _ := docker.Latest(state, e.Name)
 		if facts == nil {
@@ -161,7 +162,7 @@ func DescribeOrphans(engines []fleet.Engine, state *watch.State) (lines []notice
 
 		var orphans []fleet.Target
 		var names []string
-		for _, c := range facts.Containers {
+		for _, c := range m.FindUnsteady(facts) {
 			if isOrphan(c, sharing.Of(facts)) {
 				orphans = append(orphans, c.Target())
 				names = append(names, c.Target().String())

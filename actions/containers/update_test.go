@@ -12,6 +12,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/containers"
+	"ringside/actions/monitoring/rules/containerrules"
 	"ringside/actions/reading/record"
 	"ringside/actions/running/runner"
 	"ringside/backends/docker"
@@ -134,7 +135,7 @@ func TestAnOldContainerWithoutASuccessorIsNamed(t *testing.T) {
 	l.Engine("tokyo-1").Remove(gone.Name)
 
 	r.look(t)
-	got := containers.DescribeOrphans(r.specs, r.state)
+	got := containers.DescribeOrphans(new(containerrules.Memo), r.specs, r.state)
 	if len(got) != 1 || got[0].Count != 1 || !strings.Contains(got[0].Do, "containers remove tokyo-1/gone-web-1-old-") {
 		t.Errorf("got %+v, want one line on the old container of gone", got)
 	}

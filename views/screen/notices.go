@@ -6,6 +6,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/containers"
 	"ringside/actions/monitoring/notices"
+	"ringside/actions/monitoring/rules/containerrules"
 	"ringside/actions/monitoring/rules/hostrules"
 	"ringside/actions/problem"
 	"ringside/actions/reading/deployed"
@@ -27,14 +28,14 @@ func (p *Painter) findHidden(s Snapshot, world deployed.Picture) []notices.Hidde
 	return notices.FindHidden(world, s.Quiet, s.Problems, all)
 }
 
-func (s *Snapshot) listNotices(world deployed.Picture, hidden []notices.HiddenProblem) []notices.Notice {
+func (s *Snapshot) listNotices(m *containerrules.Memo, world deployed.Picture, hidden []notices.HiddenProblem) []notices.Notice {
 	_, drained := hostrules.DrainedServers(s.Fleet, hostrules.ReportBalancers(s.Fleet, s.State), s.Quiet, s.Runs)
 	return slices.Concat(
 		notices.DescribeHidden(s.Fleet, s.Holds, hidden, s.Now),
 		notices.DescribeUnread(world),
 		notices.DescribeDrained(drained),
 		containers.DescribeKeptFiles(s.Runs, s.State, s.Now),
-		containers.DescribeOrphans(s.Fleet.Engines, s.State),
+		containers.DescribeOrphans(m, s.Fleet.Engines, s.State),
 		notices.DescribeStops(s.listStopsWithHolds(), s.Services),
 	)
 }

@@ -114,7 +114,7 @@ func (p *Painter) Paint(state *watch.State, l Ledger, now time.Time) Snapshot {
 		y.Read(&s, func(scope string) { read[scope] = true })
 	}
 	hidden := p.findHidden(s, world)
-	s.Notices = s.listNotices(world, hidden)
+	s.Notices = s.listNotices(&p.engines, world, hidden)
 	for _, h := range hidden {
 		s.Hidden = append(s.Hidden, h.Problem)
 	}
