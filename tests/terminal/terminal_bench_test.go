@@ -134,12 +134,13 @@ func benchStillPower(b *testing.B) {
 	still(b, s)
 }
 
-// still measures the cost of an idle screen.
+// still measures the cost of an idle screen for a whole minute, in which the clock ticks once and
+// every engine is listed once.
 func still(b *testing.B, s *ptytest.Session) {
 	for b.Loop() {
 		before := s.Screen()
 		bytes, cpu, at := s.Bytes(), s.CPU(), time.Now()
-		time.Sleep(20 * time.Second)
+		time.Sleep(time.Minute)
 
 		clock := 0
 		for _, w := range s.Since(at) {
@@ -198,9 +199,6 @@ func benchStill(b *testing.B, engines []lab.EngineOptions, place string) {
 	s := show(b, engines, ptytest.Options{})
 	s.Press(place)
 	calm(b, s)
-	for now := time.Now(); now.Second() < 45 || now.Second() > 58; now = time.Now() { // so that the clock always ticks once
-		time.Sleep(time.Second)
-	}
 	still(b, s)
 }
 
