@@ -1,6 +1,7 @@
-// Package compat tests that a script written against a release keeps working.
+// Package compat finds the changes since the last release that can break a script, so that the
+// changelog names each.
 //
-// testdata/releases holds the facts that each release's own binary showed: commands, flags,
+// recordFile holds the facts that the release's own binary showed: commands, flags,
 // configuration keys, console keys, metrics, alerts, the input of hooks, and the exit codes and
 // JSON of testdata/scenarios.txt. The test builds the program and looks for the same facts,
 // from the outside.
@@ -20,17 +21,13 @@ import (
 	"ringside/backends/lab/labtest"
 )
 
+const recordFile = "testdata/releases/0.9.txt"
+
 func TestMain(m *testing.M) { os.Exit(labtest.Run(m)) }
 
 func TestScriptsKeepWorking(t *testing.T) {
 	labtest.Slow(t)
-	releases := readReleases(t)
-	want := &surface{}
-	for _, r := range releases {
-		for _, f := range r.facts.all() {
-			want.add(f.subject, "%s", f.text)
-		}
-	}
+	want := parseSurface(read(t, recordFile))
 	p := build(t)
 	got := &surface{}
 
@@ -46,33 +43,32 @@ func TestScriptsKeepWorking(t *testing.T) {
 	if !ok {
 		return
 	}
-	for _, problem := range compare(releases, readExceptions(t), got) {
+	for _, problem := range compare(want, readExceptions(t), got) {
 		t.Error(problem)
 	}
 }
 
 // compare returns the facts that are lost without an exception, and the stale exceptions.
-func compare(releases []release, exceptions []exception, got *surface) (problems []string) {
+func compare(released *surface, exceptions []exception, got *surface) (problems []string) {
 	used := make([]bool, len(exceptions))
-	for _, r := range releases {
-		lost := &surface{}
-		for _, f := range r.facts.all() {
-			if got.holds(f) {
-				continue
-			}
-			excused := false
-			for i, e := range exceptions {
-				if e.covers(r.name, f) {
-					used[i], excused = true, true
-				}
-			}
-			if !excused {
-				lost.add(f.subject, "%s", f.text)
+	lost := &surface{}
+	for _, f := range released.all() {
+		if got.holds(f) {
+			continue
+		}
+		excused := false
+		for i, e := range exceptions {
+			if e.covers(f) {
+				used[i], excused = true, true
 			}
 		}
-		for _, s := range lost.subjects() {
-			problems = append(problems, fmt.Sprintf("%s [%s] is no longer true:\n\t%s\n%s", r.name, s, strings.Join(lost.of(s), "\n\t"), got.notes[s]))
+		if !excused {
+			lost.add(f.subject, "%s", f.text)
 		}
+	}
+
+	for _, s := range lost.subjects() {
+		problems = append(problems, fmt.Sprintf("[%s] is no longer true:\n\t%s\n%s", s, strings.Join(lost.of(s), "\n\t"), got.notes[s]))
 	}
 	for i, e := range exceptions {
 		if !used[i] {
@@ -91,28 +87,28 @@ func TestCompare(t *testing.T) {
 		"additions":     {"[list]\nexit 0\nkey id is a string\nkey age\n[config hosts]\nrequires at most: name\n[new]\nexit 0", "", 0},
 		"another type":  {"[list]\nexit 0\nkey id is a number\n[config hosts]\nrequires at most: name site", "", 1},
 		"a new duty":    {"[list]\nexit 0\nkey id is a string\n[config hosts]\nrequires at most: name rack", "", 1},
-		"excused":       {"[list]\nexit 3\nkey id is a string\n[config hosts]\nrequires at most:", "# why\nv1 [l*] exit 0", 0},
-		"other release": {"[list]\nexit 3\nkey id is a string\n[config hosts]\nrequires at most:", "# why\nv2 [list] exit 0", 2},
-		"stale":         {then.String(), "# why\nv1 [list] exit 0", 1},
+		"excused":       {"[list]\nexit 3\nkey id is a string\n[config hosts]\nrequires at most:", "# why\n[l*] exit 0", 0},
+		"other subject": {"[list]\nexit 3\nkey id is a string\n[config hosts]\nrequires at most:", "# why\n[show] exit 0", 2},
+		"stale":         {then.String(), "# why\n[list] exit 0", 1},
 	} {
 		exceptions, err := parseExceptions(c.exceptions)
-		if got := compare([]release{{"v1", then}}, exceptions, parseSurface(c.now)); err != nil || len(got) != c.problems {
+		if got := compare(then, exceptions, parseSurface(c.now)); err != nil || len(got) != c.problems {
 			t.Errorf("%s: %v, %q", name, err, got)
 		}
 	}
-	if _, err := parseExceptions("# why\nv1 [a] exit 0\n\nv1 [b] exit 0"); err == nil {
+	if _, err := parseExceptions("# why\n[a] exit 0\n\n[b] exit 0"); err == nil {
 		t.Error("an exception without a reason was accepted")
 	}
 }
 
-// An exception excuses the lost facts of one release that match its pattern.
+// An exception excuses the lost facts that match its pattern.
 type exception struct {
 	line    string
 	pattern *regexp.Regexp
 }
 
-func (e exception) covers(release string, f fact) bool {
-	return e.pattern.MatchString(release + " [" + f.subject + "] " + f.text)
+func (e exception) covers(f fact) bool {
+	return e.pattern.MatchString("[" + f.subject + "] " + f.text)
 }
 
 func parseExceptions(text string) (out []exception, err error) {
@@ -134,22 +130,6 @@ func readExceptions(t *testing.T) []exception {
 	out, err := parseExceptions(read(t, "testdata/exceptions.txt"))
 	if err != nil {
 		t.Fatal(err)
-	}
-	return out
-}
-
-type release struct {
-	name  string
-	facts *surface
-}
-
-func readReleases(t *testing.T) (out []release) {
-	files, _ := filepath.Glob("testdata/releases/*.txt")
-	for _, file := range files {
-		out = append(out, release{strings.TrimSuffix(filepath.Base(file), ".txt"), parseSurface(read(t, file))})
-	}
-	if len(out) == 0 {
-		t.Fatal("no release is recorded")
 	}
 	return out
 }

@@ -64,16 +64,13 @@ const keyIDs = "key IDs"
 
 var keyLine = regexp.MustCompile(`^  .{14} +([a-z_.]+) `)
 
-// listKeys returns the key IDs in the help, by scope.
-func listKeys(t *testing.T, p program) map[string][]string {
-	ids, scope := map[string][]string{}, ""
+// listKeys returns the key IDs in the help.
+func listKeys(t *testing.T, p program) (ids []string) {
 	for line := range strings.Lines(p.run(t, t.TempDir(), "help", "keys").out) {
 		if m := keyLine.FindStringSubmatch(line); m != nil {
-			ids[scope] = append(ids[scope], m[1])
+			ids = append(ids, m[1])
 		} else if strings.HasPrefix(line, "  ") {
 			t.Fatalf("no key ID in %q", line)
-		} else {
-			scope = strings.ToLower(strings.TrimSpace(line))
 		}
 	}
 	return ids

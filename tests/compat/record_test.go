@@ -2,8 +2,6 @@ package compat
 
 import (
 	"flag"
-	"fmt"
-	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -11,22 +9,20 @@ import (
 )
 
 var (
-	releaseName   = flag.String("release", "", "record the release with this `name`")
-	releaseBinary = flag.String("binary", "", "the absolute `path` of that release's binary")
+	releaseBinary = flag.String("binary", "", "the absolute `path` of the last release's binary")
 	rounds        = flag.Int("rounds", 3, "how often to run the scenarios; each round must show the same facts")
 )
 
-// TestRecord records a release; see docs/development/development.md.
+// TestRecord records the last release; see docs/development/development.md.
 func TestRecord(t *testing.T) {
-	if *releaseName == "" || !filepath.IsAbs(*releaseBinary) {
-		t.Skip("records a release: give -release NAME and -binary with an absolute path")
+	if !filepath.IsAbs(*releaseBinary) {
+		t.Skip("records a release: give -binary with an absolute path")
 	}
 	p, s := program(*releaseBinary), &surface{}
 	t.Run("commands", func(t *testing.T) { recordCommands(t, p, nil, s) })
 	observeSchema(t, p, s)
 	observeDefaultKeys(t, p, s)
-	keys := listKeys(t, p)
-	for _, id := range slices.Concat(slices.Collect(maps.Values(keys))...) {
+	for _, id := range listKeys(t, p) {
 		s.add(keyIDs, "%s", id)
 	}
 	seen := make([]surface, *rounds)
@@ -55,8 +51,7 @@ func TestRecord(t *testing.T) {
 	if t.Failed() {
 		return
 	}
-	write(t, "testdata/releases/"+*releaseName+".txt", "# Recorded from the release's binary by TestRecord. Do not edit; see ../exceptions.txt.\n"+s.String())
-	recordKeyRows(t, keys)
+	write(t, recordFile, "# Recorded from the release's binary by TestRecord. Do not edit; see ../exceptions.txt.\n"+s.String())
 }
 
 // knows reports whether a release has the command and the flags of a scenario.
@@ -77,21 +72,4 @@ func knows(s *surface, scenario string) bool {
 	return !slices.ContainsFunc(words, func(w string) bool {
 		return strings.HasPrefix(w, "--") && w != "--" && w != "--nonsense" && !strings.Contains(flags, w+"=")
 	})
-}
-
-// recordKeyRows adds the release's new bindings to the list from which the keymap tells
-// whether a conflict came with an upgrade.
-func recordKeyRows(t *testing.T, keys map[string][]string) {
-	const file = "../../keymap/released.txt"
-	text := read(t, file)
-	for line := range strings.Lines(text) {
-		column := strings.Split(line, "\t")
-		keys[column[1]] = slices.DeleteFunc(keys[column[1]], func(id string) bool { return slices.Contains(strings.Fields(column[2]), id) })
-	}
-	for _, scope := range slices.Sorted(maps.Keys(keys)) {
-		if len(keys[scope]) > 0 {
-			text += fmt.Sprintf("%s\t%s\t%s\n", *releaseName, scope, strings.Join(keys[scope], " "))
-		}
-	}
-	write(t, file, text)
 }

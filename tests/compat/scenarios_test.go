@@ -171,9 +171,6 @@ func (d describer) value(path, key string, v any) {
 	}
 }
 
-// laterKeys matches what the starter file has that the first release would refuse.
-var laterKeys = regexp.MustCompile(`, interval: [^,}]+`)
-
 const receivers = `notify:
   - {name: log, type: command, command: [cat]}
   - {name: broken, type: command, command: ["false"]}
@@ -214,7 +211,7 @@ func startLab(t *testing.T, home string, withSwift bool, edits ...func(*fleet.Fl
 	for _, edit := range edits {
 		edit(f)
 	}
-	write(t, filepath.Join(home, "ringside.yaml"), laterKeys.ReplaceAllString(string(fleet.Starter(f)), ""))
+	write(t, filepath.Join(home, "ringside.yaml"), string(fleet.Starter(f)))
 	write(t, filepath.Join(home, "invalid.yaml"), "nonsense: true\n")
 	write(t, filepath.Join(home, "silent.yaml"), "engines: [{name: gone, address: '"+f.Engines[0].Address+".none'}]\n")
 	write(t, filepath.Join(home, "notify.yaml"), "engines: [{name: prod, address: '"+f.Engines[0].Address+"'}]\n"+receivers)

@@ -48,7 +48,7 @@ func managesCloudSandbox(w *world) {
 		w.t.Fatalf("got %v, want qa's sandbox box, running", w.rows("", "sandbox list"))
 	}
 
-	for _, line := range []string{"sandbox extend box --by 1d", "sandbox done box", "sandbox reap"} {
+	for _, line := range []string{"sandbox extend box --for 1d", "sandbox done box", "sandbox reap"} {
 		w.succeed("", line)
 	}
 	if left := w.rows("", "instances list"); len(left) != 1 || left[0]["name"] != "off" {

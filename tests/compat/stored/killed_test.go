@@ -4,7 +4,6 @@ package stored
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -17,33 +16,9 @@ import (
 	"ringside/views/cli"
 )
 
-// tested returns the releases to test: all, or the one whose binary was given.
-func tested(t *testing.T) []string {
-	if *binary == "" {
-		return releases
-	}
-	if !slices.Contains(releases, *binaryRelease) {
-		t.Fatalf("-release must be one of %q", releases)
-	}
-	return []string{*binaryRelease}
-}
+func (k killed) sampleReleases() []string { return chooseReleases(withSamples(k.older, k.isRetired)) }
 
-// testedBetween returns those from since to until, which are as in killed.
-func testedBetween(t *testing.T, since, until int) []string {
-	span := releases[since : cmp.Or(until, len(releases)-1)+1]
-	return slices.DeleteFunc(slices.Clone(tested(t)), func(release string) bool { return !slices.Contains(span, release) })
-}
-
-// sampleReleases returns the releases whose unfinished run to test: the last that has it, or all in a whole sweep.
-func (k killed) sampleReleases(t *testing.T) []string {
-	all := testedBetween(t, k.since, k.until)
-	if labtest.Exhaustive() {
-		return all
-	}
-	return all[len(all)-1:]
-}
-
-// Promise (data): A run that a released version left unfinished can be resumed or rolled back by every later version.
+// Promise (data): A run that the last release left unfinished can be resumed or rolled back, and what an older run has saved can be put back.
 func TestKilledRuns(t *testing.T) {
 	labtest.Slow(t)
 	t.Parallel()
@@ -52,7 +27,7 @@ func TestKilledRuns(t *testing.T) {
 
 func finishKilled(t *testing.T, kinds []killed) {
 	for _, k := range kinds {
-		for _, release := range k.sampleReleases(t) {
+		for _, release := range k.sampleReleases() {
 			t.Run(release+"/"+k.name(), func(t *testing.T) {
 				t.Parallel()
 				if *binary != "" {
@@ -64,7 +39,11 @@ func finishKilled(t *testing.T, kinds []killed) {
 				// it so, and the resume must repeat what the release did.
 				w := k.prepare(t, "")
 				s := w.recordedState(release, k.name())
-				for _, finish := range []func(*world){k.rollBack, k.resume} {
+				ways := []func(*world){k.rollBack}
+				if release == newest {
+					ways = append(ways, k.resume)
+				}
+				for _, finish := range ways {
 					w.restore(s)
 					if k.left != nil {
 						k.left(w)

@@ -19,37 +19,19 @@ const (
 	lockImage   = "ringside-lock:1"
 )
 
-// unwatchedDeploy has moved the users to release 2, and has run for long enough to store a claim.
-var unwatchedDeploy = killed{
+// deployInWatch has moved the users to release 2. It is killed at once, in a watch that lasts.
+var deployInWatch = killed{
 	kind:      "service.deploy",
-	variant:   "unwatched",
-	since:     6,
-	until:     6,
-	shape:     lockableServices,
+	variant:   "in-watch",
+	older:     []string{"0.8"},
+	shape:     func(w *world) { lockableServices(w); w.fleet.Services[0].Verify = 10 * time.Second },
 	history:   withSnapshot,
 	line:      "deploy web 2 --swap",
 	at:        "watch",
-	killWhen:  func(w *world) bool { return len(w.listClaims()) > 0 },
 	left:      sendUsersToGreen,
 	meanwhile: protectsLastGoodRelease,
 	done:      green("web"),
 	undone:    lists("services show web", "colour=blue", "version=1", "state=running"),
-}
-
-// deployInWatch is unwatchedDeploy for a release whose record tells whether the watch has passed. So it
-// is killed at once, in a watch that lasts.
-var deployInWatch = killed{
-	kind:      "service.deploy",
-	variant:   "in-watch",
-	since:     7,
-	shape:     func(w *world) { lockableServices(w); w.fleet.Services[0].Verify = 10 * time.Second },
-	history:   withSnapshot,
-	line:      unwatchedDeploy.line,
-	at:        "watch",
-	left:      sendUsersToGreen,
-	meanwhile: protectsLastGoodRelease,
-	done:      unwatchedDeploy.done,
-	undone:    unwatchedDeploy.undone,
 }
 
 func lockableServices(w *world) {
@@ -77,8 +59,11 @@ func protectsLastGoodRelease(w *world) {
 	}
 }
 
+// leaveClaim kills a deploy that has run for long enough to store a claim.
 func leaveClaim(w *world) {
-	unwatchedDeploy.killInStep(w)
+	deploy := deployInWatch
+	deploy.killWhen = func(w *world) bool { return len(w.listClaims()) > 0 }
+	deploy.killInStep(w)
 	w.saveSnapshot()
 }
 

@@ -14,6 +14,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -23,13 +24,40 @@ import (
 )
 
 // releases are in order, oldest first. docs/reference/upgrading.md has their commits.
-var releases = []string{"0.1", "0.2", "0.3", "0.4", "0.5", "0.6", "0.7", "0.8"}
+var releases = []string{"0.1", "0.2", "0.3", "0.4", "0.5", "0.6", "0.7", "0.8", newest}
+
+// newest is the last release. It has a sample of every case that is not retired.
+const newest = "0.9"
 
 var (
-	binary        = flag.String("binary", "", "a release's binary: run it now, instead of reading what it left in testdata")
-	binaryRelease = flag.String("release", "", "which release -binary is")
-	update        = flag.Bool("update", false, "with -binary: write what it leaves in the tests that pass to testdata")
+	binary = flag.String("binary", "", "the newest release's binary: run it now, instead of reading what it left in testdata")
+	update = flag.Bool("update", false, "write what -binary leaves in the tests that pass to testdata, and delete the samples that no case lists")
 )
+
+// since returns the given release and all later ones, except the newest.
+func since(release string) []string {
+	return releases[slices.Index(releases, release) : len(releases)-1]
+}
+
+// withSamples returns the releases that have a sample of a case, oldest first.
+func withSamples(older []string, isRetired bool) []string {
+	if isRetired {
+		return older
+	}
+	return slices.Concat(older, []string{newest})
+}
+
+// chooseReleases returns those of a case's releases to test: the last two and the given ones, or all in
+// a whole sweep. With a binary, it is only the newest.
+func chooseReleases(all []string, always ...string) []string {
+	lastTwo := all[max(0, len(all)-2):]
+	return slices.DeleteFunc(slices.Clone(all), func(release string) bool {
+		if *binary != "" {
+			return release != newest
+		}
+		return !labtest.Exhaustive() && !slices.Contains(lastTwo, release) && !slices.Contains(always, release)
+	})
+}
 
 // TestMain lets the test binary stand in for ringside, Packer and Docker's client, under those names.
 func TestMain(m *testing.M) {
@@ -42,13 +70,10 @@ func TestMain(m *testing.M) {
 		os.Exit(command.Main(context.Background(), cli.Options{Args: os.Args[1:]}))
 	}
 	flag.Parse()
-	if *binary != "" {
-		os.Setenv("RINGSIDE_TEST_SWEEPS", "1") // a recording needs every case
-	}
 	_ = flag.Set("test.parallel", "6") // each test starts processes, which the labs must keep up with
 	code := labtest.Run(m)
 	if *update {
-		if err := saveRecorded(*binaryRelease); err != nil {
+		if err := updateArchives(); err != nil {
 			fmt.Println(err)
 			code = 1
 		}

@@ -9,21 +9,21 @@ import (
 	"testing"
 )
 
-// killedSwap returns a world with the swap that the first release left unfinished.
-func killedSwap(t *testing.T) (killed, *world) {
+// killedSwap returns a world with the swap that a release left unfinished.
+func killedSwap(t *testing.T, release string) (killed, *world) {
 	k := kinds[slices.IndexFunc(kinds, func(k killed) bool { return k.name() == "service.swap" })]
 	w := k.prepare(t, "")
-	w.restore(w.recordedState(releases[0], k.name()))
+	w.restore(w.recordedState(release, k.name()))
 	return k, w
 }
 
 // A shell hides what a completion says, so the next command must be the one that migrates.
 func TestCompletionDoesNotMigrate(t *testing.T) {
 	t.Parallel()
-	k, w := killedSwap(t)
+	k, w := killedSwap(t, releases[0])
 	self, err := os.Executable()
 	w.must(err)
-	for _, line := range []string{"__complete runs show 1", "__completeNoDesc hold release e"} {
+	for _, line := range []string{"__complete runs show 1", "__completeNoDesc hold remove e"} {
 		if r := w.run(self, line); r.code != 0 {
 			t.Errorf("%s: %+v", line, r)
 		}
@@ -36,7 +36,7 @@ func TestCompletionDoesNotMigrate(t *testing.T) {
 
 func TestRollbackWithoutCopy(t *testing.T) {
 	t.Parallel()
-	_, w := killedSwap(t)
+	_, w := killedSwap(t, releases[0])
 	w.write("state/ringside/ledger.db.partial/in the way", "")
 	if r := w.run("", yes+"rollback web"); r.code != 0 || !strings.Contains(r.err, "without a copy") || !green("web")(w) {
 		t.Errorf("%+v", r)
@@ -46,7 +46,7 @@ func TestRollbackWithoutCopy(t *testing.T) {
 // The first release worded its hold on the old colour differently.
 func TestRollbackReleasesAnOldHold(t *testing.T) {
 	t.Parallel()
-	k, w := killedSwap(t)
+	k, w := killedSwap(t, newest)
 	id := k.unfinished(w)
 	k.again(w, "resume", id)
 	db := w.openLedger()

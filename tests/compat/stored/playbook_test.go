@@ -29,9 +29,6 @@ func saveHost(w *world) {
 }
 
 func loadHost(w *world) {
-	if _, err := os.Stat(w.stateDir() + "/h1"); err != nil {
-		return // 0.3 was recorded without its host
-	}
 	for _, dir := range playedDirs {
 		w.must(os.RemoveAll(w.farm.Path("h1", dir)))
 		w.must(os.CopyFS(w.farm.Path("h1", dir), os.DirFS(w.stateDir()+"/h1/"+dir)))

@@ -14,16 +14,16 @@ const ringNet = "127.121.0"
 
 // ringChange pauses when only some nodes have the new ring. It needs a real Swift, since the lab has no
 // swift-ring-builder. rings.drain and rings.remove store the same parameters, step and rounds.
-var ringChange = killed{kind: "rings.add", since: 4, line: "swift rings add n4 --zone r1z4 --step 100 --ring gold",
+var ringChange = killed{kind: "rings.add", older: []string{"0.5", "0.8"}, line: "swift rings add n4 --zone r1z4 --step 100 --ring gold",
 	pausedBy: failPushes, meanwhile: allowPushes, done: hasNewNode, final: true}
 
-// A ring change has no rollback.
+// A ring change has no rollback, so that of every release can be resumed.
 func TestRealRingChange(t *testing.T) {
 	if os.Getenv("RINGSIDE_TEST_SWIFT_RIG") == "" {
 		t.Skip("needs root and what .ci/swift lists: run .ci/run swift")
 	}
 	t.Parallel()
-	for _, release := range ringChange.sampleReleases(t) {
+	for _, release := range ringChange.sampleReleases() {
 		t.Run(release, func(t *testing.T) { resumeRingChange(t, release) })
 	}
 }

@@ -13,7 +13,7 @@ import (
 var drainedRestart = killed{
 	kind:     "units.restart",
 	variant:  "drained",
-	since:    7,
+	older:    []string{"0.8"},
 	shape:    balancedServers,
 	line:     "units restart server2/d",
 	at:       "restart d",

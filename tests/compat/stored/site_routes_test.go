@@ -29,7 +29,6 @@ http:
     login: {basicAuth: {users: ["ops:{SHA}$hash"]}}
 YAML
 sed -i -E 's/Host\((.)shop.example.\)"/Host(\1shop.example\1) || Host(\1www.shop.example\1)"\n      middlewares: [stamp] # added by hand/' shop.yaml
-sed -i '/admin.shop.example/s/, service:/, middlewares: [login], service:/' shop.further.yaml # 0.7 writes a router on one line
 sed -i 's/^      rule: .*admin.shop.example.*/&\n      middlewares: [login]/' shop.further.yaml
 `
 

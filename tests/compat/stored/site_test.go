@@ -6,7 +6,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -15,27 +14,27 @@ import (
 // The lab's volumes hold no data, so these run on the bare server of .ci/server. The shop's row and
 // its upload say "saved" in the release's backup, and "later" after it.
 var siteKinds = []killed{
-	{kind: "service.backup", since: 4, shape: withPostgres, history: deployShop, line: "services backup shop --verify",
+	{kind: "service.backup", shape: withPostgres, history: deployShop, line: "services backup shop --verify",
 		left: fillShop("later", "later"), done: hasSecondBackup, undone: shopHas("later"), final: true},
-	{kind: "service.restore", since: 4, shape: withPostgres, history: deployShop, line: restoreShop, at: "restore volume",
+	{kind: "service.restore", older: []string{"0.5", "0.8"}, shape: withPostgres, history: deployShop, line: restoreShop, at: "restore volume",
 		left: fillShop("saved", "torn"), meanwhile: refusesHalfData, done: shopHas("saved"), undone: shopHas("later")},
-	{kind: "service.replace", since: 4, shape: withPostgres, history: raiseConnections, line: "services replace shop db", at: "start the new",
+	{kind: "service.replace", older: []string{"0.5", "0.8"}, shape: withPostgres, history: raiseConnections, line: "services replace shop db", at: "start the new",
 		left: fillShop("later", "later"), done: allowsConnections("30"), undone: allowsConnections("20")},
-	{kind: "service.remove", since: 4, shape: withPostgres, history: deployShop, line: "services remove shop --delete-data", at: "stop%shop-db",
+	{kind: "service.remove", shape: withPostgres, history: deployShop, line: "services remove shop --delete-data", at: "stop%shop-db",
 		done: isShopGone, undone: allowsConnections("20"), final: true},
-	{kind: "service.deploy", variant: "in-place", since: 5, shape: composeServer, history: deployInPlace, line: "deploy shop --swap", at: "with Compose",
+	{kind: "service.deploy", variant: "in-place", older: []string{"0.6", "0.8"}, shape: composeServer, history: deployInPlace, line: "deploy shop --swap", at: "with Compose",
 		done: servesVersion("2"), undone: servesVersion("1")},
 	drainedRestart,
 }
 
 var siteStores = []store{
-	{name: "backups", since: 4, shape: withMariaDB, file: "backups/first/wiki.wiki.sql", leaves: deployShopWithWiki, opens: restoresBackup},
-	{name: "backups-embedded", since: 5, shape: withEmbeddedData, file: "backups/first/backup.json", leaves: backUpEmbedded, opens: restoresEmbedded},
-	{name: "in-place", since: 5, shape: composeServer, file: "server/ringside/.ringside-releases/shop/*/compose.json", leaves: deployTwiceInPlace, opens: rollsBackInPlace},
-	{name: "routes", since: 6, shape: composeServer, file: "routes/shop.further.yaml", leaves: deployAndEditRoutes, opens: keepsRoutes},
-	{name: "retention", since: 6, shape: withNightlyBackups, file: "nightly/shop-*/VERIFIED", leaves: backUpThreeNights, opens: continuesRetention},
-	{name: "offsite", since: 7, shape: composeServer, file: "offsite/snapshots/*", leaves: backUpOffsite, opens: restoresOffsite},
-	{name: "names", since: 7, shape: composeServer, file: "routes/shop.shipped.yaml", leaves: deployWithNamesAndPassword, opens: keepsNamesAndPassword},
+	{name: "backups", older: since("0.5"), shape: withMariaDB, file: "backups/first/wiki.wiki.sql", leaves: deployShopWithWiki, opens: restoresBackup},
+	{name: "backups-embedded", older: since("0.6"), shape: withEmbeddedData, file: "backups/first/backup.json", leaves: backUpEmbedded, opens: restoresEmbedded},
+	{name: "in-place", older: since("0.6"), shape: composeServer, file: "server/ringside/.ringside-releases/shop/*/compose.json", leaves: deployTwiceInPlace, opens: rollsBackInPlace},
+	{name: "routes", older: since("0.7"), shape: composeServer, file: "routes/shop.further.yaml", leaves: deployAndEditRoutes, opens: keepsRoutes},
+	{name: "retention", older: since("0.7"), shape: withNightlyBackups, file: "nightly/shop-*/VERIFIED", leaves: backUpThreeNights, opens: continuesRetention},
+	{name: "offsite", older: since("0.8"), shape: composeServer, file: "offsite/snapshots/*", leaves: backUpOffsite, opens: restoresOffsite},
+	{name: "names", older: since("0.8"), shape: composeServer, file: "routes/shop.shipped.yaml", leaves: deployWithNamesAndPassword, opens: keepsNamesAndPassword},
 }
 
 func TestRealSite(t *testing.T) {
@@ -179,11 +178,7 @@ func (w *world) addDatabaseImage(name, program string) {
 
 func (w *world) deployCompose(compose string) {
 	w.write(initDir+"compose.yaml", compose)
-	if slices.Index(releases, *binaryRelease) < 5 {
-		w.initAndDeploy("") // it has no other strategy
-	} else {
-		w.initAndDeploy("--strategy blue-green")
-	}
+	w.initAndDeploy("--strategy blue-green")
 }
 
 func (w *world) initAndDeploy(initFlags string) {

@@ -3,10 +3,7 @@
 package stored
 
 import (
-	"archive/zip"
-	"bytes"
 	"database/sql"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -17,7 +14,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"ringside/actions/services/deploy"
@@ -32,8 +28,6 @@ type state struct {
 	Saw   map[string][]map[string]any `json:"saw,omitempty"`
 	files map[string][]byte
 }
-
-const manifest = "recorded.json"
 
 // silentFor is how long ago a recorded run last showed life.
 const silentFor = 2 * time.Hour
@@ -202,89 +196,4 @@ func (w *world) sums(s state, run string) (pairs []string) {
 		}
 	}
 	return pairs
-}
-
-func archive(release string) string { return filepath.Join("testdata", release+".zip") }
-
-// recordedState returns the state with the given name from a release's archive.
-func (w *world) recordedState(release, name string) state {
-	z, err := zip.OpenReader(archive(release))
-	w.must(err)
-	defer z.Close()
-	s := state{files: map[string][]byte{}}
-	for _, f := range z.File {
-		if file, ours := strings.CutPrefix(f.Name, name+"/"); ours {
-			s.files[file], err = fs.ReadFile(z, f.Name)
-			w.must(err)
-		}
-	}
-	if err := json.Unmarshal(s.files[manifest], &s); err != nil {
-		w.t.Fatalf("%s has no %s: %v", archive(release), name, err)
-	}
-	delete(s.files, manifest)
-	return s
-}
-
-var recorded sync.Map // of state, by name
-
-// keep marks a state for the archive, provided that the test passes.
-func (w *world) keep(name string, s state) {
-	w.t.Cleanup(func() {
-		if !w.t.Failed() {
-			recorded.Store(name, s)
-		}
-	})
-}
-
-// readUntouched returns the files of the states in a release's archive that were not recorded again.
-func readUntouched(release string) (map[string][]byte, error) {
-	files := map[string][]byte{}
-	z, err := zip.OpenReader(archive(release))
-	if errors.Is(err, fs.ErrNotExist) {
-		return files, nil
-	} else if err != nil {
-		return nil, err
-	}
-	defer z.Close()
-
-	for _, f := range z.File {
-		name, _, _ := strings.Cut(f.Name, "/")
-		if _, again := recorded.Load(name); again {
-			continue
-		}
-		if files[f.Name], err = fs.ReadFile(z, f.Name); err != nil {
-			return nil, err
-		}
-	}
-	return files, nil
-}
-
-// saveRecorded adds the recorded states to a release's archive.
-func saveRecorded(release string) error {
-	files, err := readUntouched(release)
-	if err != nil {
-		return err
-	}
-
-	for name, value := range recorded.Range {
-		s := value.(state)
-		for file, data := range s.files {
-			files[fmt.Sprint(name, "/", file)] = data
-		}
-		if files[fmt.Sprint(name, "/", manifest)], err = json.MarshalIndent(s, "", " "); err != nil {
-			return err
-		}
-	}
-	var b bytes.Buffer
-	z := zip.NewWriter(&b)
-	for _, name := range slices.Sorted(maps.Keys(files)) {
-		f, err := z.Create(name)
-		if err == nil {
-			_, err = f.Write(files[name])
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return errors.Join(z.Close(), os.WriteFile(archive(release), b.Bytes(), 0o644))
 }

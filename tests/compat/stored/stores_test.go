@@ -19,8 +19,6 @@ import (
 // store is something that a release wrote, and the commands that show it.
 type store struct {
 	name   string
-	since  int // as in killed
-	until  int // the last release that wrote it; 0 if the newest still does
 	shape  func(*world)
 	writes []string
 	leaves func(*world) // for what takes more than a command line
@@ -28,59 +26,63 @@ type store struct {
 	reads  []string     // MONTH stands for that of the recording, EARLIER for that of two days before, and RUN for the newest run
 	opens  func(*world) // for a file that no command lists
 
-	oldFormats []string // releases before the last two that stay in the sample, since later ones write another format
+	// older has the releases before the newest whose samples are kept: all for the main stores, and for
+	// the others the first that wrote each format.
+	older      []string
+	oldSchemas []string // those of them that are tested also outside a whole sweep
+	isRetired  bool     // the newest release no longer writes it
 
 	keepsTimes bool                // its files are named after the month of the recording
 	compare    func(*world, state) // instead of compareListings
 }
 
 var stores = []store{
-	{name: "ledger", shape: pulled(services), file: "ledger.db", leaves: (*world).saveSnapshot, oldFormats: []string{"0.1", "0.2", "0.3"},
+	{name: "ledger", older: since("0.1"), shape: pulled(services), file: "ledger.db", leaves: (*world).saveSnapshot, oldSchemas: []string{"0.1", "0.2", "0.3"},
 		writes: []string{"swap web", "containers stop api-green", "hold add e/api-blue", "deploy web 2"},
 		reads:  []string{"runs list", "runs show RUN", "hold list", "services history web"}},
-	{name: "logs", since: 1, shape: engines, file: "ledger.db", writes: []string{"containers remove app --force"}, reads: []string{"runs show RUN"}},
-	{name: "builds", since: 1, shape: builds, file: "builds/*/*", writes: []string{"build web --tag 7", "build storage-node"}, reads: []string{"builds list", "builds images"}},
-	{name: "changes", since: 1, shape: shells, file: "changes/c/*", writes: []string{"apply c h1"}, reads: []string{"changes list", "changes show c"}},
-	{name: "installs", since: 1, shape: installs, file: "installs/*", writes: []string{"install run storage sw121"}, reads: []string{"install show sw121"}},
-	{name: "bills", since: 1, shape: sandboxes, file: "sandboxes-*.jsonl", writes: []string{up[0], "sandbox drop box"},
-		reads: []string{"sandbox bill --each --month MONTH"}, keepsTimes: true},
-	{name: "clouds", since: 1, shape: clouds, file: "clouds/*.json", writes: []string{"instances list", "instances delete off", "instances list"},
+	{name: "logs", older: []string{"0.2", "0.3", "0.4"}, shape: engines, file: "ledger.db", writes: []string{"containers remove app --force"}, reads: []string{"runs show RUN"}},
+	{name: "builds", older: []string{"0.2", "0.6"}, shape: builds, file: "builds/*/*", writes: []string{"build web --image-tag 7", "build storage-node"}, reads: []string{"builds list", "builds images"}},
+	{name: "changes", older: []string{"0.2", "0.3", "0.5"}, shape: shells, file: "changes/c/*", writes: []string{"apply c h1"}, reads: []string{"changes list", "changes show c"}},
+	{name: "installs", older: []string{"0.2", "0.3", "0.7", "0.8"}, shape: installs, file: "installs/*", writes: []string{"install run storage sw121"}, reads: []string{"install show sw121"}},
+	{name: "bills", older: []string{"0.2"}, shape: sandboxes, file: "sandboxes-*.jsonl", writes: []string{up[0], "sandbox drop box"},
+		reads: []string{"cost sandboxes --each --month MONTH"}, keepsTimes: true},
+	{name: "clouds", older: []string{"0.2", "0.3"}, shape: clouds, file: "clouds/*.json", writes: []string{"instances list", "instances delete off", "instances list"},
 		reads: []string{costsOf + "EARLIER", costsOf + "MONTH"}, compare: (*world).compareCosts},
-	{name: "inventory", since: 1, shape: inventory, file: "inventory-*.json", writes: []string{"hosts inventory"}, opens: usesOldList},
-	{name: "swift", since: 1, shape: cluster, file: "swift-objects-*.json", writes: []string{"swift status"}, opens: keepsBaseline},
-	{name: "acks", since: 2, shape: silentEngine, file: "ledger.db", writes: []string{"ack gone --for 2d"}, reads: []string{"ack list"}},
-	{name: "waves", since: 2, shape: rebooting, file: "ledger.db", writes: []string{"hosts maintain sw[001-002]"}, reads: []string{"hosts waves", "runs show RUN"}},
-	{name: "identities", since: 2, shape: identified, file: "identities/*/h1.json", writes: []string{"hosts list"}, opens: knowsMachine},
-	{name: "alerts", since: 2, shape: silentEngine, file: "alerts-lab.json", leaves: raiseAlert, opens: keepsAlert},
-	{name: "timeline", since: 3, shape: func(w *world) { engines(w); silentEngine(w) }, file: "ledger.db",
+	{name: "inventory", older: []string{"0.2", "0.3", "0.4"}, shape: inventory, file: "inventory-*.json", writes: []string{"hosts inventory"}, opens: usesOldList},
+	{name: "swift", older: []string{"0.2", "0.3", "0.4", "0.5", "0.6", "0.8"}, shape: cluster, file: "swift-objects-*.json", writes: []string{"swift status"}, opens: keepsBaseline},
+	{name: "acks", older: since("0.3"), shape: silentEngine, file: "ledger.db", writes: []string{"ack gone --for 2d"}, reads: []string{"ack list"}},
+	{name: "waves", older: []string{"0.3", "0.4", "0.7"}, shape: rebooting, file: "ledger.db", writes: []string{"hosts maintain sw[001-002]"}, reads: []string{"hosts waves", "runs show RUN"}},
+	{name: "identities", older: []string{"0.3"}, shape: identified, file: "identities/*/h1.json", writes: []string{"hosts list"}, opens: knowsMachine},
+	{name: "alerts", older: since("0.3"), shape: silentEngine, file: "alerts-lab.json", leaves: raiseAlert, opens: keepsAlert},
+	{name: "timeline", older: since("0.4"), shape: func(w *world) { engines(w); silentEngine(w) }, file: "ledger.db",
 		writes: []string{"containers stop e/app", "hold add e/off --loud", "hold add e/off --for 2d --reason second", "ack gone --for 2d"},
 		reads:  []string{"history", "history e/app", "hold list", "runs list --target e/app"}},
-	{name: "record", since: 3, shape: pulled(roles), file: "engine.json", leaves: deployThreeReleases, opens: usesRecord},
-	{name: "init", since: 3, shape: localEngine, file: "init/ringside.yaml", writes: []string{"init " + initFile}, opens: reachesEngine},
-	{name: "init-hosts", since: 3, shape: unconfiguredHosts, file: "baseline-*.json", opens: noticesNewBMC,
+	{name: "record", older: since("0.4"), shape: pulled(roles), file: "engine.json", leaves: deployThreeReleases, opens: usesRecord},
+	{name: "init", older: []string{"0.4"}, shape: localEngine, file: "init/ringside.yaml", writes: []string{"init " + initFile}, opens: reachesEngine},
+	{name: "init-hosts", older: []string{"0.4"}, shape: unconfiguredHosts, file: "baseline-*.json", opens: noticesNewBMC,
 		writes: []string{"init " + initFile + " --host h[1-2] --environment staging --ssh-config ssh_config"}},
-	{name: "init-inventory", since: 3, shape: ansibleHosts, file: "baseline-*.json", opens: noticesNewBMC,
+	{name: "init-inventory", older: []string{"0.4"}, shape: ansibleHosts, file: "baseline-*.json", opens: noticesNewBMC,
 		writes: []string{"init " + initFile + " --inventory " + initDir + "staging --ssh-config ssh_config"}, reads: []string{"hosts inventory" + initConfig}},
-	{name: "init-site", since: 3, shape: silentEngine, file: "init/traefik.compose.yaml", leaves: initSite, opens: understandsSite},
-	{name: "update", since: 4, shape: updatable, file: snapshotFile, writes: []string{updateShop}, leaves: (*world).saveSnapshot, opens: rollsUpdateBack},
-	{name: "update-expiry", since: 4, shape: updatable, file: snapshotFile, writes: []string{updateShop}, leaves: (*world).saveSnapshot, opens: expiresKept},
-	{name: "pins", since: 4, shape: factoryCertificate, file: "bmc-pins/*", writes: []string{"power pin sw001"}, opens: trustsOnlyThePin},
-	{name: "faults", since: 4, shape: bothProtocols, file: "ledger.db", leaves: seeFaults, opens: remembersFaults, reads: []string{"ack list"}},
-	{name: "parts", since: 5, shape: recordedBMCs, file: "bmc-parts/sw001-*", leaves: seeFaults, opens: remembersParts},
-	{name: "logins", since: 5, shape: recordedBMCs, file: "bmc-logins/sw001-*", leaves: seeRefusal, opens: remembersRefusal},
-	{name: "incidents", since: 5, shape: troubledFleet, file: "alerts-lab.json", leaves: raiseIncidents, opens: keepsIncidents, reads: []string{"ack list"}},
-	{name: "cloud-sandbox", since: 5, shape: cloudSandboxes, file: "machine.json", writes: []string{upInCloud}, leaves: saveMachine, opens: managesCloudSandbox},
-	{name: "claims", since: 6, shape: lockableServices, file: snapshotFile, leaves: leaveClaim, opens: obeysClaim},
-	{name: "holds", since: 6, shape: services, file: "ledger.db", opens: obeysHolds,
+	{name: "init-site", older: []string{"0.4", "0.5"}, shape: silentEngine, file: "init/traefik.compose.yaml", leaves: initSite, opens: understandsSite},
+	{name: "update", older: []string{"0.5", "0.8"}, shape: updatable, file: snapshotFile, writes: []string{updateShop}, leaves: (*world).saveSnapshot, opens: rollsUpdateBack},
+	{name: "update-expiry", older: []string{"0.5", "0.8"}, shape: updatable, file: snapshotFile, writes: []string{updateShop}, leaves: (*world).saveSnapshot, opens: expiresKept},
+	{name: "pins", older: []string{"0.5"}, shape: factoryCertificate, file: "bmc-pins/*", writes: []string{"power pin sw001"}, opens: trustsOnlyThePin},
+	{name: "faults", older: []string{"0.5", "0.6", "0.7"}, shape: bothProtocols, file: "ledger.db", leaves: seeFaults, opens: remembersFaults, reads: []string{"ack list"}},
+	{name: "parts", older: []string{"0.6", "0.7"}, shape: recordedBMCs, file: "bmc-parts/sw001-*", leaves: seeFaults, opens: remembersParts},
+	{name: "logins", older: []string{"0.6"}, shape: recordedBMCs, file: "bmc-logins/sw001-*", leaves: seeRefusal, opens: remembersRefusal},
+	{name: "incidents", older: since("0.6"), shape: troubledFleet, file: "alerts-lab.json", leaves: raiseIncidents, opens: keepsIncidents, reads: []string{"ack list"}},
+	{name: "cloud-sandbox", older: []string{"0.6", "0.7"}, shape: cloudSandboxes, file: "machine.json", writes: []string{upInCloud}, leaves: saveMachine, opens: managesCloudSandbox},
+	{name: "claims", older: since("0.7"), shape: lockableServices, file: snapshotFile, leaves: leaveClaim, opens: obeysClaim},
+	{name: "holds", older: since("0.7"), shape: services, file: "ledger.db", opens: obeysHolds,
 		writes: []string{"hold add web --reason repairing-web", "hold add e --for 2d --reason repairing-e"}},
-	{name: "carried-files", since: 6, until: 6, shape: wikiWithFiles, file: snapshotFile, writes: []string{updateWiki}, leaves: (*world).saveSnapshot, opens: keepsOnlyCopy},
-	{name: "outage", since: 6, until: 6, shape: failingSite, file: "alerts-lab.json", leaves: raiseOutage, opens: keepsOutage, reads: []string{"ack list", "hold list"}},
-	{name: "recovery", since: 7, shape: failingSite, file: "alerts-lab.json", leaves: raiseOutage, opens: endsAckWithOutage, reads: []string{"hold list"}},
-	{name: "old-copy", since: 7, shape: wikiWithFiles, file: snapshotFile, writes: []string{updateWiki}, leaves: (*world).saveSnapshot, opens: returnsToOldCopy},
-	{name: "declared-holds", since: 7, shape: pulled(services), file: snapshotFile, leaves: declareHolds, opens: obeysDeclaredHolds},
-	{name: "declared-downtime", since: 7, shape: engines, file: snapshotFile, leaves: declareDowntime, opens: silencesDowntime},
-	{name: "messages", since: 7, shape: emptyEngines, file: "messages/*/to-hook.json", leaves: leaveUnsentMessage, opens: sendsUnsentMessage},
-	{name: "absences", since: 7, shape: cluster, file: "swift-objects-*-placement.json", leaves: seeAbsence, opens: remembersAbsence},
+	{name: "carried-files", older: []string{"0.7"}, isRetired: true, shape: wikiWithFiles, file: snapshotFile, writes: []string{updateWiki}, leaves: (*world).saveSnapshot, opens: keepsOnlyCopy},
+	{name: "outage", older: []string{"0.7"}, isRetired: true, shape: failingSite, file: "alerts-lab.json", leaves: raiseOutage, opens: keepsOutage, reads: []string{"ack list", "hold list"}},
+	{name: "recovery", older: since("0.8"), shape: failingSite, file: "alerts-lab.json", leaves: raiseOutage, opens: endsAckWithOutage, reads: []string{"hold list"}},
+	{name: "old-copy", older: since("0.8"), shape: wikiWithFiles, file: snapshotFile, writes: []string{updateWiki}, leaves: (*world).saveSnapshot, opens: returnsToOldCopy},
+	{name: "declared-holds", older: since("0.8"), shape: pulled(services), file: snapshotFile, leaves: declareHolds, opens: obeysDeclaredHolds},
+	{name: "declared-downtime", older: since("0.8"), shape: engines, file: snapshotFile, leaves: declareDowntime, opens: silencesDowntime},
+	{name: "messages", older: since("0.8"), shape: emptyEngines, file: "messages/*/to-hook.json", leaves: leaveUnsentMessage, opens: sendsUnsentMessage},
+	{name: "absences", older: since("0.8"), shape: cluster, file: "swift-objects-*-placement.json", leaves: seeAbsence, opens: remembersAbsence},
 }
 
 // knowsMachine checks that this version finds and reads a host's identity: it would otherwise store it anew.
@@ -139,7 +141,7 @@ func TestStores(t *testing.T) {
 
 func openStores(t *testing.T, stores []store) {
 	for _, st := range stores {
-		for _, release := range st.sampleReleases(t) {
+		for _, release := range st.sampleReleases() {
 			t.Run(release+"/"+st.name, func(t *testing.T) {
 				t.Parallel()
 				if *binary != "" {
@@ -152,14 +154,8 @@ func openStores(t *testing.T, stores []store) {
 	}
 }
 
-// sampleReleases returns the releases whose state to open: the last two that wrote it and those with an
-// old format, or all in a whole sweep.
-func (st store) sampleReleases(t *testing.T) []string {
-	all := testedBetween(t, st.since, st.until)
-	if labtest.Exhaustive() {
-		return all
-	}
-	return slices.Concat(st.oldFormats, all[max(0, len(all)-2):])
+func (st store) sampleReleases() []string {
+	return chooseReleases(withSamples(st.older, st.isRetired), st.oldSchemas...)
 }
 
 func (st store) record(t *testing.T) state {

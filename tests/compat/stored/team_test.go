@@ -124,10 +124,7 @@ func (w team) record() state {
 	mika.expect(0, *binary, "runs approve "+w.findRun(*binary, "waiting"))
 	w.expect(4, *binary, "containers unpause e/frozen")
 
-	lines := []string{"runs list", "hold list", "ack list"}
-	if w.hasTimeline() {
-		lines = append(lines, "history e/off")
-	}
+	lines := []string{"runs list", "hold list", "ack list", "history e/off"}
 	for _, status := range []string{"done", "approved", "waiting"} {
 		lines = append(lines, "runs show "+w.findRun(*binary, status))
 	}
@@ -147,7 +144,7 @@ func (w team) record() state {
 			w.t.Fatalf("%s shows nothing", line)
 		}
 	}
-	w.keep("team", s)
+	w.keep(teamDatabase.name, s)
 	return s
 }
 
@@ -186,17 +183,18 @@ func (w team) load(s state) {
 	}
 }
 
+var teamDatabase = store{name: "team", older: since("0.3"), oldSchemas: []string{"0.3"}}
+
 func TestTeamDatabase(t *testing.T) {
 	t.Parallel()
-	database := store{since: 2, oldFormats: []string{"0.3"}}
-	for _, release := range database.sampleReleases(t) {
+	for _, release := range teamDatabase.sampleReleases() {
 		t.Run(release, func(t *testing.T) {
 			t.Parallel()
 			w := newTeam(t)
 			if *binary != "" {
 				w.check(newTeam(t).record())
 			} else {
-				w.check(w.recordedState(release, "team"))
+				w.check(w.recordedState(release, teamDatabase.name))
 			}
 		})
 	}

@@ -11,7 +11,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -87,16 +86,7 @@ func (w *world) write(name, text string) {
 	w.must(os.WriteFile(w.path(name), []byte(text), 0o700))
 }
 
-// newKeys matches the keys of a starter file that the first two releases refuse.
-var newKeys = regexp.MustCompile(`, (interval|settle): \w+`)
-
-func (w *world) configure() {
-	text := string(fleet.Starter(w.fleet)) + "\n" + w.more
-	if *binary != "" && slices.Index(releases, *binaryRelease) < 2 {
-		text = newKeys.ReplaceAllString(text, "")
-	}
-	w.write("ringside.yaml", text)
-}
+func (w *world) configure() { w.write("ringside.yaml", string(fleet.Starter(w.fleet))+"\n"+w.more) }
 
 func (w *world) start(o lab.Options) {
 	o.Seed, o.Dir = 1, w.dir
