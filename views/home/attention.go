@@ -35,9 +35,6 @@ var attentionPane = screen.HomePane{
 	},
 }
 
-// shortError is the length of a last error whose own words fit on one line of 80 columns.
-const shortError = 80
-
 // attention lists the root-cause problems with their subject, description and age. Their
 // effects are nested under them.
 func attention(s screen.Snapshot) (out []summary.Row) {
@@ -63,8 +60,7 @@ func attention(s screen.Snapshot) (out []summary.Row) {
 		isSite := p.Subject.Kind == fleet.KindEndpoint || p.ID.Has(problem.UsersGetErrors)
 		namesSuspect := p.Before != "" && isSite
 		errorIsSecond := p.LastError != "" && p.Suspect == nil
-		mayBeCut := len(p.LastError) > shortError
-		if mayBeCut || (p.LastError != "" && !errorIsSecond) {
+		if p.LastError != "" && !errorIsSecond {
 			r.Why = p.DescribeLastError() + "; " + r.Why
 		}
 		if p.Before != "" && !namesSuspect {

@@ -63,6 +63,28 @@ func TestEffectsAreFoldedUnderTheirCause(t *testing.T) {
 	}
 }
 
+func TestALongLastErrorIsShownOnceAndWhole(t *testing.T) {
+	t.Parallel()
+	snap := outage()
+	snap.Problems = []problem.Problem{{
+		ID:        "loop",
+		Severity:  problem.Critical,
+		Subject:   fleet.Target{Kind: fleet.KindContainer, Scope: "tokyo-1", Name: "sender"},
+		Text:      "crash loop",
+		Why:       "it exits after every start",
+		LastError: "panic: sender: cannot reach queue: dial tcp 192.0.2.4:5672: connect: connection refused",
+	}}
+
+	for _, width := range []int{80, 200} {
+		view := kittest.Plain(home(snap, width, 21, screen.Look{Theme: kit.NewTheme(true, false)}).View())
+		for _, part := range []string{"last error: panic: sender", "192.0.2.4:5672:", "connection refused", "it exits"} {
+			if got := strings.Count(view, part); got != 1 {
+				t.Errorf("%d columns show %q %d times, want once:\n%s", width, part, got, view)
+			}
+		}
+	}
+}
+
 func TestGraphsFillALargeScreen(t *testing.T) {
 	t.Parallel()
 	s := home(outage(), 200, 57, screen.Look{Theme: kit.NewTheme(true, false)})

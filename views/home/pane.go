@@ -106,16 +106,37 @@ func (p *pane) folded(i int) bool {
 func (p *pane) listWhatFits(all []string) string {
 	g, text := p.theme.Glyph, ""
 	for n := len(all); n > 0; n-- {
-		room, more := p.w-9, ""
-		if n < len(all) {
-			more = fmt.Sprintf(" %s %d more", g.Bullet, len(all)-n)
-		}
+		more, room := p.countRest(len(all) - n)
 		named := strings.Join(all[:n], " "+g.Bullet+" ")
-		if text = kit.Cut(named, room-kit.Width(more), g.Ellipsis) + more; kit.Width(named+more) <= room {
+		if text = kit.Cut(named, room, g.Ellipsis) + more; kit.Width(named) <= room {
 			break
 		}
 	}
 	return text
+}
+
+// countRest returns the end of a second line that leaves out n entries, and the room before that end.
+func (p *pane) countRest(n int) (more string, room int) {
+	if n > 0 {
+		more = fmt.Sprintf(" %s %d more", p.theme.Glyph.Bullet, n)
+	}
+	return more, p.w - 9 - kit.Width(more)
+}
+
+// continueEffect returns what a row's second line has cut from its first effect, in whole words, or "".
+func (p *pane) continueEffect(r *summary.Row) string {
+	if len(r.Effects) == 0 {
+		return ""
+	}
+	first, ellipsis := r.Effects[0], p.theme.Glyph.Ellipsis
+	_, room := p.countRest(len(r.Effects) - 1)
+	if kit.Width(first) <= room {
+		return ""
+	}
+
+	shown := kit.Cut(first, room-kit.Width(ellipsis), "")
+	wholeWords := shown[:strings.LastIndex(shown, " ")+1]
+	return ellipsis + strings.TrimPrefix(first, wholeWords)
 }
 
 // move moves the cursor by calling do. The cursor never stops on a line of effects.
@@ -236,6 +257,9 @@ func (p *pane) says() []string {
 		return nil
 	}
 	why := p.explain(&p.shown[i])
+	if rest := p.continueEffect(&p.shown[i]); rest != "" {
+		why = strings.TrimSuffix(rest+"; "+why, "; ")
+	}
 	if why == "" {
 		return nil
 	}
