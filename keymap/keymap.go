@@ -28,15 +28,14 @@ type Binding struct {
 	Hint  int      // position in the hint line, from 1; 0 means help only
 }
 
-// Map is a validated table: no key is bound twice within a scope, and no override shadows
-// another binding by mistake.
+// Map is a validated table: no key is bound twice within a scope.
 type Map struct {
 	bindings []Binding
 	index    map[Scope]map[string]ID
 	yielded  []string
 }
 
-// Conflict is the error for a key that is bound twice in the same view.
+// Conflict is the error for a key that is bound twice in the same scope.
 type Conflict struct {
 	Key    string
 	Scope  Scope
@@ -57,15 +56,13 @@ func New(table []Binding, overrides map[string][]string) (*Map, []error) {
 		if keys, ok := chosen[b.ID]; ok {
 			m.bindings[i].Keys = keys
 			for _, k := range keys {
-				if as := arrivesAs(k); as != k && !slices.Contains(m.yielded, unsent(b.ID, k, as)) {
-					m.yielded = append(m.yielded, unsent(b.ID, k, as))
+				if as := arrivesAs(k); as != k {
+					m.note(unsent(b.ID, k, as))
 				}
 			}
 		}
 	}
-	if len(chosen) > 0 {
-		faults = append(faults, m.settle(table, chosen)...)
-	}
+	m.preferUsersKeys(table)
 	for _, b := range m.bindings {
 		if m.index[b.Scope] == nil {
 			m.index[b.Scope] = map[string]ID{}
@@ -84,17 +81,13 @@ func New(table []Binding, overrides map[string][]string) (*Map, []error) {
 	return m, nil
 }
 
-// readOverrides validates the overrides, and returns them under their current IDs.
+// readOverrides validates the overrides, and returns them by ID.
 func readOverrides(table []Binding, overrides map[string][]string) (chosen map[ID][]string, faults []error) {
 	chosen = map[ID][]string{}
 	for _, name := range slices.Sorted(maps.Keys(overrides)) {
-		id := current(ID(name))
+		id := ID(name)
 		if !slices.ContainsFunc(table, func(b Binding) bool { return b.ID == id }) {
 			faults = append(faults, fmt.Errorf("keys: unknown binding %q%s", name, nearest(name, table)))
-			continue
-		}
-		if _, both := overrides[string(id)]; both && id != ID(name) {
-			faults = append(faults, fmt.Errorf("keys: %s is an older name for %s; remove one of them", name, id))
 			continue
 		}
 		chosen[id] = nil
@@ -110,57 +103,49 @@ func readOverrides(table []Binding, overrides map[string][]string) (chosen map[I
 	return chosen, faults
 }
 
-// settle deals with the user's keys that another binding in the same view also has. The
-// default table shadows keys deliberately in a few places (tab, for example), but in an
-// override it is a mistake. The exception is a conflict that an upgrade may have brought:
-// the configuration stays valid, and the user's key wins over the default.
-func (m *Map) settle(table []Binding, chosen map[ID][]string) (faults []error) {
-	h := readHistory()
-	users := func(i int, key string) bool {
-		return slices.Contains(chosen[table[i].ID], key) && (!slices.Contains(table[i].Keys, key) || slices.Contains(moved[table[i].ID], key))
-	}
-	gained := func(i int, key string) bool { return !users(i, key) && slices.Contains(moved[table[i].ID], key) }
-	for _, place := range ScopeSets {
-		seen := map[string][]int{} // the rows that have a key, innermost first
-		for _, s := range append(slices.Clip(place), Global) {
-			for i, b := range m.bindings {
-				if b.Scope != s {
-					continue
-				}
-				for _, k := range b.Keys {
-					for _, j := range seen[k] {
-						first := m.bindings[j]
-						switch {
-						case first.ID == b.ID || !users(i, k) && !users(j, k):
-						case gained(j, k):
-							m.yield(j, k, b.ID)
-						case gained(i, k):
-							m.yield(i, k, first.ID)
-						case users(i, k) && !h.newer(first, b, b.ID), users(j, k) && !h.newer(first, b, first.ID):
-							if first.Scope != s { // New reports those within one scope
-								faults = append(faults, Conflict{k, place[0], first.ID, b.ID})
-							}
-						case !users(j, k):
-							m.yield(j, k, b.ID)
-						case !users(i, k) && first.Scope == s:
-							m.yield(i, k, first.ID)
-						}
-					}
-					seen[k] = append(seen[k], i)
+// preferUsersKeys lets each key that the user has added to a binding win in every view that has the binding.
+func (m *Map) preferUsersKeys(table []Binding) {
+	for i, b := range m.bindings {
+		for _, key := range b.Keys {
+			if slices.Contains(table[i].Keys, key) {
+				continue // the table shadows a few keys on purpose, such as tab
+			}
+			for _, place := range ScopeSets {
+				if view := append(slices.Clip(place), Global); slices.Contains(view, b.Scope) {
+					m.claim(table, view, b, key)
 				}
 			}
 		}
 	}
-	return faults
 }
 
-// yield takes a default key away from row i, because the user has bound it to another ID.
-func (m *Map) yield(i int, key string, to ID) {
-	b := &m.bindings[i]
-	if slices.Contains(b.Keys, key) {
-		b.Keys = slices.DeleteFunc(slices.Clone(b.Keys), func(k string) bool { return k == key })
-		m.yielded = append(m.yielded, fmt.Sprintf("%s has no key %q in %s, because %s uses it", b.ID, key, b.Scope, to))
+// claim takes a key from the defaults that would hide winner in a view, whose scopes are innermost first.
+// The bindings of outer scopes keep it for their other views.
+func (m *Map) claim(table []Binding, view []Scope, winner Binding, key string) {
+	for i, other := range m.bindings {
+		depth := slices.Index(view, other.Scope)
+		if depth < 0 || other.ID == winner.ID || !slices.Contains(other.Keys, key) {
+			continue
+		}
+
+		switch {
+		case depth > slices.Index(view, winner.Scope):
+			m.note(lost(other.ID, key, winner.Scope, winner.ID))
+		case slices.Contains(table[i].Keys, key):
+			m.bindings[i].Keys = slices.DeleteFunc(slices.Clone(other.Keys), func(k string) bool { return k == key })
+			m.note(lost(other.ID, key, other.Scope, winner.ID))
+		}
 	}
+}
+
+func (m *Map) note(text string) {
+	if !slices.Contains(m.yielded, text) {
+		m.yielded = append(m.yielded, text)
+	}
+}
+
+func lost(id ID, key string, scope Scope, to ID) string {
+	return fmt.Sprintf("%s has no key %q in %s, because %s uses it", id, key, scope, to)
 }
 
 // arrivesAs returns the key that most terminals send when the given one is pressed.

@@ -53,39 +53,36 @@ func TestOverrides(t *testing.T) {
 	}
 }
 
-// A configuration that a release accepted stays valid, and its keys do what they did.
-func TestOverridesSurviveAnUpgrade(t *testing.T) {
-	for _, c := range []struct {
-		id, key string
-		place   []Scope
-		want    ID
-		yielded int
-	}{
-		{"go.power", "f9", []Scope{Home}, "go.machines", 0},
-		{"container.stop", "X", []Scope{Containers}, "container.stop", 0},      // its default, which power.off shares on Home
-		{"power.off", "X", []Scope{HomeContainer}, "container.stop", 0},        // likewise
-		{"power.boot", "=", []Scope{Power}, "power.boot", 0},                   // a newer default in an outer scope
-		{"refresh", "=", []Scope{Power}, "refresh", 1},                         // in the same scope
-		{"list.mark_range", "$", []Scope{HostSSH, List}, "list.mark_range", 1}, // in an inner scope
-		{"power.on", "e", []Scope{HostSSH, Power}, "power.on", 1},              // since two pages merged
-		{"container.stop", "z", []Scope{Containers}, "container.stop", 1},      // a default that has moved
-		{"registries.copy", "X", []Scope{Tags}, "registries.copy", 2},
-		{"list.group", "b", []Scope{Containers}, "list.group", 0}, // back to its released default
+func TestTheUsersKeyWins(t *testing.T) {
+	containers := []Scope{Containers, List, Movement}
+	for _, c := range []struct{ id, key, note string }{
+		{"list.mark", "/", `list.filter has no key "/" in lists, because list.mark uses it`},
+		{"container.stop", "/", `list.filter has no key "/" in containers, because container.stop uses it`},
+		{"container.stop", "q", `quit has no key "q" in containers, because container.stop uses it`},
+		{"list.group", "X", `container.stop has no key "X" in containers, because list.group uses it`},
+		{"refresh", "/", `list.filter has no key "/" in lists, because refresh uses it`},
 	} {
 		m, faults := New(Table, map[string][]string{c.id: {c.key}})
 		if faults != nil {
-			t.Errorf("%s: %s: %v", c.id, c.key, faults)
-		} else if got, _ := m.Lookup(c.place, c.key); got != c.want || len(m.Yielded()) != c.yielded {
-			t.Errorf("%s: %s means %s; %q", c.id, c.key, got, m.Yielded())
+			t.Errorf("%s on %s: %v", c.id, c.key, faults)
+		} else if got, _ := m.Lookup(containers, c.key); got != ID(c.id) || !slices.Contains(m.Yielded(), c.note) {
+			t.Errorf("%s means %s, with the notes %q; want %s, and %q", c.key, got, m.Yielded(), c.id, c.note)
 		}
 	}
-	later := append(slices.Clone(Table), Binding{ID: "images.later", Scope: Images, Keys: []string{"f9"}})
-	m, faults := New(later, map[string][]string{"images.prune": {"f9"}})
-	if faults != nil {
-		t.Fatal(faults)
+}
+
+func TestADefaultStaysInOtherViews(t *testing.T) {
+	m, _ := New(Table, map[string][]string{"container.stop": {"q"}})
+	if got, _ := m.Lookup([]Scope{Power, List, Movement}, "q"); got != Quit {
+		t.Errorf("among the machines, q means %q, want %s", got, Quit)
 	}
-	if got, _ := m.Lookup([]Scope{Images}, "f9"); got != "images.prune" || m.Key("images.later") != "" {
-		t.Errorf("f9 means %s", got)
+}
+
+// On Home, container.stop and power.off share X.
+func TestRepeatingADefaultChangesNothing(t *testing.T) {
+	m, _ := New(Table, map[string][]string{"power.off": {"X", "f9"}})
+	if got, _ := m.Lookup([]Scope{HomeContainer, HomeActs}, "X"); got != "container.stop" || m.Yielded() != nil {
+		t.Errorf("X means %s, with the notes %q; want container.stop, and none", got, m.Yielded())
 	}
 }
 
@@ -94,11 +91,7 @@ func TestBadOverridesAreRefused(t *testing.T) {
 		over map[string][]string
 		want string
 	}{
-		"conflict":    {map[string][]string{"list.mark": {"/"}}, `key "/" is bound to both list.filter and list.mark in lists`},
-		"hides":       {map[string][]string{"container.stop": {"/"}}, `key "/" is bound to both container.stop and list.filter in containers`},
-		"hides all":   {map[string][]string{"container.stop": {"q"}}, `is bound to both container.stop and quit`},
-		"hides old":   {map[string][]string{"images.prune": {"q"}}, `is bound to both images.prune and quit`},
-		"both names":  {map[string][]string{"go.power": {"f8"}, "go.machines": {"f9"}}, `go.power is an older name for go.machines`},
+		"conflict":    {map[string][]string{"list.mark": {"f9"}, "list.filter": {"f9"}}, `key "f9" is bound to both list.filter and list.mark in lists`},
 		"unknown":     {map[string][]string{"lists.mark": {"x"}}, `did you mean "list.mark"?`},
 		"no key":      {map[string][]string{"list.mark": {"spacebar"}}, `"spacebar" is not a key`},
 		"no modifier": {map[string][]string{"list.mark": {"hyper+x"}}, `"hyper" is not a modifier`},

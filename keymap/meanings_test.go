@@ -1,7 +1,6 @@
 package keymap
 
 import (
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -107,53 +106,6 @@ func TestAnActionHasTheSameKeyOnEveryPage(t *testing.T) {
 	for _, b := range Table {
 		if _, key := meaning(t, b.ID); !slices.Contains(b.Keys, key) {
 			t.Errorf("%s has %v in %s, but %s elsewhere", b.ID, b.Keys, b.Scope, key)
-		}
-	}
-}
-
-// Whichever released binding a user has put on a key that is now a default, the configuration
-// loads if it would without that default, and the key does what the user chose.
-func TestMovedDefaultsYield(t *testing.T) {
-	before := slices.Clone(Table)
-	for i, b := range before {
-		before[i].Keys = slices.DeleteFunc(slices.Clone(b.Keys), func(k string) bool { return slices.Contains(moved[b.ID], k) })
-	}
-	h := readHistory()
-	for id, keys := range moved {
-		for _, place := range ScopeSets {
-			active := func(b Binding) bool { return slices.Contains(place, b.Scope) }
-			if !slices.ContainsFunc(Table, func(b Binding) bool { return b.ID == id && active(b) }) {
-				continue
-			}
-			for _, own := range Table {
-				if own.ID == id || own.Scope != place[0] || h[row{"", own.ID}] == 0 {
-					continue
-				}
-				config := map[string][]string{string(own.ID): keys}
-				if _, faults := New(before, config); faults != nil {
-					continue
-				}
-				if m, faults := New(Table, config); faults != nil {
-					t.Errorf("%v: %v", config, faults)
-				} else if got, _ := m.Lookup(place, keys[0]); got != own.ID {
-					t.Errorf("%v: the key means %s in %s", config, got, place[0])
-				}
-			}
-		}
-	}
-}
-
-func TestUpgradingListsTheMovedDefaults(t *testing.T) {
-	doc, err := os.ReadFile("../docs/reference/upgrading-older.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	lines := strings.Split(string(doc), "\n")
-	for id, keys := range moved {
-		if !slices.ContainsFunc(lines, func(l string) bool {
-			return strings.Contains(l, "`"+string(id)+"`") && strings.Contains(l, "`"+keys[0]+"`")
-		}) {
-			t.Errorf("docs/reference/upgrading-older.md does not say that %s has the key %s", id, keys[0])
 		}
 	}
 }

@@ -227,11 +227,11 @@ func TestKeysInConflictAreRefusedAtTheStart(t *testing.T) {
 		t.Fatal(err)
 	}
 	bad := filepath.Join(t.TempDir(), "ringside.yaml")
-	if err := os.WriteFile(bad, append(b, "keys: {container.stop: q}\n"...), 0o600); err != nil {
+	if err := os.WriteFile(bad, append(b, "keys: {container.stop: f9, container.start: f9}\n"...), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	s := open(t, bad, state(t))
-	s.See(`key "q" is bound to both`)
+	s.See(`key "f9" is bound to both`)
 	if code := s.Exit(60 * time.Second); code != 2 {
 		t.Errorf("exit code %d, want 2", code)
 	}

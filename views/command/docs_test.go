@@ -37,7 +37,7 @@ func TestKeysDoc(t *testing.T) {
 func keysMarkdown() string {
 	var b strings.Builder
 	b.WriteString("# Keys\n\nGenerated from the key table; `ringside help keys` prints the same list. Keys that run an action always ask first. Rebind any key by its ID in `ringside.yaml`:\n\n" +
-		"```yaml\nkeys:\n  container.stop: [X, f9]\n  help: [\"?\", f1]\n```\n\nRingside refuses to start if a key is bound twice in the same view. An upgrade never causes that: if a later release adds a default that you already use, your key wins, and `ringside check` names any binding that lost its key.\n")
+		"```yaml\nkeys:\n  container.stop: [X, f9]\n  help: [\"?\", f1]\n```\n\nA key that you bind wins over a default, and `ringside check` names each binding that has lost a key. Ringside refuses to start if you give one key to two bindings in the same table below.\n")
 	code := strings.NewReplacer("|", "\\|")
 	for _, s := range scopes() {
 		fmt.Fprintf(&b, "\n## %s\n\n| key | id | what it does |\n|---|---|---|\n", strings.ToUpper(string(s.scope[:1]))+string(s.scope[1:]))
