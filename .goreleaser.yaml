@@ -127,7 +127,7 @@ checksum:
   name_template: checksums.txt
 
 changelog:
-  disable: true # CHANGELOG.md is written by hand
+  disable: true # scripts/release-notes takes them from CHANGELOG.md
 
 release:
   disable: true # .github/workflows/release.yml uploads the files

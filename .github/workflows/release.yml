@@ -21,6 +21,8 @@ jobs:
       - uses: actions/checkout@v5
         with:
           fetch-depth: 0 # GoReleaser reads the tags
+      - name: Write the release notes
+        run: scripts/release-notes >"$RUNNER_TEMP/notes.md"
       - uses: actions/setup-go@v6
         with:
           go-version-file: go.mod
@@ -30,6 +32,6 @@ jobs:
           args: release --clean --timeout 80m
       # GoReleaser uploads nothing, so that anyone can rebuild a tag without a token.
       - name: Publish the files
-        run: gh release create "$GITHUB_REF_NAME" --verify-tag --notes-file CHANGELOG.md dist/ringside_* dist/checksums.txt
+        run: gh release create "$GITHUB_REF_NAME" --verify-tag --notes-file "$RUNNER_TEMP/notes.md" dist/ringside_* dist/checksums.txt
         env:
           GH_TOKEN: ${{ github.token }}

@@ -9,8 +9,7 @@ import (
 )
 
 // Commands, aliases and flags are recorded from the help. They are checked by using them
-// together with --help, which parses a command line and runs nothing. A name that has
-// become a hidden alias therefore passes.
+// together with --help, which parses a command line and runs nothing.
 
 const (
 	command = "ringside"      // begins the subject of a command

@@ -29,7 +29,7 @@ var (
 
 // notForOperators lists the pages that are generated, describe the source, or name old spellings.
 var notForOperators = strings.Fields(`keys.md commands.md configuration-keys.md safety.md
-	development.md architecture.md adding-a-system.md performance.md thresholds.md inner-workings.md upgrading.md upgrading-older.md CHANGELOG.md`)
+	development.md architecture.md adding-a-system.md performance.md thresholds.md inner-workings.md upgrading.md CHANGELOG.md`)
 
 // eachSpan calls visit for all inline code in the operators' pages.
 func eachSpan(t *testing.T, visit func(page, span string)) {
