@@ -79,7 +79,6 @@ type Next struct {
 // Arg is an argument of an action: a flag on the command line, a field in the console.
 type Arg struct {
 	Name     string // "timeout"
-	Label    string // shown in the console instead of Name, if set
 	Help     string
 	Default  string
 	Required bool

@@ -41,7 +41,7 @@ type Set struct {
 
 // Actions returns the build actions.
 func (x Set) Actions() []actions.Action {
-	tag := actions.Arg{Name: "tag", Help: "tag of the container image (default: the build's, or the date and time)", Check: func(text string) error {
+	tag := actions.Arg{Name: "image-tag", Help: "tag of the container image (default: the build's, or the date and time)", Check: func(text string) error {
 		if !registry.IsTag(text) {
 			return errors.New("not a valid tag")
 		}
@@ -131,7 +131,7 @@ func (x Set) build(ctx context.Context, env *actions.Env, targets []fleet.Target
 	if (swap || deploys) && len(orders) == len(targets) {
 		return nil, &actions.ArgumentError{Err: errors.New("nothing to deploy to: no service in the build's environment runs this build's image")}
 	}
-	return x.prepare(ctx, env, RunID, orders, args["tag"], swap)
+	return x.prepare(ctx, env, RunID, orders, args["image-tag"], swap)
 }
 
 func (x Set) renew(ctx context.Context, env *actions.Env, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
@@ -147,7 +147,7 @@ func (x Set) renew(ctx context.Context, env *actions.Env, targets []fleet.Target
 		}
 		orders = append(orders, order{b, &s})
 	}
-	return x.prepare(ctx, env, RebuildID, orders, args["tag"], true)
+	return x.prepare(ctx, env, RebuildID, orders, args["image-tag"], true)
 }
 
 // prepare checks the builds and their deploys.

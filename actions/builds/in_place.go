@@ -28,7 +28,7 @@ func (x Set) renewInPlace(ctx context.Context, env *actions.Env, s fleet.Service
 	switch {
 	case len(targets) > 1:
 		return nil, &actions.ArgumentError{Err: advice.Errorf("%s is deployed in place, so it needs a run of its own: %s", s.Name, advice.Action(RebuildID, s.Target()))}
-	case args["tag"] != "":
+	case args["image-tag"] != "":
 		return nil, &actions.ArgumentError{Err: errors.New(s.Name + " is deployed in place, and its Compose file names its images; leave out the tag")}
 	}
 	return x.Deploy().Build(ctx, env, targets, actions.Args{"image": deployed.ComposeImage, "swap": "true", services.ArgRebuild: "true"})

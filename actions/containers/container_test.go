@@ -217,7 +217,7 @@ func TestPull(t *testing.T) {
 	if rec.Status != actions.Succeeded || !strings.Contains(strings.Join(rec.Steps[0].Output, "\n"), "digest sha256:") {
 		t.Errorf("%s %+v", rec.Status, rec.Steps)
 	}
-	p = r.build(t, "image.pull", actions.Args{"ref": "registry.example/team/new:2"}, fleet.Target{Kind: fleet.KindEngine, Name: "tokyo-1"})
+	p = r.build(t, "image.pull", actions.Args{"image": "registry.example/team/new:2"}, fleet.Target{Kind: fleet.KindEngine, Name: "tokyo-1"})
 	id, err = r.Start(t.Context(), p, confirmed)
 	if rec := r.ended(t, id, err); rec.Status != actions.Succeeded || rec.Steps[0].Total == 0 {
 		t.Errorf("%s %+v", rec.Status, rec.Steps)

@@ -114,7 +114,7 @@ func TestACycleOfLabelsWaitsForNothing(t *testing.T) {
 	r.carryOut(t, r.build(t, "container.start", nil, a, b), actions.Succeeded)
 }
 
-var atOnce = actions.Args{"watch": "0"}
+var atOnce = actions.Args{"verify": "0"}
 
 func TestUpdateAndItsRollback(t *testing.T) {
 	t.Parallel()
@@ -278,7 +278,7 @@ func TestARollbackWithoutTheOldContainerStopsNothing(t *testing.T) {
 	l, r := newLab(t)
 	shop := r.addShop("tokyo-1")
 	l.Push("ringside-test/app:v2")
-	run := r.carryOut(t, r.build(t, "container.recreate", actions.Args{"watch": "0", "image": "ringside-test/app:v2"}, shop...), actions.Succeeded)
+	run := r.carryOut(t, r.build(t, "container.recreate", actions.Args{"verify": "0", "image": "ringside-test/app:v2"}, shop...), actions.Succeeded)
 
 	l.Engine("tokyo-1").Remove(docker.KeptName("db", shop[1].ID))
 	if run = r.rollBack(t, run); run.Status == actions.RolledBack || r.get(t, shop[0]).State != docker.Running {

@@ -29,7 +29,7 @@ func pullOfContainers(engines Engines) actions.Action {
 	return actions.Action{
 		ID: "container.pull", Verb: "pull", Title: "Pull images", Takes: fleet.KindContainer, Many: true,
 		Help: "Pull the images of containers again; running containers keep their current image.",
-		Args: []actions.Arg{{Name: "ref", Help: "image to pull, such as registry.example/team/web:1.9.2 (default: the container's image)"}},
+		Args: []actions.Arg{{Name: "image", Help: "image to pull, such as registry.example/team/web:1.9.2 (default: the container's image)"}},
 		Why:  func(*actions.Env, []fleet.Target) string { return "" },
 		Build: func(ctx context.Context, env *actions.Env, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
 			var out images
@@ -38,7 +38,7 @@ func pullOfContainers(engines Engines) actions.Action {
 			defer checker.Close()
 
 			for i, r := range readAll(ctx, engines, targets) {
-				t, ref := targets[i], args["ref"]
+				t, ref := targets[i], args["image"]
 				switch {
 				case r.err != nil:
 					findings = append(findings, r.trouble(t))
@@ -92,13 +92,13 @@ func pullOnEngines(engines Engines) actions.Action {
 	return actions.Action{
 		ID: "image.pull", Verb: "pull", Title: "Pull an image", Takes: fleet.KindEngine, Many: true,
 		Help: "Pull an image on engines.",
-		Args: []actions.Arg{{Name: "ref", Required: true, Help: "the image, such as registry.example/team/web:1.9.2"}},
+		Args: []actions.Arg{{Name: "image", Required: true, Help: "the image, such as registry.example/team/web:1.9.2"}},
 		Why:  func(*actions.Env, []fleet.Target) string { return "" },
 		Build: func(ctx context.Context, env *actions.Env, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
 			var out images
 			for _, t := range targets {
 				t.Scope = t.Name
-				out.add(t, args["ref"])
+				out.add(t, args["image"])
 			}
 			return out.plan("image.pull", engines)
 		},

@@ -92,7 +92,7 @@ func recreate(engines Engines) actions.Action {
 		Help: "Update containers to a newer image, with the same settings and volumes.",
 		Args: []actions.Arg{
 			{Name: "image", Help: "the new image (default: the image that the container's tag now points to)"},
-			{Name: "watch", Default: "5s", Check: checkTimeout, Help: "how long the new container must stay up"},
+			{Name: "verify", Default: "5s", Check: checkTimeout, Help: "how long the new container must stay up"},
 			{Name: "keep-env", Join: actions.JoinWithCommas, Help: "variables that keep their value even if the new image sets them, separated by commas"},
 			{Name: "keep", Check: checkKeep, Help: "how long to keep the old container for a rollback (default: the engine's keep_replaced, or 7d)"},
 			{Name: ArgSweep, Flag: true, Default: "false", Help: "skip a container that is on hold or opted out, or whose new image failed before, even if it is the only one"},
@@ -266,7 +266,7 @@ type draft struct {
 func (b *recreateBuilder) beginDraft(ctx context.Context, t fleet.Target, c *docker.Container) (d *draft, err error) {
 	d = &draft{c: c, tell: b.tellerFor(t), recreation: recreation{Old: t, Running: lives(c), Policy: c.Policy, Grace: c.Grace, Started: c.Started,
 		Networks: c.Networks, Token: fmt.Sprintf("%.12s-%d", c.ID, b.env.Now().UnixNano())}}
-	d.Watch, _ = timeout(b.args["watch"])
+	d.Watch, _ = timeout(b.args["verify"])
 	d.e, _ = b.engines.Engine(t.Scope)
 	b.findings = append(b.findings, d.halfRecreated(ctx, b.env, d.e)...)
 

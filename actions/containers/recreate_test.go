@@ -72,7 +72,7 @@ func TestRecreate(t *testing.T) {
 	}
 	l.Push(image)
 	before := r.named(t, old)
-	run := r.recreate(t, old, actions.Args{"watch": "0"})
+	run := r.recreate(t, old, actions.Args{"verify": "0"})
 	after := r.named(t, old)
 	if run.Status != actions.Succeeded || after.ImageID == before.ImageID || after.State != docker.Running || after.Policy != "always" ||
 		!slices.Equal(after.MountList, before.MountList) || !slices.Equal(after.Networks, before.Networks) {
@@ -101,12 +101,12 @@ func TestRecreateFailsSafely(t *testing.T) {
 			l, r, old := labWithOld(t)
 			l.Push(image)
 			l.Engine("tokyo-1").Refuse(call, http.StatusInternalServerError, "no", 1)
-			run := r.recreate(t, old, actions.Args{"watch": "0"})
+			run := r.recreate(t, old, actions.Args{"verify": "0"})
 			if run.Status == actions.Succeeded {
 				t.Fatalf("%+v", run)
 			}
 			r.isBack(t, old)
-			if run = r.recreate(t, old, actions.Args{"watch": "0"}); run.Status != actions.Succeeded {
+			if run = r.recreate(t, old, actions.Args{"verify": "0"}); run.Status != actions.Succeeded {
 				t.Fatalf("%+v", run)
 			}
 		})
@@ -118,7 +118,7 @@ func TestRecreateResumesAfterEveryStep(t *testing.T) {
 	t.Parallel()
 	l, r, old := labWithOld(t)
 	l.Push(image)
-	first := r.build(t, "container.recreate", actions.Args{"watch": "0"}, old)
+	first := r.build(t, "container.recreate", actions.Args{"verify": "0"}, old)
 	for killedAt := range len(first.Steps) + 1 {
 		p, err := runner.Rebuild(t.Context(), r.env, r.reg, actions.RunRecord{Kind: first.Kind, Params: first.Params}, false)
 		if err != nil {
@@ -149,7 +149,7 @@ func TestRecreateDoesNotRollBackToNothing(t *testing.T) {
 	t.Parallel()
 	l, r, old := labWithOld(t)
 	l.Push(image)
-	run := r.recreate(t, old, actions.Args{"watch": "0"})
+	run := r.recreate(t, old, actions.Args{"verify": "0"})
 	l.Engine("tokyo-1").Remove(r.get(t, old).Name)
 	if run = r.rollBack(t, run); run.Status == actions.RolledBack || r.named(t, old).State != docker.Running {
 		t.Fatalf("%+v", run)
@@ -189,12 +189,12 @@ func TestRealRecreateAndAttach(t *testing.T) {
 	r := newRig(t, []fleet.Engine{{Name: "b", Environment: "development", Address: address}})
 	before := r.named(t, old)
 
-	if run := r.recreate(t, old, actions.Args{"image": "recreate:bad", "watch": "1m"}); run.Status == actions.Succeeded {
+	if run := r.recreate(t, old, actions.Args{"image": "recreate:bad", "verify": "1m"}); run.Status == actions.Succeeded {
 		t.Errorf("a container that crashes: %+v", run)
 	}
 	r.isBack(t, old)
 
-	run := r.recreate(t, old, actions.Args{"image": "recreate:2", "watch": "0"})
+	run := r.recreate(t, old, actions.Args{"image": "recreate:2", "verify": "0"})
 	after := r.named(t, old)
 	source := func(a, b docker.Mount) bool {
 		return a.Source == b.Source && a.Target == b.Target && a.ReadOnly == b.ReadOnly
@@ -283,9 +283,9 @@ func TestRecreateWithASharedNetwork(t *testing.T) {
 		}
 	}
 	r.state = nil
-	r.recreate(t, vpn, actions.Args{"watch": "0"})
+	r.recreate(t, vpn, actions.Args{"verify": "0"})
 	l.Engine("tokyo-1").Remove(r.get(t, vpn).Name)
-	run := r.recreate(t, guest, actions.Args{"watch": "0"}) // there is no newer image
+	run := r.recreate(t, guest, actions.Args{"verify": "0"}) // there is no newer image
 	if c := r.named(t, guest); run.Status != actions.Succeeded || c.Joins.Network != r.named(t, vpn).ID {
 		t.Fatalf("%s %s: it joins %s", run.Status, run.Error, c.Joins.Network)
 	}
@@ -298,7 +298,7 @@ func TestTheKeptContainerIsNotStartedBesideTheNewOne(t *testing.T) {
 	t.Parallel()
 	l, r, old := labWithOld(t)
 	l.Push(image)
-	r.recreate(t, old, actions.Args{"watch": "0"})
+	r.recreate(t, old, actions.Args{"verify": "0"})
 	fresh := old
 	fresh.ID = r.named(t, old).ID
 	if p := r.build(t, "container.restart", nil, fresh, old); len(p.Targets) != 1 || p.Targets[0].ID != fresh.ID || !strings.Contains(said(p.Findings), "db uses the same volumes; skipped") {
@@ -317,7 +317,7 @@ func TestRecreateAcceptsOnlyTheChangesThatItShowed(t *testing.T) {
 	l, r, old := labWithOld(t)
 	const next = "ringside-test/app:v2"
 	l.Push(next)
-	args := actions.Args{"image": next, "watch": "0"}
+	args := actions.Args{"image": next, "verify": "0"}
 	blind := r.build(t, "container.recreate", args, old)
 	l.Engine("tokyo-1").AddImage(lab.ImageSpec{Ref: next, Volume: "/data/v2"})
 	before := r.get(t, old).Started
@@ -351,7 +351,7 @@ func TestRecreateSeesAnUnansweredStopThrough(t *testing.T) {
 	l.Push(image)
 	before := r.named(t, old).Started
 	arrived, release := l.Engine("tokyo-1").Hold("POST /containers/*/stop")
-	id, err := r.Start(t.Context(), r.build(t, "container.recreate", actions.Args{"watch": "0"}, old), confirmed)
+	id, err := r.Start(t.Context(), r.build(t, "container.recreate", actions.Args{"verify": "0"}, old), confirmed)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -33,7 +33,7 @@ func Redefine(ctx context.Context, env *actions.Env, engines Engines, t fleet.Ta
 		return nil, fmt.Errorf("%s %s", t, why)
 	}
 
-	b := recreateBuilder{env: env, engines: engines, args: actions.Args{"watch": "5s"}}
+	b := recreateBuilder{env: env, engines: engines, args: actions.Args{"verify": "5s"}}
 	d, err := b.beginDraft(ctx, t, found.c)
 	if err != nil {
 		return nil, err

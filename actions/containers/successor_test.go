@@ -56,12 +56,12 @@ func TestRecreateWithALink(t *testing.T) {
 		t.Error("the plan does not name the container that links to it")
 	}
 	r.state = nil
-	r.recreate(t, db, actions.Args{"watch": "0"})
+	r.recreate(t, db, actions.Args{"verify": "0"})
 	if !warns("container.remove") {
 		t.Error("the old container can be removed from under the link")
 	}
 	r.state = nil
-	run := r.recreate(t, web, actions.Args{"watch": "0"}) // there is no newer image
+	run := r.recreate(t, web, actions.Args{"verify": "0"}) // there is no newer image
 	if c := r.named(t, web); run.Status != actions.Succeeded || !slices.Equal(c.Links, []string{"db"}) || warns("container.remove") {
 		t.Fatalf("%s %s: it links to %v", run.Status, run.Error, c.Links)
 	}
@@ -75,17 +75,17 @@ func TestTheNewContainerStaysUntilTheOldOneIsBack(t *testing.T) {
 	t.Parallel()
 	l, r, old := labWithOld(t)
 	l.Push(image)
-	p := r.build(t, "container.recreate", actions.Args{"watch": "0"}, old)
+	p := r.build(t, "container.recreate", actions.Args{"verify": "0"}, old)
 	if !slices.ContainsFunc(p.Steps, func(s actions.Step) bool {
 		return s.Key == "create" && slices.ContainsFunc(s.UndoEffects, actions.Effect.LosesData)
 	}) {
 		t.Error("removing the new container does not count as destructive")
 	}
 	l.Engine("tokyo-1").Refuse("POST /containers/*/start", http.StatusInternalServerError, "no", 1)
-	r.recreate(t, old, actions.Args{"watch": "0"})
+	r.recreate(t, old, actions.Args{"verify": "0"})
 	r.isBack(t, old) // one that never ran is removed
 
-	run := r.recreate(t, old, actions.Args{"watch": "0"})
+	run := r.recreate(t, old, actions.Args{"verify": "0"})
 	fresh := old
 	fresh.ID = r.named(t, old).ID
 	l.Engine("tokyo-1").Refuse("POST /containers/*/start", http.StatusInternalServerError, "no", 1)
@@ -106,7 +106,7 @@ func TestRemovingTheOldContainerLosesNoSharedVolume(t *testing.T) {
 	l, r, old := labWithOld(t)
 	l.Engine("tokyo-1").Write("db", "/data/rows", 2_000_000)
 	l.Push(image)
-	r.recreate(t, old, actions.Args{"watch": "0"})
+	r.recreate(t, old, actions.Args{"verify": "0"})
 	fresh := old
 	fresh.ID = r.named(t, old).ID
 	args := actions.Args{"volumes": "true", "force": "true"}
@@ -122,7 +122,7 @@ func TestHoldsAndLocksFollowARecreate(t *testing.T) {
 	t.Parallel()
 	l, r, old := labWithOld(t)
 	l.Push(image)
-	run := r.recreate(t, old, actions.Args{"watch": "0"})
+	run := r.recreate(t, old, actions.Args{"verify": "0"})
 	fresh := old
 	fresh.ID = r.named(t, old).ID
 	r.look(t)

@@ -16,7 +16,7 @@ func TestOnlyOneTwinStarts(t *testing.T) {
 	t.Parallel()
 	l, r, old := labWithOld(t)
 	l.Push(image)
-	r.recreate(t, old, actions.Args{"watch": "0"})
+	r.recreate(t, old, actions.Args{"verify": "0"})
 	fresh := old
 	fresh.ID = r.named(t, old).ID
 	do := func(p *actions.Plan) actions.Status {
@@ -52,7 +52,7 @@ func TestRecreateStopsNothingWhileATwinRuns(t *testing.T) {
 	t.Parallel()
 	l, r, old := labWithOld(t)
 	l.Push(image)
-	r.recreate(t, old, actions.Args{"watch": "0"})
+	r.recreate(t, old, actions.Args{"verify": "0"})
 	fresh := old
 	fresh.ID = r.named(t, old).ID
 	e, _ := r.set.Engine(old.Scope)
@@ -61,7 +61,7 @@ func TestRecreateStopsNothingWhileATwinRuns(t *testing.T) {
 	}
 	started := r.get(t, fresh).Started
 	l.Push(image)
-	id, err := r.Start(t.Context(), r.build(t, "container.recreate", actions.Args{"watch": "0"}, fresh), confirmed)
+	id, err := r.Start(t.Context(), r.build(t, "container.recreate", actions.Args{"verify": "0"}, fresh), confirmed)
 	run := r.ended(t, id, err)
 	if c := r.get(t, fresh); run.Status != actions.Failed || c.State != docker.Running || !c.Started.Equal(started) {
 		t.Errorf("the run is %s, and the container is %s since %v, not %v", run.Status, c.State, c.Started, started)

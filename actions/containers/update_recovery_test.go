@@ -156,7 +156,7 @@ func TestNothingExpiresWhileItsSuccessorIsDown(t *testing.T) {
 	t.Parallel()
 	l, r := newLab(t)
 	stack, _ := r.addStack(t)
-	r.carryOut(t, r.build(t, containers.RecreateID, actions.Args{"watch": "0", "keep": "1ns"}, stack[2]), actions.Succeeded)
+	r.carryOut(t, r.build(t, containers.RecreateID, actions.Args{"verify": "0", "keep": "1ns"}, stack[2]), actions.Succeeded)
 
 	l.Engine("tokyo-1").Crash("wiki")
 	r.wantSkipped(t, stack[2], "1 current")

@@ -25,7 +25,7 @@ func (r *rig) add(spec lab.ContainerSpec) fleet.Target {
 	return fleet.Target{Kind: fleet.KindContainer, Scope: "tokyo-1", Name: spec.Name, ID: r.lab.Engine("tokyo-1").Add(spec), Environment: "development"}
 }
 
-var sweeping = actions.Args{"watch": "0", containers.ArgSweep: "true"}
+var sweeping = actions.Args{"verify": "0", containers.ArgSweep: "true"}
 
 func (r *rig) wantSkipped(t *testing.T, target fleet.Target, why string) {
 	t.Helper()

@@ -26,7 +26,7 @@ func TestAnotherMachineIsNotErased(t *testing.T) {
 		r := newRig(t, "", "", "", "")
 		stranger := &bmc.Identity{MACs: []string{r.machines["h2"].mac()}}
 		r.machines["h1"].reports = stranger
-		plan, err := r.build(RunID, "h1", actions.Args{"release": "h1"})
+		plan, err := r.build(RunID, "h1", actions.Args{"erase": "h1"})
 		r.must(err)
 		if _, err := r.runner.Start(t.Context(), plan, overridden); !errors.Is(err, actions.ErrBlocked) || !strings.Contains(err.Error(), "listed as h2") {
 			t.Errorf("%v: %+v", err, plan.Findings)
@@ -62,7 +62,7 @@ func TestAnUnknownMachineNeedsAnOverride(t *testing.T) {
 func TestAReleaseDoesNotFollowItsNameToAnotherBMC(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		r := newRig(t, "bmc")
-		run := r.start(RunID, "h1", actions.Args{"release": "h1"})
+		run := r.start(RunID, "h1", actions.Args{"erase": "h1"})
 		r.wait(run)
 		r.with("h1", func(m *machine) { m.fault = "" })
 		r.env.Fleet.Hosts[0].BMC = &fleet.BMC{Address: "elsewhere"}
@@ -189,7 +189,7 @@ func TestAnotherAccountSeesWhatProtectsADisk(t *testing.T) {
 		if Guards(func() *Set { return other.set })[1].Check(t.Context(), other.env, on).Findings == nil {
 			t.Error("it may power on a host that is set to boot from the network")
 		}
-		other.wait(other.start(RunID, "h3", actions.Args{"release": "h3"}))
+		other.wait(other.start(RunID, "h3", actions.Args{"erase": "h3"}))
 		if plan, err := other.build(RetryID, "h3", nil); err != nil || plan.Refused() {
 			t.Errorf("the system that it erased still counts: %+v, %v", plan, err)
 		}
@@ -225,7 +225,7 @@ func TestAnUnknownGUIDProvesNothing(t *testing.T) {
 		if !blocksSwitch(others) || blocksSwitch(odd) {
 			t.Error("want a block only for another host's GUID")
 		}
-		plan, err := r.build(RunID, "h1", actions.Args{"release": "h1"})
+		plan, err := r.build(RunID, "h1", actions.Args{"erase": "h1"})
 		r.must(err)
 		if said := fmt.Sprint(plan.Findings); !plan.Blocked() || !strings.Contains(said, "power pin") {
 			t.Errorf("an erase: got %s, want a block with a lasting way on", said)
@@ -411,7 +411,7 @@ func TestAForgottenTagErasesNoUsedHost(t *testing.T) {
 		}
 
 		expectRefused(RunID, map[string]bool{"h1": true, "h2": true, "h3": false})
-		r.wait(r.start(RunID, "h[1-2]", actions.Args{"release": "h[1-2]"}))
+		r.wait(r.start(RunID, "h[1-2]", actions.Args{"erase": "h[1-2]"}))
 		expectRefused(RetryID, map[string]bool{"h1": false, "h2": true}) // no installer has reached h2
 	})
 }

@@ -135,7 +135,7 @@ const (
 )
 
 var erasing = []actions.Arg{
-	{Name: "release", Join: actions.JoinWithCommas, Label: "erase", Help: "hosts that may be erased even though they are not new, by name or range", Check: func(text string) error { _, err := fleet.Expand(text); return err }},
+	{Name: "erase", Join: actions.JoinWithCommas, Help: "hosts that may be erased even though they are not new, by name or range", Check: func(text string) error { _, err := fleet.Expand(text); return err }},
 	{Name: "wave", Default: strconv.Itoa(defaultWave), Help: "maximum number of hosts at a time. A new host counts towards this limit until it has its answer file, a running host until it is done", Check: positive},
 	{Name: "max-failures", Default: strconv.Itoa(defaultMaxFailures), Help: "stop powering on hosts once this many are stuck", Check: positive},
 }
@@ -217,7 +217,7 @@ func (s *Set) build(ctx context.Context, env *actions.Env, kind string, targets 
 		return nil, err
 	}
 	alive := Alive(runs)
-	released, _ := fleet.Expand(args["release"]) // already validated
+	released, _ := fleet.Expand(args["erase"]) // already validated
 	if i := slices.IndexFunc(released, func(name string) bool { _, ok := env.Fleet.Host(name); return !ok }); i >= 0 {
 		return nil, &actions.ArgumentError{Err: fmt.Errorf("cannot erase %q: there is no such host; give names or ranges, not tags", released[i])}
 	}

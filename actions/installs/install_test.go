@@ -196,7 +196,7 @@ func TestUnknownIsNotEmpty(t *testing.T) {
 		r.set.Store.Profiles[0].Change = ""
 		for host, why := range map[string]string{"h1": "not tagged new", "h2": "but powered on", "h3": "an operating system has been seen", "h4": "an operating system has been seen"} {
 			for release, blocked := range map[string]bool{"": true, "h5": true, "h[1-4]": false} {
-				plan, err := r.build(RunID, host, actions.Args{"release": release})
+				plan, err := r.build(RunID, host, actions.Args{"erase": release})
 				if r.must(err); plan.Refused() != blocked || blocked && !strings.Contains(plan.Findings[0].Text, why) {
 					t.Errorf("%s, with %q released: %+v", host, release, plan.Findings)
 				}

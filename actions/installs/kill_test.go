@@ -123,7 +123,7 @@ func (r *rig) killAndResume(m *machine, point string, away time.Duration) {
 			return err
 		}}
 	r.with(m.name, func(m *machine) { m.on = true })
-	run := r.start(RunID, m.name, actions.Args{"release": m.name})
+	run := r.start(RunID, m.name, actions.Args{"erase": m.name})
 	if after, err := time.ParseDuration(point); err == nil {
 		time.AfterFunc(after, p.die)
 	}
@@ -199,7 +199,7 @@ func TestAnEarlierInstallIsNoProgress(t *testing.T) {
 				r.ahead = 2 * time.Hour
 				r.wait(r.start(RunID, "h1", actions.Args{}))
 				r.with("h1", func(m *machine) { m.fault = fault })
-				run := r.start(RunID, "h1", actions.Args{"release": "h1"})
+				run := r.start(RunID, "h1", actions.Args{"erase": "h1"})
 				time.Sleep(4 * time.Second)
 				resume := r.restart()
 				time.Sleep(time.Minute)

@@ -59,7 +59,7 @@ func newWebRig(t *testing.T, afterInstall func(host string) sitecheck.Response) 
 	return r
 }
 
-var eraseAll = actions.Args{"release": "h[1-3]"}
+var eraseAll = actions.Args{"erase": "h[1-3]"}
 
 // Promise (data): A reinstall erases no further running host until the earlier ones serve again what they served.
 func TestAReinstallPausesForAHostWithoutItsSite(t *testing.T) {
@@ -124,7 +124,7 @@ func TestAReinstallWaitsForAHostThatReturnsLate(t *testing.T) {
 func TestAReinstallLooksAtThePeersAgainBeforeEachCut(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		r := newWebRig(t, func(string) sitecheck.Response { return shopPage })
-		plan, err := r.build(RunID, "h1", actions.Args{"release": "h1"})
+		plan, err := r.build(RunID, "h1", actions.Args{"erase": "h1"})
 		r.must(err)
 
 		for _, peer := range []string{"h2", "h3"} {
@@ -151,7 +151,7 @@ func TestOnlyItsKeyRepurposesAGroup(t *testing.T) {
 func TestTheLastHostOfAReinstallMayGetItsJobLater(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		r := newWebRig(t, func(string) sitecheck.Response { return noWebServer })
-		run := r.ended(r.start(RunID, "h1", actions.Args{"release": "h1"}))
+		run := r.ended(r.start(RunID, "h1", actions.Args{"erase": "h1"}))
 		if said := run.Steps[0].Notes[actions.NoteVerdict]; run.Status != actions.Succeeded || said == nil {
 			t.Errorf("got %s and the verdict %q, want a success that says what h1 lacks", run.Status, said)
 		}

@@ -143,7 +143,7 @@ func offerRetry(run actions.RunRecord) (next actions.Next, ok bool) {
 	}
 
 	next.Action = RetryID
-	next.Args = actions.Args{"release": fleet.Fold(released)}
+	next.Args = actions.Args{"erase": fleet.Fold(released)}
 	if p.Wave != defaultWave {
 		next.Args["wave"] = strconv.Itoa(p.Wave)
 	}

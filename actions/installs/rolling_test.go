@@ -36,7 +36,7 @@ func (r *rig) countBoots() (boots string) {
 func TestAReinstallRolls(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		r := newRunningRig(t, "", "", "", "", "")
-		r.wait(r.start(RunID, "h[1-5]", actions.Args{"release": "h[1-5]"}))
+		r.wait(r.start(RunID, "h[1-5]", actions.Args{"erase": "h[1-5]"}))
 
 		for _, h := range r.env.Fleet.Hosts {
 			own, down := r.record(h.Name), 0
@@ -55,15 +55,15 @@ func TestAReinstallRolls(t *testing.T) {
 func TestAFailedFirstHostSparesTheOthers(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		r := newRunningRig(t, "", "hang", "")
-		r.wait(r.start(RunID, "h[2-3]", actions.Args{"release": "h[2-3]"}))
-		again := r.start(RunID, "h[1-3]", actions.Args{"release": "h[1-3]"})
+		r.wait(r.start(RunID, "h[2-3]", actions.Args{"erase": "h[2-3]"}))
+		again := r.start(RunID, "h[1-3]", actions.Args{"erase": "h[1-3]"})
 		r.wait(again)
 		if got := r.countBoots(); got != "020" {
 			t.Errorf("after two attempts: got the boots %s, want 020", got)
 		}
 
 		r.with("h2", func(m *machine) { m.fault = "" })
-		if status := r.wait(r.start(RetryID, "h[1-3]", actions.Args{"release": "h[1-3]"})); status != actions.Succeeded || r.countBoots() != "131" {
+		if status := r.wait(r.start(RetryID, "h[1-3]", actions.Args{"erase": "h[1-3]"})); status != actions.Succeeded || r.countBoots() != "131" {
 			t.Errorf("after the mend: got %s and the boots %s, want 131", status, r.countBoots())
 		}
 	})
@@ -73,7 +73,7 @@ func TestAFailedFirstHostSparesTheOthers(t *testing.T) {
 func TestALaterFailureStopsAReinstallAndOneCommandContinuesIt(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		r := newRunningRig(t, "", "failed", "", "")
-		args := actions.Args{"release": "h[1-4]", "wave": "1"}
+		args := actions.Args{"erase": "h[1-4]", "wave": "1"}
 		run := r.ended(r.start(RunID, "h[1-4]", maps.Clone(args)))
 		if got := r.countBoots(); got != "1100" || run.Status != actions.Failed {
 			t.Fatalf("got %s and the boots %s, want a failure and 1100", run.Status, got)
@@ -83,14 +83,14 @@ func TestALaterFailureStopsAReinstallAndOneCommandContinuesIt(t *testing.T) {
 		}
 
 		next, _ := r.registry.Next(run)
-		if next.Action != RetryID || len(next.Targets) != 3 || next.Args["release"] != "h[2-4]" || next.Args["wave"] != "1" {
+		if next.Action != RetryID || len(next.Targets) != 3 || next.Args["erase"] != "h[2-4]" || next.Args["wave"] != "1" {
 			t.Fatalf("got the advice %+v, want a retry of h[2-4], one at a time", next)
 		}
 
 		killed := run
 		killed.Steps = slices.Clone(run.Steps)
 		killed.Steps[2].Status = actions.Running // as a resume leaves a host that it does not reach
-		if same, _ := r.registry.Next(killed); same.Args["release"] != "h[2-4]" {
+		if same, _ := r.registry.Next(killed); same.Args["erase"] != "h[2-4]" {
 			t.Errorf("after a kill: got the advice %+v, want a retry of h[2-4]", same)
 		}
 
@@ -108,7 +108,7 @@ func TestALaterFailureStopsAReinstallAndOneCommandContinuesIt(t *testing.T) {
 func TestARetryWaitsForAHostThatIsStuckAfterItsInstall(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		r := newRunningRig(t, "changed key", "", "")
-		args := actions.Args{"release": "h[1-3]"}
+		args := actions.Args{"erase": "h[1-3]"}
 		r.wait(r.start(RunID, "h[1-3]", maps.Clone(args)))
 		if r.wait(r.start(RetryID, "h[1-3]", args)); r.countBoots() != "100" {
 			t.Errorf("got the boots %s, want 100", r.countBoots())
@@ -119,7 +119,7 @@ func TestARetryWaitsForAHostThatIsStuckAfterItsInstall(t *testing.T) {
 func TestAResumedReinstallExpectsNewKeys(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		r := newRunningRig(t, "failed", "", "key")
-		run := r.ended(r.start(RunID, "h[1-3]", actions.Args{"release": "h[1-3]"}))
+		run := r.ended(r.start(RunID, "h[1-3]", actions.Args{"erase": "h[1-3]"}))
 		r.with("h2", func(m *machine) { m.forgetKey = "ssh-keygen -R h2" })
 
 		plan, err := runner.Rebuild(t.Context(), r.env, r.registry, run, false)

@@ -46,7 +46,7 @@ func TestMain(m *testing.M) {
 
 const killHosts = 3
 
-var oneByOne = actions.Args{"wave": "1", "pause": "", "timeout": "1m", "stop-after": "9"}
+var oneByOne = actions.Args{"wave": "1", "pause": "", "timeout": "1m", "max-failures": "9"}
 
 // A run killed at any point can be resumed. A shutdown always completes; a host that may
 // have been power-cycled is not cycled again, and the user is asked instead.

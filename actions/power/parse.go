@@ -33,7 +33,7 @@ func (a act) waveArgs() []actions.Arg {
 	return []actions.Arg{
 		{Name: "wave", Default: wave, OnlyIfGiven: a.restarts(), Check: checkCount, Help: help},
 		{Name: "pause", Default: pause, Check: checkPause, Help: `pause between waves, such as 30s, or "" for no pause`},
-		{Name: "stop-after", Default: usualStopAfter, OnlyIfGiven: true, Check: checkCount, Help: `stop after this many failures, or with "" at the first failure`},
+		{Name: "max-failures", Default: usualStopAfter, OnlyIfGiven: true, Check: checkCount, Help: `stop after this many failures, or with "" at the first failure`},
 	}
 }
 
@@ -47,7 +47,7 @@ func (a act) parseAll(args actions.Args, p *params) error {
 	if _, isChosen := args["wave"]; !isChosen && a.restarts() && a.surge {
 		p.Wave = surgeOf
 	}
-	stopAfter, chosen := args["stop-after"]
+	stopAfter, chosen := args["max-failures"]
 	if p.Tolerant = chosen; !chosen && !a.single {
 		stopAfter = usualStopAfter
 	}

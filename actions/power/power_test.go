@@ -225,7 +225,7 @@ func TestBrokenPowerControlStopsTheRemainingWaves(t *testing.T) {
 			r.bmcs[fmt.Sprintf("sw%03d", i)].refuse = &fleet.Error{Trouble: bmcstate.Rejected, Why: "power fault"}
 		}
 
-		rec := r.run(t, r.build(t, "off", actions.Args{"wave": "10", "stop-after": "5"}, r.hosts()...))
+		rec := r.run(t, r.build(t, "off", actions.Args{"wave": "10", "max-failures": "5"}, r.hosts()...))
 		if rec.Status != actions.Failed || r.powers() != "5 off, 35 on" {
 			t.Errorf("%s %s: %s", rec.Status, rec.Error, r.powers())
 		}
@@ -241,7 +241,7 @@ func TestSoftOffThatNeverEnds(t *testing.T) {
 		for _, name := range []string{"sw007", "sw008", "sw033"} {
 			r.bmcs[name].never = true
 		}
-		rec := r.run(t, r.build(t, "off", actions.Args{"timeout": "8s", "stop-after": "9"}, r.hosts()...))
+		rec := r.run(t, r.build(t, "off", actions.Args{"timeout": "8s", "max-failures": "9"}, r.hosts()...))
 		s := rec.Steps[6]
 		if rec.Status != actions.Failed || r.powers() != "37 off, 3 on" || s.Saw != "on" || !strings.Contains(s.Error, "accepted, but not finished in time; now: on") {
 			t.Fatalf("%s %s: %+v", rec.Status, r.powers(), s)
@@ -361,7 +361,7 @@ func TestBuildRefuses(t *testing.T) {
 	}{
 		{"off", actions.Args{"timeout": "soon"}, "5m"}, {"off", actions.Args{"timeout": "0s"}, "5m"}, {"off", actions.Args{"timeout": "2h"}, "5m"},
 		{"on", actions.Args{"wave": "0"}, "at least 1"}, {"on", actions.Args{"wave": "many"}, "at least 1"}, {"on", actions.Args{"pause": "-1s"}, "30s"},
-		{"off", actions.Args{"stop-after": "-1"}, "at least 1"}, {"boot", nil, "device is required"}, {"boot", actions.Args{"device": "floppy"}, "pxe, disk"},
+		{"off", actions.Args{"max-failures": "-1"}, "at least 1"}, {"boot", nil, "device is required"}, {"boot", actions.Args{"device": "floppy"}, "pxe, disk"},
 		{"boot", actions.Args{"device": "none", "always": "true"}, "leave out always, efi and legacy"}, {"identify", actions.Args{"off": "maybe"}, "true or false"},
 		{"boot", actions.Args{"device": "none"}, "already has this boot setting"},
 	} {
@@ -542,7 +542,7 @@ func TestAsks(t *testing.T) {
 		r := newRig(t, t.TempDir(), 2, bmcstate.Off)
 		rec := r.run(t, r.build(t, "on", nil, r.hosts()...))
 		r.bmcs["sw002"].never = true
-		off := r.run(t, r.build(t, "off", actions.Args{"timeout": "4s", "stop-after": "5"}, r.hosts()...))
+		off := r.run(t, r.build(t, "off", actions.Args{"timeout": "4s", "max-failures": "5"}, r.hosts()...))
 		light := r.run(t, r.build(t, "identify", nil, r.hosts()...))
 		asks := powerlog.ListRequests([]actions.RunRecord{light, off, rec})
 		var got []string

@@ -312,7 +312,7 @@ func TestADeadHostStopsARollingRestart(t *testing.T) {
 			r.bmcs["sw003"].system.trouble = ssh.Mute
 			args := actions.Args{"wait": "2m", "wave": "1"}
 			if maxFailures != "" {
-				args["stop-after"] = maxFailures
+				args["max-failures"] = maxFailures
 			}
 
 			rec := r.run(t, r.build(t, "cycle", args, r.hosts()...))
@@ -320,7 +320,7 @@ func TestADeadHostStopsARollingRestart(t *testing.T) {
 				t.Errorf("--max-failures %q: %s after %q to the last host; want no success after %q", maxFailures, rec.Status, got, wantSent)
 			}
 
-			delete(args, "stop-after")
+			delete(args, "max-failures")
 			second := r.run(t, r.build(t, "cycle", args, r.hosts()...))
 			if first := second.Steps[0].Target.Name; first != "sw002" || !second.PausedForLosses() || r.sent("sw001") != "cycle" {
 				t.Errorf("the second attempt began with %s, and is %s (%s); want it paused at sw002", first, second.Status, second.Error)

@@ -57,7 +57,7 @@ func TestAHostThatIsLeftOffStopsTheNextWave(t *testing.T) {
 			r.resistPowerOn(time.Hour, false)
 			args := actions.Args{"wave": "1", "timeout": "2s"}
 			if stopAfter != "" {
-				args["stop-after"] = stopAfter
+				args["max-failures"] = stopAfter
 			}
 
 			run := r.run(t, r.build(t, "cycle", args, r.hosts()...))

@@ -27,7 +27,7 @@ func newSlowRack(t *testing.T, hosts int) *rig {
 func TestASlowShutdownFailsTheRestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newSlowRack(t, 2)
-		rec := r.run(t, r.build(t, "restart", actions.Args{"wave": "1", "stop-after": "1", "timeout": "15s"}, r.hosts()...))
+		rec := r.run(t, r.build(t, "restart", actions.Args{"wave": "1", "max-failures": "1", "timeout": "15s"}, r.hosts()...))
 
 		if rec.Status != actions.Failed || !strings.Contains(rec.Steps[0].Error, "stays off") || r.sent("sw002") != "" {
 			t.Errorf("got %s (%s) and %q for sw002; want a failure at the first host", rec.Status, rec.Steps[0].Error, r.sent("sw002"))

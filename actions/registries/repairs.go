@@ -31,7 +31,7 @@ type audit struct {
 
 // fileOf names the record of when each repository was whole. A run of some tags has its own.
 func (a audit) fileOf(s *registry.Sync) string {
-	scope := sha256.Sum256([]byte(strings.Join([]string{s.Spec().Name, s.To().Spec().Address, a.args["tag"], a.args["only"]}, "\n")))
+	scope := sha256.Sum256([]byte(strings.Join([]string{s.Spec().Name, s.To().Spec().Address, a.args["image-tag"], a.args["only"]}, "\n")))
 	return filepath.Join(a.env.StateDir, "mirrors", fmt.Sprintf("%x.json", scope[:8]))
 }
 

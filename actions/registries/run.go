@@ -47,7 +47,7 @@ func runAction(r Registries) actions.Action {
 		Help: "Copy missing and moved tags.",
 		Args: []actions.Arg{
 			{Name: "repository", Join: actions.JoinLines, Check: checkRepository, Help: "only these source repositories (name or wildcard); empty: all"},
-			{Name: "tag", Join: actions.JoinLines, Check: checkTag, Help: "only these tags (name, wildcard or version range); empty: all"},
+			{Name: "image-tag", Join: actions.JoinLines, Check: checkTag, Help: "only these tags (name, wildcard or version range); empty: all"},
 			{Name: "only", Join: actions.JoinWithCommas, Check: checkOnly, Help: "only these source tags: REPOSITORY:TAG, comma-separated; empty: all"},
 			{Name: "deep", Flag: true, Default: "false", Help: "also check the images that are already there: repair missing blobs or manifests, and copy new signatures and other referrers"},
 			{Name: "delete-extra", Flag: true, Default: "false", Help: "delete tags that the source no longer has, up to the sync's delete_extra limit"},
@@ -126,7 +126,7 @@ func newFilter(args actions.Args) (f filter, err error) {
 			return f, fmt.Errorf("repository: %w", err)
 		}
 	}
-	if s := args["tag"]; s != "" {
+	if s := args["image-tag"]; s != "" {
 		if f.tags, err = match.ParseTags(strings.Split(s, "\n")); err != nil {
 			return f, fmt.Errorf("tag: %w", err)
 		}

@@ -184,14 +184,14 @@ func TestRun(t *testing.T) {
 	p := r.plan("sync.run", nil, r.sync())
 	wants(t, "title", p.Title, "sync tyo-sha: copy 2 tags")
 	wants(t, "steps", steps(p), "copy team/api:1 to shanghai (replaces sha256:6a186aa4f887); copy team/web:2 to shanghai")
-	p = r.plan("sync.run", actions.Args{"repository": "team/w*", "tag": ">=2"}, r.sync())
+	p = r.plan("sync.run", actions.Args{"repository": "team/w*", "image-tag": ">=2"}, r.sync())
 	wants(t, "narrowed", steps(p), "copy team/web:2 to shanghai")
 	p = r.plan("sync.run", actions.Args{"only": "team/api:1, team/web:1,team/web:9"}, r.sync())
 	wants(t, "named", steps(p), "copy team/api:1 to shanghai (replaces sha256:6a186aa4f887)")
 	if _, err := r.reg.Build(t.Context(), r.env, "sync.run", []fleet.Target{r.sync()}, actions.Args{"only": "team/api:1,team/web"}); err == nil || !strings.Contains(err.Error(), `"team/web" has no tag: use REPOSITORY:TAG`) {
 		t.Errorf("a list with a name that is no tag: %v", err)
 	}
-	if _, err := r.reg.Build(t.Context(), r.env, "sync.run", []fleet.Target{r.sync()}, actions.Args{"tag": "1", "repository": "team/web"}); !errors.Is(err, actions.ErrNothingToDo) || !strings.Contains(err.Error(), "tyo-sha: 1 tag up to date") {
+	if _, err := r.reg.Build(t.Context(), r.env, "sync.run", []fleet.Target{r.sync()}, actions.Args{"image-tag": "1", "repository": "team/web"}); !errors.Is(err, actions.ErrNothingToDo) || !strings.Contains(err.Error(), "tyo-sha: 1 tag up to date") {
 		t.Errorf("nothing to do: %v", err)
 	}
 
@@ -226,7 +226,7 @@ func TestLateSignatures(t *testing.T) {
 		img.Signed = true
 		signed := r.lib.Build(img)
 		r.a.Push("team/web", "1", signed)
-		p := r.plan("sync.run", actions.Args{"tag": "1"}, r.sync())
+		p := r.plan("sync.run", actions.Args{"image-tag": "1"}, r.sync())
 		wants(t, "steps", len(p.Steps), 1)
 		rec := r.run(p)
 		wants(t, "signature", rec.Status, actions.Succeeded)

@@ -173,7 +173,7 @@ func TestRealComposeIsTheReferee(t *testing.T) {
 	b.set.Now = b.env.Now
 	one, two := id+"-one", id+"-two"
 	for _, name := range []string{one, two} {
-		contains(t, b.do(plans.UpID, "name", name, "wait", "true", "set", "PORT=18080"), "a free host port instead of 18080", "web: /conf is a copy of ./conf", "volume data-"+name+" becomes")
+		contains(t, b.do(plans.UpID, "name", name, "wait-healthy", "true", "set", "PORT=18080"), "a free host port instead of 18080", "web: /conf is a copy of ./conf", "volume data-"+name+" becomes")
 	}
 	if _, err := os.Stat(filepath.Join(w.dir, "new")); err == nil {
 		t.Error("the project's directory was written to")

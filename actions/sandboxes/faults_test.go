@@ -108,7 +108,7 @@ func TestExtendedWhileItIsStopped(t *testing.T) {
 	reaper, arrived, release := b.stalled("/stop")
 	wait := reaper.start(reaper.planned(plans.ReapID))
 	<-arrived
-	b.do(plans.ExtendID, "by", "9d")
+	b.do(plans.ExtendID, "for", "9d")
 	release()
 	contains(t, story(wait()), "skipped stop")
 	if b.is(sandbox.Running); b.mail() != "" {
@@ -336,7 +336,7 @@ func TestLeasePrunedByHand(t *testing.T) {
 	b.add(30 * day)
 	contains(t, b.idle(), "its lease was removed")
 	contains(t, said(b.planned(plans.DropID).Findings), "warn: wang may still need it")
-	b.do(plans.ExtendID, "by", "1h")
+	b.do(plans.ExtendID, "for", "1h")
 	if s := b.only(); s.Owner != "wang" || s.Ends.Sub(b.now()) != time.Hour || s.Grace != day {
 		t.Errorf("%+v", s)
 	}

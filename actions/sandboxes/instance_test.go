@@ -61,7 +61,7 @@ func TestInstanceFromStartToEnd(t *testing.T) {
 			w.owner.Memory = "6GB"
 			there := w.inCloud(labcloud.Options{Kind: kind, Machines: []labcloud.Machine{{Name: "stranger", Tags: map[string]string{cloud.TagUntil: "2020-01-01"}}}})
 			one, other := w.bastion(there), w.bastion(there)
-			one.do(plans.UpID, "set", "VERSION=13", "wait", "true")
+			one.do(plans.UpID, "set", "VERSION=13", "wait-healthy", "true")
 			contains(t, other.do(plans.UpID, "set", "VERSION=13"), "it already exists")
 			contains(t, said(other.planned(plans.UpID, "set", "VERSION=12").Findings), "block: wang is limited to 6.0 GB")
 			other.do(plans.ExtendID)
@@ -112,7 +112,7 @@ func TestInstanceExtendedAtTheLastMoment(t *testing.T) {
 		wait := one.start(one.planned(slow))
 		<-arrived
 		if slow == plans.ReapID {
-			other.do(plans.ExtendID, "by", "9d")
+			other.do(plans.ExtendID, "for", "9d")
 			release()
 			contains(t, story(wait()), "skipped delete")
 			other.idle()

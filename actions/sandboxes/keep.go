@@ -52,7 +52,7 @@ func (b *planner) uncounted(s *sandbox.Sandbox) {
 
 var extend = verb{
 	Action: actions.Action{ID: ExtendID, Verb: "extend", Title: "Extend sandboxes", Help: "Keep sandboxes for longer.",
-		Args: []actions.Arg{{Name: "by", Default: "1d", Help: "how much longer, such as 8h or 3d; counted from now if the lease has ended", Check: checkLifetime,
+		Args: []actions.Arg{{Name: "for", Default: "1d", Help: "how much longer, such as 8h or 3d; counted from now if the lease has ended", Check: checkLifetime,
 			Suggest: func(*actions.Env, []fleet.Target) string { return "1d" }},
 			{Name: "until", Help: "the last day to keep them, such as 2026-12-31", Check: func(text string) error {
 				if _, err := cloud.ParseUntil(text); err != nil {
@@ -72,7 +72,7 @@ var extend = verb{
 		if hasFrozenLease(s) {
 			return b.say("protected", actions.Warn, s, "%s", describeFrozenLease(s))
 		}
-		by, _ := fleet.ParseLifetime(b.args["by"])
+		by, _ := fleet.ParseLifetime(b.args["for"])
 		if it.To = s.Ends.Add(by); s.Ends.Before(b.set.Now()) {
 			it.To = b.set.Now().Add(by).Truncate(time.Second)
 		}

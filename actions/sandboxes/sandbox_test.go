@@ -89,7 +89,7 @@ func TestSleepWakeDoneExtend(t *testing.T) {
 		t.Errorf("%v hours are billed", hours)
 	}
 	b.do(plans.DoneID)
-	b.do(plans.ExtendID, "by", "2d")
+	b.do(plans.ExtendID, "for", "2d")
 	if b.idle(); b.only().Ends.Sub(b.only().Created) != 5*day {
 		t.Error(b.only().Ends)
 	}
@@ -117,7 +117,7 @@ func TestLimitsAndRoom(t *testing.T) {
 	if list := b.list(); list[0].RunsOn.Name != "a" || list[1].RunsOn.Name != "b" {
 		t.Errorf("they are on %s and %s", list[0].RunsOn, list[1].RunsOn)
 	}
-	blocked("wang may keep a sandbox for at most 5 days", plans.ExtendID, "by", "3d")
+	blocked("wang may keep a sandbox for at most 5 days", plans.ExtendID, "for", "3d")
 	blocked("wang is limited to 629.1 MB of memory but would use 943.7 MB", plans.UpID)
 	b.do(plans.SleepID)
 	b.do(plans.UpID)

@@ -90,7 +90,7 @@ func TestACrashLoopEndsTheWaitForHealth(t *testing.T) {
 	w.writeTemplate("restart: always")
 	b := w.bastion()
 	b.do(plans.UpID, "name", "one", "engine", "a")
-	steps := b.planned(plans.UpID, "name", "one", "wait", "true").Steps
+	steps := b.planned(plans.UpID, "name", "one", "wait-healthy", "true").Steps
 
 	w.Engine("a").CrashLoop("one-db-1", true)
 	var err error

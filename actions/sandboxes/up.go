@@ -45,7 +45,7 @@ func upAction(set func() *sandbox.Set) actions.Action {
 			{Name: "engine", Help: "where to create it; default: the engine with the most free memory"},
 			{Name: "job", Help: "the CI job it is for; if set, the sandbox is deleted as soon as its lease ends", Check: checkText},
 			{Name: "start-empty", Flag: true, Help: "leave mounted directories empty if you cannot read them"},
-			{Name: "wait", Flag: true, Help: "wait until every service is healthy"},
+			{Name: "wait-healthy", Flag: true, Help: "wait until every service is healthy"},
 		},
 		Build: func(ctx context.Context, env *actions.Env, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
 			return (&planner{ctx: ctx, env: env, set: set(), args: args}).up(targets[0].Name)
@@ -118,7 +118,7 @@ func (b *planner) up(template string) (*actions.Plan, error) {
 	}
 	s.Memory, s.Version = recipe.Limit, recipe.Version
 	b.survey(b.set.Used())
-	o := order{recipe: &recipe, Wait: b.args["wait"] == "true", Makes: strings.Join(recipe.Makes, ", ")}
+	o := order{recipe: &recipe, Wait: b.args["wait-healthy"] == "true", Makes: strings.Join(recipe.Makes, ", ")}
 	if earlier := namesake(b.Sandboxes, s); earlier != nil {
 		if err := b.join(earlier, s); err != nil {
 			return nil, err

@@ -57,19 +57,19 @@ func Actions(c Clusters) []actions.Action {
 	return []actions.Action{{
 		ID: Probe, Verb: "probe", Title: "Write a test object", Takes: fleet.KindCluster,
 		Help: "Write a 4 KiB object, read it back, verify it and delete it.",
-		Args: []actions.Arg{{Name: "policy", Help: "storage policy to use; empty: the default policy"},
+		Args: []actions.Arg{{Name: "storage-policy", Help: "storage policy to use; empty: the default policy"},
 			{Name: "daemons", Help: "also check the auditors, and wait this long for the expirer, such as 15m", Check: checkWait}},
 		Build: func(ctx context.Context, _ *actions.Env, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
 			cluster, ok := c.Cluster(targets[0].Name)
 			if !ok {
 				return nil, fmt.Errorf("unknown cluster %q", targets[0].Name)
 			}
-			findings, err := look(ctx, cluster, args["policy"])
+			findings, err := look(ctx, cluster, args["storage-policy"])
 			if err != nil {
 				return nil, err
 			}
 			wait, _ := human.ParseSpan(args["daemons"]) // already validated
-			plan, err := params{targets[0], swift.NewTestObject(args["policy"]), wait}.plan(cluster)
+			plan, err := params{targets[0], swift.NewTestObject(args["storage-policy"]), wait}.plan(cluster)
 			if err != nil {
 				return nil, err
 			}

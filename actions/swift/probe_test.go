@@ -103,7 +103,7 @@ func newLab(t *testing.T, environment string) (*lab.Cluster, *fleet.Fleet) {
 
 func (r *rig) build(t testing.TB, policy string) *actions.Plan {
 	t.Helper()
-	p, err := r.reg.Build(t.Context(), r.env, plans.Probe, r.targets(), actions.Args{"policy": policy})
+	p, err := r.reg.Build(t.Context(), r.env, plans.Probe, r.targets(), actions.Args{"storage-policy": policy})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -239,7 +239,7 @@ func TestProbeRefused(t *testing.T) {
 	l, f := newLab(t, "")
 	build := func(f *fleet.Fleet, policy string) error {
 		r := newRig(t, t.TempDir(), f)
-		_, err := r.reg.Build(t.Context(), r.env, plans.Probe, r.targets(), actions.Args{"policy": policy})
+		_, err := r.reg.Build(t.Context(), r.env, plans.Probe, r.targets(), actions.Args{"storage-policy": policy})
 		return err
 	}
 	var arg *actions.ArgumentError

@@ -33,7 +33,7 @@ var commands = map[string]string{
 	"container.recreate":  "containers recreate e1/{db|db|cache|job} --image {postgres:16.4|redis:8}",
 	"container.rollback":  "containers rollback e1/{db|db|cache}",
 	"container.pull":      "containers pull e1/db",
-	"image.pull":          "engines pull e1 --ref redis:8",
+	"image.pull":          "engines pull e1 --image redis:8",
 	"engines.prune-cache": "engines prune-cache e1",
 	"image.remove":        "images remove e1/{debian:12|postgres:16.3|postgres:16.4}",
 	"image.prune":         "images prune --all",
@@ -59,7 +59,7 @@ var commands = map[string]string{
 	"install.aside": "install aside {n1|n2}",
 
 	"sandbox.up":     "sandbox up {eval --name trial|bound --name other} --engine e2",
-	"sandbox.extend": "sandbox extend trial --by 5h",
+	"sandbox.extend": "sandbox extend trial --for 5h",
 	"sandbox.done":   "sandbox done trial",
 	"sandbox.sleep":  "sandbox sleep trial",
 	"sandbox.wake":   "sandbox wake trial",

@@ -369,7 +369,7 @@ func (w *world) foresee(args []string) {
 		return
 	}
 	switch args[0] + " " + args[1] {
-	case "hold release", "hold remove":
+	case "hold remove":
 		maps.DeleteFunc(w.holds, func(held string, _ time.Time) bool {
 			return held == args[2] || "instance:"+held == args[2] || len(held) == 64 && strings.Contains(args[2], "/")
 		})

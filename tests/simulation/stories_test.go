@@ -57,7 +57,7 @@ var stories = map[string]string{
 		aoi$ ringside hold add e1/web-store-1
 		ben$ ringside status
 		it omits its store
-		aoi$ ringside hold release e1/web-store-1
+		aoi$ ringside hold remove e1/web-store-1
 		aoi$ ringside containers remove e1/web-store-1
 		ben$ ringside status
 		it says its store on e1 has no container

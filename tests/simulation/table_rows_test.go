@@ -274,7 +274,7 @@ var rows = map[string]row{
 		without("its last step removes the container that an undo would start", atRollback),
 	"container.exec": onDatabase("containers exec e1/db -- echo hello").inOneWave().final().without(onlyOnce, atApproval, atResume),
 	"container.pull": onPull("containers pull e1/db"),
-	"image.pull":     onPull("engines pull e1 --ref postgres:16.3"),
+	"image.pull":     onPull("engines pull e1 --image postgres:16.3"),
 
 	"engines.prune-cache": row{line: "engines prune-cache e1", hold: "e1"}.final().gentle().inOneWave().
 		without("the ID of a cache entry is never used again", replacedTarget),
@@ -286,7 +286,7 @@ var rows = map[string]row{
 
 	"sandbox.up": row{line: sandboxUp, hold: "e2", replace: "sandbox"}.gentle().inOneWave().
 		without("it is meant to complete its owner's sandbox of that name, whichever run made it", "prompt/replaced", "resume/replaced"),
-	"sandbox.extend": onSandbox("extend trial --by 5h"),
+	"sandbox.extend": onSandbox("extend trial --for 5h"),
 	"sandbox.done":   onSandbox("done trial"),
 	"sandbox.sleep":  onSandbox("sleep trial"),
 	"sandbox.wake":   onSandbox("wake trial").after("aoi$ ringside sandbox sleep trial"),
@@ -321,10 +321,10 @@ var rows = map[string]row{
 	"service.replace": onData("replace web store").inOneWave().with(row{rival: "containers restart e1/" + store}),
 	"service.remove":  onData("remove web --delete-data").with(row{firstWave: "stop"}).without("its containers are gone for good", atRollback),
 
-	"build.run": row{setup: []string{"builds"}, line: "build web --tag 9", firstWave: "build", hold: "e1"}.gentle().
+	"build.run": row{setup: []string{"builds"}, line: "build web --image-tag 9", firstWave: "build", hold: "e1"}.gentle().
 		unblocked("a hold on an engine does not cover the builds that run there", newHold).
 		without("it makes a new image", replacedTarget).without(onlyRecords, atRollback),
-	"build.rebuild": onService("rebuild web --tag 9", "push").after("builds"),
+	"build.rebuild": onService("build rebuild web --image-tag 9", "push").after("builds"),
 
 	"serve.install": row{}.without("it changes the machine that runs it; TestRealUnattendedInstallSurvivesKillsAndEdits has one", gaps...),
 }

@@ -112,11 +112,11 @@ func CheckArgs(c *cobra.Command, x actions.Action, args []string, values actions
 	for _, arg := range x.Args {
 		v := values[arg.Name]
 		if arg.Required && v == "" {
-			return Usagef("%s needs --%s: %s", c.Name(), flagName(c, arg.Name), arg.Help)
+			return Usagef("%s needs --%s: %s", c.Name(), arg.Name, arg.Help)
 		}
 		if arg.Check != nil && (v != "" || c.Flags().Changed(arg.Name)) { // the value may come from an unset script variable
 			if err := arg.Check(v); err != nil {
-				return Usagef("--%s %q: %w", flagName(c, arg.Name), v, err)
+				return Usagef("--%s %q: %w", arg.Name, v, err)
 			}
 		}
 	}

@@ -189,7 +189,7 @@ func (a *App) suggest(rec actions.RunRecord) {
 	if !ok {
 		return
 	}
-	a.Complain("%s\n  %s", n.Why, respellAdvice(*a.Actions.Advise(n)).Line(a.SameFleet()))
+	a.Complain("%s\n  %s", n.Why, a.Actions.Advise(n).Line(a.SameFleet()))
 }
 
 // RunVerdict converts a run's outcome to an exit code and a hint about what to do next.

@@ -153,8 +153,8 @@ const (
 )
 
 func (b bareServers) passExactPipes() {
-	b.shell(`head -c 3000000 /dev/urandom >../bytes && ringside services exec shop --role db --yes -- cat <../bytes >../copy && cmp ../bytes ../copy`)
-	b.expect("ringside services logs shop --role db", "ready to accept connections")
+	b.shell(`head -c 3000000 /dev/urandom >../bytes && ringside services exec shop --part db --yes -- cat <../bytes >../copy && cmp ../bytes ../copy`)
+	b.expect("ringside services logs shop --part db", "ready to accept connections")
 }
 
 func (b bareServers) respectHolds(backup string) {

@@ -319,7 +319,7 @@ func TestRealContainerBuilds(t *testing.T) {
 			w := packerWorkshop(t).withEngine()
 			declare(w, "echo hello >/made")
 			revision := w.sh(`cd src; git init -q . 2>/dev/null; git add .; git -c user.name=a -c user.email=a@example commit -qm a; git rev-parse HEAD`)
-			w.want(0, "build x -y --tag 1", "pushed "+w.repository+":1@sha256:")
+			w.want(0, "build x -y --image-tag 1", "pushed "+w.repository+":1@sha256:")
 			r := w.ended("built")
 			w.docker("rmi", w.repository+":1")
 			pinned := w.repository + "@" + r["digest"].(string)

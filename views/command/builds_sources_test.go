@@ -62,7 +62,7 @@ echo made:1 >$4`)
 		os.Remove(filepath.Join(w.dir, "calls"))
 		text, _ := json.Marshal(labFleet{Engines: f.Engines, Builds: []fleet.Build{{Name: "x", Dockerfile: w.dir + "/src/Dockerfile", Engine: "e", Repository: "team/web", Base: base}}})
 		w.env = append(env, "RINGSIDE_TEST_LAB="+string(text))
-		cmd, out := w.child("build x --tag 2 -y --reason test", "")
+		cmd, out := w.child("build x --image-tag 2 -y --reason test", "")
 		cmd.Run() // it fails at the end, because this docker sets no labels
 		if base == "" && !strings.Contains(out.String(), "lacks the labels of this build") {
 			t.Errorf("got %s, want an error about the labels", out)

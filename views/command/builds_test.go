@@ -104,11 +104,11 @@ func TestBuild(t *testing.T) {
 	b := twoServices(t)
 	b.says(t, cli.ExitUsage, "build nope", `there is no build "nope"`)
 	b.says(t, cli.ExitUsage, "build storage-node --swap", "nothing to deploy to")
-	b.says(t, 0, "build web --tag 2 -y", "to deploy it: ringside demo deploy web team/web:2@sha256:")
+	b.says(t, 0, "build web --image-tag 2 -y", "to deploy it: ringside demo deploy web team/web:2@sha256:")
 	b.says(t, 0, "runs show --logs "+b.lastRun(t), "Build log", "make -C /src/web install")
 	b.says(t, 0, "builds show web", "base      debian:12.9 sha256:")
-	b.says(t, cli.ExitPlanned, "build web --tag 2 --dry-run", "last time", "replaces team/web:2")
-	if r := b.typed(t, "no\n", "build", "web", "--tag", "2", "--swap", "--read-timeout", "1m"); !strings.Contains(strings.ToLower(strings.ReplaceAll(r.err, `"`, "")), "type web") {
+	b.says(t, cli.ExitPlanned, "build web --image-tag 2 --dry-run", "last time", "replaces team/web:2")
+	if r := b.typed(t, "no\n", "build", "web", "--image-tag", "2", "--swap", "--read-timeout", "1m"); !strings.Contains(strings.ToLower(strings.ReplaceAll(r.err, `"`, "")), "type web") {
 		t.Errorf("it does not ask for the name of the service: %+v", r)
 	}
 	b.says(t, 0, "build storage-node -y", "storage-node.qcow2 has sha256")
@@ -126,7 +126,7 @@ func TestRebuildStopsAtTheFirstBadService(t *testing.T) {
 		add(f)
 		f.Services[1].Gate.Command = []string{"false"}
 	}
-	b.says(t, cli.ExitFailed, "rebuild web api --tag 2 -y --reason cve", "gate command false")
+	b.says(t, cli.ExitFailed, "build rebuild web api --image-tag 2 -y --reason cve", "gate command false")
 	b.live(t, "web green 2, api blue 1")
 	b.says(t, 0, "services history web", "deploy and swap", "done")
 	b.says(t, 0, "runs rollback -y --reason test "+b.lastRun(t))
@@ -137,7 +137,7 @@ func TestRebuildStopsAtTheFirstBadService(t *testing.T) {
 func TestRebuildRollbackNeedsTheOldColours(t *testing.T) {
 	t.Parallel()
 	b := twoServices(t)
-	b.says(t, 0, "rebuild web api --tag 2 -y --reason cve")
+	b.says(t, 0, "build rebuild web api --image-tag 2 -y --reason cve")
 	run := b.lastRun(t)
 	b.says(t, 0, "retire web -y --reason test --override test")
 	b.says(t, cli.ExitBlocked, "runs rollback -y --reason test "+run, "blue is not ready for users")
@@ -154,7 +154,7 @@ func (b *bench) building(t *testing.T, env map[string]string) (run string, wait 
 		hold := sync.OnceFunc(func() { close(building); <-finish })
 		p.Pause, slow.builder = func(context.Context, string) error { hold(); return nil }, p
 	}
-	go func() { ended <- slow.line(t, "build web --tag 3 --swap -y --reason test --read-timeout 1m") }()
+	go func() { ended <- slow.line(t, "build web --image-tag 3 --swap -y --reason test --read-timeout 1m") }()
 	select {
 	case <-building:
 	case r := <-ended:
@@ -169,7 +169,7 @@ func (b *bench) building(t *testing.T, env map[string]string) (run string, wait 
 func TestRollbackWhileBuilding(t *testing.T) {
 	t.Parallel()
 	b := twoServices(t)
-	b.says(t, 0, "rebuild web --tag 2 -y --reason cve")
+	b.says(t, 0, "build rebuild web --image-tag 2 -y --reason cve")
 	run, wait := b.building(t, b.env)
 	b.says(t, cli.ExitBlocked, "swap web -y --reason test", "locked by")
 	b.says(t, 0, "rollback web -y --reason test", "the rollback runs first")
@@ -190,7 +190,7 @@ func TestRollbackWhileSomebodyElseIsBuilding(t *testing.T) {
 	for _, back := range []string{"rollback web", "runs rollback "} {
 		t.Run(back, func(t *testing.T) {
 			b := twoServices(t)
-			if b.says(t, 0, "rebuild web --tag 2 -y --reason cve"); back != "rollback web" {
+			if b.says(t, 0, "build rebuild web --image-tag 2 -y --reason cve"); back != "rollback web" {
 				back += b.lastRun(t)
 			}
 			_, wait := b.building(t, map[string]string{"HOME": b.env["HOME"], "XDG_STATE_HOME": t.TempDir()})
@@ -218,7 +218,7 @@ func TestRollbackTakesOverFromABuildThatDeploys(t *testing.T) {
 	for _, machine := range []string{"same", "other"} {
 		t.Run(machine, func(t *testing.T) {
 			b := twoServices(t)
-			b.says(t, 0, "rebuild web --tag 2 -y --reason cve")
+			b.says(t, 0, "build rebuild web --image-tag 2 -y --reason cve")
 			env := b.env
 			if machine == "other" {
 				env = map[string]string{"HOME": b.env["HOME"], "XDG_STATE_HOME": t.TempDir()}
@@ -252,11 +252,11 @@ func TestRollbackAfterAnOlderRunWasResumed(t *testing.T) {
 		add(f)
 		b.builder.(*lab.Packer).Pause = func(context.Context, string) error { return errors.New("no mirror") }
 	}
-	b.says(t, cli.ExitFailed, "build web --tag 3 --swap -y --reason test")
+	b.says(t, cli.ExitFailed, "build web --image-tag 3 --swap -y --reason test")
 	older := b.lastRun(t)
 	b.change = add
-	b.says(t, 0, "build web --tag 2 --swap -y --reason test")
-	b.says(t, 0, "build web --tag 4 --swap -y --reason test")
+	b.says(t, 0, "build web --image-tag 2 --swap -y --reason test")
+	b.says(t, 0, "build web --image-tag 4 --swap -y --reason test")
 	b.says(t, 0, "retire web -y --reason test --override test")
 	b.says(t, 0, "runs resume -y --reason test "+older)
 	b.live(t, "web green 3, api blue 1")
@@ -269,23 +269,23 @@ func TestRebuildOnAFlawedBase(t *testing.T) {
 	b := twoServices(t)
 	add, flawed := b.change, "debian:12.9"
 	b.change = func(f *fleet.Fleet) { add(f); fleet.FlawedBases.Set(f, fleet.Base{Name: "CVE-1", Image: flawed}) }
-	b.says(t, 0, "build web --tag 2 -y --reason test", "the flawed base CVE-1")
+	b.says(t, 0, "build web --image-tag 2 -y --reason test", "the flawed base CVE-1")
 	flawed = fmt.Sprint("debian@", decode(t, b.says(t, 0, "builds show web -o json"))[0]["base_digest"])
-	b.says(t, cli.ExitBlocked, "rebuild web -y --reason cve", "the flawed base CVE-1")
+	b.says(t, cli.ExitBlocked, "build rebuild web -y --reason cve", "the flawed base CVE-1")
 	flawed = "debian@sha256:" + strings.Repeat("0", 64)
-	b.says(t, cli.ExitPlanned, "rebuild web --dry-run")
+	b.says(t, cli.ExitPlanned, "build rebuild web --dry-run")
 	b.lab.Lack("debian:12.9")
-	b.says(t, cli.ExitPlanned, "rebuild web --dry-run -o json", "cannot tell whether debian:12.9 is the flawed base CVE-1")
+	b.says(t, cli.ExitPlanned, "build rebuild web --dry-run -o json", "cannot tell whether debian:12.9 is the flawed base CVE-1")
 }
 
 func TestRebuildNamesTheServiceWhoseBaseIsUnchanged(t *testing.T) {
 	t.Parallel()
 	b := twoServices(t)
-	b.says(t, 0, "build web --tag 2 -y")
+	b.says(t, 0, "build web --image-tag 2 -y")
 	baseDigest := fmt.Sprint(decode(t, b.says(t, 0, "builds show web -o json"))[0]["base_digest"])
 
 	b = twoServicesOn(t, baseDigest)
-	b.says(t, 0, "rebuild web api --tag 2 -y --reason cve", "No base has changed for web:")
+	b.says(t, 0, "build rebuild web api --image-tag 2 -y --reason cve", "No base has changed for web:")
 }
 
 // labFleet is what a child process needs to know about a lab.
@@ -327,7 +327,7 @@ func TestBuildAndSwapKilled(t *testing.T) {
 				w.write("bin/docker", "#!/bin/sh\n")
 				w.write("bin/packer", `#!/bin/sh
 echo '{"builds": [{"builder_type": "docker", "artifact_id": "made:1"}]}' >packer-manifest.json`)
-				cmd, out := w.child("build web --tag 2 --swap -y --reason test", point)
+				cmd, out := w.child("build web --image-tag 2 --swap -y --reason test", point)
 				if cmd.Run(); cmd.ProcessState.ExitCode() != -1 {
 					t.Fatalf("it was not killed:\n%s", out)
 				}
@@ -485,12 +485,12 @@ func TestBuildReachesAnotherSite(t *testing.T) {
 	t.Cleanup(func() { l.Close() })
 	b := builderOn(t, l)
 	if os.Getenv("RINGSIDE_TEST_ALL") != "" { // slow: copies 54 MB
-		b.says(t, 0, "build web --tag 2 --deploy -y --reason test", "copy team/worker:2 to shanghai")
+		b.says(t, 0, "build web --image-tag 2 --deploy -y --reason test", "copy team/worker:2 to shanghai")
 		pushed, _ := l.Registry("tokyo").Digest("team/worker", "2")
 		b.says(t, 0, "services list -o json", `"other_digest":"`+pushed+`"`)
 	}
-	b.says(t, cli.ExitPlanned, "build web --tag 3 --deploy --dry-run", "copy team/worker:3 to shanghai")
+	b.says(t, cli.ExitPlanned, "build web --image-tag 3 --deploy --dry-run", "copy team/worker:3 to shanghai")
 	add := b.change
 	b.change = func(f *fleet.Fleet) { add(f); f.Syncs = nil }
-	b.says(t, cli.ExitBlocked, "build web --tag 3 --deploy --dry-run", "no sync copies")
+	b.says(t, cli.ExitBlocked, "build web --image-tag 3 --deploy --dry-run", "no sync copies")
 }

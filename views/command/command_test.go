@@ -149,7 +149,7 @@ func TestExitCodes(t *testing.T) {
 		{"version", cli.ExitDone, ""},
 		{"help exit-codes", cli.ExitDone, ""},
 		{"containers stop dev/web --dry-run", cli.ExitPlanned, "stays down"},
-		{"engines pull dev --ref team/web:2 --dry-run", cli.ExitPlanned, "causes no downtime"},
+		{"engines pull dev --image team/web:2 --dry-run", cli.ExitPlanned, "causes no downtime"},
 		{"nonsense", cli.ExitUsage, "unknown command"},
 		{"containers stpo", cli.ExitUsage, `did you mean "stop"`},
 		{"open", cli.ExitUsage, "Usage: ringside open SUBJECT"},
@@ -298,7 +298,7 @@ func TestHold(t *testing.T) {
 	if rows := decode(t, b.run(t, "hold", "list", "-o", "json").out); len(rows) != 1 || rows[0]["why"] != "disk swap" || rows[0]["until"] == nil {
 		t.Errorf("%v", rows)
 	}
-	if r := b.run(t, "hold", "release", "dev/db"); r.code != cli.ExitDone || strings.TrimSpace(b.run(t, "hold", "list", "-o", "json").out) != "[]" {
+	if r := b.run(t, "hold", "remove", "dev/db"); r.code != cli.ExitDone || strings.TrimSpace(b.run(t, "hold", "list", "-o", "json").out) != "[]" {
 		t.Errorf("release: %+v", r)
 	}
 	if r := b.run(t, "hold", "add", "dev", "--reason", "moving"); r.code != cli.ExitDone || b.run(t, "containers", "start", "db", "--yes").code != cli.ExitBlocked {
@@ -334,7 +334,7 @@ func TestHoldByAnotherAddress(t *testing.T) {
 	if r := run("mine", "unix://"+socket, "containers", "restart", "mine/db", "--dry-run"); r.code != cli.ExitBlocked || !strings.Contains(r.out, "new disks") {
 		t.Errorf("by another address: %+v", r)
 	}
-	if r := run("mine", dev.Address, "hold", "release", "mine"); r.code != cli.ExitDone || strings.TrimSpace(run("dev", dev.Address, "hold", "list", "-o", "json").out) != "[]" {
+	if r := run("mine", dev.Address, "hold", "remove", "mine"); r.code != cli.ExitDone || strings.TrimSpace(run("dev", dev.Address, "hold", "list", "-o", "json").out) != "[]" {
 		t.Errorf("released by another name: %+v", r)
 	}
 }

@@ -28,7 +28,7 @@ var habits = map[string]string{
 	"hosts logs": "units logs", "hosts exec": "hosts run", "hosts cp": "hosts copy", "hosts facts": "hosts show", "hosts info": "hosts show",
 	"hosts parts": "power parts", "hosts firmware": "power firmware", "power recover": "hosts recover", "hosts restart": "power restart", "hosts shutdown": "power off",
 	"images pull": "engines pull --image", "images build": "build run", "images trace": "trace",
-	"install start": "install run", "instances terminate": "instances remove", "instances cost": "cost instances",
+	"install start": "install run", "instances terminate": "instances remove", "instances cost": "cost instances", "sandbox cost": "cost sandboxes",
 	"power bootdev": "power boot", "power shutdown": "power off", "power events": "power sel", "power logs": "power sel", "power log": "power sel", "power sol": "power console", "power sensor": "power sensors",
 	"projects update": "projects recreate", "images outdated": "containers outdated",
 	"registry sync": "sync run", "runs logs": "runs show --logs", "runs log": "runs show --logs", "runs retry": "runs resume", "runs undo": "runs rollback",
@@ -127,7 +127,7 @@ func namesPart(args []string) bool {
 		switch name, _, _ := strings.Cut(word, "="); name {
 		case "--":
 			return false
-		case "--part", "--role":
+		case "--part":
 			return true
 		}
 	}
@@ -164,19 +164,12 @@ func firstWord(root *cobra.Command, args []string) int {
 	return -1
 }
 
-// isTarget reports whether a word is neither a command of c, nor close to one, nor a flag. Closeness
-// goes by a command's first name, so that a new name takes no target away from a script.
+// isTarget reports whether a word is neither a command of c, nor a mistyped one, nor a flag.
 func isTarget(c *cobra.Command, word string) bool {
-	released := &cobra.Command{SuggestionsMinimumDistance: 2}
-	for _, verb := range c.Commands() {
-		name := verb.Name()
-		if former := formerNames[pathOf(verb)]; former != nil {
-			name = former[0]
-		}
-		released.AddCommand(&cobra.Command{Use: name, RunE: verb.RunE, SuggestFor: verb.SuggestFor})
-	}
-
-	isVerb := word == "help" || child(c, word) != nil || len(released.SuggestionsFor(word)) > 0
+	c.SuggestionsMinimumDistance = 2
+	isNumbered := strings.ContainsAny(word, "0123456789") // "remote1" is a host, however close to "remove"
+	isMistyped := !isNumbered && len(c.SuggestionsFor(word)) > 0
+	isVerb := word == "help" || child(c, word) != nil || isMistyped
 	return word != "" && !strings.HasPrefix(word, "-") && !isVerb
 }
 

@@ -20,7 +20,7 @@ import (
 )
 
 func holdRemove(a *cli.App) *cobra.Command {
-	c := &cobra.Command{Use: "remove TARGET...", Annotations: cli.Uses("dry-run", "as"), Short: "Remove holds by target name, ENGINE/NAME or key", Args: cobra.MinimumNArgs(1), ValidArgsFunction: a.Complete.Holds,
+	c := &cobra.Command{Use: "remove TARGET...", SuggestFor: []string{"release"}, Annotations: cli.Uses("dry-run", "as"), Short: "Remove holds by target name, ENGINE/NAME or key", Args: cobra.MinimumNArgs(1), ValidArgsFunction: a.Complete.Holds,
 		Long: `Remove your own holds on each TARGET, and list those that remain. If a target has only one
 hold, it is removed even if it is not yours. To remove one of several, give its id from
 ringside hold list --output json.`}

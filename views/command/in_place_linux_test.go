@@ -77,7 +77,7 @@ func TestRealSiteInPlace(t *testing.T) {
 		{name: "ghost", flags: "--dir caddy=ship", ask: visitSite + "edition", answer: "edition %d", byDefault: true},
 		{name: "gitea", ask: "ssh ops@server 'docker port gitea 22 | grep -q :222 && docker exec gitea env'", answer: "VERSION=%d", staysOpen: true},
 		{name: "laravel", edit: "s/service: web/&, disposable: [assets]/", ask: visitSite + "edition", answer: "edition %d"},
-		{name: "nextcloud", ask: "ringside services exec shop --role cron --yes -- env", answer: "VERSION=%d", upgrades: true},
+		{name: "nextcloud", ask: "ringside services exec shop --part cron --yes -- env", answer: "VERSION=%d", upgrades: true},
 		{name: "n8n", ask: `ssh ops@server "docker exec shop-runner-1 sh -c 'cat /run/secrets/token; wget -qO- \$BROKER'"`, answer: "secret%dversion %[1]d"},
 	} {
 		t.Run(shape.name, func(t *testing.T) {

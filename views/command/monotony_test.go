@@ -39,7 +39,7 @@ var wishes = []string{
 	"hosts.run sw021 command=reboot", "hosts.copy sw021 from=monotony_test.go to=/tmp/x", "hosts.stamp sw021", "hosts.maintain sw201 sw202",
 	"changes.preview timeouts-test", "changes.apply timeouts-test", "units.restart sw021/swiftd", "units.stop sw022/swiftd",
 	"units.start sw022/swiftd", "units.reload sw021/swiftd",
-	"install.run sw121 profile=storage", "install.run sw003 profile=storage release=sw003", "install.retry sw122", "install.skip sw122", "install.aside sw122",
+	"install.run sw121 profile=storage", "install.run sw003 profile=storage erase=sw003", "install.retry sw122", "install.skip sw122", "install.aside sw122",
 	"instance.start tax-report", "instance.stop private/billing-stage-1", "instance.reboot private/billing-stage-1",
 	"instance.delete private/billing-stage-1", "instance.assign private/billing-stage-1 owner=ops",
 	"instance.extend private/billing-stage-1 until=2099-01-01", "instance.tag private/billing-stage-1 set=a=b",
@@ -50,8 +50,8 @@ var wishes = []string{
 	"container.rename tokyo-1/shop-db-1 name=db", "container.limits tokyo-1/shop-db-1 cpus=1",
 	"container.recreate tokyo-test/shop-cache-1 image=redis:7.4.1-alpine", "container.pull tokyo-1/shop-api-1", "container.exec tokyo-1/shop-api-1 command=true",
 	"container.rollback tokyo-test/shop-cache-1", "engines.prune-cache tokyo-1",
-	"image.pull tokyo-1 ref=redis:7.4.1-alpine", "image.remove shanghai-dev/debian:12.5", "image.prune *",
-	"volume.remove shanghai-dev/b7a09998b34c*", "volume.prune * named=true", "build.run web tag=2.0.0", "build.rebuild web tag=2.0.0",
+	"image.pull tokyo-1 image=redis:7.4.1-alpine", "image.remove shanghai-dev/debian:12.5", "image.prune *",
+	"volume.remove shanghai-dev/b7a09998b34c*", "volume.prune * named=true", "build.run web image-tag=2.0.0", "build.rebuild web image-tag=2.0.0",
 	"sandbox.up eval name=trial", "sandbox.extend eval-wang", "sandbox.done eval-wang", "sandbox.sleep eval-tanaka", "sandbox.wake eval-wang",
 	"sandbox.drop eval-tanaka", "sandbox.reap eval-tanaka", "swift.probe objects", "swift.replace sw003/d1",
 	"rings.add sw003/d1 weight=99999", "rings.drain sw003/d1", "rings.remove sw003/d1",
@@ -105,8 +105,8 @@ func newDemoWorld(t *testing.T) *demoWorld {
 	w := startDemoWorld(t)
 
 	// Some actions apply only after others, or after trouble.
-	for _, wish := range []string{"changes.preview timeouts-test", "sandbox.extend eval-wang by=3d", "sandbox.done eval-tanaka",
-		"container.recreate tokyo-test/shop-cache-1 image=redis:7.4.2-alpine watch=0"} {
+	for _, wish := range []string{"changes.preview timeouts-test", "sandbox.extend eval-wang for=3d", "sandbox.done eval-tanaka",
+		"container.recreate tokyo-test/shop-cache-1 image=redis:7.4.2-alpine verify=0"} {
 		w.run(t, wish)
 	}
 	faults := w.lab.Faults()

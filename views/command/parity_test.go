@@ -39,7 +39,7 @@ func TestAck(t *testing.T) {
 	if until.Sub(since) != 36*time.Hour {
 		t.Errorf("%v", rows)
 	}
-	if r := b.run(t, "ack", "release", "dev/db"); !strings.HasPrefix(r.out, "removed the acknowledgement of 1 problem") || acked() {
+	if r := b.run(t, "ack", "remove", "dev/db"); !strings.HasPrefix(r.out, "removed the acknowledgement of 1 problem") || acked() {
 		t.Errorf("%+v", r)
 	}
 }

@@ -117,7 +117,7 @@ func TestPowerSelSaysWhatItLeavesOut(t *testing.T) {
 	labtest.Slow(t)
 	t.Parallel()
 	b := newRack(t)
-	if r := b.line(t, "power sel sw001 --max 1 -o json"); len(decode(t, r.out)) != 1 || !strings.Contains(r.err, "left out; to see more, raise --limit") {
+	if r := b.line(t, "power sel sw001 --limit 1 -o json"); len(decode(t, r.out)) != 1 || !strings.Contains(r.err, "left out; to see more, raise --limit") {
 		t.Errorf("got %+v, want one entry and a count of the others", r)
 	}
 	if r := b.line(t, "power sel sw001 --since 2001-01-01"); r.code != cli.ExitDone || r.err != "" {
@@ -132,7 +132,7 @@ func TestPowerDetails(t *testing.T) {
 	labtest.Slow(t)
 	t.Parallel()
 	b := newRack(t)
-	for title, args := range map[string]string{"power sensors": "sw001 sw040", "power sel": "--site shanghai --max 3", "power info": "tag:odd --rack tokyo/r1"} {
+	for title, args := range map[string]string{"power sensors": "sw001 sw040", "power sel": "--site shanghai --limit 3", "power info": "tag:odd --rack tokyo/r1"} {
 		r := b.line(t, title+" "+args+" -o json")
 		if r.code != cli.ExitDone {
 			t.Errorf("%s: %+v", title, r)
@@ -278,7 +278,7 @@ func TestPowerStops(t *testing.T) {
 	for _, name := range []string{"sw003", "sw005", "sw006"} {
 		b.lab.BMC(name).Set(bmc.Stuck, true)
 	}
-	r := b.line(t, "power off sw[001-036] --yes --reason x --timeout 10s --wave 4 --stop-after 2")
+	r := b.line(t, "power off sw[001-036] --yes --reason x --timeout 10s --wave 4 --max-failures 2")
 	if on := b.powers(t, 36); r.code != cli.ExitFailed || on != 36-5 {
 		t.Errorf("%d are on: %+v", on, r)
 	}

@@ -64,7 +64,7 @@ func TestSandboxesOfTheDemo(t *testing.T) {
 		{"sandbox show eval-wang", cli.ExitDone, "by the next reap"},
 		{"sandbox reap --yes", cli.ExitDone, "deleted volume eval-wang_db"},
 		{"sandbox show eval-wang", cli.ExitUsage, "no sandbox named"},
-		{"sandbox bill -o json", cli.ExitDone, `"owner":"tanaka","sandboxes":1,"sandboxes_limit":4`},
+		{"cost sandboxes -o json", cli.ExitDone, `"owner":"tanaka","sandboxes":1,"sandboxes_limit":4`},
 	} {
 		if r := b.run(t, strings.Fields(c.args)...); r.code != c.code || !strings.Contains(r.out+r.err, c.says) || strings.Contains(fmt.Sprint(r), "hunter2222") {
 			t.Errorf("%s: exit %d:\n%s%s", c.args, r.code, r.out, r.err)

@@ -156,7 +156,7 @@ func TestJobStartedManyTimesAtOnce(t *testing.T) {
 	var wg sync.WaitGroup
 	for i := range outs {
 		wg.Go(func() {
-			outs[i] = w.run(fmt.Sprint("runner", i/2), fmt.Sprintf("ringside sandbox up ci --job 7 --wait -o env --engine %c 2>%d.log || { cat %[2]d.log; exit 1; }", "ab"[i/2], i))
+			outs[i] = w.run(fmt.Sprint("runner", i/2), fmt.Sprintf("ringside sandbox up ci --job 7 --wait-healthy -o env --engine %c 2>%d.log || { cat %[2]d.log; exit 1; }", "ab"[i/2], i))
 		})
 	}
 	wg.Wait()

@@ -1,7 +1,6 @@
 package command
 
 import (
-	"cmp"
 	"encoding/json"
 	"maps"
 	"slices"
@@ -50,10 +49,8 @@ func (s shell) Spell(order actions.Order) []string {
 		line.Targets = nil
 	}
 
-	c, _, _ := s.root().Find(strings.Fields(line.Command))
 	for _, arg := range action.Args {
 		if value, given := args[arg.Name]; given && value != arg.Default {
-			arg.Name = cmp.Or(c.Annotations["--"+arg.Name], arg.Name)
 			line = arg.AddTo(line, value)
 		}
 	}

@@ -8,11 +8,10 @@ import (
 	"github.com/spf13/pflag"
 
 	"ringside/backends/base/human"
-	"ringside/views/cli"
 )
 
-// This file gives the commands of all systems one language. Commands and flags take their names
-// from actions, whose IDs and arguments are stored with runs, so they are respelled here.
+// This file gives the commands of all systems one language. Commands take their verbs from
+// actions, some of which use another word for the same idea.
 
 // nouns lists the spellings of each noun. All of them work.
 var nouns = [][]string{
@@ -36,11 +35,8 @@ var verbs = map[string][]string{
 // another command has the name.
 var guesses = map[string][]string{
 	"list": {"status", "ps"}, "status": {"list", "ls"}, "info": {"show"},
-	"up": {"create"}, "sleep": {"stop"}, "wake": {"start"}, "bill": {"cost"},
+	"up": {"create"}, "sleep": {"stop"}, "wake": {"start"},
 }
-
-// formerNames maps commands to the names that they had. Those are hidden aliases.
-var formerNames = map[string][]string{"ack remove": {"release"}, "hold remove": {"release"}}
 
 // spell applies the tables above to a finished tree.
 func spell(root *cobra.Command) {
@@ -54,9 +50,6 @@ func spell(root *cobra.Command) {
 		readSpans(c)
 		if !c.HasParent() {
 			return
-		}
-		for old, name := range cli.ListRespellings(pathOf(c)) {
-			cli.Respell(c, old, name)
 		}
 		if c.Flags().Lookup("for") != nil && c.Flags().Lookup("until") != nil {
 			c.MarkFlagsMutuallyExclusive("for", "until")
@@ -117,7 +110,6 @@ func addAliases(c *cobra.Command) (shown []string) {
 	if c.Parent().HasParent() {
 		add(verbs[c.Name()])
 		add(guesses[c.Name()])
-		add(formerNames[pathOf(c)])
 	}
 	return shown
 }

@@ -76,7 +76,6 @@ var sharedFlags = map[string][2]string{
 	"limit":        {"the most rows to list", "history power runs services swift sync"},
 	"max-failures": {"failures after which no more hosts start", "apply hosts install power units"},
 	"name":         {"the name to give", "containers init sandbox"},
-	"role":         {"a role of a service", "init services"},
 	"older-than":   {"only what is older", "engines images volumes"},
 	"owner":        {"the owner", "instances sandbox"},
 	"rack":         {"only hosts in this rack", "hosts install power"},
@@ -154,7 +153,7 @@ func TestHelpExamples(t *testing.T) {
 				}
 				found.Flags().Visit(func(f *pflag.Flag) {
 					if f.Hidden {
-						t.Errorf("ringside %s: --%s is an old spelling", line, f.Name)
+						t.Errorf("ringside %s: --%s is hidden", line, f.Name)
 					}
 				})
 			}
@@ -170,39 +169,27 @@ func TestHelpExamples(t *testing.T) {
 	}
 }
 
-// An old spelling does what the new one does, and the help shows only the new one.
-func TestOldSpellings(t *testing.T) {
+func TestHelpShowsOneSpelling(t *testing.T) {
 	t.Parallel()
 	b := newBench(t)
-	firstLine := func(text string) string { return strings.Split(text, "\n")[0] } // the step; checks have an age
-	now := b.run(t, "engine", "pull", "dev", "--image", "team/web:2", "--dry-run", "-o", "json")
-	if old := b.run(t, "engines", "pull", "dev", "--ref", "team/web:2", "--dry-run", "-o", "json"); now.code != 1 || !strings.Contains(now.out, "team/web:2") || firstLine(old.out) != firstLine(now.out) {
-		t.Errorf("%+v\n%+v", now, old)
-	}
 	if r := b.run(t, "engines", "pull", "dev"); !strings.Contains(r.err, "needs --image") {
-		t.Errorf("%+v", r)
+		t.Errorf("got %+v, want a request for --image", r)
 	}
 	if r := b.run(t, "sandboxes", "drop", "--help"); !strings.Contains(r.out, "sandbox remove SANDBOX") || strings.Contains(r.out, "drop") {
-		t.Errorf("%+v", r)
+		t.Errorf("got %+v, want the help of sandbox remove, without its aliases", r)
 	}
 }
 
-// "release" still ends a hold and allows an erase, but never removes anything else.
-func TestReleaseIsAHiddenAlias(t *testing.T) {
-	root := newRoot()
-	for noun, want := range map[string]string{"hold": "hold remove", "ack": "ack remove", "containers": "containers"} {
-		if c, _, _ := root.Find([]string{noun, "release"}); pathOf(c) != want {
-			t.Errorf("%s release leads to %q, want %q", noun, pathOf(c), want)
+// "hold NAME" and "ack NAME" add one, so a word that means the opposite must not pass for a name.
+func TestReleaseAddsNoHoldOrAcknowledgement(t *testing.T) {
+	t.Parallel()
+	b := newBench(t)
+	for _, noun := range []string{"hold", "ack"} {
+		if r := b.run(t, noun, "release", "dev/db", "--yes", "--reason", "done"); r.code != cli.ExitUsage {
+			t.Errorf("%s release: %+v, want a usage error", noun, r)
 		}
-	}
-
-	for _, verb := range []string{"run", "retry"} {
-		c, _, _ := root.Find([]string{"install", verb})
-		if err := c.ParseFlags([]string{"--release", "sw017"}); err != nil {
-			t.Fatal(err)
-		}
-		if got := c.Flag("erase").Value.String(); got != "sw017" || strings.Contains(c.UsageString(), "--release") {
-			t.Errorf("install %s: --erase is %q, want sw017 and a help without --release:\n%s", verb, got, c.UsageString())
+		if r := b.run(t, noun, "list", "-o", "json"); strings.TrimSpace(r.out) != "[]" {
+			t.Errorf("%s list: %+v, want no rows", noun, r)
 		}
 	}
 }

@@ -141,7 +141,7 @@ func TestSwiftClusterCommands(t *testing.T) {
 func TestSwiftProbe(t *testing.T) {
 	t.Parallel()
 	b := newStore(t)
-	r := b.line(t, "swift probe objects --policy archive --dry-run")
+	r := b.line(t, "swift probe objects --storage-policy archive --dry-run")
 	if r.code != cli.ExitPlanned || !strings.Contains(r.out, "creates container ringside-health-archive in account AUTH_admin") || strings.Contains(r.out, "cannot be undone") {
 		t.Errorf("dry: %+v", r)
 	}
@@ -152,7 +152,7 @@ func TestSwiftProbe(t *testing.T) {
 	if len(runs) != 1 || runs[0]["kind"] != "swift.probe" || runs[0]["status"] != "done" {
 		t.Errorf("recorded: %v", runs)
 	}
-	for line, code := range map[string]int{"swift probe": cli.ExitUsage, "swift probe nowhere --yes": cli.ExitUsage, "swift probe objects --policy bronze --yes": cli.ExitUsage, "swift probe objects --read-only": cli.ExitBlocked} {
+	for line, code := range map[string]int{"swift probe": cli.ExitUsage, "swift probe nowhere --yes": cli.ExitUsage, "swift probe objects --storage-policy bronze --yes": cli.ExitUsage, "swift probe objects --read-only": cli.ExitBlocked} {
 		if r := b.line(t, line); r.code != code {
 			t.Errorf("%s: %+v", line, r)
 		}

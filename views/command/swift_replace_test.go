@@ -48,7 +48,7 @@ func newDiskBench(t *testing.T) (*bench, *sshtest.Farm) {
 func othersToo(t *testing.T, b *bench, on bool) {
 	t.Helper()
 	for _, h := range []string{"sw002", "sw003"} {
-		args := []string{"hold", "release", h, "--yes", "--reason", "done"}
+		args := []string{"hold", "remove", h, "--yes", "--reason", "done"}
 		if on {
 			args = []string{"hold", "add", "host:" + h, "--reason", "replacing disk objects/" + h + "/d1"}
 		}
@@ -98,7 +98,7 @@ func TestOneReplacementDoesNotBlockAnotherOnItsHost(t *testing.T) {
 		if r := b.line(t, "swift replace --dry-run sw001/d2"); r.code != want {
 			t.Errorf("with a hold for %q: got %+v, want exit code %d", reason, r, want)
 		}
-		b.run(t, "hold", "release", "sw001", "--yes", "--reason", "done")
+		b.run(t, "hold", "remove", "sw001", "--yes", "--reason", "done")
 	}
 }
 

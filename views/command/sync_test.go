@@ -90,7 +90,7 @@ func TestSyncCommands(t *testing.T) {
 	if !strings.Contains(got.out, "1 behind") || !strings.Contains(got.out, "team/web:2    missing") || strings.Contains(got.out, "team/web:1 ") {
 		t.Errorf("status: %s", got.out)
 	}
-	if got = r.run(t, "sync", "status", "--tags", "-o", "json"); len(decode(t, got.out)) != 3 {
+	if got = r.run(t, "sync", "status", "--each", "-o", "json"); len(decode(t, got.out)) != 3 {
 		t.Errorf("tags: %s", got.out)
 	}
 
@@ -101,9 +101,9 @@ func TestSyncCommands(t *testing.T) {
 	}{
 		{"sync run", cli.ExitUsage, "which syncs? Name them, or use --all"},
 		{"sync run nope", cli.ExitUsage, `unknown sync "nope"; the fleet has tyo-sha`},
-		{"sync run tyo-sha --tag a/b", cli.ExitUsage, "a tag may contain letters"},
+		{"sync run tyo-sha --image-tag a/b", cli.ExitUsage, "a tag may contain letters"},
 		{"sync run --all --dry-run", cli.ExitPlanned, "copy team/web:2 to shanghai"},
-		{"sync run --all --tag 1 --yes", cli.ExitDone, "tyo-sha: 1 tag up to date"},
+		{"sync run --all --image-tag 1 --yes", cli.ExitDone, "tyo-sha: 1 tag up to date"},
 		{"sync run --all --delete-extra --yes", cli.ExitUsage, "its delete_extra is not set"},
 		{"sync run --all", cli.ExitUsage, "needs confirmation"},
 		{"sync run --all --yes", cli.ExitDone, "shanghai/team/web:2  done"},
@@ -124,7 +124,7 @@ func TestSyncCommands(t *testing.T) {
 		{"registry digest tokyo/team/web:1", cli.ExitDone, one.Digest},
 		{"registry digest tokyo/team/web:9", cli.ExitFailed, "read team/web:9: not found: manifest unknown"},
 		{"registry digest tokyo/team/web", cli.ExitUsage, "has no tag"},
-		{"registry digest tokyo/team/web:1 --long -o json", cli.ExitDone, `"platforms":["linux/amd64"]`},
+		{"registry digest tokyo/team/web:1 --details -o json", cli.ExitDone, `"platforms":["linux/amd64"]`},
 		{"registry copy tokyo/team/web:1 shanghai/mirror/web:live --yes", cli.ExitDone, "done"},
 		{"registry copy tokyo/team/web:1 live --yes", cli.ExitDone, "tokyo/team/web:live"},
 		{"registry delete shanghai/team/web:old --dry-run", cli.ExitPlanned, "delete shanghai/team/web:old"},

@@ -133,7 +133,7 @@ func (pl *planner) askForArgument(a actions.Action, targets []fleet.Target, have
 	var others []string
 	for _, x := range pl.listShownArgs(a, targets, have) {
 		if x.Name != name {
-			others = append(others, cmp.Or(x.Label, x.Name))
+			others = append(others, x.Name)
 		}
 	}
 	items = append(items, kit.Item{ID: moreOptions, Title: moreOptions, Note: strings.Join(others, ", ")})
@@ -237,7 +237,7 @@ func (pl *planner) openForm(a actions.Action, targets []fleet.Target, have actio
 	shown := pl.listShownArgs(a, targets, have)
 	fields := make([]kit.Field, len(shown))
 	for i, x := range shown {
-		f := kit.Field{Name: x.Name, Title: strings.ReplaceAll(cmp.Or(x.Label, x.Name), "_", " "), Help: x.Help, Value: x.Default, Flag: x.Flag, OneOf: x.OneOf, Exact: true}
+		f := kit.Field{Name: x.Name, Title: strings.ReplaceAll(x.Name, "_", " "), Help: x.Help, Value: x.Default, Flag: x.Flag, OneOf: x.OneOf, Exact: true}
 		if x.Required && x.OneOf == nil && hasList(x) {
 			f.Help += "; empty: pick from a list"
 		}

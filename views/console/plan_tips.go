@@ -62,7 +62,7 @@ func (o operation) findTips(options []advice.Option, commands ...*actions.Advice
 
 // tipForOption also reports whether the action has that argument, and the tip would change it.
 func (o operation) tipForOption(option advice.Option) (t tip, isNew bool) {
-	i := slices.IndexFunc(o.action.Args, func(x actions.Arg) bool { return x.Name == option.Name || x.Label == option.Name })
+	i := slices.IndexFunc(o.action.Args, func(x actions.Arg) bool { return x.Name == option.Name })
 	if i < 0 {
 		return t, false
 	}

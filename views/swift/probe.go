@@ -53,7 +53,7 @@ func (s *Screen) probe(policy string) tea.Cmd {
 	if s.o == nil {
 		return nil
 	}
-	return screen.Send(screen.Act{Action: plans.Probe, Targets: []fleet.Target{s.o.Cluster.Target()}, Args: actions.Args{"policy": policy}})
+	return screen.Send(screen.Act{Action: plans.Probe, Targets: []fleet.Target{s.o.Cluster.Target()}, Args: actions.Args{"storage-policy": policy}})
 }
 
 // lastProbe returns the result of the cluster's latest probe, or "" if there is no recent

@@ -266,7 +266,7 @@ func TestProbe(t *testing.T) {
 	r.Press("H")
 	r.Answer(kit.Item{ID: "archive"})
 	act, ok := r.Last().(screen.Act)
-	if !ok || act.Action != plans.Probe || act.Args["policy"] != "archive" || fmt.Sprint(act.Targets) != "[objects]" {
+	if !ok || act.Action != plans.Probe || act.Args["storage-policy"] != "archive" || fmt.Sprint(act.Targets) != "[objects]" {
 		t.Fatalf("asked for %+v", r.Last())
 	}
 	step := func(s actions.Status, err, out string) actions.StepRecord {

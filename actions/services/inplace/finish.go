@@ -55,7 +55,7 @@ func (f *finisher) finish(ctx context.Context, pr actions.Progress) error {
 func describeRestarting(s fleet.Service, members []*docker.Container) (lines []string) {
 	for _, c := range members {
 		if c.State == docker.Restarting {
-			logs := advice.Command("services logs", s.Name).With("role", c.Service)
+			logs := advice.Command("services logs", s.Name).With("part", c.Service)
 			lines = append(lines, fmt.Sprintf("%s does not stay up: it exits with code %d, and is restarted. To see why, run: %s", c.Service, c.ExitCode, logs))
 		}
 	}

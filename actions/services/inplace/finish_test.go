@@ -16,7 +16,7 @@ func TestTheVerdictNamesAPartThatDoesNotStayUp(t *testing.T) {
 		{Service: "pooler", State: docker.Restarting},
 	})
 
-	if len(lines) != 1 || !strings.HasSuffix(lines[0], "services logs shop --role pooler") {
+	if len(lines) != 1 || !strings.HasSuffix(lines[0], "services logs shop --part pooler") {
 		t.Errorf("got %q, want one line, which leads to the log of pooler", lines)
 	}
 }

@@ -66,7 +66,7 @@ func Action(w services.World) actions.Action {
 		ID: ID, Verb: "exec", Title: "Run a command", Takes: fleet.KindService, Help: "Run a command or a shell in a container of the live release.",
 		Args: []actions.Arg{
 			commandArg,
-			{Name: "role", Help: "run it in this worker, singleton or long-lived part (default: the web role)"},
+			{Name: "part", Help: "run it in this worker, singleton or long-lived part (default: the web role)"},
 			{Name: "engine", Help: "run it on this engine (default: the first that has the role)"},
 		},
 		Why: func(*actions.Env, []fleet.Target) string { return "" },
@@ -79,7 +79,7 @@ func Action(w services.World) actions.Action {
 			if err != nil {
 				return nil, err
 			}
-			t, err := choose(ctx, w, services.Now(ctx, env, w, s).Service, args["role"], args["engine"])
+			t, err := choose(ctx, w, services.Now(ctx, env, w, s).Service, args["part"], args["engine"])
 			if err != nil {
 				return nil, err
 			}
@@ -145,7 +145,7 @@ func choose(ctx context.Context, w services.World, st deployed.Service, role, en
 
 	web := !st.Headless() && (role == "" || role == st.Compose.Service)
 	if r, ok := st.Role(role); ok && r.Kind == fleet.Job {
-		return fleet.Target{}, &actions.ArgumentError{Err: advice.Errorf("exec: nothing was run: %s is a %s role; %s takes a worker, a singleton or a long-lived part", role, r.Kind, advice.Flag("role"))}
+		return fleet.Target{}, &actions.ArgumentError{Err: advice.Errorf("exec: nothing was run: %s is a %s role; %s takes a worker, a singleton or a long-lived part", role, r.Kind, advice.Flag("part"))}
 	}
 	for _, p := range st.Colour(st.Live).Engines {
 		var list []*docker.Container

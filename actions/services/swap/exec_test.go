@@ -21,7 +21,7 @@ func TestExecShellAndRole(t *testing.T) {
 		return use(docker.ShellOptions{Stdin: strings.NewReader("exit 3\r"), Stdout: io.Discard})
 	}})
 	build := func(role string) (*actions.Plan, error) {
-		return r.reg.Build(ctx, r.env, oneoff.ID, []fleet.Target{r.s.Target()}, actions.Args{"command": "[]", "role": role})
+		return r.reg.Build(ctx, r.env, oneoff.ID, []fleet.Target{r.s.Target()}, actions.Args{"command": "[]", "part": role})
 	}
 	if _, err := build("migrate"); err == nil || !strings.Contains(err.Error(), "takes a worker, a singleton or a long-lived part") {
 		t.Errorf("in a job: %v", err)

@@ -161,7 +161,7 @@ func TestRealTenReleasesWithRoles(t *testing.T) {
 		}
 	}
 	res := load.Stop()
-	if rec := r.done(t, "service.exec", actions.Args{"command": `["/shop", "release"]`, "role": "worker"}); !slices.Contains(rec.Steps[0].Output, "this is 10") {
+	if rec := r.done(t, "service.exec", actions.Args{"command": `["/shop", "release"]`, "part": "worker"}); !slices.Contains(rec.Steps[0].Output, "this is 10") {
 		t.Errorf("%s", steps(rec))
 	}
 	until(t, "the queue is worked off", func() bool { return sql("select count(*) from queue where done = 0") == "0" })

@@ -14,7 +14,6 @@ var nouns = map[string]string{
 
 // commands lists the actions whose command does not follow from their ID.
 var commands = map[string]string{
-	"build.rebuild":    "rebuild",
 	"build.run":        "build",
 	"changes.apply":    "apply",
 	"container.custom": "do",

@@ -47,11 +47,7 @@ func System(a *cli.App) cli.System {
 		Status: func(snap *screen.Snapshot) cli.Section {
 			return cli.SectionOf(a.Output, buildRows(builds.Items(snap)), buildColumns, nil)
 		},
-		Commands: func() []*cobra.Command {
-			old := a.CommandsOf(plans.RebuildID)[0]
-			old.Hidden = true // it is now "build rebuild"
-			return []*cobra.Command{buildCommand(a), old}
-		},
+		Commands: func() []*cobra.Command { return []*cobra.Command{buildCommand(a)} },
 	}
 }
 

@@ -28,7 +28,7 @@ configuration, variables, limits, and the kernels and markers of their hosts. SE
 a blue-green service, a Compose service or a container name. Secrets are compared, but
 not shown. The exit code is 3 if a source did not answer.`,
 		Example: "  ringside diff web production verification", ValidArgsFunction: cobra.NoFileCompletions}
-	all := c.Flags().Bool("all", false, "also list identical values")
+	all := c.Flags().Bool("identical", false, "also list identical values")
 	c.RunE = a.Handle(func(ctx context.Context, args []string) error {
 		if _, err := a.Load(); err != nil {
 			return err

@@ -17,7 +17,7 @@ import (
 	"ringside/views/cli"
 )
 
-// maxSince is the default of --max with --since. That many entries are read in any case, since only older
+// maxSince is the default of --limit with --since. That many entries are read in any case, since only older
 // ones show that the BMC's clock has fallen back.
 const maxSince = 200
 
@@ -50,20 +50,20 @@ func events(a *cli.App) *cobra.Command {
 	c := &cobra.Command{Use: "sel HOST...", Short: "Show the system event log of each host, newest first"}
 	choice := &cli.HostChoice{}
 	choice.Flags(a, c)
-	most := c.Flags().Int("max", 20, "maximum entries per host; 200 with --since")
+	most := c.Flags().Int("limit", 20, "maximum entries per host; 200 with --since")
 	since := c.Flags().String("since", "", "only entries logged after this `TIME`: 12h, 03:12 or a date")
 	_ = c.RegisterFlagCompletionFunc("since", cobra.NoFileCompletions)
 
 	c.RunE = a.Handle(func(ctx context.Context, args []string) (err error) {
 		e := &eventsCommand{App: a, most: *most, clocks: map[string][]string{}}
 		if e.most < 1 {
-			return cli.Usagef("--max %d: must be at least 1", e.most)
+			return cli.Usagef("--limit %d: must be at least 1", e.most)
 		}
 		if c.Flags().Changed("since") {
 			if e.since, err = timeline.ParseTime(*since, time.Now()); err != nil {
 				return cli.Usagef("--since: %v", err)
 			}
-			if !c.Flags().Changed("max") {
+			if !c.Flags().Changed("limit") {
 				e.most = maxSince
 			}
 		}

@@ -212,7 +212,7 @@ func tagsOf(ctx context.Context, r *registry.Registry, repository string, digest
 
 func registryDigest(a *cli.App) *cobra.Command {
 	c := &cobra.Command{Use: "digest REGISTRY/REPOSITORY:TAG...", Short: "Print the digests of tags", Args: cobra.MinimumNArgs(1), ValidArgsFunction: a.Completion(completeRegistries)}
-	long := c.Flags().Bool("long", false, "show platforms and size too (reads the manifests)")
+	long := c.Flags().Bool("details", false, "show platforms and size too (reads the manifests)")
 	c.RunE = a.Handle(func(ctx context.Context, args []string) error {
 		var rows []tagRow
 		failed := false

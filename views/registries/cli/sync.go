@@ -118,7 +118,7 @@ side. Print one line per sync, then the tags that differ. --output json or yaml 
 the syncs, or the tags with --each. The exit code is 3 if a registry or one of its
 tags cannot be read; differing tags do not affect the exit code.`,
 		ValidArgsFunction: a.Completion(completeSyncs)}
-	tags := c.Flags().Bool("tags", false, "list all tags, including matching ones")
+	tags := c.Flags().Bool("each", false, "list all tags, including matching ones")
 	c.RunE = a.Handle(func(ctx context.Context, args []string) error {
 		picked, err := pickSyncs(a, args)
 		if err != nil {

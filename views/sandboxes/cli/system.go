@@ -49,9 +49,7 @@ func System(a *cli.App) cli.System {
 			c := cli.Group("sandbox", "Sandboxes: environments with an owner and an end time", "sandboxes")
 			c.AddGroup(&cobra.Group{ID: "look", Title: "Monitor:"}, &cobra.Group{ID: "act", Title: "Manage:"})
 			c.AddCommand(cli.Grouped("look", sandboxList(a), sandboxShow(a))...)
-			bill := Cost(a)
-			bill.Use, bill.Hidden = "bill", true // it is now "cost sandboxes"
-			c.AddCommand(bill, sandboxUp(a), sandboxReap(a))
+			c.AddCommand(sandboxUp(a), sandboxReap(a))
 			for _, x := range a.Actions.All(fleet.KindSandbox) {
 				if x.ID != plans.ReapID {
 					c.AddCommand(a.ActionCommand(x))

@@ -29,6 +29,6 @@ func execCommand(a *cli.App) *cobra.Command {
 		if err != nil {
 			return cli.Exec{}, err
 		}
-		return cli.Exec{Targets: []fleet.Target{list[0].Target()}, State: &watch.State{}, Args: actions.Args{"role": *values["role"], "engine": *values["engine"]}}, nil
+		return cli.Exec{Targets: []fleet.Target{list[0].Target()}, State: &watch.State{}, Args: actions.Args{"part": *values["part"], "engine": *values["engine"]}}, nil
 	})
 }

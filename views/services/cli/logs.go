@@ -16,8 +16,8 @@ func logsCommand(a *cli.App) *cobra.Command {
 in time order. With --follow, the log moves on to the new release after a swap.`}
 	var o logs.Options
 	o.Flags(c)
-	roles := cli.AddAnyOf(c, "role", "only this service of the Compose file, such as a database")
-	_ = c.RegisterFlagCompletionFunc("role", cobra.NoFileCompletions)
+	roles := cli.AddAnyOf(c, "part", "only this service of the Compose file, such as a database")
+	_ = c.RegisterFlagCompletionFunc("part", cobra.NoFileCompletions)
 
 	c.RunE = a.Handle(func(ctx context.Context, args []string) error {
 		if err := o.Check(a); err != nil {
