@@ -106,7 +106,7 @@ func (p *pane) folded(i int) bool {
 func (p *pane) listWhatFits(all []string) string {
 	g, text := p.theme.Glyph, ""
 	for n := len(all); n > 0; n-- {
-		more, room := p.countRest(len(all) - n)
+		more, room := p.countRest(len(all)-n, p.w)
 		named := strings.Join(all[:n], " "+g.Bullet+" ")
 		if text = kit.Cut(named, room, g.Ellipsis) + more; kit.Width(named) <= room {
 			break
@@ -116,27 +116,25 @@ func (p *pane) listWhatFits(all []string) string {
 }
 
 // countRest returns the end of a second line that leaves out n entries, and the room before that end.
-func (p *pane) countRest(n int) (more string, room int) {
+func (p *pane) countRest(n, paneWidth int) (more string, room int) {
 	if n > 0 {
 		more = fmt.Sprintf(" %s %d more", p.theme.Glyph.Bullet, n)
 	}
-	return more, p.w - 9 - kit.Width(more)
+	return more, paneWidth - 9 - kit.Width(more)
 }
 
-// continueEffect returns what a row's second line has cut from its first effect, in whole words, or "".
-func (p *pane) continueEffect(r *summary.Row) string {
-	if len(r.Effects) == 0 {
-		return ""
-	}
-	first, ellipsis := r.Effects[0], p.theme.Glyph.Ellipsis
-	_, room := p.countRest(len(r.Effects) - 1)
-	if kit.Width(first) <= room {
-		return ""
+// continueEffect begins an explanation with what a row's second line has cut from its first effect, in whole words.
+func (p *pane) continueEffect(effects []string, why string, paneWidth int) string {
+	_, room := p.countRest(len(effects)-1, paneWidth)
+	if len(effects) == 0 || kit.Width(effects[0]) <= room {
+		return why
 	}
 
-	shown := kit.Cut(first, room-kit.Width(ellipsis), "")
+	ellipsis := p.theme.Glyph.Ellipsis
+	shown := kit.Cut(effects[0], room-kit.Width(ellipsis), "")
 	wholeWords := shown[:strings.LastIndex(shown, " ")+1]
-	return ellipsis + strings.TrimPrefix(first, wholeWords)
+	rest := ellipsis + strings.TrimPrefix(effects[0], wholeWords)
+	return strings.TrimSuffix(rest+"; "+why, "; ")
 }
 
 // move moves the cursor by calling do. The cursor never stops on a line of effects.
@@ -188,7 +186,7 @@ func (p *pane) height(w int) (good, want int) {
 	if list > 0 && p.Why {
 		longest := 1
 		for _, r := range p.Rows[:min(len(p.Rows), 10)] { // more rows than that fill the pane anyway
-			longest = max(longest, len(wrapWhy(r.Why, w)))
+			longest = max(longest, len(wrapWhy(p.continueEffect(r.Effects, r.Why, w), w)))
 		}
 		list += min(longest, whyLines)
 	}
@@ -256,10 +254,7 @@ func (p *pane) says() []string {
 	if !p.Why || most < 1 || i < 0 || i >= len(p.shown) {
 		return nil
 	}
-	why := p.explain(&p.shown[i])
-	if rest := p.continueEffect(&p.shown[i]); rest != "" {
-		why = strings.TrimSuffix(rest+"; "+why, "; ")
-	}
+	why := p.continueEffect(p.shown[i].Effects, p.explain(&p.shown[i]), p.w)
 	if why == "" {
 		return nil
 	}
