@@ -121,7 +121,7 @@ func TestAServicesNameMeansItsLiveRelease(t *testing.T) {
 		"exec shop --dry-run -- ls":             "run in app1/shop-blue",
 		"restart shop worker --dry-run":         "restart app1/shop-worker-blue",
 		"stop shop --part web --dry-run":        "stop app1/shop-blue",
-		"logs shop worker --tail 1":             "shop-worker-blue",
+		"logs shop worker --tail 50":            "shop-worker-blue",
 		"exec shop worker --dry-run -- ls":      "shop-worker-blue",
 		"deploy shop:20251009-110547 --dry-run": "2cd6b65",
 		"inspect shop":                          "be_shop_blue",
