@@ -10,9 +10,11 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/planning/impact"
+	"ringside/actions/planning/peers"
 	plans "ringside/actions/planning/summary"
 	"ringside/backends/base/human"
 	"ringside/backends/base/sanitize"
+	"ringside/backends/fleet"
 	"ringside/views/kit"
 	"ringside/views/screen"
 	"ringside/views/screen/hosts"
@@ -28,6 +30,9 @@ type outage struct {
 	at       time.Time
 	isKnown  bool
 	findings []actions.Finding
+
+	isOfMarked bool
+	unshared   []actions.Finding // only for marked hosts, since it takes the whole fleet to find peers
 }
 
 const outageLife = 10 * time.Second
@@ -49,8 +54,9 @@ func (s *Screen) refreshOutage() tea.Cmd {
 		return nil
 	}
 
-	if !slices.Equal(s.outage.hosts, names) {
-		s.outage = outage{hosts: names}
+	isOfMarked := len(s.list.Marked()) > 0
+	if !slices.Equal(s.outage.hosts, names) || s.outage.isOfMarked != isOfMarked {
+		s.outage = outage{hosts: names, isOfMarked: isOfMarked}
 	}
 	if snap.Now.Sub(s.outage.at) < outageLife {
 		return nil
@@ -59,8 +65,23 @@ func (s *Screen) refreshOutage() tea.Cmd {
 	s.outage.at = snap.Now
 	return func() tea.Msg {
 		found := impact.GuardAnswer(impact.HostLoss(snap.Fleet, snap.State, names, snap.Now), nil)
-		return outage{names, snap.Now, true, found.Findings}
+		o := outage{hosts: names, at: snap.Now, isKnown: true, isOfMarked: isOfMarked, findings: found.Findings}
+		if isOfMarked {
+			o.unshared = findUnshared(snap, names)
+		}
+		return o
 	}
+}
+
+// findUnshared returns what the hosts serve without a working peer.
+func findUnshared(snap screen.Snapshot, names []string) []actions.Finding {
+	var targets []fleet.Target
+	for _, name := range names {
+		targets = append(targets, fleet.Target{Kind: fleet.KindHost, Name: name})
+	}
+
+	view, effects := peers.NewView(snap.Fleet, snap.State), actions.TakesDown.On(targets...)
+	return append(view.FindUnshared(effects), view.Groups().Warn([][]actions.Effect{effects})...)
 }
 
 func (s *Screen) listOutageHosts() (names []string) {
@@ -79,7 +100,7 @@ func (s *Screen) listOutageHosts() (names []string) {
 }
 
 func (s *Screen) takeOutage(o outage) {
-	if !slices.Equal(o.hosts, s.outage.hosts) {
+	if !slices.Equal(o.hosts, s.outage.hosts) || o.isOfMarked != s.outage.isOfMarked {
 		return
 	}
 
@@ -140,7 +161,7 @@ func (s *Screen) previewDamage(w, h int) lists.Preview {
 		return p
 	}
 
-	for _, line := range kit.Wrap(sanitize.Line(plans.OfOutage(s.outage.findings)), w) {
+	for _, line := range kit.Wrap(sanitize.Line(plans.OfOutage(slices.Concat(s.outage.findings, s.outage.unshared))), w) {
 		p.Lines = append(p.Lines, t.Strong.Paint(line))
 	}
 	damage := hosts.Damage{Hosts: names, Findings: s.outage.findings}

@@ -31,6 +31,7 @@ func Common() []actions.Guard {
 		{Name: "runs there", Check: checkLosses},
 		{Name: "together", Check: checkJointLosses},
 		{Name: "peers", Check: checkPeers},
+		{Name: "unshared", Check: nameUnshared, Asked: actions.AtPlanning},
 		{Name: "hardware", Check: nameHardwareFaults, Asked: actions.AtPlanning},
 		{Name: "lapsed", Check: checkLapses, Asked: actions.AtPlanning},
 		{Name: "carried", Check: checkCarriedHolds, Asked: actions.EveryStep},

@@ -53,7 +53,34 @@ func checkPeers(ctx context.Context, env *actions.Env, p *actions.Plan) actions.
 	return actions.FoundIfAny(append(found, groups.NoteUnreadFronts()...))
 }
 
-// AskPeersAgain is that guard for a step that takes its host down long after its run began.
+// nameUnshared says what a plan takes down that other hosts may use, and that has no working peer.
+func nameUnshared(ctx context.Context, env *actions.Env, p *actions.Plan) actions.Answer {
+	effects := p.EffectsAhead()
+	hosts := map[string]bool{}
+	for _, e := range effects {
+		hosts[peers.HostTakenBy(e)] = true
+	}
+	delete(hosts, "")
+	if len(hosts) == 0 || env.Fleet == nil || env.State == nil {
+		return actions.DoesNotApply
+	}
+
+	state := env.State()
+	goesBack := p.Undo || p.Urgent // and waits for no reading
+	if !goesBack {
+		state = state.With(livestate.SharedPeerReading(ctx, env, slices.Sorted(maps.Keys(hosts))))
+	}
+
+	found := peers.NewView(env.Fleet, state).FindUnshared(effects)
+	if goesBack {
+		for i := range found {
+			found[i].Level = actions.Note
+		}
+	}
+	return actions.FoundIfAny(found)
+}
+
+// AskPeersAgain is checkPeers for a step that takes its host down long after its run began.
 func AskPeersAgain(ctx context.Context, env *actions.Env, p *actions.Plan) []actions.Finding {
 	fresh := *env
 	if env.ReadPeers != nil {

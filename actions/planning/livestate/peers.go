@@ -3,6 +3,7 @@ package livestate
 import (
 	"context"
 	"maps"
+	"net/netip"
 	"slices"
 	"strings"
 	"time"
@@ -23,6 +24,7 @@ import (
 const (
 	mostOfRole    = 8 // in each site
 	mostMonitored = 32
+	mostAddresses = 2000 // of possible clients; they are a script's arguments
 	peersLimit    = 8 * time.Second
 	poolsLast     = time.Minute // a proxy's configuration takes several requests to read
 )
@@ -71,14 +73,42 @@ func (r *PeerReader) Read(ctx context.Context, hosts []string, known *watch.Stat
 		return store.State()
 	}
 
-	if chosen := r.choose(hosts); len(chosen) > 1 {
+	chosen := r.choose(hosts)
+	isPlanning := known != nil // a plan also says what a host without peers serves, and whom
+	if len(chosen) > 1 || isPlanning {
 		r.readHosts(ctx, chosen, known, store)
-		if r.AskSites != nil {
-			r.askPeers(ctx, hosts, chosen, known, store)
-		}
+	}
+	if len(chosen) > 1 && r.AskSites != nil {
+		r.askPeers(ctx, hosts, chosen, known, store)
 	}
 	r.readPower(ctx, hosts, known, store)
+	if isPlanning && r.ReadsProxies {
+		r.readClients(ctx, hosts, known, store)
+	}
 	return store.State()
+}
+
+// readClients asks the hosts that have no working peer which other hosts are connected to them.
+func (r *PeerReader) readClients(ctx context.Context, hosts []string, known *watch.State, store *watch.Store) {
+	var addresses []string
+	for address := range r.Fleet.Addresses() {
+		if _, err := netip.ParseAddr(address); err == nil && !fleet.IsLocalhost(address) {
+			addresses = append(addresses, address)
+		}
+	}
+	if addresses == nil {
+		return
+	}
+	slices.Sort(addresses)
+	addresses = addresses[:min(len(addresses), mostAddresses)]
+
+	ctx, cancel := context.WithTimeout(ctx, peersLimit)
+	defer cancel()
+	alone := peers.NewView(r.Fleet, combine(known, store)).ListAlone(hosts)
+	safe.Each("read a host's clients", alone[:min(len(alone), mostMonitored)], safe.AllAtOnce, func(_ int, name string) {
+		connections, _ := webserver.ReadConnections(ctx, r.Survey.Host(name).Host, addresses) // a plan names only the clients that it sees
+		store.Put(fleet.Reading{Source: peers.ClientsSource(name), At: time.Now(), Facts: connections.From})
+	})
 }
 
 // readPower asks a BMC where SSH cannot say whether a host is up: for the hosts themselves, and for a few

@@ -2,6 +2,7 @@ package summary
 
 import (
 	"slices"
+	"strings"
 
 	"ringside/actions"
 	"ringside/backends/base/stable"
@@ -20,6 +21,10 @@ var standingNotes = []string{
 func isStanding(p *actions.Plan, f actions.Finding) bool {
 	if f.Level > actions.Note || f.Unchecked {
 		return false
+	}
+
+	if isUnshared(f) {
+		return strings.Contains(describeFindings(p.Findings, "."), f.Line())
 	}
 
 	switch f.ID() {

@@ -126,10 +126,18 @@ func TestTheFirstSentenceIsAboutUsers(t *testing.T) {
 	prune := with("images/unpullable", actions.Warn)
 	prune.Steps = []actions.Step{{Effects: actions.Destroys.On(fleet.Target{Kind: fleet.KindImage, Name: "old"})}}
 
+	alone := with("peers/none", actions.Note)
+	alone.Findings[0].Text = "no working peer serves port 5432"
+	unread := &actions.Plan{Outcome: backup.Outcome, Steps: backup.Steps, Findings: []actions.Finding{actions.NotChecked("hold/unread", "", "")}}
+
 	for _, c := range []struct {
 		plan *actions.Plan
 		want string
 	}{
+		{alone, "Ringside cannot rule out harm to users. web1: no working peer serves port 5432."},
+		{with("daemons/unread", actions.Note), "Ringside cannot rule out harm to users."},
+		{unread, "Ringside cannot rule out harm to users."},
+		{with("daemons/running", actions.Note), "Ringside knows of no harm to users."},
 		{reboot(true, "web1"), "Ringside knows of no harm to users."},
 		{prune, "Ringside knows of no harm to users."},
 		{backup, "Ringside knows of no harm to users."},

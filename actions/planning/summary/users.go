@@ -41,7 +41,7 @@ func describeUsers(p *actions.Plan, steps []actions.Step) []string {
 	if slices.ContainsFunc(objects, func(o *object) bool { return o.fate.lasts() }) {
 		end = "."
 	}
-	if harm := describeHarm(p.Findings, end); harm != "" {
+	if harm := describeFindings(p.Findings, end); harm != "" {
 		return []string{harm}
 	}
 
@@ -52,7 +52,8 @@ func describeUsers(p *actions.Plan, steps []actions.Step) []string {
 
 	runsCommands := slices.ContainsFunc(objects, func(o *object) bool { return o.fate == commanded })
 	interrupts := slices.ContainsFunc(objects, func(o *object) bool { return o.fate < started && o.Kind != fleet.KindImage })
-	if runsCommands || (interrupts && slices.ContainsFunc(p.Findings, raisesDoubt)) {
+	isDoubted := interrupts && slices.ContainsFunc(p.Findings, raisesDoubt)
+	if runsCommands || isDoubted || slices.ContainsFunc(p.Findings, saysUnknown) {
 		return []string{harmUnknown}
 	}
 	return []string{noHarmKnown}
@@ -60,7 +61,7 @@ func describeUsers(p *actions.Plan, steps []actions.Step) []string {
 
 // OfOutage says what users meet while something is down, given what the guards would find.
 func OfOutage(findings []actions.Finding) string {
-	if harm := describeHarm(findings, "."); harm != "" {
+	if harm := describeFindings(findings, "."); harm != "" {
 		return harm
 	}
 	if slices.ContainsFunc(findings, raisesDoubt) {
@@ -73,7 +74,37 @@ func OfOutage(findings []actions.Finding) string {
 var doubtingNotes = []string{"drain/unmatched", "drain/sticky"}
 
 func raisesDoubt(f actions.Finding) bool {
-	return f.Level > actions.Note || f.Unchecked || slices.Contains(doubtingNotes, f.ID())
+	return f.Level > actions.Note || saysUnknown(f) || slices.Contains(doubtingNotes, f.ID())
+}
+
+// saysUnknown reports whether a finding is about something that should have answered, and has not.
+func saysUnknown(f actions.Finding) bool {
+	return f.Unchecked || f.Key == "unread" || f.ID() == "proxy/untested"
+}
+
+// describeFindings returns the harms that findings name, or else what they cannot rule out. It may return "".
+func describeFindings(findings []actions.Finding, end string) string {
+	if harm := describeHarm(findings, end); harm != "" {
+		return harm
+	}
+
+	unshared := slices.DeleteFunc(actions.Fold(findings), func(f actions.Finding) bool { return !isUnshared(f) })
+	if len(unshared) == 0 {
+		return ""
+	}
+	sentences := []string{harmUnknown}
+	for _, f := range unshared[:min(len(unshared), mostUnshared)] {
+		sentences = append(sentences, f.Line()+".")
+	}
+	return strings.Join(sentences, " ")
+}
+
+// mostUnshared is how many of those findings fit into a plan's first line.
+const mostUnshared = 2
+
+// isUnshared reports whether a finding is about something that goes down and has no working peer.
+func isUnshared(f actions.Finding) bool {
+	return slices.Contains([]string{"peers/only-balancer", "peers/none", "peers/ports-unknown"}, f.ID())
 }
 
 // describeHarm returns a sentence for each kind of harm, or "".
