@@ -39,6 +39,12 @@ type Outcome struct {
 // Retry reports whether the command failed and is definitely no longer running.
 func (o Outcome) Retry() bool { return o.State == Failed || o.State == NotRun }
 
+// noMatch is the Error of a grep that has read all its input. As with grep itself, that is no success.
+const noMatch = "no match"
+
+// FoundNothing reports whether the command was a search that worked, and had no match.
+func (o Outcome) FoundNothing() bool { return o.State == Failed && o.Error == noMatch }
+
 func exited(host string, code int, output string) Outcome {
 	if code != 0 {
 		return Outcome{Host: host, State: Failed, Code: &code, Output: output, Error: fmt.Sprintf(exitCode, code)}

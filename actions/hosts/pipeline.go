@@ -1,6 +1,7 @@
 package hosts
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -10,6 +11,8 @@ import (
 var (
 	// literalWord matches a word in which the shell expands nothing.
 	literalWord = lazyregexp.New(`^(?:[A-Za-z0-9_./:=,@+%-]|'[^']*'|"[^"$\\` + "`" + `]*")+`)
+	// pathPattern matches /var/log/*.log. Unlike *.log, it cannot expand to a name that looks like an option.
+	pathPattern = lazyregexp.New(`^/[A-Za-z0-9_./:=,@+%-]*[*?][A-Za-z0-9_./:=,@+%*?-]*`)
 	quotedPart  = lazyregexp.New(`'([^']*)'|"([^"]*)"`)
 
 	// Both programs can write a file: "sort -o FILE" and "uniq IN OUT".
@@ -18,11 +21,11 @@ var (
 )
 
 // splitPipeline returns the words of each stage. It returns nil if the command has any other shell
-// syntax than pipes and plain quotes.
+// syntax than pipes, plain quotes and wildcards in absolute paths.
 func splitPipeline(command string) (stages [][]string) {
 	var words []string
 	for rest := strings.TrimLeft(command, " "); rest != ""; rest = strings.TrimLeft(rest, " ") {
-		word := literalWord.FindString(rest)
+		word := cmp.Or(pathPattern.FindString(rest), literalWord.FindString(rest))
 		switch {
 		case word != "":
 			words = append(words, quotedPart.ReplaceAllString(word, "$1$2"))
@@ -64,7 +67,7 @@ func onlyReads(words, rules []string) bool {
 	})
 }
 
-// MayRunLong reports whether a read-only command filters or searches, with pipes or quotes. Scripts
+// MayRunLong reports whether a read-only command filters or searches, with pipes, quotes or wildcards. Scripts
 // that confirm such a command rely on a plan's hour and its record.
 func MayRunLong(command string) bool {
 	stages := splitPipeline(command)
@@ -73,5 +76,12 @@ func MayRunLong(command string) bool {
 	}
 
 	program := stages[0][0]
-	return program == "sort" || program == "cut" || (program != "journalctl" && quotedPart.MatchString(command))
+	searches := slices.ContainsFunc(stages[0], pathPattern.MatchString) || (program != "journalctl" && quotedPart.MatchString(command))
+	return program == "sort" || program == "cut" || searches
+}
+
+// endsWithGrep reports whether a command's exit code is that of grep.
+func endsWithGrep(command string) bool {
+	stages := splitPipeline(command)
+	return stages != nil && stages[len(stages)-1][0] == "grep"
 }

@@ -60,6 +60,9 @@ func Ask(ctx context.Context, hosts []*ssh.Host, command string, sudo bool, limi
 		case r.Code != 0 && o.Output == "": // sudo or the login shell failed
 			o.Output = cleanOutput([]byte(r.Stderr))
 		}
+		if o.State == Failed && r.Code == 1 && o.Output == "" && endsWithGrep(command) {
+			o.Error = noMatch
+		}
 		report(i, o)
 	})
 }

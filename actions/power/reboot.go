@@ -16,11 +16,11 @@ const RebootID = "hosts.reboot"
 
 var reboot = act{
 	noun: "hosts", verb: "reboot", title: "Reboot hosts", does: "reboot", surge: true, overSSH: true, effect: actions.TakesDown,
-	menu: actions.Menu{Group: actions.GroupRun, Spoken: "reboot over SSH", Title: "Reboot hosts over SSH", Presets: awaitsReturn},
+	menu: actions.Menu{Group: actions.GroupRun, Spoken: "reboot over SSH", Title: "Reboot hosts over SSH"},
 	help: "Reboot hosts over SSH, in waves. If SSH is not possible, Ringside restarts the host through its BMC.",
 	args: []actions.Arg{
 		{Name: "timeout", Default: "10m", Check: checkTimeout, Help: "how long to wait for each host's new boot"},
-		waitArg,
+		{Name: waitArg.Name, Default: UsualWait, Check: waitArg.Check, Help: waitArg.Help},
 		{Name: "sudo", Flag: true, Default: "false", Check: checkBool, Help: `as root, with sudo -n (always on hosts with "sudo: true")`},
 	},
 	parse: func(a actions.Args, p *params) error {

@@ -7,12 +7,15 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"ringside/actions"
 	"ringside/actions/power"
+	"ringside/actions/reading/powerlog"
 	"ringside/actions/running/health"
 	"ringside/backends/base/retry"
 	"ringside/backends/bmc"
@@ -191,4 +194,18 @@ func TestACancelledRebootIsNoRefusal(t *testing.T) {
 			t.Errorf("got %+v, want a step that may have acted", step)
 		}
 	})
+}
+
+func TestARebootWaitsAndComparesUnlessToldNotTo(t *testing.T) {
+	r := newSystems(t, 1)
+	for _, c := range []struct {
+		args  actions.Args
+		waits bool
+	}{{nil, true}, {actions.Args{"wait": "0"}, false}} {
+		plan := r.build(t, power.RebootID, c.args, r.hosts()...)
+		hasWait := slices.ContainsFunc(plan.Steps, func(s actions.Step) bool { return s.Key == powerlog.KeyReturn })
+		if compares := plan.Compare != nil; hasWait != c.waits || compares != c.waits {
+			t.Errorf("%v: got a wait: %v, and a comparison: %v; want %v", c.args, hasWait, compares, c.waits)
+		}
+	}
 }

@@ -12,7 +12,7 @@ import (
 	"ringside/backends/bmc/bmcstate"
 )
 
-// UsualWait is how long a recovery, and a restart from the console, waits for a host.
+// UsualWait is how long a reboot, a recovery, and a restart from the console wait for a host.
 const UsualWait = "15m"
 
 // loginLimit is the timeout for one look at a host that may be down.

@@ -81,6 +81,9 @@ func (a *App) ActionCommand(x actions.Action) *cobra.Command {
 		if queue, takesTurns := choice.(TurnTaker); takesTurns {
 			return queue.InTurn(ctx, a, targets[0], values, act)
 		}
+		if finisher, hasSay := choice.(Finisher); hasSay {
+			return finisher.Finish(a, act(ctx))
+		}
 		return act(ctx)
 	})
 	return c

@@ -31,6 +31,11 @@ type TurnTaker interface {
 	InTurn(ctx context.Context, a *App, target fleet.Target, args actions.Args, act func(context.Context) error) error
 }
 
+// Finisher is a Chooser that has a say in its command's result.
+type Finisher interface {
+	Finish(a *App, err error) error
+}
+
 // NarrowingFlag is a flag whose comma-separated values narrow a selection. It rejects an empty
 // value, so that an unset variable in a script does not select everything.
 type NarrowingFlag []string

@@ -22,6 +22,8 @@ type HostChoice struct {
 	Ssh                        bool // hosts need an SSH address, not a BMC
 	OrBMC                      bool // with Ssh: either will do
 	includeSSHOnly             bool
+
+	leftOut []string // the hosts of the chosen groups that Pick has dropped, each with why
 }
 
 func (c *HostChoice) Flags(a *App, cmd *cobra.Command) {
@@ -78,8 +80,25 @@ func (c *HostChoice) Check(args []string) error {
 	return nil
 }
 
-func (c *HostChoice) Targets(ctx context.Context, a *App, args []string) ([]fleet.Target, *watch.State, error) {
+// PickForRun is Pick for a command that acts. It names the hosts that it leaves out; see Finish.
+func (c *HostChoice) PickForRun(a *App, args []string) ([]fleet.Host, error) {
 	picked, err := c.Pick(a, args)
+	for _, line := range c.leftOut {
+		a.Complain("skipping %s", line)
+	}
+	return picked, err
+}
+
+// Finish returns the result of such a command. It has not done all of its job if it has left out hosts.
+func (c *HostChoice) Finish(a *App, err error) error {
+	if err != nil || c.leftOut == nil || a.Flags.DryRun || a.HandsOver() {
+		return err
+	}
+	return Exitf(ExitFailed, "left out: %s", strings.Join(c.leftOut, "\nleft out: "))
+}
+
+func (c *HostChoice) Targets(ctx context.Context, a *App, args []string) ([]fleet.Target, *watch.State, error) {
+	picked, err := c.PickForRun(a, args)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -118,6 +137,7 @@ func (c *HostChoice) Pick(a *App, args []string) ([]fleet.Host, error) {
 
 	what, key := c.needs()
 	var out []fleet.Host
+	var unfit []string
 	for _, h := range f.Hosts {
 		switch {
 		case len(patterns) > 0 && !selection.Has(h), spared[h.Name]:
@@ -125,21 +145,27 @@ func (c *HostChoice) Pick(a *App, args []string) ([]fleet.Host, error) {
 			out = append(out, h)
 		case byName[h.Name]:
 			return nil, Usagef("%s has no %s; add %s: to its entry in the configuration", h.Name, what, key)
+		case !c.All: // which asks only for the hosts that the command can reach
+			unfit = append(unfit, h.Name)
 		}
 	}
 	if len(out) == 0 {
 		return nil, Usagef("no host with %s matches; nothing was started", map[bool]string{false: "a BMC", true: "an SSH address"}[c.Ssh])
 	}
 
+	c.leftOut = nil
+	if unfit != nil {
+		c.leftOut = append(c.leftOut, fleet.Fold(unfit)+" (no "+what+"); to leave such hosts out on purpose, add --except")
+	}
 	if c.OrBMC && !c.includeSSHOnly && slices.ContainsFunc(out, func(h fleet.Host) bool { return h.BMC != nil }) {
-		out = leaveOutSSHOnly(a, out, byName)
+		out = c.leaveOutSSHOnly(out, byName)
 	}
 	return out, nil
 }
 
 // leaveOutSSHOnly drops the hosts without a BMC that only a group selected. Scripts rely on a group
 // meaning the same hosts for "hosts reboot" as for "power restart".
-func leaveOutSSHOnly(a *App, hosts []fleet.Host, byName map[string]bool) (kept []fleet.Host) {
+func (c *HostChoice) leaveOutSSHOnly(hosts []fleet.Host, byName map[string]bool) (kept []fleet.Host) {
 	var leftOut []string
 	for _, h := range hosts {
 		if h.BMC != nil || byName[h.Name] {
@@ -150,7 +176,7 @@ func leaveOutSSHOnly(a *App, hosts []fleet.Host, byName map[string]bool) (kept [
 	}
 
 	if len(leftOut) > 0 {
-		a.Complain("skipping %s (no BMC); to reboot such hosts too, name them or add --include-ssh-only", fleet.Fold(leftOut))
+		c.leftOut = append(c.leftOut, fleet.Fold(leftOut)+" (no BMC); to reboot such hosts too, name them or add --include-ssh-only")
 	}
 	return kept
 }

@@ -112,6 +112,16 @@ func TestHostsRunReadOnly(t *testing.T) {
 	}
 }
 
+func TestHostsRunSearchesFilesWithoutAPlan(t *testing.T) {
+	b := newSSHBench(t, 1)
+	b.Write("h1", "a.log", "needle\n")
+	logs := b.Path("h1", "*.log")
+
+	b.want(0, "hosts run h1 -- grep needle "+logs, "    needle")
+	b.want(cli.ExitFailed, "hosts run h1 -- grep other "+logs, "h1  no match")
+	b.want(cli.ExitFailed, "hosts run h1 -- grep needle "+logs+".gz", "exit code 2")
+}
+
 func TestHostsRunReadOnlyEndsOnTheHost(t *testing.T) {
 	b := newSSHBench(t, 2)
 	b.Write("h1", "bin/timeout", "#!/bin/sh\necho limit $1\n")

@@ -472,7 +472,7 @@ func TestRebootOfAGroupTakesTheHostsOfPowerRestart(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		picked, err := choice.Choose(a, c.Flags().Args())
+		picked, err := choice.PickForRun(a, c.Flags().Args())
 		var names []string
 		for _, h := range picked {
 			names = append(names, h.Name)
@@ -482,6 +482,9 @@ func TestRebootOfAGroupTakesTheHostsOfPowerRestart(t *testing.T) {
 		}
 		if strings.Contains(said.String(), "skipping vm") != (want == "metal") {
 			t.Errorf("%s: said %q; want a notice exactly if vm is left out", line, &said)
+		}
+		if code := cli.CodeOf(choice.Finish(a, nil)); (code == cli.ExitFailed) != (want == "metal") {
+			t.Errorf("%s: got exit code %d; want 3 exactly if vm is left out", line, code)
 		}
 	}
 }

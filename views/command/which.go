@@ -48,7 +48,7 @@ var choices = []choice{
 			{"cut the power and turn it on again", "ringside power cycle"},
 			{"recover a hung host, and save the evidence", "ringside hosts recover"},
 		},
-		remark: "By default, hosts reboot restarts up to 20 hosts at once. It waits for their services if you add --wait, or if it must keep half of a group of peers up.",
+		remark: "By default, hosts reboot restarts up to 20 hosts at once. It waits until their services work again, unless you add --wait 0.",
 	},
 	{
 		title: "Release or update software",

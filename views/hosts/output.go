@@ -24,6 +24,9 @@ func Outputs(t *kit.Theme, outcomes []hosts.Outcome) (lines []string) {
 		case hosts.Unknown:
 			glyph, style = t.Glyph.Unknown, t.Warn
 		}
+		if g.FoundNothing() {
+			glyph, style = t.Glyph.Unlit, t.Dim
+		}
 		head := style.And(t.Strong).Paint(glyph+" "+human.Count(len(g.Hosts), "host")) + "  " + fleet.Fold(g.Hosts)
 		if g.Error != "" {
 			head += "  " + style.Paint(g.Error)
@@ -68,7 +71,7 @@ func Tally(outcomes []hosts.Outcome) string {
 	done, failed := 0, 0
 	for _, o := range outcomes {
 		if o.State != hosts.Waiting {
-			if done++; o.State != hosts.Succeeded {
+			if done++; o.State != hosts.Succeeded && !o.FoundNothing() {
 				failed++
 			}
 		}

@@ -47,7 +47,10 @@ progress. The exit code is 3 unless every host was done.`}
 		if err := cli.CheckArgs(c, x, args, values); err != nil {
 			return err
 		}
-		picked, err := choice.Choose(a, args)
+		if err := choice.Check(args); err != nil {
+			return err
+		}
+		picked, err := choice.PickForRun(a, args)
 		if err != nil {
 			return err
 		}
@@ -59,7 +62,7 @@ progress. The exit code is 3 unless every host was done.`}
 				a.Complain("no reboot is due")
 			}
 			if len(picked) == 0 {
-				return ctx.Err()
+				return choice.Finish(a, ctx.Err())
 			}
 		}
 
@@ -67,7 +70,7 @@ progress. The exit code is 3 unless every host was done.`}
 		for _, h := range picked {
 			targets = append(targets, h.Target())
 		}
-		return a.Act(ctx, x, targets, &watch.State{}, values)
+		return choice.Finish(a, a.Act(ctx, x, targets, &watch.State{}, values))
 	})
 	return c
 }

@@ -57,7 +57,7 @@ func hostAction(a *cli.App, c *cobra.Command, id string, split func(args []strin
 		if !plans.ReadOnly(&fleet.Fleet{}, values["command"]) || (a.Flags.Yes && plans.MayRunLong(values["command"])) {
 			a.HostList.Wait = livestate.WaitAlways
 		}
-		picked, err := choice.Pick(a, args)
+		picked, err := choice.PickForRun(a, args)
 		if err != nil {
 			return err
 		}
@@ -70,14 +70,14 @@ func hostAction(a *cli.App, c *cobra.Command, id string, split func(args []strin
 		}
 		if direct != nil {
 			if done, err := direct(ctx, picked, values); done {
-				return err
+				return choice.Finish(a, err)
 			}
 		}
 		var targets []fleet.Target
 		for _, h := range picked {
 			targets = append(targets, h.Target())
 		}
-		return a.Act(ctx, x, targets, &watch.State{}, values)
+		return choice.Finish(a, a.Act(ctx, x, targets, &watch.State{}, values))
 	})
 	return c
 }
@@ -177,7 +177,7 @@ func runReadOnly(ctx context.Context, a *cli.App, picked []fleet.Host, values ac
 	err := a.PrintOutcomes(outcomes)
 	names = nil
 	for _, o := range outcomes {
-		if o.State != plans.Succeeded {
+		if o.State != plans.Succeeded && !o.FoundNothing() {
 			names = append(names, o.Host)
 		}
 	}

@@ -96,7 +96,7 @@ func completeProfiles(a *cli.App, _ *cobra.Command, _ []string, _ string) (out [
 type installChoice struct{ cli.HostChoice }
 
 func (c *installChoice) Targets(ctx context.Context, a *cli.App, args []string) ([]fleet.Target, *watch.State, error) {
-	picked, err := c.Pick(a, args)
+	picked, err := c.PickForRun(a, args)
 	if err != nil {
 		return nil, nil, err
 	}
