@@ -68,6 +68,15 @@ func (r *playbookRun) hasBegun(batch int) bool {
 	return slices.ContainsFunc(r.attempts, func(a attempt) bool { return a.play.HasBegun(batch) })
 }
 
+// lacksSecrets reports whether the run must start an Ansible, and no longer has all its variables.
+func (r *playbookRun) lacksSecrets() bool {
+	if !r.Options.AreSecretsLost() {
+		return false
+	}
+	job, err := r.last().play.State()
+	return err == nil && job.Phase == ssh.Absent
+}
+
 // attemptFor returns the attempt that answers for a host in a batch.
 func (r *playbookRun) attemptFor(batch int, host string) attempt {
 	for _, a := range slices.Backward(r.attempts) {
@@ -107,14 +116,23 @@ func (p *params) batchesAfter(finished int) []change.Batch {
 	return batches
 }
 
-// checkRepeats tells a resume what it repeats of a playbook.
+// checkRepeats tells a resume what it repeats of a playbook, or that it cannot start Ansible.
 func checkRepeats(_ context.Context, _ *actions.Env, plan *actions.Plan) actions.Answer {
 	runs := actions.DetailsOf[*playbookRun](plan)
-	if runs == nil || !plan.Continues() {
+	if runs == nil {
 		return actions.DoesNotApply
 	}
 
 	r := runs[0]
+	if !plan.Undo && r.lacksSecrets() {
+		block := actions.NewFinding("playbook/secret-lost", actions.Block, r.Change.Name, change.ErrSecretsLost.Error())
+		block.Firm = true
+		return actions.Found(block)
+	}
+	if !plan.Continues() {
+		return actions.DoesNotApply
+	}
+
 	byPlay := make([][]string, len(r.Plays))
 	for n, batch := range r.Batches {
 		byPlay[batch.Play-1] = append(byPlay[batch.Play-1], r.repeated(n)...)

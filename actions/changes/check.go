@@ -26,7 +26,8 @@ func (x *hostStep) check(ctx context.Context, progress actions.Progress, made []
 	}
 	x.running = r.Running
 
-	taskFailed := (x.play != 0 || x.run.Change.Ansible != "") && errors.As(failed, new(change.Stopped))
+	endedAtTask := errors.As(failed, new(change.Stopped)) || errors.As(failed, new(change.Declined))
+	taskFailed := (x.play != 0 || x.run.Change.Ansible != "") && endedAtTask
 	if failed == nil && x.run.Change.Script == "" { // a script does not report what it did
 		failed = x.agrees(progress, made)
 	}
@@ -47,6 +48,15 @@ func (x *hostStep) check(ctx context.Context, progress actions.Progress, made []
 	}
 	if failed == nil && !errors.As(elsewhere, new(owed)) {
 		failed = elsewhere
+	}
+
+	var untested []string
+	if err == nil && failed == nil && !x.midway {
+		done := made
+		if x.run.Change.Script != "" {
+			done = x.effects
+		}
+		untested, failed = x.testWrittenFiles(ctx, done, o.facts)
 	}
 	if err = cmp.Or(err, ctx.Err()); err != nil && !isBreakage(failed) {
 		return fmt.Errorf("the host could not be checked afterwards: %s; resume the run to try again", why(err))
@@ -87,6 +97,8 @@ func (x *hostStep) check(ctx context.Context, progress actions.Progress, made []
 		return errors.New(why(failed))
 	case len(o.stale) > 0:
 		return owed{errors.New("applied, " + change.Owes(o.stale))}
+	case len(untested) > 0 && elsewhere == nil && !x.continues:
+		progress.Note(actions.Notes{actions.NoteVerdict: {describeUntested(untested)}})
 	}
 	return elsewhere
 }
@@ -125,7 +137,8 @@ func (x *hostStep) closeRecord(r *change.Record, o outcome, failed error) {
 	case x.continues:
 		r.Open = true
 	default:
-		r.Applied, r.With, r.At = x.run.Revision, change.Behaviour(x.run.Change), x.env.Now()
+		r.NoteApplied(x.run.Change, x.run.Revision, x.run.Options)
+		r.At = x.env.Now()
 		r.Lost, r.Worked = "", ""
 		r.Unloaded = unitFiles(r.Unloaded).only(o.stale)
 	}

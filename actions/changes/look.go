@@ -23,6 +23,8 @@ type lookParams struct {
 	Revision string   `json:"revision"`
 	Hosts    []string `json:"hosts"`
 	Unmarked bool     `json:"unmarked,omitempty"` // no apply follows, so it also looks at hosts without a marker
+
+	Options change.Options `json:"options,omitzero"`
 }
 
 // previewAction records a preview as a run. The run has one step for all hosts and takes no
@@ -30,19 +32,24 @@ type lookParams struct {
 func previewAction(set func() *Set) actions.Action {
 	return actions.Action{
 		ID: PreviewID, Verb: "preview", Title: "Preview a change", Help: "Show what a change would do on its hosts.", Takes: fleet.KindChange, Looks: true,
-		Args: []actions.Arg{hostsArg, {Name: "reuse", Flag: true, Help: "skip hosts whose preview is still valid"}},
+		Args: append([]actions.Arg{hostsArg, {Name: "reuse", Flag: true, Help: "skip hosts whose preview is still valid"}}, optionArgs...),
+		Menu: optionsMenu,
 		Build: func(ctx context.Context, env *actions.Env, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
 			b, hosts, err := set().choose(targets[0].Name, args)
 			if err != nil {
 				return nil, err
 			}
-			f, at, err := current(ctx, env, b)
+			options, err := ParseOptions(b, args)
+			if err != nil {
+				return nil, err
+			}
+			f, at, err := current(ctx, env, b, options)
 			if err != nil {
 				return nil, err
 			}
 
 			reuse := args["reuse"] == "true"
-			p := lookParams{Change: b.Change.Name, Revision: f.Revision, Unmarked: !reuse}
+			p := lookParams{Change: b.Change.Name, Revision: f.Revision, Unmarked: !reuse, Options: options}
 			p.Hosts = slices.DeleteFunc(namesOf(hosts), func(host string) bool { return taken(f, host, at) })
 			if reuse {
 				p.Hosts = needPreview(b, f, p.Hosts, at)
@@ -84,10 +91,17 @@ func needPreview(b *change.Store, f *change.Facts, hosts []string, at change.Sit
 // ErrPreviewCancelled is the error of a Preview whose context ended.
 var ErrPreviewCancelled = errors.New("the preview was cancelled; nothing was applied")
 
-// Preview runs the preview that an apply needs, and waits for it. With reuse, it skips hosts whose
+// Preview runs the preview that an apply with these arguments needs, and waits for it. With reuse, it skips hosts whose
 // preview is still valid. The errors of single hosts are in their records.
-func Preview(ctx context.Context, env *actions.Env, reg *actions.Registry, runner *runner.Runner, c fleet.Target, hosts string, reuse bool, reason string, say func(string, ...any)) error {
-	plan, err := reg.Build(ctx, env, PreviewID, []fleet.Target{c}, actions.Args{"hosts": hosts, "reuse": strconv.FormatBool(reuse)})
+func Preview(ctx context.Context, env *actions.Env, reg *actions.Registry, runner *runner.Runner, c fleet.Target, apply actions.Args, reuse bool, reason string, say func(string, ...any)) error {
+	args := actions.Args{"hosts": apply["hosts"], "reuse": strconv.FormatBool(reuse)}
+	for _, arg := range optionArgs {
+		if value, isGiven := apply[arg.Name]; isGiven {
+			args[arg.Name] = value
+		}
+	}
+
+	plan, err := reg.Build(ctx, env, PreviewID, []fleet.Target{c}, args)
 	if errors.Is(err, actions.ErrNothingToDo) {
 		return nil
 	} else if err != nil {
@@ -133,6 +147,9 @@ func (s *Set) lookPlan(env *actions.Env, p lookParams) (*actions.Plan, error) {
 			return s.look(ctx, env, b, p, progress)
 		},
 	}}}
+	if options := p.Options.String(); options != "" {
+		plan.Title += ", with " + options
+	}
 	plan.Params, err = json.Marshal(p)
 	return plan, err
 }
@@ -149,7 +166,7 @@ func (s *Set) look(ctx context.Context, env *actions.Env, b *change.Store, p loo
 	if err := s.previewAll(ctx, env, b, p, at, progress); err != nil {
 		return err
 	}
-	f, at, err := current(ctx, env, b)
+	f, at, err := current(ctx, env, b, p.Options)
 	if err != nil {
 		return err
 	}

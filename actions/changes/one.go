@@ -50,7 +50,7 @@ func (s *Set) One(ctx context.Context, env *actions.Env, name string, host fleet
 
 // previewOne previews a change on one host, once any earlier job there has ended.
 func (s *Set) previewOne(ctx context.Context, env *actions.Env, store *change.Store, host fleet.Host, progress actions.Progress) (change.Group, error) {
-	facts, situation, err := current(ctx, env, store)
+	facts, situation, err := current(ctx, env, store, change.Options{})
 	if err != nil {
 		return change.Group{}, err
 	}
@@ -63,7 +63,7 @@ func (s *Set) previewOne(ctx context.Context, env *actions.Env, store *change.St
 		return change.Group{}, err
 	}
 
-	facts, situation, err = current(ctx, env, store) // the preview is in the store now
+	facts, situation, err = current(ctx, env, store, change.Options{}) // the preview is in the store now
 	if err != nil {
 		return change.Group{}, err
 	}
@@ -120,5 +120,5 @@ func (s *Set) Unverified(ctx context.Context, name string) string {
 	if err != nil {
 		return fleet.Reason(err)
 	}
-	return s.unverified(ctx, f)
+	return unverified(f, s.readTests(ctx, f))
 }

@@ -40,6 +40,8 @@ type params struct {
 	StopAt   int          `json:"stop_at"`
 	Tolerant bool         `json:"tolerant,omitempty"` // see actions.Comparing
 
+	Options change.Options `json:"options,omitzero"`
+
 	Settle time.Duration `json:"settle,omitempty"`
 	Strict bool          `json:"strict,omitempty"` // see hostStep
 	Facts  bool          `json:"facts,omitempty"`  // see change.Order
@@ -84,7 +86,8 @@ func (p *params) effects(host string) []change.Effect {
 func Actions(set func() *Set) []actions.Action {
 	return []actions.Action{previewAction(set), {
 		ID: ApplyID, Verb: "apply", Title: "Apply a change", Help: "Apply a previewed change: one host first, then in waves.", Takes: fleet.KindChange, Local: true,
-		Args: slices.Concat([]actions.Arg{hostsArg}, pacing, []actions.Arg{partialArg, unchangedArg}),
+		Args: slices.Concat([]actions.Arg{hostsArg}, pacing, []actions.Arg{partialArg, unchangedArg}, optionArgs),
+		Menu: optionsMenu,
 		Build: func(ctx context.Context, env *actions.Env, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
 			return set().build(ctx, env, targets[0].Name, args)
 		},
@@ -141,11 +144,12 @@ func among(hosts []fleet.Host, names []string) []fleet.Host {
 }
 
 // current reads the state that Judge needs.
-func current(ctx context.Context, env *actions.Env, b *change.Store) (*change.Facts, change.Situation, error) {
+func current(ctx context.Context, env *actions.Env, b *change.Store, options change.Options) (*change.Facts, change.Situation, error) {
 	f, err := b.Facts(ctx)
 	if err != nil {
 		return nil, change.Situation{}, err
 	}
+	f.Options = options
 	at, err := Present(ctx, env, b)
 	return f, at, err
 }
@@ -159,7 +163,11 @@ func (s *Set) buildOn(ctx context.Context, env *actions.Env, name string, args a
 	if err != nil {
 		return nil, err
 	}
-	f, at, err := current(ctx, env, b)
+	options, err := ParseOptions(b, args)
+	if err != nil {
+		return nil, err
+	}
+	f, at, err := current(ctx, env, b, options)
 	if err != nil {
 		return nil, err
 	}
@@ -168,7 +176,7 @@ func (s *Set) buildOn(ctx context.Context, env *actions.Env, name string, args a
 		return nil, err
 	}
 
-	*p = params{ID: actions.NewID(env.Now()), Created: env.Now(), Change: b.Change, Revision: f.Revision,
+	*p = params{ID: actions.NewID(env.Now()), Created: env.Now(), Change: b.Change, Revision: f.Revision, Options: options,
 		Settle: b.Change.Settling(), Facts: f.Files.NeedsFacts(), nested: p.nested}
 	p.StopAt, p.Tolerant = budget(args)
 	p.broken = slices.DeleteFunc(namesOf(hosts), func(host string) bool { return f.Records[host].Lost == "" && losses[host] == nil })
@@ -199,7 +207,9 @@ func (s *Set) buildOn(ctx context.Context, env *actions.Env, name string, args a
 	}
 
 	order = slices.Concat(order, p.checkBroken(f, hosts, ready, at.Holds), owed, p.Drains.Describe(), p.drainNotes, undrained)
-	if why := s.unverified(ctx, f); why != "" {
+	tests := s.readTests(ctx, f)
+	order = append(order, noteOptions(f, tests)...)
+	if why := unverified(f, tests); why != "" {
 		order = append(order, actions.NewFinding("verification", actions.Block, name, why))
 	} else if b.Change.NoStaging && fleet.IsProduction(b.Change.Environment) {
 		order = append(order, actions.NewFinding("verification/none", actions.Note, name, "has no staging environment, so production gets the change first"))
@@ -312,11 +322,13 @@ func (p *params) addPreviews(b *change.Store, groups []change.Group) (ready []st
 	return ready, findings
 }
 
-func (s *Set) unverified(ctx context.Context, f *change.Facts) string {
-	if !fleet.IsProduction(f.Change.Environment) || f.Change.NoStaging {
-		return ""
+func needsTest(c fleet.Change) bool { return fleet.IsProduction(c.Environment) && !c.NoStaging }
+
+// readTests returns the changes that may have tested f, if that needs a test.
+func (s *Set) readTests(ctx context.Context, f *change.Facts) (others []*change.Facts) {
+	if !needsTest(f.Change) {
+		return nil
 	}
-	var others []*change.Facts
 	for _, b := range s.Stores {
 		if !fleet.IsProduction(b.Change.Environment) {
 			if o, err := b.Facts(ctx); err == nil {
@@ -324,11 +336,18 @@ func (s *Set) unverified(ctx context.Context, f *change.Facts) string {
 			}
 		}
 	}
-	if change.Verified(f, others) {
+	return others
+}
+
+func unverified(f *change.Facts, others []*change.Facts) string {
+	if !needsTest(f.Change) || change.Verified(f, others) {
 		return ""
 	}
 
 	text := "revision " + change.Short(f.Revision) + " has not been applied cleanly in verification, with the same arguments; apply it there first"
+	if selection := f.Options.Selection(); selection != "" {
+		text += ", with " + selection
+	}
 	if owing := change.DescribeOwing(f, others); owing != "" {
 		return "revision " + change.Short(f.Revision) + " has been applied in verification, but " + owing + "; restart or reload that first"
 	}
@@ -399,6 +418,9 @@ func (s *Set) plan(env *actions.Env, p *params, earlier []actions.StepRecord) (*
 		plan.Outcome += " Its preview shows no stop or restart."
 	}
 	plan.Title = fmt.Sprintf("apply %s %s to %s", p.Change.Name, change.Short(p.Revision), where(withSteps))
+	if options := p.Options.String(); options != "" {
+		plan.Title += ", with " + options
+	}
 	plan.Params, err = json.Marshal(p)
 	return plan, err
 }
@@ -406,12 +428,24 @@ func (s *Set) plan(env *actions.Env, p *params, earlier []actions.StepRecord) (*
 func addToVerdict(step *actions.Step, line string) {
 	do := step.Do
 	step.Do = func(ctx context.Context, progress actions.Progress) error {
-		err := do(ctx, progress)
-		if err == nil { // a step that failed has notes of its own, which this would replace
-			progress.Note(actions.Notes{actions.NoteVerdict: {line}})
+		own := &noteKeeper{Progress: progress}
+		err := do(ctx, own)
+		if err == nil {
+			progress.Note(own.notes.With(actions.NoteVerdict, append(slices.Clip(own.notes[actions.NoteVerdict]), line)...))
 		}
 		return err
 	}
+}
+
+// noteKeeper remembers a step's latest notes, since the next ones replace them.
+type noteKeeper struct {
+	actions.Progress
+	notes actions.Notes
+}
+
+func (k *noteKeeper) Note(notes actions.Notes) {
+	k.notes = notes
+	k.Progress.Note(notes)
 }
 
 // hostSteps returns a plan with one step for each host of p.Waves.

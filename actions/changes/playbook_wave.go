@@ -251,7 +251,7 @@ func (w *wave) ensureAnsible(holds change.Holds) error {
 		return w.play.WhyEnded(job)
 	}
 
-	whole := change.Order{Hosts: map[string]string{}, Holds: holds, Facts: w.params.Facts, Batches: w.run.last().batches}
+	whole := change.Order{Hosts: map[string]string{}, Holds: holds, Facts: w.params.Facts, Options: w.params.Options, Batches: w.run.last().batches}
 	for _, batch := range w.params.Batches {
 		for _, host := range batch.Hosts {
 			whole.Hosts[host] = change.NotIdentified

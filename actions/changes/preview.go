@@ -135,6 +135,7 @@ func (s *Set) previewAll(ctx context.Context, env *actions.Env, b *change.Store,
 	if f.Revision != asked.Revision {
 		return errors.New("its files have changed in the meantime; start a new preview")
 	}
+	f.Options = asked.Options
 	losses, err := actions.ReadLosses(ctx, env.Ledger)
 	if err != nil {
 		return err
@@ -161,7 +162,7 @@ func (s *Set) previewAll(ctx context.Context, env *actions.Env, b *change.Store,
 		return previewOnHost(running, b, run, bundle, p)
 	}
 	if b.Change.Playbook != "" {
-		all := &dryRun{meeting: newMeeting(len(hosts)), store: b, id: id, asked: namesOf(hosts), order: change.Order{Preview: true, Holds: at.Holds, Facts: bundle.NeedsFacts()}}
+		all := &dryRun{meeting: newMeeting(len(hosts)), store: b, id: id, asked: namesOf(hosts), order: change.Order{Preview: true, Holds: at.Holds, Facts: bundle.NeedsFacts(), Options: f.Options}}
 		preview = func(run change.Run, p *change.Preview, admitted error) error {
 			return all.preview(running, run.Host, p, admitted)
 		}
@@ -169,7 +170,7 @@ func (s *Set) previewAll(ctx context.Context, env *actions.Env, b *change.Store,
 	for _, h := range hosts {
 		wg.Go("preview on "+h.Name, func() {
 			defer b.SetBusy(h.Name, false)
-			run := change.Run{Change: b.Change, Revision: f.Revision, Host: s.hosts[h.Name].Host, ID: id, Preview: true, Several: len(b.Hosts) > 1}
+			run := change.Run{Change: b.Change, Revision: f.Revision, Options: f.Options, Host: s.hosts[h.Name].Host, ID: id, Preview: true, Several: len(b.Hosts) > 1}
 			p := &change.Preview{Key: f.Key()}
 			run.Held, p.Held = at.Holds.Units(h.Name, b.Units[h.Name])
 			run.Unmarked = asked.Unmarked && fleet.SameEnvironment(cmp.Or(h.Environment, b.Change.Environment), b.Change.Environment)
@@ -217,7 +218,7 @@ func (s *Set) previewAll(ctx context.Context, env *actions.Env, b *change.Store,
 				if unwell != nil && (r.Open || r.Failed != "") {
 					r.Failed, r.Open = why(unwell), false
 				}
-				note(r, b, h.Name, f.Revision, p, unwell != nil)
+				note(r, b, h.Name, f, p, unwell != nil)
 				r.Started = slices.Compact(slices.Sorted(slices.Values(slices.Concat(r.Started, started))))
 			})
 			mu.Lock()
@@ -262,7 +263,7 @@ func (s *Set) admit(ctx context.Context, b *change.Store, run change.Run, bundle
 	if p.Refused = cmp.Or(p.Refused, bundle.Unfit(b.Change)); p.Refused != "" {
 		return nil
 	}
-	if p.Hold, p.HoldHidden, err = agentHold(ctx, run); err != nil || p.Hold != "" {
+	if p.Hold, p.HoldHidden, err = puppetHold(ctx, run); err != nil || p.Hold != "" {
 		p.Refused = p.Hold
 		return err
 	}
@@ -311,7 +312,7 @@ func previewOnHost(ctx context.Context, b *change.Store, run change.Run, bundle 
 
 // note stores a preview in a record. A preview with no effects proves that the host is up to
 // date, unless the last run failed and the host has not recovered: a restart may then be an outage.
-func note(r *change.Record, b *change.Store, host, revision string, p *change.Preview, suffers bool) {
+func note(r *change.Record, b *change.Store, host string, f *change.Facts, p *change.Preview, suffers bool) {
 	if r.Preview = p; p.Error+p.Refused != "" {
 		return
 	}
@@ -336,9 +337,11 @@ func note(r *change.Record, b *change.Store, host, revision string, p *change.Pr
 	})
 	if len(p.Effects) == 0 && !suffers {
 		r.Lost, r.Worked, r.Unloaded = "", "", unitFiles(r.Unloaded).only(r.Owed)
-		if r.Open, r.Failed, r.With = false, "", change.Behaviour(b.Change); r.Applied != revision {
-			r.Applied, r.At = revision, p.At
+		r.Open, r.Failed = false, ""
+		if r.Applied != f.Revision {
+			r.At = p.At
 		}
+		r.NoteApplied(b.Change, f.Revision, f.Options)
 	}
 }
 

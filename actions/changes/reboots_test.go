@@ -44,7 +44,7 @@ func TestRebootsLeaveARoleAHost(t *testing.T) {
 func TestMissedRebootIsRemembered(t *testing.T) {
 	r := change.Record{Failed: "the handler failed", OldBoot: "first"}
 	for _, c := range []struct{ boot, want string }{{"first", "still needs a reboot, which a failed run skipped"}, {"second", ""}} {
-		note(&r, &change.Store{}, "h1", "abc", &change.Preview{Boot: c.boot}, false)
+		note(&r, &change.Store{}, "h1", &change.Facts{Revision: "abc"}, &change.Preview{Boot: c.boot}, false)
 		if got := r.Trouble(change.Situation{}); got != c.want {
 			t.Errorf("in the %s boot: got %q, want %q", c.boot, got, c.want)
 		}

@@ -62,6 +62,7 @@ func (s *Set) newHostStep(env *actions.Env, b *change.Store, p *params, host str
 
 	run := NewRun(b, h.Host, p.Revision, p.ID, p.effects(host)) // the first play may touch the files of any
 	run.Change = p.Change
+	run.Options = p.Options
 	return &hostStep{set: s, env: env, store: b, run: run, effects: effects, settle: p.Settle, strict: p.Strict, owedBefore: p.Owed[host], nested: p.nested, brokeClient: p.brokeClient, restored: new(atomic.Bool), restarts: p.restarts}, nil
 }
 
@@ -252,7 +253,7 @@ func (x *hostStep) admit(ctx context.Context) (map[string]int, error) {
 	if refusal := change.Refusal(x.run.Change, x.run.Host.Spec(), facts.Marker); refusal != "" {
 		return nil, errors.New("left alone: " + refusal)
 	}
-	if hold, _, err := agentHold(ctx, x.run); err != nil || hold != "" {
+	if hold, _, err := puppetHold(ctx, x.run); err != nil || hold != "" {
 		return nil, cmp.Or(err, errors.New("left alone: "+hold))
 	}
 
@@ -269,10 +270,10 @@ func (x *hostStep) admit(ctx context.Context) (map[string]int, error) {
 	return before, nil
 }
 
-func agentHold(ctx context.Context, run change.Run) (hold string, isHidden bool, _ error) {
+func puppetHold(ctx context.Context, run change.Run) (hold string, isHidden bool, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, callLimit)
 	defer cancel()
-	return run.AgentHold(ctx)
+	return run.PuppetHold(ctx)
 }
 
 func (x *hostStep) holds(ctx context.Context) (change.Holds, error) {

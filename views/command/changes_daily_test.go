@@ -26,7 +26,7 @@ func TestVerdictNamesHeldHost(t *testing.T) {
 	b := scriptBench(t, 2, "")
 	b.write("files/run", shellChange(8, "restart swiftd", "etc/init.d/swiftd restart"))
 	b.want(0, "hold add h2 --reason test --for 1h")
-	b.want(0, "apply c -y", "Not in the plan: h2.")
+	b.want(cli.ExitFailed, "apply c -y", "Not in the plan: h2.")
 }
 
 func TestEachKindOfRestartHasACanary(t *testing.T) {
@@ -64,7 +64,7 @@ func TestDisabledAgentIsAHold(t *testing.T) {
 	b := toolBench(t, 1, "puppet: site.pp, program: openvox")
 	b.write("files/site.pp", "")
 	b.Write("h1", "var/cache/puppet/state/agent_disabled.lock", `{"disabled_message":"testing a new disk"}`)
-	b.want(0, "apply c"+anyway, "on hold (Puppet's agent is disabled: testing a new disk)")
+	b.want(cli.ExitFailed, "apply c"+anyway, "on hold (Puppet's agent is disabled: testing a new disk)")
 }
 
 func TestPlanReadsTheInventoryAgain(t *testing.T) {

@@ -2,6 +2,7 @@ package command
 
 import (
 	"fmt"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -319,4 +320,66 @@ func TestRollbackRestoresADirectorysMode(t *testing.T) {
 	b.want(cli.ExitFailed, "runs rollback "+b.lastRun()+anyway, "no backup of")
 	b.in("h1", "stat -c %a uploads >mode")
 	b.has("h1", "mode", "755")
+}
+
+// Promise (consent): A playbook never runs past a pause that waits for a person.
+func TestPlaybookNeverSkipsAQuestion(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		name, pause, flags string
+		code               int
+		says, ran          string
+	}{
+		{"always", `pause: {prompt: Check the data}`, "", cli.ExitFailed, `waits for a person ("Check the data")`, "absent"},
+		{"only in a real run", `pause: {}, when: not ansible_check_mode`, "", cli.ExitFailed, "waits for a person", "absent"},
+		{"after a command", `pause: {}, when: moved is changed`, "", cli.ExitFailed, "if its condition holds", "migrate"},
+		{"skipped", `pause: {}, when: ask | default(true) | bool`, " -e ask=no", 0, "", "migrate delete"},
+		{"timed", `pause: {seconds: 1, prompt: Wait}`, "", 0, "", "migrate delete"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			b := playbookBench(t, `- {hosts: db, tasks: [{LOG(migrate), register: moved}, {`+c.pause+`}, {LOG(delete)}]}`)
+			b.want(c.code, "apply c h4"+anyway+c.flags, c.says)
+			b.has("h4", "log", c.ran)
+		})
+	}
+}
+
+func TestPlaybookGetsVariablesAndTags(t *testing.T) {
+	b := playbookBench(t, `
+- hosts: db
+  tasks:
+  - {LOG(app {{ release }} {{ db.port + 1 }} {{ colour }}), name: "release {{ release }}", tags: app}
+  - {LOG(slow), tags: [app, slow]}
+  - {LOG(other)}`)
+	b.write("files/vars.yml", "colour: green\n")
+	const flags = `-e release=2 -e {"db":{"port":5432}} -e @vars.yml --tags app --skip-tags slow`
+
+	b.tool(append([]string{"ansible-playbook", "site.yml"}, strings.Fields(flags)...)...)
+	want := fmt.Sprint(b.takeLogs())
+	b.want(cli.ExitPlanned, "apply c h4 --dry-run "+strings.Replace(flags, "=2", "=1", 1), "release 1")
+	b.want(0, "apply c h4"+anyway+" "+flags, "release 2")
+	if got := fmt.Sprint(b.takeLogs()); got != want {
+		t.Errorf("got %q\nAnsible alone: %q", got, want)
+	}
+	b.want(0, "changes show c h4", "applied only with --tags app --skip-tags slow")
+}
+
+// Promise (secrets): A secret in a playbook's -e reaches its hosts, and is neither shown nor stored.
+func TestPlaybookStoresNoSecretVariable(t *testing.T) {
+	b := playbookBench(t, `- {hosts: db, tasks: [{LOG(set {{ admin_pin }}), name: "set {{ admin_pin }}"}, debug: {var: admin_pin}]}`)
+	out := b.want(0, "apply c h4 -e admin_pin=Tr0ub4dor3"+anyway)
+	b.has("h4", "log", "set Tr0ub4dor3")
+
+	if out += b.want(0, "runs show "+b.lastRun(), "admin_pin=********"); strings.Contains(out, "Tr0ub4dor3") {
+		t.Errorf("the output has the secret:\n%s", out)
+	}
+	err := filepath.WalkDir(filepath.Join(b.dir, "ringside"), func(path string, _ fs.DirEntry, err error) error {
+		if text, _ := os.ReadFile(path); strings.Contains(string(text), "Tr0ub4dor3") {
+			t.Errorf("%s has the secret", path)
+		}
+		return err
+	})
+	if err != nil {
+		t.Error(err)
+	}
 }

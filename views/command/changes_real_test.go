@@ -178,6 +178,8 @@ func TestRealSystemdAccidents(t *testing.T) {
 	})
 	t.Run("quiet failures", quietFailures)
 	t.Run("bare manifests", bareManifests)
+	t.Run("noop", hostsOwnNoop)
+	t.Run("configuration tests", unloadedConfiguration)
 	t.Run("puppet", func(t *testing.T) {
 		b := systemdBench(t, "puppet", "puppet: manifests")
 		b.writeAll(map[string]string{
@@ -188,7 +190,7 @@ func TestRealSystemdAccidents(t *testing.T) {
 			"site/profile/manifests/swift.pp":        "class profile::swift { service { 'swiftd': ensure => running, provider => systemd } }",
 			"manifests/00-every-host-has-profile.pp": "include profile::swift\n",
 		})
-		b.in("s004", "printf '[main]\\nnoop = true\\n' >etc/puppet/puppet.conf")
+		b.in("s004", "printf '[agent]\\nnoop = true\\n' >etc/puppet/puppet.conf") // not for puppet apply
 		b.troubles("s004", "s005", "s006", "manifests/site.pp",
 			`file { '/etc/swiftd.conf': content => "workers = ${lookup('workers')}\n" } ~> Service['swiftd']`,
 			`file { '/etc/swiftd.conf': content => "workers = 16\n" }`+"\nexec { 'kick': command => '/etc/init.d/swiftd start', unless => '/etc/init.d/swiftd status' }\n", true)
@@ -199,4 +201,30 @@ func TestRealSystemdAccidents(t *testing.T) {
 		b.write("files/manifests/site.pp", "file {")
 		b.want(cli.ExitFailed, "apply c s006", "Syntax error at end of input")
 	})
+}
+
+// unloadedConfiguration writes files without a reload, for a daemon whose unit has no test and for no daemon.
+func unloadedConfiguration(t *testing.T) {
+	b := systemdBench(t, "sh", "script: run, dry_run: -n")
+	for _, host := range []string{"s004", "s005"} {
+		b.in(host, `mkdir -p etc/php/8.2/fpm; echo good >etc/php/8.2/fpm/www.conf
+cat >usr/sbin/php-fpm8.2 <<'END'
+#!/bin/sh
+[ "$2" = -t ] || exec sleep 9999
+grep -q good /etc/php/8.2/fpm/www.conf || { echo "unknown entry"; exit 78; }
+END
+chmod +x usr/sbin/php-fpm8.2
+printf '[Service]\nExecStart=/usr/sbin/php-fpm8.2 --nodaemonize\n' >etc/systemd/system/php8.2-fpm.service
+systemctl daemon-reload; systemctl start php8.2-fpm`)
+	}
+	writes := func(text string) string {
+		return "#!/bin/sh\nfor f in /etc/php/8.2/fpm/www.conf /etc/app.conf; do [ \"$1\" = -n ] && echo $f || echo " + text + " >$f; done\n"
+	}
+
+	b.write("files/run", writes("good too"))
+	b.want(0, "apply c s004 s005"+anyway, "Not checked: /etc/app.conf, which no test has read.")
+
+	b.write("files/run", writes("typo"))
+	b.want(cli.ExitFailed, "apply c s004 s005"+anyway, "php8.2-fpm could not start with its new configuration", "unknown entry")
+	b.has("s005", "etc/php/8.2/fpm/www.conf", "good too")
 }

@@ -117,7 +117,11 @@ func (b *changeBench) troubles(normal, held, wrong, entry, proper, sloppy string
 	}
 	b.want(cli.ExitFailed, "apply c --dry-run", wrong+"  marker says verification, nothing was sent", held+"  "+says, "! restart swiftd")
 	b.is(normal, "workers = 4 running")
-	b.want(0, "apply c "+normal+" "+held+yes)
+	if puppet {
+		b.want(0, "apply c "+normal+" "+held+yes)
+	} else {
+		b.want(cli.ExitFailed, "apply c "+normal+" "+held+yes, "Not in the plan: "+held)
+	}
 	b.is(normal, "workers = 8 running")
 	b.is(held, after)
 	b.want(0, "changes show c "+normal, normal+"  up to date")

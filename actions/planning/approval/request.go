@@ -41,7 +41,7 @@ func NewRequest(ctx context.Context, env *actions.Env, r *actions.Registry, a ac
 
 // storableOrder returns the order, or nil if it has a command line or variables, which may hold a password.
 func storableOrder(o *actions.Order) *actions.Order {
-	if o == nil || o.Args["command"] != "" || o.Args["set"] != "" {
+	if o == nil || o.Args["command"]+o.Args["set"]+o.Args["extra-vars"] != "" {
 		return nil
 	}
 	return o

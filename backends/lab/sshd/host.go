@@ -146,7 +146,7 @@ func (h *Host) script(name string, args []string, input string) (out string, cod
 		delete(h.Files, args[0])
 	case "report":
 		out = "ringside:report\n" + h.report
-	case "agent":
+	case "agent", "noop":
 		out = "ringside:"
 	case "readable":
 		out = "ringside:" + confFile + "\nringside:" + sysctlFile + "\n"

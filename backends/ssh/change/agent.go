@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"slices"
 	"strings"
 
 	"ringside/backends/ssh"
@@ -23,13 +24,38 @@ while f=${f%/*}; [ "${f#/}" != "$f" ]; do [ ! -d "$f" ] || [ -x "$f" ] || hidden
 done
 printf %s "$hidden"`
 
-// AgentHold returns the hold that a disabled agent puts on a change with Puppet, or "". puppet apply
-// would ignore it. isHidden means that this login may not look where the lock would be.
-func (r Run) AgentHold(ctx context.Context) (hold string, isHidden bool, _ error) {
+// readNoop runs its arguments, which ask Puppet for its setting. That takes seconds too, so it first looks
+// for the word in the usual files, and in any that the arguments name.
+const readNoop = `r=${RINGSIDE_ROOT-} mentions=
+for f in "$r/etc/puppet" "$r/etc/puppetlabs/puppet" "$HOME/.puppet/etc" "$HOME/.puppetlabs/etc/puppet" "$@"; do
+[ ! -d "$f" ] || f=$f/puppet.conf
+if grep -Eqs '^[[:space:]]*noop' -- "$f"; then mentions=yes; fi
+done
+noop=
+[ -z "$mentions" ] || noop=$("$@" noop </dev/null) || exit
+printf 'ringside:%s' "$noop"`
+
+// PuppetHold returns the hold that a host's own Puppet puts on a change, or "". isHidden means that this
+// login may not look whether its agent is disabled.
+func (r Run) PuppetHold(ctx context.Context) (hold string, isHidden bool, err error) {
 	if r.Change.Puppet == "" {
 		return "", false, nil
 	}
+	hold, isHidden, err = r.agentHold(ctx)
+	if hold != "" || err != nil || slices.Contains(r.Change.Args, "--no-noop") {
+		return hold, isHidden, err
+	}
 
+	// Root and other users have different files, so this asks as the user who would apply the change.
+	noop, err := r.Host.Answer(ctx, ssh.Script{Name: "noop", Text: readNoop, Args: printSettings(r.Change), Sudo: r.Change.Sudo})
+	if string(noop) == "true" {
+		return "on hold (its puppet.conf sets noop)", false, nil
+	}
+	return "", isHidden, err
+}
+
+// agentHold returns the hold of a disabled agent, which puppet apply would ignore.
+func (r Run) agentHold(ctx context.Context) (hold string, isHidden bool, _ error) {
 	out, err := r.Host.Answer(ctx, ssh.Script{Name: "agent", Text: readAgentLock, Args: []string{cmp.Or(r.Change.Program, "puppet")},
 		Sudo: r.Change.Sudo || r.Host.Spec().SSH.Sudo})
 	text, disabled := strings.CutPrefix(string(out), "disabled\n")

@@ -74,7 +74,7 @@ func ansibleCommand(r Run) string {
 cat >"$out/ringside.py" <<'PYTHON' || exit
 ` + plugin + `PYTHON
 export LANG="${LANG:-C.UTF-8}" ANSIBLE_NOCOLOR=1 ANSIBLE_FORCE_COLOR=0 ANSIBLE_CALLBACK_PLUGINS="$out" RINGSIDE_OUT="$out"
-` + shellquote.Join(append(args, r.Change.Args...)...) + ` -i "$out/inventory" ` + shellquote.Join("./"+r.Change.Ansible)
+` + shellquote.Join(slices.Concat(args, r.Change.Args, r.Options.args())...) + ` -i "$out/inventory" ` + shellquote.Join("./"+r.Change.Ansible)
 }
 
 // event is a line of the report that the plugin writes.
@@ -90,6 +90,7 @@ type event struct {
 	Ran                                            bool   // it has really changed something, in a dry run
 	Tree, Once, Become                             bool
 	Blind, New, Existed                            bool // see Effect
+	MayAsk                                         bool // see Effect
 	Step                                           int  // the task's number
 	Picked                                         bool // it ran here, under a condition that may exclude other hosts
 
@@ -130,6 +131,7 @@ func (e event) effect() (x Effect, ok bool) {
 		x.Kind, x.Diff = Command, nil
 	case e.Blind && !e.Changed:
 		x.Blind = true
+		x.MayAsk = e.MayAsk
 		if e.namesOneFile() { // so that it is backed up
 			x.Kind, x.Name = File, e.Path
 		}

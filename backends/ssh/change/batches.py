@@ -118,7 +118,7 @@ class Pace:
         written = str(play.get_ds().get("hosts"))
 
         write(play=self.play, outline=dict(
-            name=play.get_name(),
+            name=mask(play.get_name(), given_secrets),
             listed=[in_fleet(h.name) for h in inventory.get_hosts(play.hosts, ignore_limits=True, ignore_restrictions=True)],
             batches=[[in_fleet(h.name) for h in batch] for batch in own],
             serial=bool(play.serial),
@@ -240,6 +240,11 @@ class Pace:
             ways.add(frozenset(text for text in picking if variable in words_in(text)))
             if len(ways) > 1:
                 self.tie("conditions on a result that a dry run cannot see")
+
+    def has_unseen_condition(self, task: Task) -> bool:
+        """Reports whether a task's conditions read a result or a fact that the real run may set differently."""
+        doubtful = (self.unseen | self.of_check_mode) - {"ansible_check_mode"}
+        return bool(doubtful & words_in(conditions_of(task)))
 
     def hangs_on_check_mode(self, task: Task, variables: Values) -> bool:
         """Reports whether a task's conditions reach ansible_check_mode through other variables."""

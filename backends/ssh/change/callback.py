@@ -98,6 +98,15 @@ def reboots(task: Task) -> bool:
     return module_of(task) == "reboot" or bool(REBOOT.search(command))
 
 
+def waits_for_person(task: Task) -> bool:
+    return module_of(task) == "pause" and task.args.get("seconds") is None and task.args.get("minutes") is None
+
+
+def describe_pause(task: Task) -> str:
+    prompt = ' ("%.200s")' % mask(str(task.args["prompt"])) if task.args.get("prompt") and not task.no_log else ""
+    return 'task "%s" waits for a person%s, and nobody can answer; skip it with a condition or --skip-tags, or give it seconds' % (mask(task.get_name()), prompt)
+
+
 def existed(r: Values) -> bool:
     """Reports whether the result of the file module is about something that was there before."""
     before: Any = r["diff"].get("before") if hasattr(r.get("diff"), "get") else None
@@ -204,6 +213,8 @@ class CallbackModule(CallbackBase):
         """Reports whether a real run may change something where the dry run saw nothing."""
         if not task.check_mode:
             return False
+        if waits_for_person(task):  # its condition was judged as in a real run
+            return False
         if passed_over:
             directly = "ansible_check_mode" in str(r.get("false_condition", task.when))
             return (directly or os.path.exists(hidden(host, task))) and module_of(task) not in REPORTERS
@@ -246,6 +257,9 @@ class CallbackModule(CallbackBase):
             delegated = r.get("_ansible_delegated_vars") or {}
             unchecked = bool(r.get("skipped", skipped) and "skip_reason" not in r and "skipped_reason" not in r and ("censored" not in r or os.path.exists(begun(host, whole))))
             passed_over = bool(r.get("skipped", skipped)) and not unchecked
+            if waits_for_person(task) and not r.get("skipped", skipped) and not failed and OURS:
+                stop(describe_pause(task))  # without a terminal, Ansible has not waited; the next task has yet to start
+            may_ask = bool(task.check_mode and waits_for_person(task) and pace.has_unseen_condition(task))
             if unchecked:
                 pace.unseen.update(registered_by(whole))
             step, picks, excused = self.steps.get(whole._uuid, (0, False, False))
@@ -259,12 +273,13 @@ class CallbackModule(CallbackBase):
                 host=host,
                 on=on,
                 play=len(self.started),
-                task=task.get_name(),
+                task=mask(task.get_name(), given_secrets),
                 module=module_of(task),
                 changed=bool(r.get("changed") or starts_again),
                 ran=bool(r.get("changed") and context.CLIARGS.get("check") and not task.check_mode),
                 unchecked=unchecked,
-                blind=bool(ignored and excused or self.is_blind(host, task, args, r, passed_over)),
+                mayask=may_ask,
+                blind=bool(may_ask or ignored and excused or self.is_blind(host, task, args, r, passed_over)),
                 new=bool(r.get("new_service")),
                 existed=existed(r),
                 step=step,
@@ -281,7 +296,7 @@ class CallbackModule(CallbackBase):
                 state=str(args.get("state") or ""),
                 once=bool(task.run_once and task.changed_when not in (False, [False])),
                 become=bool(task.become),
-                diff=self._get_diff(r["diff"]) if r.get("changed") and r.get("diff") else "",
+                diff=mask(self._get_diff(r["diff"]), given_secrets) if r.get("changed") and r.get("diff") else "",
             )
 
     def v2_runner_on_ok(self, result: Result) -> None:
@@ -296,7 +311,7 @@ class CallbackModule(CallbackBase):
 
     def v2_runner_on_unreachable(self, result: Result) -> None:
         host, task, values = parts_of(result)
-        write(host=host, task=task.get_name(), unreachable=True, message=complaint_in(values))
+        write(host=host, task=mask(task.get_name(), given_secrets), unreachable=True, message=complaint_in(values))
 
     def v2_playbook_on_start(self, playbook: Any) -> None:
         self.plays += tuple(playbook.get_plays())
@@ -326,7 +341,7 @@ class CallbackModule(CallbackBase):
         self.early = True
 
     def v2_playbook_on_vars_prompt(self, varname: str, *args: Any, **more: Any) -> None:
-        write(refused="the playbook asks for %s, and nobody can answer; set it with -e in args" % varname)
+        write(refused="the playbook asks for %s, and nobody can answer; set it with -e" % varname)
 
     def v2_playbook_on_stats(self, stats: Stats) -> None:
         bad = failed_hosts(stats)

@@ -30,7 +30,7 @@ func labels(effects []Effect, pick func(Effect) bool) (out []string) {
 func Lasting(effects []Effect, units []fleet.Unit) (files, others []string) {
 	return labels(effects, func(e Effect) bool { return e.Lost }), labels(effects, func(e Effect) bool {
 		isChecked := (e.Kind == Restart && e.Host == "") || slices.ContainsFunc(units, func(u fleet.Unit) bool { return e.On(u, Start, Stop) })
-		return !e.Lost && (e.isNewDirectory() || e.Kind != File) && !isChecked
+		return !e.Lost && (e.isNewDirectory() || e.Kind != File) && !isChecked && !e.MayAsk
 	})
 }
 

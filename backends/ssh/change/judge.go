@@ -87,6 +87,13 @@ type Group struct {
 	Says     string   `json:"says"`
 	Warnings []string `json:"warnings"`
 	Effects  []Effect `json:"effects"`
+
+	onlyUnitsHeld bool // they are Held, but have all of the change that their units' holds allow
+}
+
+// IsLeftOut reports whether the hosts lack the change, and a run would not bring it to them.
+func (g Group) IsLeftOut() bool {
+	return !g.onlyUnitsHeld && !slices.Contains([]State{Ready, Current, Owing}, g.State)
 }
 
 // Text returns the group's line in a summary.
@@ -201,6 +208,13 @@ func (b *Store) judge(f *Facts, host string, s Situation) Group {
 		if g.State, g.Says = Owing, Owes(r.Owed); len(s.Holds.Free(host, r.Owed)) == 0 {
 			g.Says += "; " + s.Holds[host+"/"+r.Owed[0]]
 		}
+	case r.Applied == f.Revision && !r.hasRun(f.Options):
+		g.State, g.Says = Due, "applied only with "+human.Few(r.listSelections(), 3)
+		if r.hasRun(Options{}) {
+			g.Says = "not previewed with these tags"
+		}
+	case r.Applied == f.Revision && r.Values != nil:
+		g.State, g.Says = Current, "up to date, with "+describeValues(r.Values)
 	case r.Applied == f.Revision:
 		g.State, g.Says = Current, "up to date"
 	case p != nil && p.Refused+p.Error != "":
@@ -299,11 +313,15 @@ func (b *Store) foresee(host string, p *Preview, holds Holds) Group {
 			blind++
 		}
 	}
+	if asking := labels(g.Effects, func(e Effect) bool { return e.MayAsk }); asking != nil {
+		g.Warnings = append(g.Warnings, "the run fails at "+human.Few(asking, 3)+" if its condition holds, because nobody can answer it")
+	}
 	if commands > 0 {
 		g.Warnings = append(g.Warnings, "runs "+human.Count(commands, "command")+" that cannot be previewed")
 	}
 	if g.Says = human.Count(len(g.Effects), "change"); len(g.Effects) == 0 {
 		g.State, g.Says = Held, "nothing else to change"
+		g.onlyUnitsHeld = true
 	}
 	if unseen := human.Count(blind, "task") + " that a dry run cannot see"; blind > 0 && blind == len(g.Effects) {
 		g.Says = unseen
@@ -363,7 +381,29 @@ func Verified(f *Facts, others []*Facts) bool {
 
 // hasSameAs reports whether the change own has applied the files of f, with the arguments of f.
 func (r Record) hasSameAs(f *Facts, own fleet.Change) bool {
-	return r.Applied == f.Revision && cmp.Or(r.With, Behaviour(own)) == Behaviour(f.Change)
+	return r.Applied == f.Revision && cmp.Or(r.With, Behaviour(own)) == Behaviour(f.Change) && r.hasRun(f.Options)
+}
+
+// CompareWithTest names the values of -e that differ from those of the most similar test in a verification
+// environment.
+func CompareWithTest(f *Facts, others []*Facts) (differences []string) {
+	for _, o := range others {
+		for _, host := range slices.Sorted(maps.Keys(o.Records)) {
+			r := o.Records[host]
+			if fleet.CareOf(o.Change.Environment) != fleet.Verification || !r.hasSameAs(f, o.Change) {
+				continue
+			}
+
+			found := compareValues(f.Options.Values, r.Values)
+			if found == nil {
+				return nil
+			}
+			if differences == nil || len(found) < len(differences) {
+				differences = found
+			}
+		}
+	}
+	return differences
 }
 
 // DescribeOwing names a host in a verification environment that has the same files, but owes a restart.

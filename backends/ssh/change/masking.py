@@ -9,7 +9,16 @@ SECRET_NAME = re.compile(r"(?i)(pass(word|wd|phrase)|secret|token|credentials?|a
 URL_PASSWORD = re.compile(r"://[^/\s:@]*:([^/\s]+)@")
 SHORTEST_SECRET = 6  # a shorter one would mask parts of plain words
 OF_ANSIBLE = ("hostvars", "vars", "groups", "ansible_facts")
-known_secrets: Set[str] = set()
+
+
+def spellings_of(found: Iterable[str]) -> Set[str]:
+    """Returns secrets as they are, and as Ansible prints them in JSON."""
+    worth_masking = [secret for secret in found if len(secret) >= SHORTEST_SECRET and "{{" not in secret]
+    return {form for secret in worth_masking for form in (secret, json.dumps(secret)[1:-1], json.dumps(secret, ensure_ascii=False)[1:-1])}
+
+
+given_secrets = spellings_of(json.loads(os.environ.pop("RINGSIDE_SECRETS", "[]")))  # those in -e; no task inherits the list
+known_secrets = set(given_secrets)
 
 
 def learn_secrets(name: str, value: object, depth: int = 4) -> None:
@@ -28,13 +37,11 @@ def learn_secrets(name: str, value: object, depth: int = 4) -> None:
     found = [form for password in URL_PASSWORD.findall(text) for form in (password, unquote(password))]
     if is_secret and not text.startswith("/"):
         found += text.splitlines()
-    for secret in found:
-        if len(secret) >= SHORTEST_SECRET and "{{" not in secret:
-            known_secrets.update((secret, json.dumps(secret)[1:-1], json.dumps(secret, ensure_ascii=False)[1:-1]))
+    known_secrets.update(spellings_of(found))
 
 
-def mask(text: str) -> str:
-    for secret in sorted(known_secrets, key=len, reverse=True):  # one may begin with another
+def mask(text: str, secrets: Set[str] = known_secrets) -> str:
+    for secret in sorted(secrets, key=len, reverse=True):  # one may begin with another
         text = text.replace(secret, "********")
     return text
 
@@ -42,6 +49,8 @@ def mask(text: str) -> str:
 def learning_variables(self: Any, *args: Any, **more: Any) -> Values:
     variables = plain_variables(self, *args, **more)
     learn_secrets("", variables)
+    if more.get("task") and waits_for_person(more["task"]):  # a dry run must meet the pause that the real run would
+        variables["ansible_check_mode"] = False
     return variables
 
 

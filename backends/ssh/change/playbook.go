@@ -46,6 +46,8 @@ type Order struct {
 	Holds   Holds             `json:"holds"`
 	Facts   bool              `json:"facts"` // the playbook may read the facts of other hosts
 
+	Options Options `json:"-"`
+
 	Unmarked []string `json:"unmarked,omitempty"` // hosts that a preview may look at although they have no marker
 	Batches  []Batch  `json:"batches,omitempty"`  // nil lets Ansible run through
 	Paced    bool     `json:"-"`                  // Hosts are those of one batch
@@ -117,13 +119,13 @@ func (p Play) Start(o Order) error {
 	if o.Preview {
 		args = append(args, "--check", "--diff")
 	}
-	return p.launch(allowed, o.Facts, append(args, "./"+p.change.Playbook), map[string]any{"order": o, "limit": strings.Join(limit, "\n") + "\n",
+	return p.launch(allowed, o.Options, o.Facts, append(args, "./"+p.change.Playbook), map[string]any{"order": o, "limit": strings.Join(limit, "\n") + "\n",
 		"holds.json": map[string]any{"ringside_all_holds": holds, "ringside_holds": "{{ ringside_all_holds[inventory_hostname] | default([]) }}"}})
 }
 
 // List starts an Ansible that only lists the hosts of the playbook's plays.
 func (p Play) List(o Order) error {
-	return p.launch(p.rules(o), false, []string{"--list-hosts", "./" + p.change.Playbook}, map[string]any{})
+	return p.launch(p.rules(o), o.Options, false, []string{"--list-hosts", "./" + p.change.Playbook}, map[string]any{})
 }
 
 var listedHosts = lazyregexp.New(`(?m)^    hosts \(\d+\):\n((?:      \S.*\n)*)`)
@@ -148,6 +150,7 @@ func (p Play) Others(o Order, job ssh.JobState) (hosts []string) {
 func (p Play) Gather(o Order, hosts []string) error {
 	allowed := p.rules(o)
 	allowed.Gathers, allowed.Hosts = true, map[string]string{}
+	o.Options.SkipTags = "" // they are meant for the user's own tasks
 	if err := ownfile.Dir(p.dir); err != nil {
 		return err
 	}
@@ -159,7 +162,7 @@ func (p Play) Gather(o Order, hosts []string) error {
 			}
 		}
 	}
-	return p.launch(allowed, true, []string{"--check", p.path("gather.yml")}, map[string]any{"gather.yml": []any{
+	return p.launch(allowed, o.Options, true, []string{"--check", p.path("gather.yml")}, map[string]any{"gather.yml": []any{
 		map[string]any{"hosts": hosts, "gather_facts": false, "tasks": []any{map[string]any{"setup": nil, "tags": "always"}}}}})
 }
 
@@ -217,7 +220,10 @@ func (p Play) rules(o Order) rules {
 }
 
 // launch writes the job's files, each as it is or as JSON, and starts it.
-func (p Play) launch(allowed rules, facts bool, args []string, files map[string]any) error {
+func (p Play) launch(allowed rules, options Options, facts bool, args []string, files map[string]any) error {
+	if options.AreSecretsLost() {
+		return ErrSecretsLost
+	}
 	dir, program, err := p.store.findAnsible(p.change)
 	if err != nil {
 		return err
@@ -247,7 +253,11 @@ func (p Play) launch(allowed rules, facts bool, args []string, files map[string]
 			env = append(env, "ANSIBLE_GATHERING=implicit")
 		}
 	}
-	return p.start(dir, env, slices.Concat([]string{program}, p.change.Args, args))
+	if options.secrets != nil {
+		list, _ := json.Marshal(options.secrets)
+		env = append(env, "RINGSIDE_SECRETS="+string(list)) // for masking.py
+	}
+	return p.start(dir, env, slices.Concat([]string{program}, p.change.Args, options.args(), args))
 }
 
 func (p Play) forgetOldRuns() {

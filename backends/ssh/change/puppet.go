@@ -80,20 +80,14 @@ func puppetCommand(r Run) string {
 	if r.Preview {
 		args = append(args, "--noop", "--show_diff", "--reports=none")
 	} else {
-		args = append(args, "--no-noop", "--no-show_diff")
+		args = append(args, "--no-show_diff")
 	}
 	name, chosen := option(r.Change.Args, "--environment")
 	environment := "env=" + shellquote.Join(notInName.ReplaceAllString(cmp.Or(name, strings.ToLower(r.Change.Environment)), "_")) + "\n"
 	if !chosen && fleet.SameEnvironment(r.Change.Environment, "production") { // "prod" only if the data calls it so
 		environment += `[ -n "$(find . -name "$env.yaml" -o -name "$env" -type d)" ] || env=production` + "\n"
 	}
-	settings := []string{program, "config", "print", "--section", "user"}
-	for _, name := range []string{"--confdir", "--config", "--codedir", "--environmentpath"} {
-		if value, ok := option(r.Change.Args, name); ok {
-			settings = append(settings, name, value)
-		}
-	}
-	environment += "chosen=" + shellquote.Join(name) + "\nsettings() { " + shellquote.Join(settings...) + ` "$@"; }` + "\n"
+	environment += "chosen=" + shellquote.Join(name) + "\nsettings() { " + shellquote.Join(printSettings(r.Change)...) + ` "$@"; }` + "\n"
 
 	// Puppet prints the diffs of private files too, and a job's output stays on the host.
 	output := ` >"$out/printed" </dev/null; code=$?; grep '^Error:' "$out/printed"; rm -f "$out/printed"; (exit $code)`
@@ -105,6 +99,17 @@ mkdir "$out/manifests" && cp -RL ` + shellquote.Join("./"+r.Change.Puppet) + ` "
 printf %s ` + shellquote.Join(holds+puppetPaths) + ` >"$out/manifests/zz-ringside-holds.pp" || exit
 ` + environment + puppetEnvironment + shellquote.Join(program, "apply") + ` --environment "$env" "$@" ` + shellquote.Join(append(args, r.Change.Args...)...) +
 		` --lastrunreport "$out/report" --lastrunfile "$out/summary" "$out/manifests"` + output
+}
+
+// printSettings returns the command that prints settings as the change's puppet apply would see them.
+func printSettings(c fleet.Change) []string {
+	command := []string{cmp.Or(c.Program, "puppet"), "config", "print", "--section", "user"}
+	for _, name := range []string{"--confdir", "--config", "--codedir", "--environmentpath"} {
+		if value, ok := option(c.Args, name); ok {
+			command = append(command, name, value)
+		}
+	}
+	return command
 }
 
 // puppetReport is the part of Puppet's report that Ringside reads.
@@ -132,6 +137,7 @@ var (
 	editsFiles   = lazyregexp.New(`(?i)file|line|ini|setting|augeas|config`) // types of resources
 	rubyTag      = lazyregexp.New(`(?m)^(---|\s*(?:- |\w+: ))\s?!ruby/\S+`)
 	puppetSource = lazyregexp.New(`/([A-Z][\w:]*\[[^\]]*\])(/\w+)?$`) // the resource, and its property
+	noopRun      = lazyregexp.New(`(?m)^noop: true$`)
 	diffHeader   = lazyregexp.New(`(?m)^--- (/[^\t\n]+)`)
 	puppetEvents = map[string]Kind{"service_started": Start, "service_stopped": Stop, "executed_command": Command}
 	refreshes    = map[string]Kind{"Service": Restart, "Exec": Command}

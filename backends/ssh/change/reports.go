@@ -11,6 +11,7 @@ import (
 	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/redact"
 	"ringside/backends/base/sanitize"
+	"ringside/backends/base/secrets"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh"
 )
@@ -42,6 +43,7 @@ type Effect struct {
 	Removes   []string `json:"removes,omitempty"` // packages, or whatever else it names as going away
 	Reboot    bool     `json:"reboot,omitempty"`
 	MayReboot bool     `json:"may_reboot,omitempty"` // a reboot follows, under a condition that the dry run did not meet
+	MayAsk    bool     `json:"may_ask,omitempty"`    // it is a pause for a person, under a condition that the dry run cannot judge
 }
 
 // Verb returns the effect's kind, for people.
@@ -166,6 +168,9 @@ func tidy(effects []Effect, err error, host string) ([]Effect, error) {
 		e := &effects[i]
 		if e.Kind == Other || e.Kind == Command { // a task's name, or a line of a script
 			e.Name = redact.Free(e.Name)
+		}
+		if e.Kind == File && secrets.Mask(e.Name) != e.Name { // its real path cannot be stored
+			e.Lost = true
 		}
 		if e.Name, e.Host = clip(e.Name), clip(e.Host); len(e.Diff) > maxDiff {
 			e.Diff = append(e.Diff[:maxDiff], fmt.Sprintf("(%d more lines)", len(e.Diff)-maxDiff))

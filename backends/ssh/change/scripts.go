@@ -18,6 +18,7 @@ import (
 type Run struct {
 	Change   fleet.Change
 	Revision string
+	Options  Options
 	Host     *ssh.Host
 	ID       string
 	Preview  bool
@@ -179,6 +180,9 @@ func (r Run) Result(ctx context.Context, job ssh.JobState, units []fleet.Unit) (
 	report, ok := bytes.CutPrefix(out, []byte("report\n"))
 	if !ok {
 		return nil, ErrRolledBack
+	}
+	if r.Change.Puppet != "" && !r.Preview && noopRun.Match(report) {
+		return nil, errors.New("Puppet ran with noop, and has not applied the change")
 	}
 	return toolOf(r.Change).read(report, job, units, r.Host.Spec().Name)
 }

@@ -1,6 +1,7 @@
 package change
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -26,6 +27,10 @@ type Record struct {
 	With    string    `json:"with,omitempty"`    // the Behaviour that it was applied with
 	Owed    []string  `json:"owed,omitempty"`    // units that need a restart to load their files
 
+	// These are about Applied too.
+	Selections []string          `json:"selections,omitempty"` // each Options.Selection that has run; nil if only the whole change has
+	Values     map[string]string `json:"values,omitempty"`     // the latest Options.Values
+
 	Run     string         `json:"run,omitempty"`                  // the last run that began on the host
 	Wave    string         `json:"wave,omitempty"`                 // its Play, if Ansible ran on this machine
 	Open    bool           `json:"open,omitempty"`                 // whether that run is unfinished, as far as we know
@@ -46,6 +51,32 @@ type Record struct {
 	Unloaded map[string][]string `json:"unloaded,omitempty"`
 }
 
+// NoteApplied records that the host has a revision of a change, as far as the options select it.
+func (r *Record) NoteApplied(c fleet.Change, revision string, o Options) {
+	selections := []string{o.Selection()}
+	if r.Applied == revision && cmp.Or(r.With, Behaviour(c)) == Behaviour(c) {
+		selections = append(selections, r.listSelections()...)
+	}
+	slices.Sort(selections)
+
+	r.Applied = revision
+	r.With = Behaviour(c)
+	r.Values = o.Values
+	r.Selections = slices.Compact(selections)
+	if slices.Equal(r.Selections, []string{""}) {
+		r.Selections = nil
+	}
+}
+
+func (r Record) listSelections() []string {
+	if r.Selections == nil {
+		return []string{""}
+	}
+	return r.Selections
+}
+
+func (r Record) hasRun(o Options) bool { return slices.Contains(r.listSelections(), o.Selection()) }
+
 // Preview is the result of a dry run on one host.
 type Preview struct {
 	Key      string                      `json:"key"` // see Facts.Key
@@ -59,13 +90,13 @@ type Preview struct {
 	Partial  bool                        `json:"partial,omitempty"`  // Error is a failed task, and Effects are those before it
 	Outline  string                      `json:"outline,omitempty"`  // the dry run of a playbook that it came from; see Store.Outline
 	Users    []string                    `json:"users,omitempty"`    // as whom that playbook's tasks run
-	Hold     string                      `json:"hold,omitempty"`     // see Run.AgentHold; it is also the Refused
+	Hold     string                      `json:"hold,omitempty"`     // see Run.PuppetHold; it is also the Refused
 	Unmarked bool                        `json:"unmarked,omitempty"` // it is Refused only because it has no marker, and has Effects
 	Boot     string                      `json:"boot,omitempty"`
 	Ran      []string                    `json:"ran,omitempty"`    // see TasksThatRan
 	Unread   []string                    `json:"unread,omitempty"` // other hosts, whose facts are missing
 
-	HoldHidden bool `json:"hold_hidden,omitempty"` // see Run.AgentHold
+	HoldHidden bool `json:"hold_hidden,omitempty"` // see Run.PuppetHold
 }
 
 // Facts is an immutable snapshot of a change's state.
@@ -76,6 +107,8 @@ type Facts struct {
 	Files    Bundle            // without their contents
 	Records  map[string]Record // by host
 	Busy     map[string]bool   // hosts that this process is previewing
+
+	Options Options // of the run that the facts are judged for; a store's own facts have none
 }
 
 // Key identifies the files and the options they are run with. A preview is valid only for
@@ -86,7 +119,7 @@ func (f *Facts) Key() string {
 	if c.Playbook != "" {
 		key += " playbook"
 	}
-	return key
+	return key + f.Options.key()
 }
 
 // Store stores the records of one change, one file per host, so that several processes can
@@ -190,7 +223,14 @@ func (b *Store) note(bundle Bundle, err error) error {
 func (b *Store) facts() (f *Facts, err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	f = &Facts{b.Change, b.bundle.Revision, b.bundle.VCS, b.bundle, make(map[string]Record, len(b.Hosts)), maps.Clone(b.busy)}
+	f = &Facts{
+		Change:   b.Change,
+		Revision: b.bundle.Revision,
+		VCS:      b.bundle.VCS,
+		Files:    b.bundle,
+		Records:  make(map[string]Record, len(b.Hosts)),
+		Busy:     maps.Clone(b.busy),
+	}
 	for _, h := range b.Hosts {
 		if f.Records[h.Name], err = b.load(h.Name); err != nil {
 			return nil, err

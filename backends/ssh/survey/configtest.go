@@ -114,9 +114,52 @@ func (f unitFile) isTest(command string) bool {
 	return !mayFail && !slices.Contains(words, ";") && (testsItself || testCommands.MatchString(command))
 }
 
+// These match the start of daemons that have a test, although their units do not run it:
+//
+//	/usr/sbin/php-fpm8.2 --nodaemonize --fpm-config /etc/php/8.2/fpm/php-fpm.conf
+//	/usr/sbin/apachectl start
+var (
+	startsWithOptions = lazyregexp.New(`^\S*/(php-fpm[\d.]*|httpd)( |$)`)
+	startsApache      = lazyregexp.New(`^(\S*/apache2?ctl) start$`)
+)
+
+// impliedTests returns the test of such a daemon.
+func (f unitFile) impliedTests() (commands []string) {
+	for _, start := range f["ExecStart"] {
+		if startsWithOptions.MatchString(start) {
+			commands = append(commands, start+" -t")
+		} else if m := startsApache.FindStringSubmatch(start); m != nil {
+			commands = append(commands, m[1]+" -t")
+		}
+	}
+	return commands
+}
+
+// configPaths has the beginnings of the paths that a daemon's test reads, by its unit.
+var configPaths = map[string][]string{
+	"nginx":   {"/etc/nginx/"},
+	"haproxy": {"/etc/haproxy/"},
+	"apache2": {"/etc/apache2/"},
+	"httpd":   {"/etc/httpd/"},
+	"ssh":     {"/etc/ssh/sshd_config"},
+	"sshd":    {"/etc/ssh/sshd_config"},
+	"php-fpm": {"/etc/php-fpm.conf", "/etc/php-fpm.d/"},
+}
+
+var versionedPHP = lazyregexp.New(`^php([\d.]+)-fpm$`)
+
+// ReadsConfig reports whether a file is where a well-known daemon has its configuration.
+func ReadsConfig(unit, file string) bool {
+	unit = strings.TrimSuffix(unit, ".service")
+	if m := versionedPHP.FindStringSubmatch(unit); m != nil {
+		return strings.HasPrefix(file, "/etc/php/"+m[1]+"/fpm/")
+	}
+	return slices.ContainsFunc(configPaths[unit], func(prefix string) bool { return strings.HasPrefix(file, prefix) })
+}
+
 // testArguments returns the test's program, and the arguments of systemd-run for it.
 func (f unitFile) testArguments() (program string, args []string) {
-	for _, command := range slices.Compact(slices.Concat(f["ExecStartPre"], f["ExecReload"])) {
+	for _, command := range slices.Compact(slices.Concat(f["ExecStartPre"], f["ExecReload"], f.impliedTests())) {
 		if f.isTest(command) {
 			program = short(path.Base(strings.Fields(command)[0]))
 			args = append(args, "--property=ExecStartPre="+command)

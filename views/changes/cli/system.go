@@ -5,6 +5,8 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -115,6 +117,7 @@ type chosenChange struct {
 	hosts []fleet.Host
 	at    change.Situation
 
+	options change.Options
 	reveals bool // the user wants the diffs of private files, which no stored preview has
 }
 
@@ -165,6 +168,7 @@ func (x chosenChange) judge(ctx context.Context) ([]change.Group, error) {
 	if err != nil {
 		return nil, err
 	}
+	f.Options = x.options
 	return x.Judge(x.Reveal(*f), x.hosts, x.at), nil
 }
 
@@ -216,7 +220,7 @@ the marker check and the current holds. With --dry-run, the script only previews
 func applyCommand(a *cli.App) *cobra.Command {
 	action, _ := a.Actions.Get(plans.ApplyID)
 	c := &cobra.Command{Use: "apply CHANGE [HOST...]", Annotations: cli.RunsPlans(), Short: "Preview a change on its hosts, then apply it in waves",
-		Example: "  ringside apply base --dry-run\n  ringside apply base rack:r12 --wave 4",
+		Example: "  ringside apply base --dry-run\n  ringside apply base rack:r12 --wave 4\n  ringside apply shop -e release=2 --tags app",
 		Long: `Preview a change with Puppet, Ansible or a script on all its hosts, show what would
 happen, and ask before applying it: canaries first, then in waves. A host whose marker
 does not match the change's environment is skipped. Afterwards, Ringside checks that held
@@ -224,9 +228,18 @@ units are still stopped, and that other units have read their new files and stay
 
 The preview is a separate run; it may send the files to a staging directory on the hosts.
 --dry-run stops after the preview. Otherwise, previews less than 15 minutes old are
-reused. The exit code is 3 if a host did not get the change, failed, or needs a restart.`}
+reused. The exit code is 3 if a host is left out, even for a hold, or if it fails or needs
+a restart.
+
+-e, --tags and --skip-tags go to Ansible, in the preview and in the run. Ringside masks the
+secrets that it recognises in -e, and does not record them.`}
+	var vars []string
 	for _, arg := range action.Args[1:] { // skip the hosts, which are positional arguments
-		cli.AddArgFlag(c, arg)
+		if arg.Name == plans.ExtraVarsArg {
+			c.Flags().StringArrayVarP(&vars, arg.Name, "e", nil, arg.Help+" (repeatable)")
+		} else {
+			cli.AddArgFlag(c, arg)
+		}
 	}
 	reveal := c.Flags().Bool("reveal", false, "preview again, and show the diffs of private files without storing them")
 	c.PreRun = func(*cobra.Command, []string) { a.HostList.Wait = livestate.WaitAlways }
@@ -241,6 +254,9 @@ reused. The exit code is 3 if a host did not get the change, failed, or needs a 
 		if err := cli.CheckArgs(c, action, nil, args); err != nil {
 			return err
 		}
+		if err := x.takeOptions(args, vars); err != nil {
+			return err
+		}
 		if a.Flags.ReadOnly {
 			return actions.ErrReadOnly
 		}
@@ -252,7 +268,7 @@ reused. The exit code is 3 if a host did not get the change, failed, or needs a 
 		if x.reveals = *reveal; x.reveals {
 			defer x.KeepDiffs()()
 		}
-		if err := preview(ctx, a, &x, args["hosts"]); err != nil {
+		if err := preview(ctx, a, &x, args); err != nil {
 			return err
 		}
 		x.at.Partial, x.at.Unchanged = args["partial"] == "true", args["unchanged"] == "true"
@@ -263,8 +279,8 @@ reused. The exit code is 3 if a host did not get the change, failed, or needs a 
 		ready := groups[0].State == change.Ready
 		var outcome error
 		for _, g := range groups {
-			wasOwedBefore := ready && g.State == change.Owing
-			if !wasOwedBefore && !slices.Contains([]change.State{change.Ready, change.Current, change.Held}, g.State) {
+			onlyOwesRestart := !ready && g.State == change.Owing
+			if g.IsLeftOut() || onlyOwesRestart {
 				outcome = cli.ExitQuietly(cli.ExitFailed)
 			}
 		}
@@ -311,6 +327,36 @@ reused. The exit code is 3 if a host did not get the change, failed, or needs a 
 	})
 }
 
+// takeOptions adds the values of -e to args, and checks all that goes to Ansible.
+func (x *chosenChange) takeOptions(args actions.Args, vars []string) (err error) {
+	for _, name := range []string{plans.TagsArg, plans.SkipTagsArg} {
+		if tags, isGiven := args[name]; isGiven && strings.Trim(tags, ", ") == "" {
+			return cli.Usagef("--%s is empty; if you used a shell variable, check that it is set", name)
+		}
+	}
+
+	for i, value := range vars {
+		if file, isFile := strings.CutPrefix(value, "@"); isFile && x.Change.Playbook != "" {
+			vars[i] = "@" + locate(file)
+		}
+	}
+	if vars != nil {
+		args[plans.ExtraVarsArg] = plans.JoinVars(vars)
+	}
+	x.options, err = plans.ParseOptions(x.Store, args)
+	return err
+}
+
+// locate returns the whole path of a file in the current directory, since Ansible runs in another one.
+// A file that is not there keeps its name.
+func locate(file string) string {
+	whole, err := filepath.Abs(file)
+	if _, missing := os.Stat(whole); err != nil || missing != nil {
+		return file
+	}
+	return whole
+}
+
 // applyOnTerminal shows the plan with the diff below it and, unless this is a dry run, carries it out.
 func applyOnTerminal(ctx context.Context, a *cli.App, x chosenChange, env *actions.Env, args actions.Args, groups []change.Group) error {
 	targets := []fleet.Target{x.Target()}
@@ -349,15 +395,15 @@ const slowPreview = 10 * time.Second
 
 // preview runs the preview, if any host needs one, and updates x. Errors on individual
 // hosts are not returned; they are shown with the hosts' results.
-func preview(ctx context.Context, a *cli.App, x *chosenChange, hosts string) error {
+func preview(ctx context.Context, a *cli.App, x *chosenChange, args actions.Args) error {
 	env := a.Stores.LatestEnv
 	say := a.Complain
 	if a.IsBrief() { // the plan comes first, unless it is a long time coming
 		say = func(string, ...any) {}
-		defer time.AfterFunc(slowPreview, func() { a.Complain("still previewing %s on %s", x.Change.Name, hosts) }).Stop()
+		defer time.AfterFunc(slowPreview, func() { a.Complain("still previewing %s on %s", x.Change.Name, args["hosts"]) }).Stop()
 	}
 
-	err := plans.Preview(ctx, env, a.Actions, a.NewRunner(env, nil), x.Target(), hosts, !a.Flags.DryRun && !x.reveals, a.Flags.Reason, say)
+	err := plans.Preview(ctx, env, a.Actions, a.NewRunner(env, nil), x.Target(), args, !a.Flags.DryRun && !x.reveals, a.Flags.Reason, say)
 	if errors.Is(err, plans.ErrPreviewCancelled) {
 		return cli.Exitf(cli.ExitCancelled, "%w", err)
 	} else if err != nil {
