@@ -25,11 +25,19 @@ type Ack struct {
 	Since    time.Time    `json:"since"`
 	Until    time.Time    `json:"until"`
 
-	// Members has the ID of each problem that the person saw, with whether it was critical. Earlier
-	// releases stored none.
+	// Members has the ID of each problem that the person saw, with whether it was critical. If it is
+	// nil, that was only Problem.
 	Members map[string]bool `json:"members,omitempty"`
 	// UntilRecovery makes it end with its problems, if that is before Until.
 	UntilRecovery bool `json:"until_recovery,omitempty"`
+}
+
+// Seen returns the problems that the person saw, as Members has them.
+func (a Ack) Seen() map[string]bool {
+	if a.Members == nil {
+		return map[string]bool{a.Problem: a.Critical}
+	}
+	return a.Members
 }
 
 // LongestAck is how long an acknowledgement lasts at most, unless its author gives a length.
@@ -55,7 +63,7 @@ func (a Ack) DescribeEnd() string {
 // Key returns what the ledgers store the acknowledgement under. A group keeps its ID while its
 // members change, so one group can have several.
 func (a Ack) Key() string {
-	if _, single := a.Members[a.Problem]; single || a.Members == nil {
+	if _, single := a.Seen()[a.Problem]; single {
 		return a.Problem
 	}
 	return a.Problem + "#" + Hash(slices.Sorted(maps.Keys(a.Members))...)[:12]

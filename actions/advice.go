@@ -44,6 +44,15 @@ func (r *RunRecord) Continuation() *Advice {
 	return advice.Command("runs resume", r.ID)
 }
 
+// AdviseContinuing is like Advise, for a stopped run's Continuation. If the run cannot be resumed, it
+// leads to what can be done instead.
+func (f Finding) AdviseContinuing(lead string, run *RunRecord) Finding {
+	if run.HasOtherVersion() && !run.Back {
+		return f.Advise("; "+run.DescribeVersion()+", so it cannot be resumed; to see what to do: ", advice.Command("runs show", run.ID))
+	}
+	return f.Advise(lead, run.Continuation())
+}
+
 // Offering returns the finding with the options that its text names.
 func (f Finding) Offering(options ...advice.Option) Finding {
 	f.Options = options

@@ -33,7 +33,7 @@ type Acceptance struct {
 	Total    int      `json:"total,omitempty"`
 }
 
-// Given reports whether the consent was recorded. Earlier releases recorded only findings.
+// Given reports whether the consent is known. That of another account's run is not.
 func (c Consent) Given() bool { return !c.At.IsZero() }
 
 // Accept returns the consent that covers the findings as well.
@@ -101,21 +101,13 @@ func sortedHas(sorted []string, name string) bool {
 	return found
 }
 
-// storedConsent returns the consent of the run's latest execution.
-func (r *RunRecord) storedConsent() Consent {
-	if r.Consent.Given() || r.Back { // the findings are those of the way forward
-		return r.Consent
-	}
-	return Consent{}.Accept(r.Findings)
-}
-
 // EarlierConsent returns the warnings that were accepted for a run which the plan takes further in
 // the same direction. An override, and leave to take another run's lock, last for one execution.
 func (p *Plan) EarlierConsent() (earlier Consent) {
 	if !p.Continues() || p.Origin == nil || p.Origin.Back != p.Undo {
 		return earlier
 	}
-	for _, a := range p.Origin.storedConsent().Accepted {
+	for _, a := range p.Origin.Consent.Accepted {
 		if a.Level == Warn && a.Run == "" {
 			earlier.Accepted = append(earlier.Accepted, a)
 		}

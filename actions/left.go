@@ -22,7 +22,7 @@ type Left struct {
 
 	Servers []DrainedServer `json:"Servers"` // those that are Drained FromPools
 
-	// NeedsProof marks a doubtful record: the drain of an earlier release, or a loss that may be mended.
+	// NeedsProof marks a doubtful record: a drain with NoteUnproven, or a loss that may be mended.
 	NeedsProof bool `json:"NeedsProof"`
 }
 
@@ -32,7 +32,7 @@ func (l Left) IsOutOfPool() bool { return l.Drained || l.Depooled }
 // IsOver reports whether nothing is left.
 func (l Left) IsOver() bool { return !l.Down && !l.IsOutOfPool() && len(l.Broken) == 0 }
 
-// Keys of the steps that take a host out of its load balancers. Earlier releases gave them no effects.
+// Keys of the steps that take a host out of its load balancers.
 const (
 	StepDrain  = "drain"
 	StepDepool = "depool"
@@ -83,7 +83,7 @@ func LeftBy(run *RunRecord) (out []Left) {
 			l := on(s.Target)
 			l.Drained = l.Drained || s.Key == StepDrain
 			l.Depooled = l.Depooled || s.Key == StepDepool
-			l.NeedsProof = !slices.ContainsFunc(s.Effects, func(e Effect) bool { return e.Verb == Drains || e.Verb == PutsBack })
+			l.NeedsProof = s.Notes[NoteUnproven] != nil
 		}
 	}
 	return out

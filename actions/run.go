@@ -74,6 +74,7 @@ func Named(account, person string) string {
 type RunRecord struct {
 	ID       string          `json:"id"` // sorts by time
 	Kind     string          `json:"kind"`
+	Version  int             `json:"version"` // of its action; see VersionOf
 	Title    string          `json:"title"`
 	Params   json.RawMessage `json:"params"`
 	Actor    Actor           `json:"actor"`
@@ -165,6 +166,7 @@ const (
 	NoteWaitsFor   = "waits-for"   // the Rival that goes first
 	NoteMissedTurn = "missed-turn" // the number of the execution that gave up waiting
 	NoteLasting    = "lasting"     // of the first step; see MarkIfLasting
+	NoteUnproven   = "unproven"    // the step may not have drained its host at all; see Left.NeedsProof
 )
 
 // Keys of the notes that the runner adds to a step that has failed, or has broken something.
@@ -199,15 +201,9 @@ func (s StepRecord) Shown() StepRecord {
 	return s
 }
 
-// usualAbsence stands in for the deadlines that earlier releases did not record.
-const usualAbsence = 20 * time.Minute
-
-// Deadline returns until when the step's target may be down without an alert.
+// Deadline returns until when the step's target may be down without an alert, or zero if the step has not said.
 func (s StepRecord) Deadline() time.Time {
-	at, err := time.Parse(time.RFC3339, strings.Join(s.Notes[NoteDeadline], ""))
-	if err != nil {
-		return s.Started.Add(usualAbsence)
-	}
+	at, _ := time.Parse(time.RFC3339, strings.Join(s.Notes[NoteDeadline], ""))
 	return at
 }
 

@@ -197,7 +197,7 @@ func (n *nightly) findUnfinished(ctx context.Context, env *actions.Env) (own []a
 	runs, err := env.Ledger.Runs(ctx, actions.RunQuery{Unfinished: true, Kind: RecreateID})
 	for _, run := range runs {
 		isOwn := run.Actor.Console == env.Actor.Console && run.Unfinished()
-		needsPerson := run.Paused() != nil || len(run.Earlier) >= mostConclusions
+		needsPerson := run.Paused() != nil || run.HasOtherVersion() || len(run.Earlier) >= mostConclusions
 		e := n.lastEngineOf(run)
 		if !isOwn || needsPerson || e == nil {
 			continue

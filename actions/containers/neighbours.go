@@ -21,7 +21,7 @@ import (
 	"ringside/backends/fleet"
 )
 
-// reach is how neighbours found a container when the plan was made. The runs of earlier releases have none.
+// reach is how neighbours found a container when the plan was made.
 type reach struct {
 	Addresses map[string]string `json:"addresses,omitempty"` // by network
 	Fronts    []fleet.Target    `json:"fronts,omitempty"`    // the neighbours that may remember them

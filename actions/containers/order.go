@@ -10,7 +10,7 @@ import (
 	"ringside/backends/docker/sharing"
 )
 
-// position is a container's place in the order of a plan. The runs of earlier releases have none.
+// position is a container's place in the order of a plan.
 type position struct {
 	Depth  int         `json:"depth,omitempty"`  // how many of the plan's containers start before it, one after another
 	Awaits []condition `json:"awaits,omitempty"` // what must hold before it starts

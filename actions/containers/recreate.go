@@ -51,7 +51,6 @@ type recreation struct {
 	OldImage string        `json:"old_image,omitempty"` // and its ID
 	Offered  string        `json:"offered,omitempty"`   // the new image's digest, or its ID if it is local; "" if the image stays
 	Retries  bool          `json:"retries,omitempty"`   // that image has been rejected before
-	Settings []string      `json:"settings,omitempty"`  // in runs of 0.5: the files that the new container gets
 	Retain   time.Duration `json:"retain,omitempty"`    // how long the old container is kept; 0 for ever
 	Frees    []expired     `json:"frees,omitempty"`     // unless it is part of an update
 

@@ -11,9 +11,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/containers/remains"
-	"ringside/backends/base/human"
 	"ringside/backends/docker"
-	"ringside/backends/docker/layer"
 	"ringside/backends/docker/sharing"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
@@ -233,7 +231,7 @@ func (x recreating) copyOld(ctx context.Context, pr actions.Progress, old *docke
 	}
 
 	spec := original.Successor(old.ImageID, nil)
-	if spec.IsNamedAfter(old.ID) { // a copy that 0.6 has made lacks the original's host name
+	if spec.IsNamedAfter(old.ID) { // a kept copy may have its own ID as its host name
 		spec.Config.Hostname = fmt.Sprintf("%.12s", x.Old.ID)
 	}
 	spec.SetLabel(docker.LabelCopyOf, x.Old.ID)
@@ -278,20 +276,4 @@ func (x recreating) copyOld(ctx context.Context, pr actions.Progress, old *docke
 // namesID reports whether ref is an image's ID, or the beginning of it.
 func namesID(ref, id string) bool {
 	return len(ref) >= 12 && strings.HasPrefix(strings.TrimPrefix(id, "sha256:"), strings.TrimPrefix(ref, "sha256:"))
-}
-
-// carrySettings gives the new container the inline configs and secrets of the old one.
-func (x recreating) carrySettings() actions.Step {
-	carried := false
-	return actions.Step{Key: "settings", Name: "copy " + human.Few(x.Settings, 3) + " into the new container", Undo: undoNothing, Undone: alwaysTrue,
-		Done: is(x.fresh, func(c *docker.Container) bool { return c != nil && (carried || c.Name == x.Old.Name) }),
-		Do: x.with(x.fresh, func(ctx context.Context, _ actions.Progress, c *docker.Container) error {
-			old, err := x.old(ctx)
-			if err == nil {
-				err = layer.Named(x.Settings).Copy(ctx, x.e, old.ID, c.ID)
-			}
-			carried = err == nil
-			return err
-		}),
-	}
 }

@@ -61,7 +61,7 @@ func (b *recreateBuilder) planFiles(ctx context.Context, d *draft) error {
 	}
 
 	for _, a := range b.history {
-		if a.Old.ID == d.Old.ID && a.Offered == d.Offered && d.HasFiles && a.FileRule.ByPlace {
+		if a.Old.ID == d.Old.ID && a.Offered == d.Offered && d.HasFiles && !a.isUnversioned {
 			d.Yields = append(d.Yields, a.conflicts...)
 		}
 	}
@@ -128,21 +128,6 @@ func (x recreating) refuseConflicts(ctx context.Context, pr actions.Progress) er
 	return errors.New(x.Old.Name + " " + describeConflicts(files))
 }
 
-// keyRegenerated is a step that only the runs of 0.6 and 0.7 have.
-const keyRegenerated = "regenerated"
-
-// reportOnlyCopies says what keeps the old container of such a run from expiring.
-func (x recreating) reportOnlyCopies(ctx context.Context, pr actions.Progress) error {
-	old, err := x.old(ctx)
-	if err == nil {
-		err = x.FileRule.CheckNothingLost(ctx, x.e, old, x.Old.Name, true)
-	}
-	if err != nil {
-		pr.Note(actions.Notes{actions.NoteVerdict: {"Check " + x.Old.String() + ": the old container does not expire, since " + err.Error() + "."}})
-	}
-	return nil
-}
-
 // handover holds what the steps that copy and list a container's files share.
 type handover struct {
 	recreating
@@ -182,9 +167,6 @@ func (x *handover) copyFiles(ctx context.Context, pr actions.Progress) error {
 	}
 
 	x.givenUp = h.GivenUp
-	if !x.FileRule.DataOnly { // the runs of 0.8 and before have no step for this
-		return x.listFiles(ctx, pr)
-	}
 	if h.GivenUp != nil {
 		pr.Note(actions.Notes{noteGivenUp: h.GivenUp})
 	}

@@ -20,9 +20,9 @@ func (r recreation) halfRecreated(ctx context.Context, env *actions.Env, e *dock
 		return found
 	}
 	if _, err := e.Get(ctx, r.staged()); err == nil { // the run may be another account's
-		found := blockHalfRecreated(r.Old, "a recreate has not finished, and left "+r.staged())
-		found[0] = found[0].Advise(" on the machine that started it. If that is gone, start the container, check its restart policy, and run ", advice.Command("containers remove", r.Old.Scope+"/"+r.staged()))
-		return found
+		found := blockHalfRecreated(r.Old, "a recreate has not finished, and left "+r.staged()+resumeOrRollBack)
+		found = found.Advise(" on the machine that started it. If that is gone, start the container, check its restart policy, and run ", advice.Command("containers remove", r.Old.Scope+"/"+r.staged()))
+		return []actions.Finding{found}
 	} else if !docker.IsNotFound(err) {
 		return []actions.Finding{actions.NotChecked("state/rival-unread", r.Old.String(), "whether an earlier recreate has finished: "+fleet.Reason(err))}
 	}
@@ -31,23 +31,30 @@ func (r recreation) halfRecreated(ctx context.Context, env *actions.Env, e *dock
 
 const findingHalfRecreated = "state/half-recreated"
 
-func blockHalfRecreated(t fleet.Target, why string) []actions.Finding {
-	return []actions.Finding{actions.NewFinding(findingHalfRecreated, actions.Block, t.String(),
-		"would lose its running state or restart policy: "+why+"; resume that run or roll it back")}
+func blockHalfRecreated(t fleet.Target, why string) actions.Finding {
+	return actions.NewFinding(findingHalfRecreated, actions.Block, t.String(), "would lose its running state or restart policy: "+why)
 }
 
+const resumeOrRollBack = "; resume that run or roll it back"
+
 func findUnfinishedUpdate(ctx context.Context, env *actions.Env, t fleet.Target) []actions.Finding {
-	if run, _ := findUnfinishedRun(ctx, env, t); run != "" {
-		return blockHalfRecreated(t, "run "+run+" did not finish recreating it")
+	run, _ := findUnfinishedRun(ctx, env, t)
+	if run == nil {
+		return nil
 	}
-	return nil
+
+	why := "run " + run.ID + " did not finish recreating it"
+	if run.HasOtherVersion() {
+		return []actions.Finding{blockHalfRecreated(t, why).Advise("; roll it back: ", advice.Command("runs rollback", run.ID))}
+	}
+	return []actions.Finding{blockHalfRecreated(t, why+resumeOrRollBack)}
 }
 
 // findUnfinishedRun returns the ID of an unfinished run that has changed one of the targets, and that target.
 // It also goes by the names that the run may have given to its new container.
-func findUnfinishedRun(ctx context.Context, env *actions.Env, targets ...fleet.Target) (id string, changed fleet.Target) {
+func findUnfinishedRun(ctx context.Context, env *actions.Env, targets ...fleet.Target) (_ *actions.RunRecord, changed fleet.Target) {
 	if env.Ledger == nil {
-		return "", changed
+		return nil, changed
 	}
 
 	for _, kind := range []string{RecreateID, rollbackID} {
@@ -58,12 +65,12 @@ func findUnfinishedRun(ctx context.Context, env *actions.Env, targets ...fleet.T
 				names := []string{s.Target.String(), stagedName(s.Target.String(), s.Target.ID)}
 				isItsTarget := func(t fleet.Target) bool { return s.Target.ID == t.ID || slices.Contains(names, t.String()) }
 				if inEffect && slices.ContainsFunc(targets, isItsTarget) {
-					return run.ID, s.Target
+					return &run, s.Target
 				}
 			}
 		}
 	}
-	return "", changed
+	return nil, changed
 }
 
 // unclaimed requires that no other container has taken the old one's name.

@@ -60,10 +60,10 @@ func (r recreation) plan(env *actions.Env, engines Engines) (*actions.Plan, erro
 }
 
 // phases holds the steps for one container. An update interleaves those of several.
-type phases struct{ pull, create, stop, start, prove, tidy []actions.Step }
+type phases struct{ pull, create, stop, start, tidy []actions.Step }
 
 func (s phases) inOrder() []actions.Step {
-	return slices.Concat(s.pull, s.create, s.stop, s.start, s.prove, s.tidy)
+	return slices.Concat(s.pull, s.create, s.stop, s.start, s.tidy)
 }
 
 func (x recreating) phases(group string) (s phases) {
@@ -101,14 +101,8 @@ func (x recreating) phases(group string) (s phases) {
 	if x.definition != nil {
 		add(&s.create, x.copyDefinedFiles())
 	}
-	if x.Settings != nil {
-		add(&s.create, x.carrySettings())
-	}
 	if x.HasFiles {
 		add(&s.create, checkStep(keyCompareFiles, "compare its files with the new image", x.refuseConflicts))
-	}
-	if x.HasFiles && !x.FileRule.ByPlace {
-		add(&s.prove, checkStep(keyRegenerated, "check that the new container lacks none of its files", x.reportOnlyCopies))
 	}
 
 	// With other policies, restarting the engine could start the old container again.
@@ -133,7 +127,7 @@ func (x recreating) phases(group string) (s phases) {
 	if x.Hides {
 		add(&s.tidy, x.hide())
 	}
-	if x.FileRule.DataOnly { // last, since the new container's start may make the same files
+	if x.FileRule.IsRead { // last, since the new container's start may make the same files
 		add(&s.tidy, checkStep(keyListFiles, "list the files that stay in the old container", files.listFiles))
 	}
 	return s

@@ -28,7 +28,7 @@ func (b *recreateBuilder) buildUpdate(ctx context.Context, targets []fleet.Targe
 		return nil, err
 	}
 
-	u := update{Project: projectOf(s.chosen), Overlaps: true}
+	u := update{Project: projectOf(s.chosen)}
 	if len(s.outdated) > 0 {
 		if u.Groups, err = s.planGroups(ctx); err != nil {
 			return nil, err
@@ -53,9 +53,9 @@ func (b *recreateBuilder) buildUpdate(ctx context.Context, targets []fleet.Targe
 
 // reportUnfinished names a run that was cut short. Its containers may have the new image, and yet be down.
 func (b *recreateBuilder) reportUnfinished(ctx context.Context, targets []fleet.Target) {
-	if run, t := findUnfinishedRun(ctx, b.env, targets...); run != "" {
+	if run, t := findUnfinishedRun(ctx, b.env, targets...); run != nil {
 		f := actions.NewFinding(findingHalfRecreated, actions.Block, t.String(), "has an unfinished update")
-		b.findings = append(b.findings, f.Advise("; to finish it, run ", advice.Command("runs resume", run)))
+		b.findings = append(b.findings, f.AdviseContinuing("; to finish it, run ", run))
 	}
 }
 

@@ -144,9 +144,11 @@ func (b *recreateBuilder) isDisposable(ctx context.Context, e *docker.Engine, c 
 
 	a := due[i]
 	x = expired{Target: t, Successor: a.Old.Name, Serves: a.Running && !a.Job, FileRule: a.FileRule}
-	hasCarriedAll := !a.leftData && (a.Yields == nil || a.FileRule.ByPlace)
-	x.HandedOver = a.HandsOver && hasCarriedAll && c.Started.Before(a.ended)
-	err := x.checkUnneeded(ctx, e, c)
+	x.HandedOver = a.HandsOver && !a.leftData && c.Started.Before(a.ended)
+	err := errors.New("an older Ringside kept it, and it may have the only copy of a file")
+	if !a.isUnversioned {
+		err = x.checkUnneeded(ctx, e, c)
+	}
 	if err != nil {
 		f := leadingNote("expired/data", t.String(), "has expired, but is not removed: "+err.Error())
 		b.findings = append(b.findings, f.Advise("; to delete it, run ", advice.Command("containers remove", t.String())))

@@ -37,7 +37,6 @@ type groupGate struct {
 	members    []member
 	recreates  []recreating
 	neighbours *following
-	overlaps   bool // see update.Overlaps
 
 	before      []actions.Place
 	listeners   map[string]listeners   // by container
@@ -57,7 +56,7 @@ func (g *groupGate) addTo(s *phases, recreates []recreating) {
 	firstStop := slices.IndexFunc(s.stop, func(step actions.Step) bool { return step.Key == "stop" })
 	isGated := firstStop >= 0 && len(recreates) > 0 && !slices.ContainsFunc(recreates, func(x recreating) bool { return !x.Gated })
 
-	g.neighbours.isGated = isGated || s.prove != nil
+	g.neighbours.isGated = isGated
 	g.neighbours.addTo(s, g.p, g.name)
 	if !isGated {
 		return

@@ -63,8 +63,7 @@ func (s *sweep) groupApplications(planned []*docker.Container) [][]*docker.Conta
 	})
 }
 
-// turn is a member's place among those of its group that go down one after another. In the runs of
-// earlier releases, a group has a single turn.
+// turn is a member's place among those of its group that go down one after another.
 type turn struct {
 	Turn     int `json:"turn,omitempty"`
 	Replicas int `json:"replicas,omitempty"` // how many its service has, if they go one at a time

@@ -73,7 +73,8 @@ type attempt struct {
 	leftData   bool     // see noteOnlyCopy; also if that is unknown
 	wasDropped bool     // from an update of several that has failed
 
-	hasFailedRun bool
+	hasFailedRun  bool
+	isUnversioned bool // its run chose the files to carry by a rule that this version does not know
 }
 
 func (a attempt) isRejected() bool {
@@ -144,6 +145,7 @@ func attemptOf(run actions.RunRecord, m member, group []member, isOneOfSeveral b
 	}
 
 	a.group = group
+	a.isUnversioned = run.Version == actions.Unversioned
 	a.hasFailedRun = run.Status == actions.Failed
 	a.outcome = outcomeOf(run, m, group)
 	a.wasDropped = isOneOfSeveral && a.outcome == undecided && run.Status == actions.Failed && !run.Back

@@ -1,7 +1,6 @@
 package containers
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -135,7 +134,7 @@ func (g *groupGate) goBackInPart(ctx context.Context, m actions.Mover, failed *a
 			continue
 		}
 
-		err := cmp.Or(m.Back(stepsOf(returning, exchangeKeys...)), m.Forward(stepsOf(kept, keyRegenerated)))
+		err := m.Back(stepsOf(returning, exchangeKeys...))
 		if err == nil {
 			_, err = g.awaitOld(ctx, partLimit)
 		}

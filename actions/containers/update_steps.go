@@ -23,8 +23,6 @@ type update struct {
 	Groups  [][]member `json:"groups"`
 	Project string     `json:"project,omitempty"`
 	Expired []expired  `json:"expired,omitempty"`
-
-	Overlaps bool `json:"overlaps,omitempty"` // its turns have a launcher; false in the runs of 0.8 and before
 }
 
 // member is a container that is either recreated, or only stopped while its dependencies are.
@@ -57,7 +55,6 @@ func (u update) plan(env *actions.Env, engines Engines) (*actions.Plan, error) {
 	var groupOf []int // by step
 	for i, group := range u.Groups {
 		g := newGroupGate(env, engines, p, fmt.Sprint("recreate ", i+1), group)
-		g.overlaps = u.Overlaps
 		steps, err := g.planSteps()
 		if err != nil {
 			return nil, err
@@ -153,7 +150,7 @@ func (g *groupGate) planSteps() ([]actions.Step, error) {
 // planTurn returns the steps of the members that are down together.
 func (g *groupGate) planTurn(members []member) (steps phases, recreates []recreating) {
 	var early *launcher
-	if g.overlaps && len(members) > 1 {
+	if len(members) > 1 {
 		early = &launcher{e: g.e, p: g.p}
 	}
 
@@ -223,13 +220,12 @@ func (s *phases) add(next phases) {
 	s.create = append(s.create, next.create...)
 	s.stop = append(next.stop, s.stop...)
 	s.start = append(s.start, next.start...)
-	s.prove = append(s.prove, next.prove...)
 	s.tidy = append(next.tidy, s.tidy...)
 }
 
 // naming adapts the texts of a single recreate to a plan of several.
 func (s phases) naming(t fleet.Target) phases {
-	for _, steps := range [][]actions.Step{s.pull, s.create, s.stop, s.start, s.prove, s.tidy} {
+	for _, steps := range [][]actions.Step{s.pull, s.create, s.stop, s.start, s.tidy} {
 		for i := range steps {
 			steps[i].Name = t.String() + ": " + steps[i].Name
 			steps[i].RestoredIfSkipped, steps[i].RestoredIfUnreached = "", ""

@@ -6,7 +6,6 @@ import (
 
 	"ringside/actions"
 	"ringside/backends/base/safe"
-	"ringside/backends/fleet/advice"
 	"ringside/backends/ssh"
 )
 
@@ -19,6 +18,7 @@ func (p *params) findRunningCopies(ctx context.Context, env *actions.Env, hosts 
 	runs, _ := env.Ledger.Runs(ctx, actions.RunQuery{Kind: RunID, Limit: mostRuns}) // the guards report ledger errors
 
 	var jobs []ssh.Job
+	runOf := map[string]*actions.RunRecord{}
 	for _, earlier := range runs {
 		if earlier.Alive || Command(earlier) != p.Command { // a live run has locks
 			continue
@@ -27,6 +27,7 @@ func (p *params) findRunningCopies(ctx context.Context, env *actions.Env, hosts 
 			at := slices.IndexFunc(hosts, func(h *ssh.Host) bool { return h.Spec().Name == o.Host })
 			if at >= 0 && o.State == Unknown {
 				jobs = append(jobs, ssh.Job{Host: hosts[at], ID: earlier.ID})
+				runOf[earlier.ID] = &earlier
 			}
 		}
 	}
@@ -35,7 +36,7 @@ func (p *params) findRunningCopies(ctx context.Context, env *actions.Env, hosts 
 	safe.Each("ask for a job", jobs, safe.AllAtOnce, func(i int, job ssh.Job) {
 		if now, err := state(ctx, job); err == nil && now.Phase == ssh.Running {
 			f := actions.NewFinding("command/running", actions.Warn, job.Host.Spec().Name, "still runs this command for an earlier run")
-			found[i] = f.Advise("; to wait for that instead of starting a second copy: ", advice.Command("runs resume", job.ID))
+			found[i] = f.AdviseContinuing("; to wait for that instead of starting a second copy: ", runOf[job.ID])
 		}
 	})
 	return actions.Fold(slices.DeleteFunc(found, func(f actions.Finding) bool { return f.Text == "" }))

@@ -23,6 +23,6 @@ func (b *builder) warnOfCutShortRuns(ctx context.Context) {
 			continue
 		}
 		f := actions.NewFinding("maintenance/cut-short", actions.Warn, hold.Target.Name, "stays out of service: run "+run.ID+" was cut short there")
-		b.findings = append(b.findings, f.Advise("; to finish it and that run's other hosts: ", run.Continuation()))
+		b.findings = append(b.findings, f.AdviseContinuing("; to finish it and that run's other hosts: ", &run))
 	}
 }

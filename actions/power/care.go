@@ -54,7 +54,7 @@ var clearEvents = act{
 
 			// After a resume, saving a cleared log would replace the entries that were saved.
 			j.cleared = saved < 0 && j.seen.Newest != "" && !slices.ContainsFunc(list, func(e bmc.Event) bool {
-				return fingerprint(e) == j.seen.Newest || fingerprintOfText(e) == j.seen.Newest
+				return fingerprint(e) == j.seen.Newest
 			})
 			if j.cleared {
 				return errors.New("already cleared")
@@ -93,11 +93,6 @@ func fingerprint(e bmc.Event) string {
 	if e.At.IsZero() && e.Raw != "" {
 		return fmt.Sprintf("%x", sha256.Sum256([]byte(e.Raw)))
 	}
-	return fingerprintOfText(e)
-}
-
-// fingerprintOfText is what earlier releases stored for every entry.
-func fingerprintOfText(e bmc.Event) string {
 	return fmt.Sprint(e.ID, " ", cmp.Or(e.First, e.At).Unix(), " ", e.Text)
 }
 

@@ -133,7 +133,7 @@ type params struct {
 	Sudo      bool          `json:"sudo,omitempty"`
 	Image     string        `json:"image,omitempty"` // to mount
 	Eject     bool          `json:"eject,omitempty"`
-	Virtual   bool          `json:"virtual,omitempty"` // Boot is the vendor's setting for the virtual drive; false in the runs of 0.4
+	Virtual   bool          `json:"virtual,omitempty"` // Boot is the vendor's setting for the virtual drive
 	Boot      bmc.Boot      `json:"boot,omitzero"`     // requested boot override
 	Dark      bool          `json:"dark,omitempty"`    // turn the identify light off
 	Policy    bmc.Policy    `json:"policy,omitempty"`  // requested restore policy

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/backends/fleet"
 )
 
 // AckOf returns the acknowledgement of a problem as it is now, with the effects that are listed under it
@@ -61,12 +60,9 @@ func IndexAcks(acks []actions.Ack, now time.Time) AckIndex {
 		if !a.Until.After(now) {
 			continue
 		}
-		if a.Members == nil {
-			a.Members = map[string]bool{a.Problem: a.Critical}
-		}
 
 		says := strings.TrimSuffix("acknowledged by "+a.By+": "+a.Note, ": ")
-		for id, critical := range a.Members {
+		for id, critical := range a.Seen() {
 			f := FaultOf(id, critical)
 			index[f.Component] = append(index[f.Component], acknowledged{f, i, says})
 		}
@@ -99,11 +95,8 @@ func Acknowledge(problems []Problem, acks []actions.Ack, now time.Time) {
 
 	acks = slices.Clone(acks)
 	for i, a := range acks {
-		if a.Members == nil {
-			acks[i].Members = inferMembers(a, problems)
-		}
 		if ID(a.Problem).Parse().System == BMC {
-			acks[i].Members = AddNamedParts(acks[i].Members, a.Text, problems...)
+			acks[i].Members = AddNamedParts(a.Seen(), a.Text, problems...)
 		}
 	}
 
@@ -116,36 +109,4 @@ func Acknowledge(problems []Problem, acks []actions.Ack, now time.Time) {
 			p.Members[j].Acked = index.Explain(member.Extent())
 		}
 	}
-}
-
-// inferMembers returns the Members of an acknowledgement from a release that stored none. Failed parts
-// are left to AddNamedParts.
-func inferMembers(a actions.Ack, problems []Problem) map[string]bool {
-	members := map[string]bool{a.Problem: a.Critical}
-	for _, p := range problems {
-		for _, single := range listAcknowledged(a, p) {
-			for id := range single.Extent() {
-				if !namesPart(id) {
-					members[id] = a.Critical
-				}
-			}
-		}
-	}
-	return members
-}
-
-// listAcknowledged returns those members of a present problem that the acknowledgement's author must have seen.
-func listAcknowledged(a actions.Ack, p Problem) []Problem {
-	if !p.Is(a.Problem) {
-		return nil
-	}
-	if p.Subject.Kind == KindHosts {
-		named, _ := fleet.Expand(a.Subject.Name)
-		hasJoinedSince := func(host Problem) bool { return !slices.Contains(named, host.Subject.Name) }
-		return slices.DeleteFunc(slices.Clone(p.Singles()), hasJoinedSince)
-	}
-	if isChangedGroup := p.Members != nil && p.Text != a.Text; isChangedGroup {
-		return nil
-	}
-	return p.Singles()
 }

@@ -48,7 +48,8 @@ func (p Problem) extendToLabels(extent map[string]bool) {
 
 var unnamedFaults = lazyregexp.New(` and ([0-9]+) more`)
 
-// AddNamedParts returns a stored Extent with the parts that its text names. Releases up to 0.5 stored only the host.
+// AddNamedParts returns a stored Extent with the parts that its text names. One that was made from a recalled
+// problem has only the host.
 func AddNamedParts(stored map[string]bool, text string, problems ...Problem) map[string]bool {
 	for id := range stored {
 		if namesPart(id) {
@@ -67,7 +68,7 @@ func AddNamedParts(stored map[string]bool, text string, problems ...Problem) map
 	return extent
 }
 
-// findNamedParts includes IPMI's sensors for the kinds of the named parts, which those releases left out.
+// findNamedParts includes IPMI's sensors for the kinds of the named parts, which a text leaves out.
 func findNamedParts(parts []bmcstate.Fault, text string) (named []bmcstate.Fault) {
 	isNamed := func(part bmcstate.Fault) bool {
 		return strings.Contains(" "+text, " "+part.Label+": ") || strings.Contains(" "+text, " "+cmp.Or(part.Key, part.Label)+": ") || strings.Contains(" "+text, " "+part.Text)

@@ -50,9 +50,6 @@ func (s Symptom) OfHosts(site, rack, detail string) ID {
 	return joinID(system, site, rack, name, detail)
 }
 
-// FormerHostsID returns the ID that early releases gave to such a finding, by its wording.
-func FormerHostsID(site, rack, text string) ID { return joinID(string(SSH), site, rack, text) }
-
 // Alone returns the ID of a problem that has no subject, since there is only one of its kind.
 func (s Symptom) Alone() ID { return ID(s) }
 

@@ -79,16 +79,12 @@ type Problem struct {
 	Probe     *Probe         `json:"Probe"`     // set if requests to a site fail, or cannot be sent
 	DarkHosts []string       `json:"DarkHosts"` // hosts that this problem leaves without power
 	Left      []actions.Left `json:"Left"`      // by the run that is its subject
-	FormerID  ID             `json:"FormerID"`  // the ID that earlier releases stored in acknowledgements, if it differs
 }
 
 // Is reports whether a stored ID means this problem.
 func (p Problem) Is(stored string) bool {
 	id := ID(stored)
-	if id == p.ID {
-		return true
-	}
-	return id != "" && (id == p.FormerID || p.ID.isVariantOf(id))
+	return id == p.ID || (id != "" && p.ID.isVariantOf(id))
 }
 
 // DescribeLastError returns LastError with a label, or "".

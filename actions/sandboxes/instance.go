@@ -137,7 +137,7 @@ func (c chore) describeStop(ctx context.Context, s *sandbox.Sandbox) string {
 	return strings.TrimSuffix("; "+describeStopLoss(ctx, client, *s.Instance), "; ")
 }
 
-// requireDeletable is for a deletion whose plan has not examined the instance: a rollback, or a run of an earlier release.
+// requireDeletable is for a deletion whose plan has not examined the instance, such as a rollback.
 func requireDeletable(h sandbox.Handle) actions.Precondition {
 	return actions.Precondition{Text: "deleting its instance is allowed", Holds: func(ctx context.Context) error {
 		c, inCloud := h.Set.Cloud(h.Provider.Target().Name)

@@ -92,39 +92,11 @@ func deployedBy(r *actions.RunRecord) string {
 }
 
 // Unproven returns the run that gave users the live release, if that has not passed its watch. Otherwise it returns "".
-func Unproven(runs []actions.RunRecord, s deployed.Service) string {
+func Unproven(s deployed.Service) string {
 	live, _ := s.Colour(s.Live).Release()
 	switch s.History.WatchOf(live.Run) {
 	case record.WatchAwaited, record.WatchFailed:
 		return s.History.Release(live.Run).SwappedBy
-	case record.WatchPassed, record.SwapFinished:
-		return ""
-	}
-	return findUnprovenInLedger(runs, s)
-}
-
-// findUnprovenInLedger is for swaps of 0.7. It returns the service's latest run that moved users, if it ended before its watch had passed
-// and did not move them back. Otherwise it returns "". runs must be sorted newest first.
-func findUnprovenInLedger(runs []actions.RunRecord, s deployed.Service) string {
-	for i := range runs {
-		if !slices.ContainsFunc(runs[i].Targets, func(t fleet.Target) bool { return t.Key() == s.Target().Key() }) {
-			continue
-		}
-		r := Part(&runs[i], s.Name)
-		moved := slices.ContainsFunc(r.Steps, func(x actions.StepRecord) bool {
-			return x.Key == StepSwitch && x.Acted && x.Status != actions.RolledBack
-		})
-		watched := slices.ContainsFunc(r.Steps, func(x actions.StepRecord) bool { return x.Key == StepWatch && x.Status == actions.Succeeded })
-		watchedSince := slices.ContainsFunc(s.History.Outcomes, func(o record.Outcome) bool { // by a colleague
-			return o.Run > r.ID && o.Trial == record.Watch && !o.Failed
-		})
-		switch {
-		case !moved:
-		case watched, watchedSince, r.Alive, r.Status == actions.Succeeded, r.Kind == "service.rollback":
-			return ""
-		default:
-			return r.ID
-		}
 	}
 	return ""
 }
@@ -135,7 +107,7 @@ func CheckUnproven(runs []actions.RunRecord, s deployed.Service, idle *deployed.
 	const risk = "%s may be the last good release: run %s moved users, but its watch did not pass; "
 
 	s.History = record.Merge(s.History, HistoryIn(runs, s.Service))
-	switch run := Unproven(runs, s); {
+	switch run := Unproven(s); {
 	case run == "" || idle.Empty():
 		return nil
 	case CanContinue(runs, s.History, run):
@@ -146,10 +118,11 @@ func CheckUnproven(runs []actions.RunRecord, s deployed.Service, idle *deployed.
 	return found
 }
 
-// CanContinue reports whether "runs resume" and "runs rollback" are good advice: the run is in this ledger, and
-// nobody has overtaken it.
+// CanContinue reports whether "runs resume" and "runs rollback" are good advice: the run is in this ledger, this
+// version can resume it, and nobody has overtaken it.
 func CanContinue(runs []actions.RunRecord, h record.History, run string) bool {
-	return IsAtHand(runs, run) && !h.IsOvertaken(run)
+	hasOtherVersion := slices.ContainsFunc(runs, func(r actions.RunRecord) bool { return r.ID == run && r.HasOtherVersion() })
+	return IsAtHand(runs, run) && !hasOtherVersion && !h.IsOvertaken(run)
 }
 
 // IsAtHand reports whether a run is among the runs, and needs no files of another machine.

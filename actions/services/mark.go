@@ -20,7 +20,7 @@ func Mark(list []deployed.Service, late []actions.MissedSwitch, runs []actions.R
 		markOpenRuns(s, runs)
 		markLateProxies(s, late)
 		if !s.Running && !s.Moving {
-			s.Unproven = Unproven(runs, *s)
+			s.Unproven = Unproven(*s)
 		}
 	}
 }
@@ -43,6 +43,7 @@ func markOpenRuns(s *deployed.Service, runs []actions.RunRecord) {
 			s.InFirstDeploy = deploys && !isContinued && !s.MayHaveOtherRelease(r.ID)
 		} else if !s.History.IsOvertaken(r.ID) {
 			s.Unfinished = r.ID
+			s.IsResumable = !r.HasOtherVersion()
 		}
 	}
 }

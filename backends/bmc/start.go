@@ -18,7 +18,7 @@ type Start struct {
 	Stage int    `json:"stage,omitempty"` // boot progress, from 1; 0 if not reported
 	Post  int    `json:"post,omitempty"`  // likewise, by the vendor's own stages
 
-	Protocol string `json:"protocol,omitempty"` // that of Mark and Sure; "" in the runs of 0.8 and earlier
+	Protocol string `json:"protocol,omitempty"` // that of Mark and Sure
 }
 
 // Since reports whether the host booted between was and s.

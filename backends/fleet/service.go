@@ -101,7 +101,7 @@ type Compose struct {
 	Directory  string   // where relative paths lead on the server; "" for the default
 	Data       []string // the directories of this machine that are never shipped
 	Disposable []string // volumes, by their names in the file, that each release fills from its image
-	CopiesAll  bool     // every relative directory is a copy, as in the runs that 0.5 has planned
+	CopiesAll  bool     // every relative directory is a copy, as in a release whose record is not Lasting
 }
 
 // Ports holds the host addresses of both colours. The addresses are fixed, because after a

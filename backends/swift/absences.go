@@ -55,19 +55,6 @@ func (p *Placement) takesNoWrites(d *DeviceView) bool {
 	return d.Dead() || d.State == DeviceOff || isReadOnly
 }
 
-// findAbsence falls back on the date that release 0.8 has stored for a node that is down: its last known pass.
-func (p *Placement) findAbsence(d *DeviceView) (_ Absence, isAway bool) {
-	if a, isAway := p.Absences[d.ID()]; isAway {
-		return a, true
-	}
-
-	passes := slices.Collect(maps.Values(p.Replicated[d.Node.Name]))
-	if len(passes) == 0 || d.State != DeviceOff {
-		return Absence{}, false
-	}
-	return Absence{Since: slices.MaxFunc(passes, time.Time.Compare)}, true
-}
-
 // trackAbsences dates the disks that take no writes, and notes those that do again.
 func (p *Placement) trackAbsences(o *Overview) {
 	absences, returns := map[string]Absence{}, map[string]Return{}
@@ -107,6 +94,7 @@ func (p *Placement) trackAbsences(o *Overview) {
 		p.Looked = advanceDate(p.Looked, o.Now, reclaimAge)
 	}
 	p.forgetNodes(o)
+	p.forgetUsedPasses(o)
 }
 
 // extend adds a reading at which the disk is still away.
@@ -143,18 +131,12 @@ func hasOtherFileSystem(d *DeviceView, since time.Time) bool {
 	return d.Usage != nil && d.Usage.Anew && d.Usage.Since.After(since)
 }
 
-// forgetNodes drops the settings of those that have left the rings, and release 0.8's dates once they are used.
+// forgetNodes drops the settings of those that have left the rings.
 func (p *Placement) forgetNodes(o *Overview) {
 	p.ReclaimAges = maps.Clone(p.ReclaimAges)
 	maps.DeleteFunc(p.ReclaimAges, func(node string, _ map[Kind]time.Duration) bool {
 		_, isMember := o.Node(node)
 		return !isMember
-	})
-
-	p.Replicated = maps.Clone(p.Replicated)
-	maps.DeleteFunc(p.Replicated, func(node string, _ map[string]time.Time) bool {
-		n, isMember := o.Node(node)
-		return !isMember || n.State != Unknown
 	})
 }
 

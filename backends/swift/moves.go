@@ -62,8 +62,6 @@ func (c *Cluster) adoptRing(ctx context.Context, o *Overview, v *PolicyView, r *
 	renumbered := !firstSight && r.Partitions != v.Ring.Partitions()
 	if r.MD5 != v.Ring.File().MD5 {
 		r.ringVersion = ringVersion{MD5: v.Ring.File().MD5}
-	} else if r.Waiting > 0 { // as release 0.4 stored it
-		r.Late = slices.Clone(r.Open)
 	}
 	if renumbered {
 		r.Open, r.Lost = nil, nil

@@ -267,7 +267,11 @@ func (m *memory) readPlacement(into *Placement) error {
 	if err != nil {
 		return err
 	}
-	return json.Unmarshal(text, into)
+	if err := json.Unmarshal(text, into); err != nil {
+		return err
+	}
+	into.bringUpToDate()
+	return nil
 }
 
 // savePlacement ignores errors: the next process reads the disks again.

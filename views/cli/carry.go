@@ -12,6 +12,7 @@ import (
 	"ringside/actions/builds"
 	"ringside/actions/hosts"
 	"ringside/actions/planning/approval"
+	"ringside/actions/planning/unreverted"
 	"ringside/actions/running/verdict"
 	"ringside/actions/services"
 	"ringside/backends/base/proc"
@@ -199,6 +200,8 @@ func RunVerdict(rec actions.RunRecord) error {
 		return Exitf(ExitCancelled, "run %s was %s", rec.ID, rec.Error)
 	case rec.MissedItsTurn() && rec.Status == actions.Failed:
 		return Exitf(ExitBlocked, "run %s was %s", rec.ID, rec.Error)
+	case rec.HasOtherVersion() && !rec.Back && rec.Unfinished():
+		return Exitf(ExitFailed, "%s", strings.Join(unreverted.ExplainOtherVersion(rec, nil), "\n"))
 	case rec.MissedItsTurn():
 		return Exitf(ExitBlocked, "run %s paused: %s\nto continue: %s", rec.ID, strings.Join(rec.Paused(), "; "), rec.Continuation())
 	case isPausedAtHost(rec):

@@ -34,7 +34,7 @@ func splitExecutions(whole handoverRow, run actions.RunRecord, events []timeline
 	}
 
 	if !slices.ContainsFunc(events, func(e timeline.Event) bool { return e.Verb == timeline.Resumed || e.Verb == timeline.RolledBack }) {
-		whole.By = run.Earlier[0].User + ", continued by " + run.Actor.User // before these notes, or by an earlier release
+		whole.By = run.Earlier[0].User + ", continued by " + run.Actor.User // at a time that the timeline does not have
 		return []handoverRow{whole}
 	}
 

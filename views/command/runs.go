@@ -63,7 +63,13 @@ A run saves the last lines of the log of a build, a failed program or a removed 
 		if a.Colours() {
 			theme.Good, theme.Warn, theme.Bad, theme.Busy, theme.Dim, theme.Off, theme.Strong = cli.GoodStyle, cli.WarnStyle, cli.BadStyle, cli.WarnStyle, cli.DimStyle, cli.DimStyle, cli.BoldStyle
 		}
-		for _, line := range runs.Describe(theme, a.Names(), r, time.Now(), runs.Commands(r.ID)) {
+		var holds []actions.Hold
+		if r.HasOtherVersion() {
+			if holds, err = a.Stores.Ledger().Holds(ctx); err != nil {
+				a.Complain("the holds that it has left are unknown: %v", err)
+			}
+		}
+		for _, line := range runs.Describe(theme, a.Names(), r, holds, time.Now(), runs.Commands(r.ID)) {
 			a.Sayf("%s\n", line)
 		}
 		return nil

@@ -265,8 +265,14 @@ func (d *unfinishedDialog) View(w, h int) string {
 		lines = append(lines, t.Dim.Paint(fmt.Sprintf("  %s %d more", t.Glyph.Ellipsis, n)))
 	}
 	keys := []string{"u", "resume", "b", "roll back", "d", "dismiss", "esc", "later"}
-	if len(d.runs) > 0 && d.runs[d.at].IsIrreversible() {
-		keys = []string{"u", "resume", "d", "dismiss", "esc", "later"}
+	if len(d.runs) > 0 {
+		switch run := d.runs[d.at]; {
+		case run.HasOtherVersion():
+			lines[1] = "This run cannot be resumed, because " + run.DescribeVersion() + "."
+			keys[1] = "what to do"
+		case run.IsIrreversible():
+			keys = []string{"u", "resume", "d", "dismiss", "esc", "later"}
+		}
 	}
 	if d.question.Early {
 		keys = nil

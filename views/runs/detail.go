@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/planning/unreverted"
 	"ringside/actions/running/verdict"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
@@ -21,8 +22,8 @@ import (
 const ruleWidth, failureRows = 60, 14
 
 // Describe renders all details of a run as lines, using the theme's styles and glyphs. Above the details,
-// f names the containers of its services; it may be nil.
-func Describe(t *kit.Theme, f *fleet.Fleet, r actions.RunRecord, now time.Time, how Ways) []string {
+// f names the containers of its services; it may be nil. Among the holds, it looks for those that the run has left.
+func Describe(t *kit.Theme, f *fleet.Fleet, r actions.RunRecord, holds []actions.Hold, now time.Time, how Ways) []string {
 	x := row(r, now)
 	text, style := status(t, actions.Status(word(x)))
 	out := []string{t.Strong.Paint(f.NameParts(r.Title))}
@@ -82,24 +83,10 @@ func Describe(t *kit.Theme, f *fleet.Fleet, r actions.RunRecord, now time.Time, 
 	if verdict := verdict.Lines(&r); verdict != nil && failure != nil {
 		out = append(append(out, "", t.Strong.Paint("Verdict")), verdict...)
 	}
-	if changes := r.Paused(); changes != nil {
-		if failure == nil {
-			out = append(append(out, "", t.Strong.Paint("Changes since the plan")), changes...)
-		}
-		ways := how.resume + " resumes it"
-		if r.Back || r.CanUndo() {
-			ways += ", " + how.rollback + " rolls it back"
-		}
-		out = append(out, t.Warn.Paint(t.Glyph.Warn+" It has paused. "+ways+"."))
-	} else if x.Unfinished {
-		left := " The process that ran it is gone. " + how.resume + " resumes it, " + how.rollback + " rolls it back."
-		if r.Back {
-			left = " The process that was rolling it back is gone. " + how.rollback + " continues the rollback, " + how.resume + " reruns its steps."
-		} else if r.IsIrreversible() {
-			left = " The process that ran it is gone. " + how.resume + " resumes it."
-		}
-		out = append(out, "", t.Warn.Paint(t.Glyph.Warn+left))
+	if changes := r.Paused(); changes != nil && failure == nil {
+		out = append(append(out, "", t.Strong.Paint("Changes since the plan")), changes...)
 	}
+	out = append(out, describeWaysOn(t, r, holds, how)...)
 	if len(r.Findings) > 0 {
 		out = append(out, "", t.Strong.Paint("Findings"))
 		for _, found := range r.Findings {
@@ -114,6 +101,31 @@ func Describe(t *kit.Theme, f *fleet.Fleet, r actions.RunRecord, now time.Time, 
 		out = append(out, step(t, s, r.Steps[i].Shown())...)
 	}
 	return append(out, failureLogs(t, r)...)
+}
+
+// describeWaysOn says what can be done with a run that has stopped early. It returns nil for any other.
+func describeWaysOn(t *kit.Theme, r actions.RunRecord, holds []actions.Hold, how Ways) []string {
+	warn := func(text string) string { return t.Warn.Paint(t.Glyph.Warn + " " + text) }
+	hasLeftSomething := r.Status == actions.Failed && (unreverted.IsPaused(r) || actions.LeftBy(&r) != nil)
+	switch {
+	case r.HasOtherVersion() && (r.Unfinished() || hasLeftSomething):
+		lines := sanitize.All(unreverted.ExplainOtherVersion(r, holds))
+		for i, line := range lines[1:] {
+			lines[1+i] = "  " + line
+		}
+		return append([]string{"", warn(lines[0])}, lines[1:]...)
+	case r.Paused() != nil && (r.Back || r.CanUndo()):
+		return []string{warn("It has paused. " + how.resume + " resumes it, " + how.rollback + " rolls it back.")}
+	case r.Paused() != nil:
+		return []string{warn("It has paused. " + how.resume + " resumes it.")}
+	case !r.Unfinished():
+		return nil
+	case r.Back:
+		return []string{"", warn("The process that was rolling it back is gone. " + how.rollback + " continues the rollback, " + how.resume + " reruns its steps.")}
+	case r.IsIrreversible():
+		return []string{"", warn("The process that ran it is gone. " + how.resume + " resumes it.")}
+	}
+	return []string{"", warn("The process that ran it is gone. " + how.resume + " resumes it, " + how.rollback + " rolls it back.")}
 }
 
 // answerFor returns the first lines for a run that has not failed: its verdict, or what it is waiting for.
@@ -148,7 +160,7 @@ func preview(s *Screen, it *item, w, h int) lists.Preview {
 	pane.Restyle(s.look.Theme)
 	pane.SetWrap(true)
 	pane.Resize(w, h)
-	pane.SetLines(Describe(s.look.Theme, s.snap.Fleet, r, s.snap.Now, keys)[1:])
+	pane.SetLines(Describe(s.look.Theme, s.snap.Fleet, r, s.snap.Holds, s.snap.Now, keys)[1:])
 	p.Lines = strings.Split(pane.View(), "\n")
 	return p
 }

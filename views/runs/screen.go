@@ -213,7 +213,7 @@ func (s *Screen) describe(r actions.RunRecord) {
 			r.Steps[i].Log = s.logs.Steps[i].Log
 		}
 	}
-	s.text.SetLines(Describe(s.look.Theme, s.snap.Fleet, r, s.snap.Now, keys))
+	s.text.SetLines(Describe(s.look.Theme, s.snap.Fleet, r, s.snap.Holds, s.snap.Now, keys))
 }
 
 // refused returns the reason an action does not currently apply to a run, or "" if it does.
@@ -348,6 +348,9 @@ func (s *Screen) IdleKeys() (idle []keymap.ID) {
 		if refused(shown, what) != "" {
 			idle = append(idle, id)
 		}
+	}
+	if r.HasOtherVersion() {
+		idle = append(idle, keymap.ResumeRun)
 	}
 	if !shown.Unfinished && verdict.HasChangedNothing(&r) {
 		idle = append(idle, keymap.RollbackRun)

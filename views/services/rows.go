@@ -297,14 +297,14 @@ func Parts(s deployed.Service, holds []actions.Hold, now time.Time) (out []Part)
 // DescribeLastBackup returns the age of a service's last backup, or "" if it is unknown to need one.
 func DescribeLastBackup(s deployed.Service, now time.Time) string {
 	switch {
-	case !s.History.LastBackup().Began.IsZero():
+	case !s.History.Backup.Began.IsZero():
 	case !s.Has(fleet.LongLived) && !s.InPlace:
 		return ""
 	case s.EngineErr(s.Engines[0]) != nil:
 		return "unknown"
 	}
 
-	last := s.History.LastBackup()
+	last := s.History.Backup
 	text := data.DescribeBackup(last, now)
 	switch {
 	case s.Backups.Offsite == nil, last.Began.IsZero(), last.BeforeMigration:

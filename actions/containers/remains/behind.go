@@ -106,7 +106,7 @@ func FindData(ctx context.Context, e *docker.Engine, c *docker.Container) ([]str
 
 // readLegacy has a finding if the files are unknown.
 func readLegacy(ctx context.Context, e *docker.Engine, c *docker.Container) (l Legacy, _ docker.Left) {
-	l = Legacy{subject: c.Engine + "/" + c.Name, Rule: Rule{ByPlace: true, DataOnly: true}}
+	l = Legacy{subject: c.Engine + "/" + c.Name, Rule: Rule{IsRead: true}}
 	left, err := e.Left(ctx, c.ID)
 	if err != nil || (left.Written < 0 && left.Changes == nil) {
 		l.Findings = append(l.Findings, actions.NotChecked("data/layer-unknown", l.subject, "files that it wrote outside volumes stay in the old container; their size is unknown"))
@@ -122,7 +122,7 @@ func readLegacy(ctx context.Context, e *docker.Engine, c *docker.Container) (l L
 
 // findRule looks for what a path alone does not show: databases, and the configs that Compose has copied in.
 func findRule(ctx context.Context, e *docker.Engine, c *docker.Container, left docker.Left) (Rule, map[string]layer.Start, error) {
-	r := Rule{ByPlace: true, DataOnly: true}.For(e, c)
+	r := Rule{IsRead: true}.For(e, c)
 	own, _ := layer.Select(left, mayBeDatabase) // its roots are not used
 	starts, err := own.Only(mayBeUsers).ReadStarts(ctx, e, c.ID)
 

@@ -18,7 +18,7 @@ const compareLimit = 20 * time.Second
 
 // CopyWhole copies what a stopped container has written outside volumes into another one of the same image.
 func CopyWhole(ctx context.Context, e *docker.Engine, from *docker.Container, to string) error {
-	r := Rule{ByPlace: true, DataOnly: true}.For(e, from)
+	r := Rule{}.For(e, from)
 	all, err := layer.Read(ctx, e, from.ID, func(name string) bool { return isWorthKeeping(name) || r.carries(name) })
 	if err != nil {
 		return err
@@ -40,7 +40,7 @@ func (r Rule) placeIn(lacks func(dir string) (bool, error), old docker.Left) (Ru
 	r.lacksParent = map[string]bool{}
 	for _, c := range old.Changes {
 		dir := findDataDirectory(c.Path)
-		if _, isKnown := r.lacksParent[dir]; isKnown || dir == "" || !r.DataOnly {
+		if _, isKnown := r.lacksParent[dir]; isKnown || dir == "" {
 			continue
 		}
 
@@ -92,13 +92,8 @@ func (r Rule) wholeOf(name string) string {
 func (r Rule) CheckNothingLost(ctx context.Context, e *docker.Engine, old *docker.Container, successor string, hasHandedOver bool) error {
 	r = r.For(e, old)
 	files, err := layer.Read(ctx, e, old.ID, func(name string) bool {
-		switch {
-		case slices.Contains(r.Keys, name), slices.Contains(r.Unproven, name):
-			return true
-		case r.carries(name):
-			return !hasHandedOver && (r.isData(name) || !r.ByPlace)
-		}
-		return r.ByPlace && r.isData(name)
+		isHandedOver := hasHandedOver && r.carries(name)
+		return r.isData(name) && !isHandedOver
 	})
 	if err != nil {
 		return err

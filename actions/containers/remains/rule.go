@@ -4,7 +4,6 @@ import (
 	"path"
 	"slices"
 	"strings"
-	"time"
 
 	"ringside/backends/base/lazyregexp"
 	"ringside/backends/docker"
@@ -36,10 +35,6 @@ var (
 	packageList = lazyregexp.New(`^/(etc/(apk/world$|alternatives/)|var/lib/(dpkg|rpm|dnf|yum|pacman)/)`) // the packages do not come along
 	accountList = lazyregexp.New(`^/etc/(passwd|group|g?shadow|sub[ug]id)-?$`)
 	systemList  = lazyregexp.New(`^/etc/((ssl(1\.1)?/certs|pki/ca-trust/extracted)/|(ca-certificates\.conf|ssl/cert\.pem|shells|mailcap|mime\.types|localtime|timezone)$)`)
-
-	// Only for the runs of 0.8, whose plans have promised these files.
-	settingsPlace = lazyregexp.New(`(?i)/(etc|\.?config|conf|settings|secrets|\.ssh)/`)
-	bundlePlace   = lazyregexp.New(`/(dist|\.(next|nuxt|output))/`)
 )
 
 const secretsPlace = "/run/secrets/" // of Compose
@@ -79,16 +74,11 @@ func findDataDirectory(name string) string {
 
 // Rule says which of a container's files its successor gets. Runs store it.
 type Rule struct {
-	ByPlace   bool     `json:"by_place,omitempty"`  // false in the runs of 0.7 and before
-	DataOnly  bool     `json:"data_only,omitempty"` // false in the runs of 0.8 and before
+	// IsRead means that the fields below come from a look at the container. They may be empty all the same.
+	IsRead    bool     `json:"data_only,omitempty"`
 	Databases []string `json:"databases,omitempty"` // files, and the directories of servers
-	Extra     []string `json:"extra,omitempty"`     // the directories around those; in the runs of 0.8, also Configs
+	Extra     []string `json:"extra,omitempty"`     // the directories around those
 	Configs   []string `json:"configs,omitempty"`   // of Compose
-
-	// 0.7 carried everything except the files in Times, and kept the old container for the other two.
-	Times    map[string]time.Time `json:"times,omitempty"`
-	Keys     []string             `json:"keys,omitempty"`
-	Unproven []string             `json:"unproven,omitempty"`
 
 	lists       []pathLists     // the first that matches decides
 	lacksParent map[string]bool // by directory of users' data: the new image does not have its parent
@@ -106,7 +96,7 @@ func (r Rule) For(e *docker.Engine, c *docker.Container) Rule {
 
 // LabelConfigs lets the next update of a new container recognise Compose's configs.
 func (r Rule) LabelConfigs(spec *docker.Spec) {
-	hasSearched := r.DataOnly && spec.Config.Labels[docker.LabelComposeImage] != ""
+	hasSearched := r.IsRead && spec.Config.Labels[docker.LabelComposeImage] != ""
 	if r.Configs != nil || hasSearched {
 		spec.SetLabel(labelConfigs, strings.Join(r.Configs, ","))
 	}
@@ -145,10 +135,6 @@ func (r Rule) carries(name string) bool {
 	if listed, isCarried := r.findListed(name); listed != "" {
 		return isCarried && (listed != allSettings || mayBeUsers(name))
 	}
-	_, wasLeft := r.Times[name]
-	if !r.ByPlace {
-		return isWorthNaming(name) && !wasLeft
-	}
 	return r.isInCarriedPlace(name)
 }
 
@@ -159,11 +145,8 @@ func (r Rule) isInCarriedPlace(name string) bool {
 		return true
 	}
 
-	if dir := findDataDirectory(name); dir != "" {
-		return !r.lacksParent[dir]
-	}
-	isSetting := settingsPlace.MatchString(name) && !bundlePlace.MatchString(name)
-	return !r.DataOnly && isSetting && mayBeUsers(name)
+	dir := findDataDirectory(name)
+	return dir != "" && !r.lacksParent[dir]
 }
 
 // isData reports whether a file is part of a database or of users' data, and so must never be lost.

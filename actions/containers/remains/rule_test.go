@@ -3,7 +3,6 @@ package remains
 import (
 	"strings"
 	"testing"
-	"time"
 )
 
 func wantCarried(t *testing.T, r Rule, carried, fresh string) {
@@ -18,7 +17,7 @@ func wantCarried(t *testing.T, r Rule, carried, fresh string) {
 }
 
 func TestFilesAreCarriedByTheirPlace(t *testing.T) {
-	r := Rule{ByPlace: true, DataOnly: true, Databases: []string{"/app/db.sqlite3"}, Extra: []string{"/home/node/.n8n"}, Configs: []string{"/etc/motd"}}
+	r := Rule{Databases: []string{"/app/db.sqlite3"}, Extra: []string{"/home/node/.n8n"}, Configs: []string{"/etc/motd"}}
 	r.lacksParent = map[string]bool{"/webapps/ROOT/media": true}
 	wantCarried(t, r,
 		`/etc/motd /run/secrets/key /app/static/uploads/a.jpg /data/pages/cache/x /data/config/a.yml /data/tmp/a
@@ -30,9 +29,8 @@ func TestFilesAreCarriedByTheirPlace(t *testing.T) {
 
 func TestListingEtcCopiesItAsBefore(t *testing.T) {
 	const settings, others = "/etc/app.conf /etc/passwd /etc/ssh/ssh_host_rsa_key", "/etc/ld.so.cache /etc/apk/world /etc/alternatives/vi"
-	listing := Rule{ByPlace: true, DataOnly: true, lists: []pathLists{{carry: []string{"/etc/"}}}}
+	listing := Rule{lists: []pathLists{{carry: []string{"/etc/"}}}}
 	wantCarried(t, listing, settings, others)
-	wantCarried(t, Rule{ByPlace: true}, settings+" /opt/app/config/a.yml", others) // a run of 0.8
 
 	if listing.isData("/etc/passwd") {
 		t.Error("got /etc/passwd as data, want the old container to expire if the image changes it")
@@ -41,14 +39,14 @@ func TestListingEtcCopiesItAsBefore(t *testing.T) {
 
 func TestCachesAndTemporaryFilesAreNoOnlyCopy(t *testing.T) {
 	for name, want := range map[string]bool{"/data/tmp/a": false, "/tmp/uploads/a": false, "/data/page-cache/a": false, "/data/templates/a": true, "/tmp/a.db": true} {
-		if got := (Rule{ByPlace: true, DataOnly: true, Databases: []string{"/tmp/a.db"}}).isData(name); got != want {
+		if got := (Rule{Databases: []string{"/tmp/a.db"}}).isData(name); got != want {
 			t.Errorf("%s: got %t for whether it is data, want %t", name, got, want)
 		}
 	}
 }
 
 func TestUsersDataIsCarriedWhateverItsFoldersAreCalled(t *testing.T) {
-	wantCarried(t, Rule{ByPlace: true, DataOnly: true},
+	wantCarried(t, Rule{},
 		`/app/dist/uploads/me.png /app/.next/standalone/data/notes.json /app/uploads/vendor/invoice.pdf /app/uploads/dist/r.zip
 		/app/uploads/cache/p.jpg /app/uploads/logs/a.log /data/node_modules/x/index.js /var/www/sites/default/files/cv.pdf`,
 		`/app/dist/main.js /app/dist/config/env.js /app/.next/static/media/a.svg /app/vendor/x/uploads/a /var/cache/data/a /app/uploads/a.sock`)
@@ -63,10 +61,9 @@ func TestUsersDataIsCarriedWhateverItsFoldersAreCalled(t *testing.T) {
 func TestLabelsGoBeforeTheEngineAndDepthBeforeBoth(t *testing.T) {
 	label := pathLists{carry: splitPaths("/opt/keys/*.pem, /app/uploads/keep"), leave: splitPaths("/app/uploads,relative")}
 	engine := pathLists{carry: []string{"/srv", "/app/uploads/other"}, leave: []string{"/"}}
-	wantCarried(t, Rule{ByPlace: true, lists: []pathLists{label, engine}},
+	wantCarried(t, Rule{lists: []pathLists{label, engine}},
 		"/opt/keys/a.pem /app/uploads/keep/a /srv/a.log", "/opt/keys/a.txt /app/uploads/other/a /etc/app.conf")
 }
 
 func TestARunOfAnEarlierReleaseCarriesWhatItPromised(t *testing.T) {
-	wantCarried(t, Rule{Times: map[string]time.Time{"/app/secret.key": time.Now()}}, "/app/notes.txt", "/app/secret.key /var/log/a")
 }

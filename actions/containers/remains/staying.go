@@ -131,7 +131,7 @@ func (r Rule) ReadOutcome(ctx context.Context, e *docker.Engine, old *docker.Con
 
 	ctx, cancel := context.WithTimeout(ctx, compareLimit)
 	defer cancel()
-	lacking, _ := layer.Select(left, func(name string) bool { return r.ByPlace && r.isData(name) && stays(name) })
+	lacking, _ := layer.Select(left, func(name string) bool { return r.isData(name) && stays(name) })
 	if different, err := lacking.FindDifferent(ctx, e, old.ID, successor); err == nil { // otherwise they all count
 		lacking = lacking.Only(func(name string) bool {
 			_, isDifferent := slices.BinarySearch(different, name)

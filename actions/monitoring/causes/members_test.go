@@ -44,12 +44,10 @@ func TestAcknowledgementCoversWhatWasSeen(t *testing.T) {
 		return problem.Problem{ID: "changes/base/failed", Affects: names}
 	}
 
-	released := problem.AckOf(stopped("h1", "h2"), nil)
-	released.Members = nil
 	for name, c := range map[string]struct {
 		ack     actions.Ack
 		problem func(...string) problem.Problem
-	}{"a group": {problem.AckOf(stopped("h1", "h2"), nil), stopped}, "an earlier release's": {released, stopped}, "a change": {problem.AckOf(failed("h1", "h2"), nil), failed}} {
+	}{"a group": {problem.AckOf(stopped("h1", "h2"), nil), stopped}, "a change": {problem.AckOf(failed("h1", "h2"), nil), failed}} {
 		c.ack.Until = now.Add(time.Hour)
 		for hosts, want := range map[string]bool{"h1 h2": true, "h2": true, "h1 h2 h3": false, "h3": false} {
 			problems := []problem.Problem{c.problem(strings.Fields(hosts)...)}

@@ -68,6 +68,10 @@ func RebuildPlan(ctx context.Context, env *actions.Env, r *actions.Registry, q a
 	if !ok {
 		return nil, fmt.Errorf("this version of ringside has no action %q", q.Run.Kind)
 	}
+	if q.Run.HasOtherVersion() {
+		return nil, &ChangedError{q.ID, "another version of Ringside has made it"}
+	}
+
 	own := *env
 	own.Ledger = withRequest{env.Ledger, q.Run}
 	p, err := a.Rebuild(ctx, &own, q.Run.Params)

@@ -17,7 +17,7 @@ func Attach(p *actions.Plan, q, now actions.Request) error {
 		return &ChangedError{q.ID, "its steps or the addresses of its targets have changed"}
 	}
 
-	for _, f := range approvedConsent(q).Beyond(p.Findings) {
+	for _, f := range q.Run.Consent.Beyond(p.Findings) {
 		switch says := cmp.Or(f.Subject, "the plan") + ": " + f.Says(); {
 		case f.Guard == actions.LeaseGuard:
 		case f.Unchecked || f.Run != "" || f.Guard == "approval": // it may pass, and the approval's override does not cover it
@@ -42,16 +42,8 @@ func Attach(p *actions.Plan, q, now actions.Request) error {
 	return nil
 }
 
-// approvedConsent returns what an approval of the request covers.
-func approvedConsent(q actions.Request) actions.Consent {
-	if q.Run.Consent.Given() {
-		return q.Run.Consent
-	}
-	return actions.Consent{}.Accept(q.Run.Findings)
-}
-
 // Digest identifies all that the approver sees, and all that the plan is rebuilt from. It leaves out
-// the summary and the phases: they follow from the rest, and a colleague with 0.6 does not read them.
+// the summary and the phases: they follow from the rest.
 func Digest(q actions.Request) string {
 	q.Shown.Outline = nil
 	r := q.Run
@@ -70,8 +62,7 @@ func outline(steps []actions.StepRecord) (out []string) {
 	return out
 }
 
-// withoutAdvice returns findings as a release that knows no advice reads them. A colleague with
-// such a release must arrive at the same digest of a request.
+// withoutAdvice returns findings as a digest covers them. Their texts have the advice already.
 func withoutAdvice(findings []actions.Finding) []actions.Finding {
 	findings = slices.Clone(findings)
 	for i := range findings {

@@ -163,11 +163,11 @@ func judgeWave(env *actions.Env, p *actions.Plan, groups peers.Groups, down []ac
 		case l.Run.Alive:
 			f.Text += "; wait for that run"
 		case l.Servers != nil:
-			f = f.Advise("; put it back in HAProxy, or continue that run: ", l.Run.Continuation())
+			f = f.AdviseContinuing("; put it back in HAProxy, or continue that run: ", l.Run)
 		case l.Run.Kind == "":
 			f.Text += "; ask that account to resume or dismiss its run"
 		default:
-			f = f.Advise("; if that is fixed, dismiss the run; to continue it: ", l.Run.Continuation())
+			f = f.AdviseContinuing("; if that is fixed, dismiss the run; to continue it: ", l.Run)
 		}
 		found = append(found, f)
 	}

@@ -39,7 +39,7 @@ func namePausedRuns(ctx context.Context, env *actions.Env, p *actions.Plan) acti
 		if needsOtherMachine(env, run) {
 			note.Text += "; only " + run.Elsewhere + " can continue it"
 		} else {
-			note = note.Advise("; to continue it: ", run.Continuation())
+			note = note.AdviseContinuing("; to continue it: ", &run)
 		}
 		found = append(found, note)
 	}

@@ -48,7 +48,7 @@ func AbandonedRuns(runs []actions.RunRecord) (out []problem.Problem) {
 			p := abandonedProblem(run)
 			p.Left = left
 			p.OnlyIfLeft = !waits
-			if !waits && run.PausedForLosses() {
+			if !waits && run.PausedForLosses() && !run.HasOtherVersion() {
 				p.Advise("if it works again, dismiss the run; to check it: %s", run.Continuation())
 			}
 			out = append(out, p)
@@ -103,7 +103,7 @@ func followUpLosses(left []actions.Left, later []actions.RunRecord) (standing []
 		if l.Broken != nil && l.Target.Kind != fleet.KindHost {
 			l.Broken = slices.DeleteFunc(slices.Clone(l.Broken), isSettled)
 			l.NeedsProof = true
-			if isOfEarlierRelease := !l.Run.IsMarkedLasting(); isOfEarlierRelease { // which recorded no requests
+			if !l.Run.IsMarkedLasting() { // it has recorded no requests, so no later run could end the problem
 				l.Broken = nil
 			}
 		}
@@ -148,7 +148,8 @@ func brokenProblem(run actions.RunRecord, broken []actions.Left) problem.Problem
 
 	next := run.Continuation()
 	// If the target is not a host, a rollback has failed. Another attempt may fail too, so advise dismissing the run.
-	if broken[0].Target.Kind != fleet.KindHost {
+	cannotResume := run.HasOtherVersion() && !run.Back
+	if broken[0].Target.Kind != fleet.KindHost || cannotResume {
 		next = advice.Command("runs dismiss", run.ID)
 	}
 	p.Advise("once it is fixed, or to accept the failure: %s", next)
@@ -183,6 +184,8 @@ func abandonedProblem(run actions.RunRecord) problem.Problem {
 		p.Advise("only the machine that started it can resume it; start it again from here, or dismiss it: %s", advice.Command("runs dismiss", run.ID))
 	case run.Back:
 		p.Advise("finish the rollback: %s", run.Continuation())
+	case run.HasOtherVersion():
+		adviseRemedies(&p, run, nil)
 	case run.CanUndo():
 		p.Advise("roll it back, or continue: %s", run.Continuation())
 	default:

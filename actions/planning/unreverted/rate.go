@@ -88,6 +88,9 @@ func Rate(w deployed.Picture, problems []problem.Problem, quiet map[string]strin
 		away := slices.DeleteFunc(slices.Clone(p.Left), func(l actions.Left) bool { return !l.Down && !l.IsOutOfPool() }) // Why says what is broken
 		if len(away) > 0 {
 			p.Text = strings.Replace(p.Text, ": ", " left "+Describe(away)+": ", 1)
+			if run := away[0].Run; run.HasOtherVersion() {
+				adviseRemedies(p, *run, away)
+			}
 			advisePutBack(w, p, away[0])
 		}
 	}

@@ -35,6 +35,7 @@ type Service struct {
 	Unfinished string            // according to the ledger, its newest interrupted run that nobody has overtaken, or ""
 	Unproven   string            // the run that moved its users and whose watch never passed, or ""
 
+	IsResumable   bool // this version can resume the Unfinished run
 	InFirstDeploy bool // according to the ledger, its very first deploy is running, and was never interrupted
 }
 

@@ -63,7 +63,7 @@ func IsAlive(run string, records []docker.Record, now time.Time) bool {
 	return slices.ContainsFunc(ClaimsOf(run, records), func(c Claim) bool { return now.Sub(cmp.Or(c.Stored, c.At)) < ClaimLapse })
 }
 
-// LabelRenewed is on the lock container of a run that renews a claim. Locks of earlier releases lack it.
+// LabelRenewed is on the lock container of a run that renews a claim. A lock without it never lapses.
 const LabelRenewed = "ringside.lock.renewed"
 
 // IsRenewed reports whether a lock lasts for as long as its run's claim.

@@ -13,7 +13,7 @@ import (
 	"ringside/backends/fleet"
 )
 
-// Backup says where a backup is, and how far it can be trusted. Of an earlier release's, only Began is known.
+// Backup says where a backup is, and how far it can be trusted. Only Began is always known.
 type Backup struct {
 	Began        time.Time    `json:"began"`
 	Machine      string       `json:"machine,omitempty"`
@@ -50,14 +50,6 @@ func (h History) LastGoodBackup() Backup {
 		}
 	}
 	return Backup{Began: h.BackedUp}
-}
-
-// LastBackup returns the latest backup, whichever release has made it.
-func (h History) LastBackup() Backup {
-	if h.BackedUp.After(h.Backup.Began) {
-		return Backup{Began: h.BackedUp}
-	}
-	return h.Backup
 }
 
 // LastRegularBackup returns when the latest good backup began that no deploy has made. A deploy's backup
@@ -159,7 +151,7 @@ func (h *History) SetBackup(b Backup) {
 	if b.BeforeMigration {
 		h.RegularBackup = h.LastRegularBackup()
 	}
-	if h.LastBackup().Began.After(b.Began) {
+	if h.Backup.Began.After(b.Began) {
 		if isGood && !b.BeforeMigration {
 			h.RegularBackup = later(h.RegularBackup, b.Began)
 		}

@@ -16,7 +16,7 @@ type Layout struct {
 	Emptied   []string             `json:"emptied,omitempty"` // the volumes that it fills from its images
 	Routes    []fleet.FurtherRoute `json:"routes,omitempty"`
 	Untracked []string             `json:"untracked,omitempty"` // the first of its shipped files that are not in Git
-	Unset     []string             `json:"unset,omitempty"`     // in a release of 0.8, the variables that had no value
+	Unset     []string             `json:"unset,omitempty"`     // only for bringUpToDate
 
 	Previous string `json:"previous,omitempty"` // the release that it has replaced
 	Saved    string `json:"saved,omitempty"`    // the copy of the data as that one left it
@@ -76,7 +76,7 @@ type Change struct {
 	From    string       `json:"from,omitempty"` // releases
 	To      string       `json:"to"`
 	Colour  fleet.Colour `json:"colour"`         // that of To
-	Back    bool         `json:"back,omitempty"` // a rollback; see History.IsRollingBack
+	Back    bool         `json:"back,omitempty"` // a rollback; see IsRollingBack
 	Phase   Phase        `json:"phase"`
 	Since   time.Time    `json:"since"`         // when the site was closed
 	Job     string       `json:"job,omitempty"` // the last run of Compose on the server
@@ -99,17 +99,13 @@ type Change struct {
 // IsUnfinished reports whether the service may be between two releases.
 func (c Change) IsUnfinished() bool { return c.Run != "" && c.Phase != Finished && c.Phase != Returned }
 
+// IsRollingBack reports whether the Change leads to an earlier release.
+func (c Change) IsRollingBack() bool { return c.Back && c.From != c.To }
+
 // MayRestore reports whether the saved data may be put back unasked.
 func (c Change) MayRestore() bool {
 	isWhole := c.Saved != "" && c.Unsaved == nil
 	return isWhole && c.Private && c.Withheld == ""
-}
-
-// IsRollingBack reports whether the Change leads to an earlier release. Release 0.6 did not record that.
-func (h History) IsRollingBack() bool {
-	c, left := h.Change, h.Release(h.Change.From)
-	leadsToPrevious := left != nil && left.Layout != nil && left.Layout.Previous == c.To
-	return c.From != c.To && (c.Back || leadsToPrevious)
 }
 
 // HalfRestoredBy returns the run that has begun to put data back and has not finished, under either strategy, or "".

@@ -45,6 +45,7 @@ func Parse(label string) (h History, err error) {
 	if err != nil {
 		return History{}, fmt.Errorf("cannot read a record of releases: %w", err)
 	}
+	h.bringUpToDate()
 	return h, nil
 }
 
@@ -110,18 +111,9 @@ func (h History) shownTexts() (texts []string) {
 // LabelMoves is set on the lock container of a run that moves users.
 const LabelMoves = "ringside.lock.moves"
 
-// moveLimit is how long such a lock of an earlier release excuses work that is between two colours.
-const moveLimit = 15 * time.Minute
-
 // isMoving reports whether the run of a lock may still be moving users.
 func isMoving(lock *docker.Container, records []docker.Record) bool {
-	if lock.Labels[LabelMoves] == "" {
-		return false
-	}
-	if IsRenewed(lock) {
-		return !HasLapsed(lock, records, time.Now())
-	}
-	return time.Since(lock.Created) < moveLimit
+	return lock.Labels[LabelMoves] != "" && IsRenewed(lock) && !HasLapsed(lock, records, time.Now())
 }
 
 // Unready ends the name of a container that is still being recreated.

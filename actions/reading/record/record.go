@@ -25,7 +25,7 @@ type History struct {
 	Outcomes []Outcome `json:"outcomes,omitempty"` // newest first
 	Adoption *Adoption `json:"adoption,omitempty"`
 	Takeover Takeover  `json:"takeover,omitzero"`  // the latest
-	BackedUp time.Time `json:"backed_up,omitzero"` // when the latest good backup began; see LastBackup
+	BackedUp time.Time `json:"backed_up,omitzero"` // when the latest good backup began; see LastGoodBackup
 	Unsaved  []string  `json:"unsaved,omitempty"`  // the volumes that it lacks, wholly or in part
 	Restore  Restore   `json:"restore,omitzero"`   // the latest
 	Left     []string  `json:"left,omitempty"`     // the volumes that a removal has kept

@@ -14,7 +14,7 @@ type WatchState int
 
 // States of a watch.
 const (
-	WatchUnknown WatchState = iota // the record cannot tell, as in those of 0.7
+	WatchUnknown WatchState = iota // the record has no swap to it
 	WatchAwaited                   // it may have users, and has not passed
 	WatchFailed
 	WatchPassed // but the run has not come to its end

@@ -154,6 +154,8 @@ func describeWaysOn(r *actions.RunRecord) string {
 		return " Nothing can be rolled back."
 	case !verdict.ContinuingHelps(r):
 		return ""
+	case r.Back && r.HasOtherVersion():
+		return " Retry the rollback."
 	case r.Back:
 		return " Retry the rollback or resume the run."
 	case verdict.UndoingHelps(r):

@@ -3,9 +3,11 @@ package runner
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"ringside/actions"
 	"ringside/actions/planning/approval"
+	"ringside/actions/planning/unreverted"
 	"ringside/actions/reading/identity"
 )
 
@@ -30,6 +32,9 @@ func rebuildSteps(ctx context.Context, env *actions.Env, r *actions.Registry, ru
 	if !ok {
 		return nil, fmt.Errorf("run %s is a %q run, which this version of ringside does not support", run.ID, run.Kind)
 	}
+	if !undo && run.HasOtherVersion() {
+		return nil, refuseOtherVersion(ctx, env, run)
+	}
 	if undo && a.ForwardOnly != "" {
 		return nil, fmt.Errorf("%w: run %s cannot be rolled back, because %s; resume or dismiss it", actions.ErrNoWay, run.ID, a.ForwardOnly)
 	}
@@ -47,6 +52,15 @@ func rebuildSteps(ctx context.Context, env *actions.Env, r *actions.Registry, ru
 		return nil, err
 	}
 	return p, nil
+}
+
+func refuseOtherVersion(ctx context.Context, env *actions.Env, run actions.RunRecord) error {
+	holds, err := env.Ledger.Holds(ctx)
+	lines := unreverted.ExplainOtherVersion(run, holds)
+	if err != nil {
+		lines = append(lines, "its holds are unknown: "+err.Error())
+	}
+	return fmt.Errorf("%w: %s", actions.ErrNoWay, strings.Join(lines, "\n"))
 }
 
 // refit returns a confirmed resume or rollback with its steps fitted to the run as it is now, since
@@ -92,7 +106,6 @@ func Reopen(ctx context.Context, env *actions.Env, r *actions.Registry, q action
 	}
 
 	now.Run.Steps, now.Run.Targets, now.Places = p.PendingSteps(), p.Targets, identity.HashAddresses(env, p.Targets)
-	wordAsRequested(now.Run.Steps, q.Run.Steps)
 	if err := approval.Attach(p, q, now); err != nil {
 		return nil, err
 	}

@@ -37,7 +37,7 @@ func (r *Runner) beginRun(ctx context.Context, a actions.Approval) (string, erro
 	p, now := a.Plan, r.env.Now()
 	p.ID = cmp.Or(p.ID, actions.NewID(now))
 	rec := actions.RunRecord{
-		ID: p.ID, Kind: p.Kind, Title: p.Title, Params: p.Params, Actor: r.env.Actor,
+		ID: p.ID, Kind: p.Kind, Version: actions.VersionOf(p.Kind), Title: p.Title, Params: p.Params, Actor: r.env.Actor,
 		Reason: a.Reason, Override: a.Override, Status: actions.Running, Created: now, Alive: true,
 		Targets: p.Targets, Findings: p.Findings, Consent: a.Consent, Steps: p.PendingSteps(), Terms: a.Terms(),
 	}

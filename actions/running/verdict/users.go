@@ -14,7 +14,7 @@ const NoteReturnedTo = "returned-to"
 
 // journey is how far a run has taken the users of a service.
 type journey struct {
-	planned      actions.Move // zero in the runs of earlier releases
+	planned      actions.Move // zero if the plan has not said
 	to           string
 	returnedTo   string // the run has only rolled back the release of another run
 	incomplete   bool   // a switch has not taken effect

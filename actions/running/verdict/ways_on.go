@@ -10,7 +10,8 @@ import (
 
 // ContinuingHelps reports whether a stopped run may get further in its direction, once the cause is fixed.
 func ContinuingHelps(r *actions.RunRecord) bool {
-	if hasLostItsService(r) {
+	cannotResume := r.HasOtherVersion() && !r.Back
+	if cannotResume || hasLostItsService(r) {
 		return false
 	}
 

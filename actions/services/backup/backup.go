@@ -36,19 +36,16 @@ type saving struct {
 	Project string `json:"project,omitempty"` // Compose's, if no deploy has recorded it
 	Dir     string `json:"dir"`
 	Verify  bool   `json:"verify,omitempty"`
-	Judged  bool   `json:"judged,omitempty"`  // a last step fails if it is incomplete; earlier releases had none
 	Despite string `json:"despite,omitempty"` // the run of an unfinished restore, whose data an override has accepted
 
 	Uses    []fleet.Target `json:"uses,omitempty"`    // the containers and volumes with its data
 	Expired []string       `json:"expired,omitempty"` // the backups that are deleted after it
 
-	// The off-site copy. Earlier releases had none.
+	// The off-site copy. Old backups are deleted only after it.
 	Copies   bool `json:"copies,omitempty"`
 	Forgets  bool `json:"forgets,omitempty"`   // older copies are deleted after it
 	Inits    bool `json:"inits,omitempty"`     // a missing repository is created
 	CopyOnly bool `json:"copy_only,omitempty"` // Dir is an earlier run's backup
-
-	CopiesFirst bool `json:"copies_first,omitempty"` // old backups are deleted after the copy; earlier releases did that before
 
 	verification *record.Verification // what this execution has found
 }
@@ -113,7 +110,7 @@ func dataOf(s fleet.Service) fleet.Target {
 }
 
 func (find ProjectFinder) buildBackup(ctx context.Context, env *actions.Env, w services.World, s fleet.Service, args actions.Args) (*actions.Plan, error) {
-	p := saving{Run: actions.NewID(env.Now()), Service: s.Name, Verify: args["verify"] == "true", Judged: true}
+	p := saving{Run: actions.NewID(env.Now()), Service: s.Name, Verify: args["verify"] == "true"}
 	to := s
 	to.Backups.Directory = cmp.Or(args["to"], s.Backups.Directory)
 	var err error

@@ -59,7 +59,7 @@ func (p saving) mayFollow(failed, later string) bool {
 		return failed == keyVerify || failed == keyExpire
 	case keyExpire:
 		lackedRoom := failed == keyVerify && *p.verification == record.NoRoom
-		return p.CopiesFirst && (failed == keyCopy || lackedRoom)
+		return p.Copies && (failed == keyCopy || lackedRoom)
 	}
 	return false
 }
@@ -74,10 +74,8 @@ func (p saving) listLocalSteps(c copier) []actions.Step {
 	if p.Verify {
 		steps = append(steps, p.verifyStep(c))
 	}
-	if p.Judged {
-		steps = append(steps, p.completeStep())
-	}
-	if p.Expired != nil && !p.CopiesFirst {
+	steps = append(steps, p.completeStep())
+	if p.Expired != nil && !p.Copies {
 		steps = append(steps, p.expireStep(c))
 	}
 
@@ -145,7 +143,7 @@ func (p saving) saveBeforeMigration(ctx context.Context, s *saver) error {
 
 func (p saving) expireStep(c copier) actions.Step {
 	return services.Repeatable(c.service, keyExpire, "delete "+human.Count(len(p.Expired), "old backup"), func(ctx context.Context, pr actions.Progress) error {
-		if p.CopiesFirst && p.hasRestoreBegun(ctx, c) {
+		if p.Copies && p.hasRestoreBegun(ctx, c) {
 			pr.Log("kept the old backups: a restore has begun, and may need one")
 			return nil
 		}
@@ -270,7 +268,7 @@ func (p saving) verifyStep(c copier) actions.Step {
 
 		if lacksRoom(failure) { // the run ends here, and this disk must not fill up as well
 			unverified := fmt.Errorf("not verified: not enough space for %w. The backup is kept; free some space, or leave out --verify", failure)
-			if p.CopiesFirst { // see mayFollow
+			if p.Copies { // see mayFollow
 				return unverified
 			}
 			return errors.Join(unverified, p.expire(pr, c.service))

@@ -215,7 +215,7 @@ func TestLatestNamesTheBackupThatASlowClockHasDated(t *testing.T) {
 	from := source{folder: &folder{Manifest: Manifest{Began: right.Began}}, isLatest: true, candidates: []Entry{right, older, slow}}
 
 	var found services.Findings
-	from.judgeChoice(&found, newShop(fleet.Backups{}), record.History{Misdated: []time.Time{right.Began, older.Began}, BackedUp: slow.Began}, right.Began)
+	from.judgeChoice(&found, newShop(fleet.Backups{}), record.History{Misdated: []time.Time{right.Began, older.Began}, BackedUp: slow.Began, Backup: record.Backup{Began: slow.Began}}, right.Began)
 	if len(found) != 1 || !strings.Contains(found[0].Text, right.Name+" or "+slow.Name) {
 		t.Errorf("got %+v, want a refusal that names %s and %s", found, right.Name, slow.Name)
 	}
@@ -257,7 +257,7 @@ func TestLatestWarnsOfABackupOfTheServerThatASiteHasLeft(t *testing.T) {
 		"this server's, which it has not noted": {backup: Manifest{Began: later, LiveRun: "here"}, recorded: moved},
 		"this server's, many releases ago":      {backup: Manifest{Began: later, LiveRun: "forgotten"}, recorded: later},
 	} {
-		history := record.History{Releases: []record.Release{{Run: "here"}}, Restore: record.Restore{Run: "move"}, BackedUp: c.recorded}
+		history := record.History{Releases: []record.Release{{Run: "here"}}, Restore: record.Restore{Run: "move"}, BackedUp: c.recorded, Backup: record.Backup{Began: c.recorded}}
 		from := source{folder: &folder{Manifest: c.backup}, isLatest: true}
 
 		var found services.Findings

@@ -129,7 +129,7 @@ func (t *timetable) isDue(ctx context.Context, now time.Time) (bool, error) {
 // same data, and many would fill the disk.
 func findScheduleStart(h record.History, withoutRecord, serverTime time.Time) time.Time {
 	h.DropBackupsAhead(serverTime)
-	last := h.LastBackup()
+	last := h.Backup
 	wasCutShort := last.Verification == record.Verifying
 	if !last.Began.IsZero() && !last.BeforeMigration && !wasCutShort {
 		return last.Began

@@ -44,7 +44,6 @@ func (p *saving) planCopy(t *services.Findings, s fleet.Service, args actions.Ar
 	}
 
 	p.Copies = true
-	p.CopiesFirst = true
 	p.Forgets = !offsite.Keep.IsAll()
 	p.Inits = args[argInit] == "true"
 	if p.Inits {
@@ -97,7 +96,7 @@ func (u uploader) listSteps() (steps []actions.Step) {
 	if u.Copies {
 		steps = append(steps, services.Repeatable(u.service, keyCopy, "copy it off-site", u.copyWaiting))
 	}
-	if u.CopiesFirst && u.Expired != nil {
+	if u.Copies && u.Expired != nil {
 		steps = append(steps, u.expireStep(u.copier))
 	}
 	if u.Forgets {

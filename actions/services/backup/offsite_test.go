@@ -13,7 +13,7 @@ import (
 
 // A run holds its claim until no later stage uses the data.
 func TestTheCopyFollowsInAStageThatUsesNoData(t *testing.T) {
-	p := saving{Verify: true, Judged: true, Copies: true, Forgets: true, Uses: []fleet.Target{{Kind: fleet.KindVolume, Name: "uploads"}}}
+	p := saving{Verify: true, Copies: true, Forgets: true, Uses: []fleet.Target{{Kind: fleet.KindVolume, Name: "uploads"}}}
 	plan, err := p.plan(&actions.Env{}, nil, newShop(fleet.Backups{}))
 	if err != nil {
 		t.Fatal(err)
@@ -44,7 +44,7 @@ func TestADamagedBackupIsNotCopied(t *testing.T) {
 }
 
 func TestOldBackupsAreDeletedAfterTheCopyEvenIfThatFails(t *testing.T) {
-	p := saving{Judged: true, Copies: true, CopiesFirst: true, Forgets: true, Expired: []string{"old"}}
+	p := saving{Copies: true, Forgets: true, Expired: []string{"old"}}
 	plan, err := p.plan(&actions.Env{}, nil, newShop(fleet.Backups{}))
 	if err != nil {
 		t.Fatal(err)

@@ -346,7 +346,7 @@ func (from source) findLastOfOldServer(h record.History) (_ Entry, isFound bool)
 // isOfFormerServer reports whether the chosen backup is of a server that still runs the site after a move. This
 // server's record then has neither the backup nor its release.
 func (from source) isOfFormerServer(h record.History) bool {
-	own := h.LastBackup().Began
+	own := h.Backup.Began
 	hasOwnData := h.Restore.Run != "" && !own.IsZero()
 	isOfOtherRelease := from.LiveRun != "" && h.Release(from.LiveRun) == nil
 	return hasOwnData && from.Began.After(own) && isOfOtherRelease

@@ -273,11 +273,7 @@ func (r *restorer) loadStep(l load) actions.Step {
 		return nil
 	}
 
-	objects := l.Objects
-	if objects == nil { // the run is an earlier release's
-		objects = data.Targets(r.service, l.To)
-	}
-	overwrites := actions.Changes.InManner(actions.ByOverwrite, objects...)
+	overwrites := actions.Changes.InManner(actions.ByOverwrite, l.Objects...)
 
 	step := actions.Step{
 		Key:      l.key(),

@@ -33,7 +33,7 @@ func findInherited(fresh *folder, h record.History) (dirs []string) {
 	}
 
 	for _, f := range listNamesakes(fresh) {
-		isRecorded := f.Began.Equal(h.LastBackup().Began) || f.Began.Equal(h.BackedUp) || f.Began.Equal(h.EarlierBackup.Began)
+		isRecorded := f.Began.Equal(h.Backup.Began) || f.Began.Equal(h.BackedUp) || f.Began.Equal(h.EarlierBackup.Began)
 		isOfOwnRelease := f.LiveRun != "" && h.Release(f.LiveRun) != nil
 		if f.findSite() == "" && (isRecorded || isOfOwnRelease) {
 			dirs = append(dirs, f.dir)

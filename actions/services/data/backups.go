@@ -26,7 +26,7 @@ const (
 
 // StateOf returns that of one of the list's sources.
 func (l *List) StateOf(s Source) State {
-	last := l.History.LastBackup()
+	last := l.History.Backup
 	isInIt := slices.Contains(last.Saved, s.Key())
 	if isOfEarlierRelease := last.Dir == "" && !last.Began.IsZero(); isOfEarlierRelease {
 		wasLeftOut := func(m docker.Storage) bool { return slices.Contains(l.History.Unsaved, m.Volume) }
@@ -62,7 +62,7 @@ func (s Source) ExceptsDatabase() bool {
 
 // LacksDatabaseOf reports whether a database of the source is excepted, or was at the last backup.
 func (l *List) LacksDatabaseOf(s Source) bool {
-	return s.ExceptsDatabase() || slices.Contains(l.History.LastBackup().Excepted, s.Key())
+	return s.ExceptsDatabase() || slices.Contains(l.History.Backup.Excepted, s.Key())
 }
 
 // Margin returns the room that a second copy of some data must leave on a server, for the live data to grow.

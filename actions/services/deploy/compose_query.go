@@ -97,10 +97,6 @@ func (w composeQuery) publishWeb(in *compose.Container, at fleet.Publish) (compo
 // readUnchanged is like read, but fails if the container no longer has the checksum that a run recorded.
 func (w composeQuery) readUnchanged(ctx context.Context, run, sum string) (compose.Container, error) {
 	in, err := w.read(ctx)
-	if err == nil && in.Sum(run) != sum && in.Relatives != nil { // 0.5 may have planned it
-		w.service.Compose.CopiesAll = true
-		in, err = w.read(ctx)
-	}
 	if err == nil && in.Sum(run) != sum {
 		err = fmt.Errorf("%s, or a variable in it, has changed since the plan was made: roll the run back and deploy again", w.service.Compose.File)
 	}

@@ -107,7 +107,7 @@ func findPart(ctx context.Context, w services.World, s fleet.Service, name strin
 	default:
 		st := services.Look(ctx, w, s)
 		if move := st.History.Restore; move.Unfinished && move.Upgrades == name {
-			return n, nil, advice.Errorf("run %s has not finished moving its data; on the machine that started it, roll that run back, or resume it: %s. Without that machine, see \"An upgrade that was cut short\" in the guide on backups", move.Run, advice.Command("runs resume", move.Run))
+			return n, nil, advice.Errorf("run %s has not finished moving its data; on the machine that started it, resume that run, or roll it back: %s. Without that machine, see \"An upgrade that was cut short\" in the guide on backups", move.Run, advice.Command("runs rollback", move.Run))
 		}
 		if found, err = services.FindLongLived(ctx, w, st, name); err == nil {
 			n = dependency{Engine: found[0].Engine, Project: found[0].Project, Service: name, Condition: isStarted}

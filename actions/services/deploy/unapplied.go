@@ -135,7 +135,7 @@ func (n dependency) hasChanged(ctx context.Context, s fleet.Service, e *docker.E
 
 // fingerprint is the same for every release and checkout.
 func (n dependency) fingerprint(ctx context.Context, s fleet.Service, e *docker.Engine, run string) (string, error) {
-	s.Compose.CopiesAll = true // as in the labels of 0.5
+	s.Compose.CopiesAll = true // the stored fingerprints are made this way
 	in, err := n.query(s, e, fleet.Blue, anyTag).read(ctx)
 	if err != nil {
 		return "", err

@@ -21,7 +21,7 @@ import (
 func (now state) listJobs() (all, running, ahead []string) {
 	c := now.Change
 	isStarting := c.Phase == record.Shipped || c.Phase == record.Started
-	if !isStarting || c.Back || now.IsRollingBack() {
+	if !isStarting || c.Back {
 		return nil, nil, nil
 	}
 

@@ -46,9 +46,8 @@ func (p *planner) planDeploy(ctx context.Context) error {
 	live := cmp.Or(p.now.layoutOf(p.plan.Was.Run), p.now.layoutOf(p.now.Change.To), &record.Layout{})
 	p.service.Compose.Directory = cmp.Or(p.service.Compose.Directory, live.Directory, p.findComposeDirectory())
 	server := compose.Server{Home: home, Data: live.Data}
-	if working := p.now.layoutOf(p.plan.Was.Run); working != nil {
+	if p.now.layoutOf(p.plan.Was.Run) != nil {
 		server.Variables = p.now.Release(p.plan.Was.Run).Variables
-		server.Variables.Unset = slices.Concat(server.Variables.Unset, working.Unset)
 	}
 	d, err := readDefinition(ctx, p.service, server, image)
 	if err != nil {

@@ -166,7 +166,7 @@ func (p *planner) planRollback(ctx context.Context) error {
 	}
 	change := p.now.Change
 	withData := p.args[withDataArg.Name] == "true"
-	wasRollback := p.now.IsRollingBack()
+	wasRollback := p.now.Change.IsRollingBack()
 	wasLive := p.now.hasOpened(p.service, p.present.Live)
 	if wasRollback && change.IsUnfinished() && !wasLive { // it may have been ending a deploy
 		change = p.now.findUnfinished()

@@ -35,7 +35,7 @@ func (r *run) canInheritChange(now state) bool {
 		return false
 	}
 
-	isDeploy := !now.IsRollingBack() && change.From != change.To
+	isDeploy := !now.Change.IsRollingBack() && change.From != change.To
 	leavesBlueGreen := change.From != "" && now.layoutOf(change.From) == nil // only its own run can restart that colour
 	if !isDeploy || leavesBlueGreen {
 		return false

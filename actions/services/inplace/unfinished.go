@@ -21,7 +21,7 @@ import (
 // the rollback of a release that was never live counts as that release's own change.
 func (now state) findUnfinished() record.Change {
 	c := now.Change
-	if left := now.Release(c.From); !now.IsRollingBack() || left == nil || left.Kept {
+	if left := now.Release(c.From); !now.Change.IsRollingBack() || left == nil || left.Kept {
 		return c
 	}
 
@@ -254,7 +254,7 @@ func (r *run) standInFor(now state) *run {
 	p := params{Kind: swapID, Run: c.Run, Service: r.plan.Service, Project: r.plan.Project, Directory: r.plan.Directory, Ways: r.plan.Ways, Colours: r.plan.Colours}
 	p.move = now.describeMove()
 
-	if now.IsRollingBack() || c.From == c.To {
+	if now.Change.IsRollingBack() || c.From == c.To {
 		p.Kind = rollbackID
 	} else {
 		p.Migration = now.isOneWay()

@@ -21,7 +21,9 @@ type unproven struct {
 }
 
 // isUnproven reports whether the release of an opened change still needs its watch. That of a rollback has had one.
-func (now state) isUnproven() bool { return !now.IsRollingBack() && now.Change.From != now.Change.To }
+func (now state) isUnproven() bool {
+	return !now.Change.IsRollingBack() && now.Change.From != now.Change.To
+}
 
 // hasSameDefinition reports whether a stored release has the images' names, settings and files of a planned one.
 func (now state) hasSameDefinition(release string, planned record.Layout) bool {

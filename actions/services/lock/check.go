@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"ringside/actions"
 	"ringside/actions/planning/livestate"
@@ -13,7 +12,6 @@ import (
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
 	"ringside/actions/store/ledger"
-	"ringside/backends/base/human"
 	"ringside/backends/base/retry"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -105,9 +103,6 @@ func judgeHolder(ctx context.Context, env *actions.Env, s fleet.Service, c *dock
 
 	if l.Actor.SharesMachine(env.Actor) && ledger.HasEnded(l.Actor) {
 		return actions.Warn, "its process has ended, and left that run unfinished; taking over its lock"
-	}
-	if !record.IsRenewed(c) && time.Since(l.Since) > lockFor {
-		return actions.Warn, fmt.Sprintf("the lock is more than %s old; taking it over", human.Span(lockFor))
 	}
 	return actions.Block, askTheHolder
 }

@@ -23,10 +23,6 @@ import (
 // lockImage is the empty image from which lock containers are created.
 const lockImage = docker.LockImage
 
-// lockFor is how long the lock container of an earlier release, which renews no claim, is assumed
-// to belong to a live run.
-const lockFor = 2 * time.Hour
-
 // claimLimit is the timeout for checking the lock after a build. It is long because no user
 // is waiting.
 const claimLimit = 30 * time.Second

@@ -243,7 +243,7 @@ func (p params) judgeDeleted(ctx context.Context, t *services.Findings, env *act
 		return err
 	}
 
-	last := estate.History.LastBackup()
+	last := estate.History.Backup
 	var names, unsaved, excepted []string
 	for _, v := range p.Volumes {
 		names = append(names, v.Name)

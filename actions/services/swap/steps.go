@@ -217,7 +217,7 @@ func Release(env *actions.Env, s fleet.Service, holds []actions.Hold) actions.St
 			return err == nil && n == 0, err
 		},
 		Do: func(ctx context.Context, _ actions.Progress) error {
-			all, err := env.Ledger.Holds(ctx) // the parameters of earlier releases have no IDs
+			all, err := env.Ledger.Holds(ctx)
 			for _, h := range all {
 				planned := slices.ContainsFunc(holds, func(o actions.Hold) bool { return o.Target.Key() == h.Target.Key() && o.Why == h.Why })
 				if planned && err == nil {

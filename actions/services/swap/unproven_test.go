@@ -196,7 +196,7 @@ func TestAColleaguesRollbackEndsTheDoubtOfAKilledDeploy(t *testing.T) {
 	killBefore(t, dir, r, "service.deploy", "watch")
 	r.withNewLedger(t).done(t, "service.rollback", nil)
 
-	if run := services.Unproven(services.Runs(t.Context(), r.env, r.s), r.look(t)); run != "" {
+	if run := services.Unproven(r.look(t)); run != "" {
 		t.Errorf("got the live release as unproven since run %s, want no doubt", run)
 	}
 }

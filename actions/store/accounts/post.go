@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/store/ledger"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
 )
@@ -134,7 +133,7 @@ func (p post) lock() actions.Lock {
 func (p post) hold() actions.Hold {
 	h := actions.Hold{Target: p.Target, By: p.account.with(p.Person), Why: p.Text, Since: p.Since, Until: p.Until, Keys: p.Keys, On: p.On, Posted: true,
 		ID: short(p.file), PostOf: cmp.Or(p.Hold, p.Target.Key()), Loud: p.Loud,
-		Purpose: cmp.Or(p.Purpose, ledger.ReleasedPurpose(p.Text))}
+		Purpose: p.Purpose}
 	if !p.account.ours() {
 		h.Account = p.account.String()
 	}

@@ -1,7 +1,6 @@
 package ledger
 
 import (
-	"cmp"
 	"context"
 	"database/sql"
 	"time"
@@ -54,7 +53,7 @@ func loadHolds(ctx context.Context, q querier, where string) (out []actions.Hold
 		var h actions.Hold
 		var since, until int64
 		err := scan(&h.ID, into(&h.Target), &h.By, &h.Why, &since, &until, &h.Purpose, &h.Loud, &h.Role)
-		h.Since, h.Until, h.Purpose = moment(since), moment(until), cmp.Or(h.Purpose, ReleasedPurpose(h.Why))
+		h.Since, h.Until = moment(since), moment(until)
 		out = append(out, h)
 		return err
 	}, "SELECT key, target, by, why, since, until, purpose, loud, role FROM holds WHERE "+where+" ORDER BY since, key", time.Now().UnixNano())

@@ -46,7 +46,7 @@ func TestPrune(t *testing.T) {
 	err := l.change(ctx, func(tx *sql.Tx) error {
 		_, err := tx.Exec(`WITH RECURSIVE series(value) AS (SELECT 1 UNION ALL SELECT value + 1 FROM series WHERE value < ?)
 			INSERT INTO runs SELECT 'many' || value, kind, 'many', params, actor, session, earlier, reason, override, 'done', error,
-			created - value, ended, touched, targets, findings, back, consent FROM runs, series WHERE title = 'now'`, keepRuns)
+			created - value, ended, touched, targets, findings, back, consent, version FROM runs, series WHERE title = 'now'`, keepRuns)
 		return err
 	})
 	if err != nil {

@@ -49,10 +49,9 @@ func (l *Ledger) logs(ctx context.Context, r *actions.RunRecord) error {
 }
 
 // lastingRuns selects the IDs for RunQuery.Lasting. A run that has succeeded can only have mended
-// something, so it matters only after one that has not. Earlier releases marked no run, but only their
-// maintenance left hosts drained.
+// something, so it matters only after one that has not.
 const lastingRuns = `WITH troubled AS MATERIALIZED (SELECT id, created FROM runs WHERE status <> 'done'
-		AND (status IN ('pending', 'running', 'interrupted') OR (kind = 'hosts.maintain' AND status = 'failed') OR ` + isMarkedLasting + `))
+		AND (status IN ('pending', 'running', 'interrupted') OR ` + isMarkedLasting + `))
 	SELECT id FROM troubled UNION
 	SELECT id FROM runs WHERE ended >= (SELECT min(created) FROM troubled) AND ` + isMarkedLasting
 
@@ -133,13 +132,13 @@ func load(ctx context.Context, q querier, where string, args ...any) ([]actions.
 		var params string
 		var created, ended, touched int64
 		err := scan(&r.ID, &r.Kind, &r.Title, &params, into(&r.Actor), into(&r.Earlier), &r.Reason, &r.Override, &r.Status, &r.Error,
-			&created, &ended, &touched, into(&r.Targets), into(&r.Findings), &r.Back, into(&r.Consent))
+			&created, &ended, &touched, into(&r.Targets), into(&r.Findings), &r.Back, into(&r.Consent), &r.Version)
 		r.Params, r.Created, r.Ended = json.RawMessage(params), moment(created), moment(ended)
 		r.Alive = (r.Status == actions.Pending || r.Status == actions.Running) && alive.of(r.Actor, moment(touched))
 		at[r.ID] = len(runs)
 		runs, ids = append(runs, r), append(ids, r.ID)
 		return err
-	}, `SELECT id, kind, title, params, actor, earlier, reason, override, status, error, created, ended, touched, targets, findings, back, consent
+	}, `SELECT id, kind, title, params, actor, earlier, reason, override, status, error, created, ended, touched, targets, findings, back, consent, version
 		FROM runs `+where, args...)
 	if err != nil || len(runs) == 0 {
 		return nil, err
@@ -151,16 +150,10 @@ func load(ctx context.Context, q querier, where string, args ...any) ([]actions.
 		err := scan(&run, &s.Index, &s.Stage, &s.Name, into(&s.Target), &s.Status, &s.Error, &started, &ended, into(&s.Output),
 			&s.Done, &s.Total, &s.Unit, &s.Undoing, &s.Acted, &s.Saw, &s.Final, &s.Key, &s.Part, into(&s.Notes), into(&s.Effects))
 		s.Started, s.Ended = moment(started), moment(ended)
-		r := &runs[at[run]]
-		if s.Key == "" {
-			s.Key, s.Part = releasedKey(r, s)
-		}
-		if s.Notes == nil {
-			s.Notes = releasedNotes(r, s)
-		}
 		if len(s.Notes) == 0 {
 			s.Notes = nil
 		}
+		r := &runs[at[run]]
 		r.Steps = append(r.Steps, s)
 		return err
 	}, `SELECT run, idx, stage, name, target, status, error, started, ended, output, done, total, unit, undoing, acted, saw, final, key, part, notes, effects

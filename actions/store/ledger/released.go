@@ -140,8 +140,8 @@ func releasedNotes(run *actions.RunRecord, s actions.StepRecord) actions.Notes {
 
 var releasedKeep = regexp.MustCompile(`^kept for (?:a )?rollback of .* \(run (\S+)\)$`)
 
-// ReleasedPurpose returns the purpose of a hold that was stored without one.
-func ReleasedPurpose(why string) string {
+// releasedPurpose returns the purpose of a hold that was stored without one.
+func releasedPurpose(why string) string {
 	if disk, ok := strings.CutPrefix(why, "replacing disk "); ok {
 		return actions.Replacing(disk)
 	} else if m := releasedKeep.FindStringSubmatch(why); m != nil {

@@ -36,9 +36,9 @@ func (l *Ledger) Begin(ctx context.Context, run actions.RunRecord) error {
 
 func insertRun(ctx context.Context, tx *sql.Tx, run actions.RunRecord) error {
 	_, err := tx.ExecContext(ctx, `INSERT INTO runs (id, kind, title, params, actor, session, earlier, reason, override,
-		status, error, created, ended, touched, targets, findings, back, consent) VALUES (?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?)`,
+		status, error, created, ended, touched, targets, findings, back, consent, version) VALUES (?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?)`,
 		run.ID, run.Kind, run.Title, text(run.Params), text(run.Actor), run.Actor.Session, text(run.Earlier), redact.Free(run.Reason), redact.Free(run.Override),
-		run.Status, redact.Free(run.Error), stamp(run.Created), stamp(run.Ended), time.Now().UnixNano(), text(run.Targets), text(run.Findings), run.Back, text(run.Consent))
+		run.Status, redact.Free(run.Error), stamp(run.Created), stamp(run.Ended), time.Now().UnixNano(), text(run.Targets), text(run.Findings), run.Back, text(run.Consent), run.Version)
 	if err != nil {
 		return err
 	}
@@ -289,11 +289,7 @@ func unique(targets []fleet.Target) []fleet.Target {
 // changing returns the columns of a step that change while it runs.
 func changing(s actions.StepRecord) []any {
 	s = redact.Fields(s).(actions.StepRecord)
-	notes := s.Notes
-	if notes == nil {
-		notes = actions.Notes{} // null is for the steps of earlier versions
-	}
-	return slices.Grow([]any{s.Status, s.Error, stamp(s.Started), stamp(s.Ended), text(s.Output), s.Done, s.Total, s.Unit, s.Undoing, s.Acted, s.Saw, text(notes)}, 9)
+	return slices.Grow([]any{s.Status, s.Error, stamp(s.Started), stamp(s.Ended), text(s.Output), s.Done, s.Total, s.Unit, s.Undoing, s.Acted, s.Saw, text(s.Notes)}, 9)
 }
 
 // held is like wrap, but returns an *actions.HeldError unchanged, because callers check for

@@ -135,10 +135,15 @@ CREATE TABLE cursors (              -- how much of the timeline each team's data
 	team   TEXT PRIMARY KEY,
 	cursor TEXT NOT NULL
 ) STRICT, WITHOUT ROWID;
+`, `
+ALTER TABLE runs ADD COLUMN version INTEGER NOT NULL DEFAULT -1; -- of its action; see convertRecords
 `}
 
-// timelineSchema is the first schema with a timeline.
-const timelineSchema = 11
+// The first schemas with a timeline, and with the versions of actions.
+const (
+	timelineSchema = 11
+	versionsSchema = 12
+)
 
 // migrate brings the ledger to the current schema. Unless upgrade is set, it refuses one that
 // an older version wrote.
@@ -165,6 +170,7 @@ func (l *Ledger) apply(ctx context.Context, before func(schema int)) error {
 			before(v)
 		}
 		lacksTimeline := v > 0 && v < timelineSchema
+		lacksVersions := v > 0 && v < versionsSchema
 		for ; v < len(migrations); v++ {
 			if _, err := tx.ExecContext(ctx, migrations[v]); err != nil {
 				return fmt.Errorf("schema version %d: %w", v+1, err)
@@ -174,6 +180,11 @@ func (l *Ledger) apply(ctx context.Context, before func(schema int)) error {
 			}
 		}
 
+		if lacksVersions {
+			if err := convertRecords(ctx, tx); err != nil {
+				return fmt.Errorf("schema version %d: %w", versionsSchema, err)
+			}
+		}
 		if lacksTimeline {
 			return startTimeline(ctx, tx)
 		}

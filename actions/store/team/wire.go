@@ -9,6 +9,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/reading/identity"
+	"ringside/actions/store/ledger"
 	"ringside/actions/store/team/database"
 	"ringside/backends/base/redact"
 	"ringside/backends/base/sanitize"
@@ -130,6 +131,7 @@ type runRow struct {
 }
 
 func (r runRow) record() (run actions.RunRecord, err error) {
+	run.Version = actions.Unversioned // unless the body has one
 	if err := decode(r.Body, &run); err != nil {
 		return run, err
 	}
@@ -152,6 +154,7 @@ func (r runRow) record() (run actions.RunRecord, err error) {
 		s.StepRecord.Notes = s.Notes
 		run.Steps[i] = s.StepRecord
 	}
+	ledger.ConvertRun(&run)
 	return run, nil
 }
 

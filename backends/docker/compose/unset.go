@@ -15,7 +15,7 @@ const (
 
 // Variables says which of a Compose file's variables have a value. Releases store it.
 type Variables struct {
-	Set     []string `json:"set"` // nil if that is unknown, as for a release of 0.8
+	Set     []string `json:"set"` // nil if that is unknown
 	Unset   []string `json:"unset,omitempty"`
 	Unnamed int      `json:"unnamed,omitempty"` // how many more are unset; see mayBeSecret
 

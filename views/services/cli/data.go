@@ -87,9 +87,9 @@ func printData(ctx context.Context, a *cli.App, s deployed.Service, now time.Tim
 		fmt.Fprintln(a.Err, "\nIts data is unknown: "+fleet.Reason(err))
 	}
 	if last != "" {
-		fmt.Fprintln(a.Err, "\nLast backup: "+last+data.DescribePlace(s.History.LastBackup()))
+		fmt.Fprintln(a.Err, "\nLast backup: "+last+data.DescribePlace(s.History.Backup))
 	}
-	if good := s.History.LastGoodBackup(); !good.Began.Equal(s.History.LastBackup().Began) {
+	if good := s.History.LastGoodBackup(); !good.Began.Equal(s.History.Backup.Began) {
 		fmt.Fprintln(a.Err, "Last complete backup: "+data.DescribeBackup(good, now)+data.DescribePlace(good))
 	}
 }

@@ -20,7 +20,6 @@ type Group struct {
 	Rack  string // set if hosts in one rack lost the same link, which suggests a switch fault
 	Hosts []*Report
 
-	former   problem.ID       // see Problem.FormerID
 	findings []survey.Finding // one for each host
 }
 
@@ -95,7 +94,6 @@ func newGroup(first *Report, f survey.Finding, key groupKey, taken map[problem.I
 		Finding: f,
 		ID:      symptom.OfHosts(key.site, key.rack, f.Key),
 		Rack:    key.rack,
-		former:  problem.FormerHostsID(key.site, key.rack, f.Text),
 	}
 
 	if f.Key == "" || taken[g.ID] {
@@ -122,7 +120,6 @@ func (g *Group) problem() problem.Problem {
 	first := g.Hosts[0]
 	p := ProblemOf(first, g.Finding)
 	p.ID = g.ID
-	p.FormerID = g.former
 	p.Subject.Name = g.Names()
 	if len(g.Hosts) > 1 && g.Detail != "" {
 		p.Why = first.Name + ": " + g.Detail

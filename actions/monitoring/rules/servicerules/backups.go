@@ -77,7 +77,7 @@ func lateBackupProblem(s *deployed.Service, now time.Time) problem.Problem {
 		p.Since = good.Add(s.Backups.MaxAge)
 	}
 
-	switch last := s.History.LastBackup(); {
+	switch last := s.History.Backup; {
 	case last.BeforeMigration:
 		p.Why += "; backups before migrations do not count"
 	case last.Incomplete:

@@ -17,7 +17,7 @@ func TestABackupIsLateOnlyByARecordThatWasRead(t *testing.T) {
 	withCopy := func(copied time.Time) func(*deployed.Service) {
 		return func(s *deployed.Service) {
 			s.Backups.Offsite = &fleet.Offsite{}
-			s.History.BackedUp = now
+			s.History.SetBackup(record.Backup{Began: now})
 			s.History.SetCopied(copied, s.Backups.Offsite)
 		}
 	}
@@ -27,12 +27,15 @@ func TestABackupIsLateOnlyByARecordThatWasRead(t *testing.T) {
 		want   int
 	}{
 		"late":                         {func(*deployed.Service) {}, 1},
-		"never made":                   {func(s *deployed.Service) { s.History.BackedUp = time.Time{} }, 1},
-		"in time":                      {func(s *deployed.Service) { s.History.BackedUp = now.Add(-time.Minute) }, 0},
+		"never made":                   {func(s *deployed.Service) { s.History = record.History{} }, 1},
+		"in time":                      {func(s *deployed.Service) { s.History.SetBackup(record.Backup{Began: now.Add(-time.Minute)}) }, 0},
 		"only a deploy's is in time":   {func(s *deployed.Service) { s.History.SetBackup(record.Backup{Began: now, BeforeMigration: true}) }, 1},
 		"dated by a fast clock":        {func(s *deployed.Service) { s.History.SetBackup(record.Backup{Began: now.AddDate(0, 0, 3)}) }, 1},
 		"this machine's clock is fast": {func(s *deployed.Service) { s.ClockAhead = -90 * time.Minute }, 0},
-		"this machine's clock is slow": {func(s *deployed.Service) { s.ClockAhead, s.History.BackedUp = 72*time.Hour, now }, 1},
+		"this machine's clock is slow": {func(s *deployed.Service) {
+			s.ClockAhead = 72 * time.Hour
+			s.History.SetBackup(record.Backup{Began: now})
+		}, 1},
 		"copy dated by a fast clock":   {withCopy(now.AddDate(0, 0, 3)), 1},
 		"never copied":                 {withCopy(time.Time{}), 1},
 		"copied late":                  {withCopy(now.Add(-2 * time.Hour)), 1},
@@ -45,7 +48,7 @@ func TestABackupIsLateOnlyByARecordThatWasRead(t *testing.T) {
 	} {
 		var s deployed.Service
 		s.Backups.MaxAge = time.Hour
-		s.History.BackedUp = now.Add(-2 * time.Hour)
+		s.History.SetBackup(record.Backup{Began: now.Add(-2 * time.Hour)})
 		s.Blue.Engines = []deployed.EngineColour{{Known: true, Container: &docker.Container{}}}
 		c.change(&s)
 

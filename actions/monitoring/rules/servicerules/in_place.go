@@ -45,7 +45,7 @@ func unfinishedChangeProblems(s *deployed.Service) []problem.Problem {
 	wentBackWithoutData := (change.Phase == record.Returning || change.Back) && change.Saved != "" && !change.MayRestore()
 	if rollback := advice.Action("service.rollback", s.Target()); wentBackWithoutData && p.Severity == problem.Critical {
 		p.Advise("if the previous release cannot start on the current data, run %s", rollback.WithFlag("with-data"))
-	} else if s.Unfinished == s.History.Change.Run {
+	} else if s.Unfinished == s.History.Change.Run && s.IsResumable {
 		p.Advise("deploy again, resume that run, or run %s", rollback)
 	} else {
 		p.Advise("deploy again, or run %s", rollback)

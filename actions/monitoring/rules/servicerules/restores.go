@@ -83,6 +83,10 @@ func restoreProblem(s *deployed.Service, state *watch.State, runs []actions.RunR
 
 	switch {
 	case at < 0 || runs[at].Elsewhere != "":
+	case runs[at].HasOtherVersion() && (part != "" || hasSavedWhatItOverwrites(runs[at])):
+		p.Advise("bring the earlier data back: %s", advice.Command("runs rollback", id))
+	case runs[at].HasOtherVersion():
+		p.Do = "restore again"
 	case part != "", hasSavedWhatItOverwrites(runs[at]):
 		p.Advise("resume that run, or bring the earlier data back: %s", advice.Command("runs rollback", id))
 	default:

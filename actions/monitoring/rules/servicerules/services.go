@@ -115,7 +115,7 @@ func unprovenProblems(s *deployed.Service) []problem.Problem {
 	p := newProblem(s, problem.Services.Symptom("unproven").Of(s.Name), problem.Warning)
 	p.Text = "a swap did not finish, so the live release was not watched for errors"
 	p.Why = "its run ended after it moved users"
-	if s.Unfinished == s.Unproven {
+	if s.Unfinished == s.Unproven && s.IsResumable {
 		p.Do = "resume that run or roll it back"
 	} else {
 		p.Do = "deploy again, which tests it first; if it fails, run " + advice.Action("service.rollback", s.Target()).String()
