@@ -37,6 +37,7 @@ func Propose(ctx context.Context, s *Sources, readings []*Reading, environment s
 	p.proposeEngines()
 	p.proposeBMCs(s.Listed.BMCs)
 	p.proposeClusters(ctx)
+	p.proposeDrains(ctx)
 	p.listHosts(s)
 	return p
 }
@@ -145,7 +146,7 @@ func (p *Proposal) listHosts(s *Sources) {
 		if inherited && p.Fleet.Environment == "" {
 			h.Environment = ""
 		}
-		if !inherited || h.BMC != nil || h.IPs != nil {
+		if !inherited || h.BMC != nil || h.IPs != nil || h.Drain {
 			p.Fleet.Hosts = append(p.Fleet.Hosts, h)
 		}
 	}
@@ -185,6 +186,7 @@ func (p *Proposal) Found() (rows [][2]string) {
 	addHosts("with sudo", func(r *Reading) bool { return r.Host.SSH.Sudo })
 	engines := enginesByPlace(&p.Fleet)
 	addHosts("engines", func(r *Reading) bool { return engines[r.Host.Name] != nil })
+	addHosts("HAProxy", func(r *Reading) bool { return r.Host.Drain })
 	addHosts("BMCs", func(r *Reading) bool { return r.Host.BMC != nil })
 	for _, c := range p.Fleet.Clusters {
 		rows = append(rows, [2]string{"cluster", c.Name + ", with the rings of " + c.Rings.SSH})

@@ -13,7 +13,11 @@ import (
 	"ringside/backends/fleet"
 	"ringside/backends/ssh"
 	"ringside/backends/ssh/survey"
+	"ringside/backends/webserver"
 )
+
+// parallel is how many hosts are read at once.
+const parallel = 64
 
 // Reading is what one host has shown.
 type Reading struct {
@@ -24,6 +28,7 @@ type Reading struct {
 	Err      error  // if set, nothing is known of the host
 
 	readFile func(ctx context.Context, path string, limit int) ([]byte, error)
+	shell    webserver.Shell
 }
 
 // Read reads all hosts of a pool, each within a time limit. f gives their listed units.
@@ -33,10 +38,9 @@ func Read(ctx context.Context, f *fleet.Fleet, pool *ssh.Pool, depth survey.Dept
 
 // ReadHosts is like Read, for some hosts.
 func ReadHosts(ctx context.Context, hosts []*survey.Host, depth survey.Depth, limit time.Duration) []*Reading {
-	const parallel = 64
 	readings := make([]*Reading, len(hosts))
 	safe.Each("read a host", hosts, parallel, func(i int, h *survey.Host) {
-		r := &Reading{Host: h.Spec(), readFile: h.ReadFile}
+		r := &Reading{Host: h.Spec(), readFile: h.ReadFile, shell: h.Host}
 		readings[i] = r
 
 		ctx, cancel := context.WithTimeout(ctx, limit)
