@@ -20,6 +20,7 @@ import (
 	"ringside/actions/running/verdict"
 	"ringside/actions/services/oneoff"
 	"ringside/backends/base/human"
+	"ringside/backends/base/redact"
 	"ringside/backends/base/retry"
 	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
@@ -193,10 +194,11 @@ func (f *follower) outputToShow(rec actions.RunRecord, s actions.StepRecord) []s
 		if s.Target.Kind == fleet.KindBuild {
 			return last
 		}
+		news := notAmong(last, slices.Concat([]string{s.Error}, s.Output, redact.Lines(s.Output)))
 		if s.Notes[actions.NoteJudgedBack] != nil { // its undo has ended, and was printed then
-			return notAmong(last, append([]string{s.Error}, s.Output...))
+			return news
 		}
-		return slices.Concat(output, notAmong(last, append([]string{s.Error}, output...)))
+		return slices.Concat(output, news)
 	}
 
 	isCrowded := len(rec.Steps) > actions.ManyTargets && !f.out.flags.Verbose

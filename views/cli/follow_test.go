@@ -19,3 +19,12 @@ func TestFollowingALargeRunKeepsItsWarnings(t *testing.T) {
 		t.Errorf("a step with a warning prints %q, want its output", got)
 	}
 }
+
+func TestAFailedUndoPrintsItsLinesOnce(t *testing.T) {
+	f := newFollower(&Output{flags: new(Flags)}, nil, "r1", nil)
+	lines := []string{"changed /etc/app.conf", "restored /etc/app.conf"}
+	step := actions.StepRecord{Status: actions.Failed, Undoing: true, Output: lines, ForwardLines: 1, Notes: actions.Notes{actions.NoteLastLines: lines}}
+	if got := f.outputToShow(actions.RunRecord{}, step); len(got) != 1 || got[0] != lines[1] {
+		t.Errorf("got %q, want only %q", got, lines[1])
+	}
+}

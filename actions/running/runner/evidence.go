@@ -51,7 +51,7 @@ func (x *run) noteFailure(i int, why error, o evidence.Output) {
 	x.change(i, func(r *actions.StepRecord) {
 		last := lastLinesOf(o)
 		if last == nil {
-			last = redact.Lines(evidence.Output{Lines: r.Output}.Last())
+			last = redact.Lines(evidence.Output{Lines: r.Output[min(r.ForwardLines, len(r.Output)):]}.Last())
 		}
 		if last != nil {
 			r.Notes = r.Notes.With(actions.NoteLastLines, slices.Clone(last)...)
