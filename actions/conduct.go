@@ -38,6 +38,8 @@ type Conductor interface {
 	ReportWait(answer string)
 	DrainNotes() Notes
 	SaveDrainNotes(Notes) error
+	HeldServers() []DrainedServer
+	IsEnding() bool
 	IsOverridden() bool
 	IsAccepted(id string) bool
 	Env() *Env
@@ -64,6 +66,9 @@ var ErrPaused = errors.New("the run has paused")
 // Admit asks the guards again for a Detached step that has waited for its turn. If the error is
 // ErrPaused, the step must return it without acting.
 func Admit(ctx context.Context) error { return conductorOf(ctx).Admit() }
+
+// IsEnding reports whether the step's run has stopped or paused, so that no step after it will start.
+func IsEnding(ctx context.Context) bool { return conductorOf(ctx).IsEnding() }
 
 // AwaitHealth has the runner judge the step's target now, for a step whose result depends on that. If
 // something is lost, the error is a *BrokenError, which the step must pass on.

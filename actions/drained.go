@@ -16,7 +16,46 @@ const (
 	NoteAdopted = "adopted" // the run has taken over what earlier runs left drained on its host
 
 	NoteTakenOut = "taken-out" // lines for the verdict, about servers that are out of service and not the run's
+	NoteCut      = "cut"       // lines for the verdict, about the sessions that were open when the drain's time was up
+	NotePool     = "pool"      // a label for the verdict: why the host is not where its health would put it
+
+	// NoteLeftHost is on a failed step of a host with Pooling. It has the HostState that its error has shown,
+	// and that no comparison can see.
+	NoteLeftHost = "left-host"
 )
+
+// HostState is how a run has left a host, as far as its pools are concerned. Notes store it.
+type HostState string
+
+// States of a host on which a run has no more to do for now.
+const (
+	HostUntouched  HostState = "untouched"
+	HostWorks      HostState = "works"
+	HostRestored   HostState = "restored" // a rollback has undone the work, and is judged later
+	HostBroken     HostState = "broken"
+	HostUnread     HostState = "unread"
+	HostBusy       HostState = "busy"       // the run's work may still be under way there
+	HostUnfinished HostState = "unfinished" // its maintenance or its reinstall has stopped halfway
+)
+
+// GoesBack reports whether a host in that state belongs in its pools.
+func (s HostState) GoesBack() bool { return s == HostUntouched || s == HostWorks || s == HostRestored }
+
+// Pooling lets the runner move a host into and out of its pools. One step of the host's lane has it, and
+// that step's notes say what is drained. The host's work is that step, unless it is a StepDrain, and those after it.
+type Pooling struct {
+	// Place puts the host where its state says. The runner calls it whenever the lane has ended or the host has
+	// been judged, in both directions, and once more when the execution ends. It fails if it cannot put the host back.
+	Place func(context.Context, Progress, HostState) error
+
+	// DrainForUndo, if set, is called before a rollback undoes work that no step drains the host for any more.
+	DrainForUndo func(context.Context, Progress)
+
+	// MustFinish means that the host is unfit once its work has begun, until all of its steps are done.
+	MustFinish bool
+	// State, if set, takes the place of the judge, for a step that knows how far it has come.
+	State func() HostState
+}
 
 // DrainedServer is a server that a run has taken out of its pool, or is about to. It is stored.
 type DrainedServer struct {
@@ -24,6 +63,9 @@ type DrainedServer struct {
 	Name  string `json:"name"`  // "shop/web1"
 
 	Disabled bool `json:"disabled,omitempty"` // the run has also put it into maintenance
+	WasIdle  bool `json:"was_idle,omitempty"` // it got no visitors anyway, so its pool has not lost it to the run
+
+	IsAdopted bool `json:"adopted,omitempty"` // an earlier run has drained it
 
 	// Picks is how often HAProxy had chosen it by then. If that has risen, somebody has put it back since.
 	Picks *int64 `json:"picks,omitempty"`
@@ -58,7 +100,7 @@ func (n Notes) WithDrainedServers(servers []DrainedServer) Notes {
 
 // WithDrainsOf returns the notes with those about drained servers taken from others.
 func (n Notes) WithDrainsOf(others Notes) Notes {
-	for _, key := range []string{NoteDrained, NoteAdopted, NoteTakenOut} {
+	for _, key := range []string{NoteDrained, NoteAdopted, NoteTakenOut, NoteCut, NotePool, NoteLeftHost} {
 		if others[key] != nil {
 			n = n.With(key, others[key]...)
 		}
@@ -77,3 +119,6 @@ func DrainNotes(ctx context.Context) Notes { return conductorOf(ctx).DrainNotes(
 
 // SaveDrainNotes replaces them, and returns once they are on disk.
 func SaveDrainNotes(ctx context.Context, n Notes) error { return conductorOf(ctx).SaveDrainNotes(n) }
+
+// HeldServers returns the servers of all hosts that the running step's run has out.
+func HeldServers(ctx context.Context) []DrainedServer { return conductorOf(ctx).HeldServers() }

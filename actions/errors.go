@@ -80,6 +80,12 @@ func Spared(err error) error { return &markedError{err, ErrSpared} }
 // Halt marks an error from Do so that no further step starts, regardless of StopAt.
 func Halt(err error) error { return &markedError{err, ErrHalt} }
 
+// ErrMayStillRun matches the errors that MayStillRun has marked.
+var ErrMayStillRun = errors.New("the work may still be running")
+
+// MayStillRun marks the error of a step that has lost sight of its work on a host.
+func MayStillRun(err error) error { return &markedError{err, ErrMayStillRun} }
+
 // ErrStale matches the errors that Stale has marked.
 var ErrStale = errors.New("the plan is out of date")
 

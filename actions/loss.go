@@ -76,3 +76,6 @@ func PutBrokenFirst[H any](ctx context.Context, l Ledger, hosts []H, nameOf func
 
 // LostHardware begins the name of a lost thing that is a part of the machine. Its host may still serve.
 const LostHardware = "hardware"
+
+// LostLogin is the lost thing of a host that does not answer, so that nothing else is known of it.
+const LostLogin = "access to SSH"

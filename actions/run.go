@@ -177,6 +177,7 @@ const (
 	NoteUnreadLog     = "unread-log"      // the engine and the container whose log did not arrive in time
 	NoteUndoneInUse   = "undone-in-use"   // units that still run the configuration that a rollback has undone
 	NoteNotUndone     = "not-undone"      // what the step has done, and its rollback leaves
+	NoteNotRestored   = "not-restored"    // the files that its rollback leaves, since they have no backup
 	NoteNothingToUndo = "nothing-to-undo" // the failed step has done nothing that a rollback restores
 
 	NoteStale    = "stale"    // the run cannot get past the step

@@ -52,9 +52,8 @@ type Step struct {
 	// Release, if non-nil, frees what the plan reserved for the step. It is called when the
 	// step's lane ends, whether or not the step ran.
 	Release func()
-	// IfUnreached, if non-nil, is called when the step's lane stops before it, except in a rollback. doubt
-	// is nil if the lane has left its target untouched, or has seen it work.
-	IfUnreached func(ctx context.Context, p Progress, doubt error)
+	// Pooling is set on one step of each lane whose host is in the pools of an HAProxy with "drain: true".
+	Pooling *Pooling
 	// Together names an all-or-nothing group of steps. If one of them fails, or the run is
 	// stopped partway through, those that ran are undone immediately. Other steps in the same
 	// stages must not be part of the group. Empty means no group.

@@ -23,6 +23,7 @@ type outcome struct {
 	disturbed        string   // a unit that was restarted or stopped despite a hold
 	undoneInUse      []string // see findUndoneInUse
 	notUndone        []string // what a rollback leaves, apart from files
+	notRestored      []string // the files that it leaves
 	nothingToRestore bool     // the change failed before it wrote a file
 	broken           error
 	facts            *survey.Facts
@@ -129,6 +130,9 @@ func (o outcome) log(progress actions.Progress, down []string) {
 	notes := actions.Notes{actions.NoteStarted: o.started, actions.NoteOwed: owed, actions.NoteReload: o.reloadable, actions.NoteDown: down, actions.NoteUndoneInUse: o.undoneInUse}
 	if o.notUndone != nil {
 		notes = notes.With(actions.NoteNotUndone, o.notUndone...)
+	}
+	if o.notRestored != nil {
+		notes = notes.With(actions.NoteNotRestored, o.notRestored...)
 	}
 	if o.nothingToRestore {
 		notes = notes.With(actions.NoteNothingToUndo, "yes")

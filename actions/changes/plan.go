@@ -57,6 +57,7 @@ type params struct {
 	Owed map[string][]string `json:"owed,omitempty"` // by host: the units that needed a restart before the run, and that it leaves alone
 
 	Drains drains.Servers `json:"drains,omitempty"`
+	Pools  drains.Servers `json:"pools,omitempty"` // also those that no wave drains
 
 	peers       peers.Groups
 	drainRule   drainRule // only in a new plan
@@ -230,6 +231,7 @@ func (s *Set) findDrains(ctx context.Context, env *actions.Env, p *params, ready
 
 	p.drainRule, warnings = s.readDrainRule(ctx, env, ready, p.effects)
 	p.Drains = p.drainRule.servers
+	p.Pools = p.drainRule.servers
 	for _, host := range ready {
 		if p.Drains.IsLeft(host) {
 			p.broken = append(p.broken, host)
@@ -405,6 +407,7 @@ func (s *Set) plan(env *actions.Env, p *params, earlier []actions.StepRecord) (*
 		p.Drains, p.drainNotes = p.Drains.ChooseWaves(plan.Steps, p.stepNeedsDrain)
 	}
 	p.Drains.InRecordedWaves(earlier).AddSteps(env, plan)
+	p.Pools.AddPooling(env, plan)
 
 	effects := plan.EffectsAhead()
 	changesHost := func(e actions.Effect) bool { return e.Is(actions.Changes, fleet.KindHost) }

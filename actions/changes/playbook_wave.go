@@ -292,7 +292,7 @@ func (w *wave) prepareDelegates(ctx context.Context, order *change.Order) (err e
 // this machine.
 func (w *wave) abandon(ctx context.Context, x *hostStep) error {
 	if !errors.Is(context.Cause(ctx), context.Canceled) {
-		return errors.New("still running after the timeout; resume the run to keep waiting")
+		return actions.MayStillRun(errors.New("still running after the timeout; resume the run to keep waiting"))
 	}
 
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), callLimit)
@@ -306,7 +306,7 @@ func (w *wave) abandon(ctx context.Context, x *hostStep) error {
 		}
 	}
 	if err != nil {
-		return fmt.Errorf("cancelled, but it may still be running: %s", why(err))
+		return actions.MayStillRun(fmt.Errorf("cancelled, but it may still be running: %s", why(err)))
 	}
 	return errors.New("cancelled: Ansible has ended")
 }

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"ringside/actions"
@@ -128,11 +127,11 @@ func (x *hostStep) undo(ctx context.Context, progress actions.Progress) error {
 		}
 		paths, err = x.run.Restore(ctx)
 	}
-	if err != nil {
-		return actions.Alone(errors.New(why(err)))
-	}
 	for _, path := range paths {
 		progress.Detail("restored %s", path)
+	}
+	if err != nil {
+		return actions.Alone(errors.New(why(err)))
 	}
 	if began && paths == nil && x.run.Keep != nil {
 		progress.Log("none of the previewed files has changed")
@@ -149,11 +148,12 @@ func (x *hostStep) undo(ctx context.Context, progress actions.Progress) error {
 		x.nameAddedUnits(progress)
 		left = cmp.Or(left, x.reloadRestored(ctx, progress))
 	}
-	if err := x.checkRestored(ctx, progress, paths, others, files == nil); err != nil {
+	wasBroken := x.hasBroken()
+	if err := x.checkRestored(ctx, progress, paths, others, files); err != nil {
 		return actions.Alone(fmt.Errorf("its files are restored, but its units could not be checked: %s; retry the rollback", why(err)))
 	}
-	if left == nil && files != nil {
-		left = actions.Stale(fmt.Errorf("there is no backup of %s; restore by hand", strings.Join(files, ", ")))
+	if left == nil && files != nil && wasBroken { // those files may be the cause, and the judge does not run this check
+		left = x.passesOwnCheck(ctx)
 	}
 	if left != nil {
 		return actions.Alone(actions.NothingDone(left))
@@ -178,9 +178,9 @@ func (x *hostStep) stopTool(ctx context.Context) (began bool, _ error) {
 }
 
 // checkRestored inspects the host after a rollback and resets its record. If the run was
-// killed while working on this host, the units on hold have not been checked yet. whole says
-// that no file was left as the run wrote it.
-func (x *hostStep) checkRestored(ctx context.Context, progress actions.Progress, restored, notUndone []string, whole bool) error {
+// killed while working on this host, the units on hold have not been checked yet. notRestored has
+// the files that stay as the run wrote them.
+func (x *hostStep) checkRestored(ctx context.Context, progress actions.Progress, restored, notUndone, notRestored []string) error {
 	r, err := x.store.Record(x.name())
 	if err != nil {
 		return err
@@ -219,11 +219,12 @@ func (x *hostStep) checkRestored(ctx context.Context, progress actions.Progress,
 		progress.Log("the change restarted or stopped %s despite a hold", o.disturbed)
 	}
 	var failed, lost string
-	if r.Failed+r.Lost != "" && !whole { // a restart would load what may be broken
+	if r.Failed+r.Lost != "" && notRestored != nil { // a restart would load what may be broken
 		failed, lost = r.Failed, r.Lost
 		o = outcome{started: o.started}
 	}
 	o.notUndone = notUndone
+	o.notRestored = notRestored
 	o.log(progress, o.down)
 	return x.store.Update(x.name(), func(r *change.Record) {
 		*r = change.Record{Owed: o.stale, Started: o.started, Down: o.down, Failed: failed, Run: r.Run, Before: r.Before, Running: r.Running, Lasting: r.Lasting,

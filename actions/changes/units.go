@@ -60,6 +60,7 @@ type unitParams struct {
 	Tolerant bool `json:"tolerant,omitempty"` // see actions.Comparing
 
 	Drains drains.Servers `json:"drains,omitempty"`
+	Pools  drains.Servers `json:"pools,omitempty"` // also those that no wave drains
 
 	drainRule  drainRule // only in a new plan
 	drainNotes []actions.Finding
@@ -106,12 +107,16 @@ func (v unitVerb) action(set func() *Set) actions.Action {
 
 // findDrains only warns of an HAProxy that cannot drain if a daemon that may serve users restarts.
 func (v unitVerb) findDrains(ctx context.Context, s *Set, env *actions.Env, hosts []string, p *unitParams) (warnings []actions.Finding) {
+	if v == start { // nothing is drained for it, but it may break a host
+		p.Pools, _ = drains.Find(ctx, env, hosts)
+	}
 	if v != restart && v != reload {
 		return nil
 	}
 
 	p.drainRule, warnings = s.readDrainRule(ctx, env, hosts, func(host string) []change.Effect { return v.asWork(p.Units[host]) })
 	p.Drains = p.drainRule.servers
+	p.Pools = p.drainRule.servers
 	if !slices.ContainsFunc(hosts, func(host string) bool { return v.interrupts(p.Units[host]) }) {
 		return drains.AsNotes(warnings)
 	}
@@ -218,6 +223,7 @@ func (v unitVerb) plan(s *Set, env *actions.Env, p *unitParams, earlier map[stri
 		})
 	}
 	p.Drains.AddSteps(env, plan)
+	p.Pools.AddPooling(env, plan)
 
 	slices.Sort(names)
 	plan.ID, plan.Kind, plan.StopAt = p.ID, v.id, p.StopAt

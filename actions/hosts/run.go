@@ -145,7 +145,7 @@ func follow(ctx context.Context, job ssh.Job, command string, input []byte, s ss
 			s, heard, started = now, time.Now(), now.Phase != ssh.Absent
 			progress.Amount(s.Bytes, 0, "bytes")
 		case time.Since(heard) > contactLimit:
-			return s, fmt.Errorf("%s; the command may still be running: resume the run to find out", why(err))
+			return s, actions.MayStillRun(fmt.Errorf("%s; the command may still be running: resume the run to find out", why(err)))
 		}
 	}
 	return s, nil
@@ -155,12 +155,12 @@ func follow(ctx context.Context, job ssh.Job, command string, input []byte, s ss
 // exits, the job keeps running: interrupting a package upgrade would do more harm.
 func abandon(ctx context.Context, job ssh.Job) error {
 	if !errors.Is(context.Cause(ctx), context.Canceled) {
-		return errors.New("still running after the timeout; resume the run to keep waiting")
+		return actions.MayStillRun(errors.New("still running after the timeout; resume the run to keep waiting"))
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), callLimit)
 	defer cancel()
 	if err := job.Stop(ctx); err != nil {
-		return fmt.Errorf("cancelled, but the command could not be stopped: %s", why(err))
+		return actions.MayStillRun(fmt.Errorf("cancelled, but the command could not be stopped: %s", why(err)))
 	}
 	return errors.New("cancelled: the command was sent SIGTERM and has ended")
 }

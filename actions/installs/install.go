@@ -301,6 +301,7 @@ func (s *Set) plan(ctx context.Context, env *actions.Env, p *params) (plan *acti
 		}
 		shared.jobs = append(shared.jobs, j)
 		step := actions.Step{Target: j.host.Target(), Name: "install " + e.Name, Timeout: stepLimit, Detached: true, Done: j.isFinished, Undone: j.untouched, Do: j.do, Release: sync.OnceFunc(j.release), Final: "a stage that has run is not reversed"}
+		step.Pooling = j.pooling()
 		if e.Lent || p.Kind == AsideID {
 			step.Target = Target(j.host)
 		}

@@ -51,6 +51,7 @@ type job struct {
 	endTurn       func()
 	ended         chan struct{} // closed with its lane
 	wasCut        bool          // the run has tried to cut its power
+	hasOldSystem  bool          // its install has stopped before that
 	console       *console      // nil until the host has its turn
 }
 
@@ -181,7 +182,7 @@ func (j *job) do(ctx context.Context, progress actions.Progress) error {
 		}
 		return j.bringBack(ctx)
 	}
-	j.putBackIfUntouched(ctx)
+	j.hasOldSystem = !j.wasCut && r.Began.IsZero()
 
 	cancelled := errors.Is(context.Cause(ctx), context.Canceled)
 	exiting := ctx.Err() != nil && !cancelled // the host continues without Ringside

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -103,10 +102,10 @@ func (j *job) takeDown(ctx context.Context) error {
 		}
 
 		why := j.describeMissingPeers(ctx) // its sessions may have taken a while
-		if why != "" {
-			j.pools().Abandon(ctx, j.progress, nil)
+		if why == "" {
+			return "", nil
 		}
-		return why, nil
+		return why, j.pools().PutBack(ctx, j.progress)
 	})
 }
 
@@ -180,15 +179,21 @@ func (j *job) await(ctx context.Context, findObstacle func() (string, error)) er
 	}
 }
 
-// putBackIfUntouched is for an install that stops. A host that still has its old system gets its visitors again.
-func (j *job) putBackIfUntouched(ctx context.Context) {
-	if j.wasCut || !j.record.Began.IsZero() {
-		return
+// pooling tells the runner that a host which is still drained is fit only if it has its old system. bringBack has
+// returned one that serves again.
+func (j *job) pooling() *actions.Pooling {
+	pooling := j.pools().Pooling()
+	if pooling == nil {
+		return nil
 	}
 
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), callLimit)
-	defer cancel()
-	j.pools().Abandon(ctx, j.progress, nil)
+	pooling.State = func() actions.HostState {
+		if j.hasOldSystem {
+			return actions.HostUntouched
+		}
+		return actions.HostUnfinished
+	}
+	return pooling
 }
 
 // owesReturn reports whether work remains once the host is installed.
@@ -218,7 +223,6 @@ func (j *job) bringBack(ctx context.Context) error {
 	if j.pools().IsDownEverywhere(ctx) { // HAProxy keeps visitors away until it works
 		return j.pools().PutBack(ctx, j.progress)
 	}
-	j.pools().Abandon(ctx, j.progress, errors.New(unserved))
 	return nil
 }
 

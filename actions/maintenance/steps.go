@@ -157,10 +157,10 @@ func (h *host) steps() (out []actions.Step) {
 	}
 
 	var drainManner actions.Manner
-	var ifUnreached func(context.Context, actions.Progress, error)
+	pooling := h.pools().Pooling()
 	var putsBack []actions.Effect
-	if h.Drains[h.name()] != nil {
-		ifUnreached = h.pools().Abandon
+	if pooling != nil {
+		pooling.MustFinish = true
 		putsBack = actions.PutsBack.InManner(actions.FromPools, h.member.Target)
 		if !h.member.Balanced {
 			drainManner = actions.FromPools
@@ -172,7 +172,8 @@ func (h *host) steps() (out []actions.Step) {
 		Key:         keyDrain,
 		Name:        "drain %s",
 		Do:          h.drain,
-		Undo:        h.undrain,
+		Undo:        func(ctx context.Context, _ actions.Progress) error { return h.undrainServices(ctx) },
+		Pooling:     pooling,
 		Effects:     actions.Drains.InManner(drainManner, h.member.Target),
 		UndoEffects: actions.PutsBack.InManner(drainManner, h.member.Target),
 	})
@@ -191,7 +192,7 @@ func (h *host) steps() (out []actions.Step) {
 	add(!h.ByHand, actions.Step{Key: keyReboot, Name: "reboot %s", Do: h.reboot, Effects: goesDown, Final: "the host restarts"})
 	add(true, actions.Step{Key: keyProve, Name: "check %s", Do: h.prove})
 	add(h.member.Storage, actions.Step{Key: keyReplicate, Name: "wait for Swift to catch up on %s", Do: h.replicate})
-	add(true, actions.Step{Key: keyReturn, Name: "put %s back", Do: h.putBack, Effects: slices.Concat(repools, putsBack), IfUnreached: ifUnreached})
+	add(true, actions.Step{Key: keyReturn, Name: "put %s back", Do: h.putBack, Effects: slices.Concat(repools, putsBack)})
 	return out
 }
 
@@ -210,6 +211,9 @@ func (h *host) attempt(ctx context.Context, pr actions.Progress, key string, do 
 	limit := h.Timeout
 	if key == keyChange || key == keyCommand {
 		limit = commandLimit
+		if err := h.pools().TakeOut(ctx, pr); err != nil { // it went back if the run had stopped before its work
+			return actions.NothingDone(errors.Join(err, h.release(ctx, pr)))
+		}
 	}
 	pr.Note(actions.Notes{}.WithDeadline(h.env.Now().Add(limit)))
 

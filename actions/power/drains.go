@@ -48,3 +48,11 @@ func (p *params) narrowDrains(found []actions.Finding) []actions.Finding {
 	}
 	return append(found, needed.Describe()...)
 }
+
+func (a act) addDrains(env *actions.Env, p params, plan *actions.Plan) {
+	if cutsPower := a.verb == "cycle" || a.verb == "reset" || a.verb == "recover"; cutsPower {
+		p.Drains.AddStepsForPowerCut(env, plan)
+	} else {
+		p.Drains.AddSteps(env, plan)
+	}
+}

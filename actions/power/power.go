@@ -277,7 +277,7 @@ func (a act) plan(env *actions.Env, c Controllers, p params, off map[string]bool
 		plan.WhyUncompared = "the run does not wait for the boot"
 	}
 
-	p.Drains.AddSteps(env, plan)
+	a.addDrains(env, p, plan)
 
 	plan.Title = a.does + " " + subject(plan.Targets)
 	if a.text != nil {

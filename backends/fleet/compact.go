@@ -120,7 +120,7 @@ func hostSettings(f *Fleet, h Host, spell func(address string) string) (settings
 	for _, ip := range h.IPs {
 		ips = append(ips, spell(ip))
 	}
-	return append(settings, kv{"ip", ips}, kv{"drain", h.Drain})
+	return append(settings, kv{"ip", ips}, kv{"drain", h.Drain}, kv{"drain_wait", span0(h.DrainWait)})
 }
 
 func hostEntries(f *Fleet) (entries []string) {

@@ -67,6 +67,8 @@ type Host struct {
 	Drain       bool     `json:"Drain,omitempty"` // runs may drain the servers of its HAProxy
 	Where       Position `json:"Where"`
 	From        Origins  `json:"From,omitzero"`
+
+	DrainWait time.Duration `json:"DrainWait,omitempty"` // for the open requests of a drained server; 0 for the default
 }
 
 // Origins says where an inventory found a host's values: "group staging". They are empty for

@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"strconv"
 	"strings"
+	"time"
 )
 
 // host decodes one entry of the hosts list and reports whether all its hosts were added.
@@ -39,13 +40,14 @@ func (d *decoder) host(v *value) bool {
 			d.notice(t.at, fmt.Sprintf("%+q is one tag, including its space or comma; write [a, b] for several tags", t.text))
 		}
 	}
+	drainWait := d.drainWait(v)
 	first := len(d.fleet.Hosts)
 	for i, n := range all {
 		if old, twice := d.hosts[n.name]; twice {
 			d.add(name.at, "", "host %q is already defined on %s", n.name, d.line(d.fleet.Hosts[old].Where))
 			return false
 		}
-		h := Host{Name: n.name, Site: site, Environment: env, Rack: v.str("rack"), Role: v.str("role"), Tags: tags, Drain: v.true("drain"), Where: v.at}
+		h := Host{Name: n.name, Site: site, Environment: env, Rack: v.str("rack"), Role: v.str("role"), Tags: tags, Drain: v.true("drain"), DrainWait: drainWait, Where: v.at}
 		if bmcs != nil {
 			h.BMC = bmcs[i]
 		}
@@ -67,6 +69,18 @@ func (d *decoder) host(v *value) bool {
 		d.sameIP(v.get("ip"), first)
 	}
 	return true
+}
+
+func (d *decoder) drainWait(host *value) time.Duration {
+	wait := d.span(host, "drain_wait", 0)
+	switch set := host.get("drain_wait"); {
+	case set == nil:
+	case !host.true("drain"):
+		d.add(set.at, "", `drain_wait belongs to the host that runs HAProxy, beside "drain: true"`)
+	case wait < time.Second:
+		d.add(set.at, "", "drain_wait must be at least 1s")
+	}
+	return wait
 }
 
 // pattern expands an address pattern for each host. It returns nil if the pattern is missing

@@ -85,6 +85,8 @@ func TestProblems(t *testing.T) {
 	for name, c := range map[string]struct{ src, want string }{
 		"unknown key":        {eng(`adress: "unix:///x"`), `f:2:15: unknown key "adress" (did you mean "address"?)`},
 		"unknown, no idea":   {with("zebra: 1"), `f:2:1: unknown key "zebra"`},
+		"wait without drain": {"hosts: [{name: a, drain_wait: 10m}]", `drain_wait belongs to the host that runs HAProxy`},
+		"no wait":            {"hosts: [{name: a, drain: true, drain_wait: 0s}]", `drain_wait must be at least 1s`},
 		"duplicate key":      {with("theme: dark\ntheme: light"), `f:3:1: "theme" is set twice; first on line 2`},
 		"duplicate site":     {with("sites: {a: {},\n  a: {}}"), `f:3:3: "a" is set twice; first on line 2`},
 		"duplicate host":     {"hosts:\n  - name: sw[1-5]\n  - name: sw4", `f:3:11: host "sw4" is already defined on line 2`},

@@ -118,6 +118,7 @@ var host = &shape{kind: kindObject, doc: "One server, or a range of numbered ser
 	{name: "ip", shape: &shape{kind: kindTexts, min: 1,
 		doc: "Addresses of the host in Swift rings, if different from its SSH address and name." + patternDoc}},
 	{name: "drain", shape: yes("For a host that runs HAProxy: drain each of its servers before a run restarts it, and put it back when it works. The host is then monitored.")},
+	{name: "drain_wait", shape: span("With drain: how long a drained server gets to finish its open requests, such as downloads. Default: 5m.")},
 }}
 
 const patternDoc = " {name} expands to the host's name, {n} to its number, and {nnn} to that number padded to three digits."

@@ -131,7 +131,7 @@ func (w *writer) host(h Host, f *Fleet) {
 	if s := h.SSH; s != nil {
 		w.fields(kv{"ssh", sshText(*s)})
 	}
-	w.fields(kv{"ip", h.IPs}, kv{"drain", h.Drain})
+	w.fields(kv{"ip", h.IPs}, kv{"drain", h.Drain}, kv{"drain_wait", span0(h.DrainWait)})
 }
 
 func bmcTLSText(t *TLS) raw {

@@ -44,6 +44,8 @@ type BalancedServer struct {
 	// ServerErrors is its own answers with a 5xx status, which Counts.Errors lacks. The 502 or 503 that
 	// HAProxy sends in its place is not among them.
 	ServerErrors int64
+	ClientErrors int64 // its answers with a 4xx status
+	GoodAnswers  int64 // those with 2xx or 3xx; HAProxy does not count its health checks
 }
 
 // Counts is what HAProxy has counted for a server since it was started or reloaded.
@@ -94,7 +96,7 @@ func ReadBalancer(ctx context.Context, h Shell, sockets []string) (*Balancer, er
 func parseBalancedServers(tables string) map[string]BalancedServer {
 	counted, servers := map[string]BalancedServer{}, map[string]BalancedServer{}
 	for line := range strings.SplitSeq(sanitize.Lines(tables), "\n") {
-		if cells := strings.Split(line, ","); len(cells) == 11 {
+		if cells := strings.Split(line, ","); len(cells) == 14 {
 			counted[cells[0]+"/"+cells[1]] = parseStatRow(cells[2:])
 		} else if cells := strings.Fields(line); len(cells) == 9 {
 			name := cells[0] + "/" + cells[1]
@@ -111,8 +113,8 @@ func parseCount(text string) int64 {
 	return n
 }
 
-// parseStatRow reads qcur, scur, stot, econ, eresp, status, bck, lbtot and hrsp_5xx, as in
-// "0,2,950,0,1,UP,0,948,7".
+// parseStatRow reads qcur, scur, stot, econ, eresp, status, bck, lbtot and hrsp_2xx to hrsp_5xx, as in
+// "0,2,950,0,1,UP,0,948,900,30,12,7".
 func parseStatRow(cells []string) BalancedServer {
 	status := cells[5]
 	return BalancedServer{
@@ -123,7 +125,9 @@ func parseStatRow(cells []string) BalancedServer {
 		IsBackup: cells[6] == "1",
 		Picks:    parseCount(cells[7]),
 
-		ServerErrors: parseCount(cells[8]),
+		GoodAnswers:  parseCount(cells[8]) + parseCount(cells[9]),
+		ClientErrors: parseCount(cells[10]),
+		ServerErrors: parseCount(cells[11]),
 	}
 }
 

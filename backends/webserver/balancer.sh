@@ -10,7 +10,7 @@ for socket; do
 done
 if [ -n "${chosen-}" ]; then
 	printf '%s\n' "$chosen"
-	printf '%s\n' "$tables" | grep , | cut -d, -f1,2,3,5,8,14,15,18,21,31,44
+	printf '%s\n' "$tables" | grep , | cut -d, -f1,2,3,5,8,14,15,18,21,31,41,42,43,44
 	printf '%s\n' "$tables" | grep -v , | cut -s -d' ' -f2,4,5,6,7,8,14,18,19
 	command -v socat >/dev/null || ! command -v perl >/dev/null || echo 'Client: perl'
 	exit

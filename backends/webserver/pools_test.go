@@ -67,7 +67,7 @@ func TestEachProxyNamesItsPools(t *testing.T) {
 
 func TestAServersStateComesFromSocketOrJournal(t *testing.T) {
 	fromSocket := func(name, status string, weight int) string {
-		return fmt.Sprintf("admin /run/sock\nshop,%s,0,0,9,0,0,%s,0,9,0\nshop %[1]s 10.0.0.1 2 0 %[3]d 6 - 80", name, status, weight)
+		return fmt.Sprintf("admin /run/sock\nshop,%s,0,0,9,0,0,%s,0,9,9,0,0,0\nshop %[1]s 10.0.0.1 2 0 %[3]d 6 - 80", name, status, weight)
 	}
 	for out, want := range map[string]MemberState{
 		fromSocket("a", "UP", 1):                               Up,
@@ -133,6 +133,23 @@ func TestHAProxysCountsAreJudgedLikeALog(t *testing.T) {
 		r := c.now.AsLog(LogQuery{Before: before, From: before}, c.lastError.Mark())
 		if r.AreSuspect() != c.isSuspect || r.AreWorse() != c.isWorse {
 			t.Errorf("%s: got suspect %t and worse %t, want %t and %t", name, r.AreSuspect(), r.AreWorse(), c.isSuspect, c.isWorse)
+		}
+	}
+}
+
+func TestStreamsAreToldFromRequests(t *testing.T) {
+	for session, want := range map[string]int{
+		"tcp - - 113 3s":                  1,
+		"http MSG_TUNNEL 0xcc 197 4s":     1,
+		"http MSG_DATA 0x0e 176 1m26s":    1,
+		"http MSG_DATA 0x0e 9000000 2d3h": 1,
+		"http MSG_DATA 0x0e 400000 40s":   0,
+		"http MSG_DATA 0x0d 176 1m26s":    0,
+		"http MSG_RPBEFORE 0x00 0 50s":    0,
+		"http MSG_DATA 0x0e - 50s":        0,
+	} {
+		if got := countStreams("shop/a " + session + "\n")["shop/a"]; got != want {
+			t.Errorf("%s: got %d streams, want %d", session, got, want)
 		}
 	}
 }

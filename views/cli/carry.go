@@ -225,6 +225,8 @@ func RunVerdict(rec actions.RunRecord) error {
 		return Exitf(ExitCancelled, "run %s was cancelled; to undo its finished steps: %s", rec.ID, advice.Command("runs rollback", rec.ID))
 	case rec.Status == actions.Failed:
 		return Exitf(ExitFailed, "run %s failed: %s%s", rec.ID, rec.Error, describeWaysOn(rec))
+	case verdict.DescribeNotRestored(&rec) != nil:
+		return Exitf(ExitFailed, "run %s is rolled back, except for the files without a backup; restore those by hand if you need to", rec.ID)
 	case verdict.DescribeUndoneInUse(&rec) != nil:
 		return Exitf(ExitFailed, "the rollback of run %s takes effect only once those daemons are restarted", rec.ID)
 	}

@@ -312,6 +312,17 @@ func TestPlaybookWritesNoSecretToItsFiles(t *testing.T) {
 	}
 }
 
+func TestAReleaseInANewDirectoryIsRolledBackWhole(t *testing.T) {
+	b := playbookBench(t, `- {hosts: h1, tasks: [{copy: {src: release/, dest: "{{ farm }}/h1/releases/2/"}},
+  {file: {src: releases/2, path: "{{ farm }}/h1/current", state: link, force: true, follow: false}}]}`)
+	b.write("files/release/page", "2")
+	b.write("files/release/style", "2")
+	b.in("h1", "mkdir -p releases/1; echo 1 >releases/1/page; ln -s releases/1 current")
+	b.want(0, "apply c h1 -y")
+	b.want(0, "runs rollback "+b.lastRun()+anyway)
+	b.in("h1", "grep 1 current/page")
+}
+
 func TestRollbackRestoresADirectorysMode(t *testing.T) {
 	b := playbookBench(t, `- {hosts: h1, tasks: [{file: {path: "{{ farm }}/h1/uploads", state: directory, mode: "2750"}},
   {file: {path: "{{ farm }}/h1/tree", state: directory, mode: "0700", recurse: true}}]}`)

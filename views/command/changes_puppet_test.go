@@ -22,7 +22,7 @@ file { '/etc/kept/': mode => '0700' }
 `)
 	b.want(0, "apply c s004"+anyway, "~ /etc/extra.conf\n", "/etc/gone (no rollback)")
 	b.has("s004", "etc/app.conf", "large staging")
-	b.want(cli.ExitFailed, "runs rollback "+b.lastRun()+" -y --reason test", "there is no backup of /etc/gone;", "restored the owner and mode of /etc/kept")
+	b.want(cli.ExitFailed, "runs rollback "+b.lastRun()+" -y --reason test", "there is no backup of /etc/gone (", "restored the owner and mode of /etc/kept")
 	b.has("s004", "etc/app.conf", "old")
 	b.has("s004", "etc/extra.conf", "absent")
 }

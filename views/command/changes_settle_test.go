@@ -94,6 +94,23 @@ func TestRollbackOfAScriptRestoresWhatItNamed(t *testing.T) {
 	b.in("h1", "grep good motd")
 }
 
+func TestADirectoryThatAScriptCreatedIsNothingToRestore(t *testing.T) {
+	b := scriptBench(t, 1, "")
+	b.write("files/run", "#!/bin/sh\ncd; [ \"$1\" != -n ] || exec echo $HOME/release\nmkdir release; touch release/new\n")
+	b.want(0, "apply c"+anyway)
+	b.want(0, "runs rollback "+b.lastRun()+anyway)
+}
+
+func TestARollbackRestoresTheOtherFilesIfOneIsInTheWay(t *testing.T) {
+	b := scriptBench(t, 1, "")
+	b.in("h1", "echo good >a; echo good >b")
+	b.write("files/run", "#!/bin/sh\ncd; [ \"$1\" != -n ] || exec echo $HOME/a $HOME/b\necho new >a; echo new >b\n")
+	b.want(0, "apply c"+anyway)
+	b.in("h1", "rm a; mkdir a")
+	b.want(cli.ExitFailed, "runs rollback "+b.lastRun()+anyway, "is a directory now")
+	b.in("h1", "grep good b")
+}
+
 func TestRollbackRestartsWhatItsRunBroke(t *testing.T) {
 	labtest.Slow(t)
 	b := scriptBench(t, 1, "")

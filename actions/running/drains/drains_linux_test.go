@@ -31,7 +31,7 @@ import (
 	"ringside/backends/webserver"
 )
 
-// site is a real HAProxy before web1 and web2, and a runner whose action restarts them. It is also that
+// site is a real HAProxy before web1, web2 and perhaps more, and a runner whose action restarts them. It is also that
 // runner's Comparer, and the shell of the HAProxy's host.
 type site struct {
 	t      *testing.T
@@ -46,13 +46,19 @@ type site struct {
 
 	inOneWave  bool
 	whileDown  func(host string) error
-	failsUsers string // the host that seems well until it has visitors
+	failsUsers string   // the host that seems well until it has visitors
+	staysUp    bool     // the work restarts only a unit
+	onlyWrites bool     // the work needs no drain
+	silent     string   // the host that stops answering
+	broken     sync.Map // the hosts in which the judge finds a loss
 
 	mu   sync.Mutex
 	seen []string // the settings while each host was down
 }
 
-func newSite(t *testing.T, more ...string) *site {
+func newSite(t *testing.T, more ...string) *site { return newSiteOf(t, 2, more...) }
+
+func newSiteOf(t *testing.T, hosts int, more ...string) *site {
 	t.Helper()
 	program, err := exec.LookPath("haproxy")
 	if err != nil {
@@ -69,8 +75,8 @@ func newSite(t *testing.T, more ...string) *site {
 		"defaults", "mode http", "timeout connect 5s", "timeout client 5s", "timeout server 5s", "listen shop", "bind " + dir + "/shop"}
 	s.env = &actions.Env{Fleet: &fleet.Fleet{Hosts: []fleet.Host{{Name: "lb", Drain: true}}}, Comparer: s,
 		State: func() *watch.State { return nil }, Actor: ledger.SelfAs("console", ""), Now: time.Now}
-	for n := 1; n <= 2; n++ {
-		server := httptest.NewUnstartedServer(http.NotFoundHandler())
+	for n := 1; n <= hosts; n++ {
+		server := httptest.NewUnstartedServer(http.HandlerFunc(serveSlowly))
 		server.Listener.Close()
 		if server.Listener, err = net.Listen("tcp", fmt.Sprintf("127.0.1.%d:0", n)); err != nil {
 			t.Fatal(err)
@@ -94,7 +100,7 @@ func newSite(t *testing.T, more ...string) *site {
 		s.isStopped.Store(true)
 	})
 	t.Cleanup(s.stop)
-	for began := time.Now(); strings.Count(s.tell("show stat -1 4 -1"), ",UP,") < 2; time.Sleep(20 * time.Millisecond) {
+	for began := time.Now(); strings.Count(s.tell("show stat -1 4 -1"), ",UP,") < hosts; time.Sleep(20 * time.Millisecond) {
 		if time.Since(began) > time.Minute {
 			t.Fatal("HAProxy has not started")
 		}
@@ -109,7 +115,7 @@ func newSite(t *testing.T, more ...string) *site {
 	s.reg = actions.NewRegistry()
 	s.reg.Add(actions.Action{ID: "test.restart", Takes: fleet.KindHost, Many: true,
 		Build: func(ctx context.Context, env *actions.Env, _ []fleet.Target, _ actions.Args) (*actions.Plan, error) {
-			servers, warnings := Find(ctx, env, []string{"web1", "web2"})
+			servers, warnings := Find(ctx, env, s.hosts())
 			if warnings != nil {
 				return nil, errors.New(warnings[0].Text)
 			}
@@ -137,13 +143,25 @@ func (s *site) tell(command string) string {
 	return string(answer)
 }
 
-// settings returns those of web1 and web2, such as "drain ready".
+func (s *site) hosts() (names []string) {
+	for _, h := range s.env.Fleet.Hosts[1:] {
+		names = append(names, h.Name)
+	}
+	return names
+}
+
+// settings returns those of the hosts, such as "drain ready".
 func (s *site) settings() string {
 	b, err := webserver.ReadBalancer(s.t.Context(), s, []string{s.socket})
 	if err != nil {
 		return err.Error()
 	}
-	return fmt.Sprint(b.Servers["shop/web1"].Setting, " ", b.Servers["shop/web2"].Setting)
+
+	var settings []string
+	for _, host := range s.hosts() {
+		settings = append(settings, string(b.Servers["shop/"+host].Setting))
+	}
+	return strings.Join(settings, " ")
 }
 
 func (s *site) Shell(string) webserver.Shell { return s }
@@ -173,19 +191,33 @@ func (s *site) Glance(ctx context.Context, env *actions.Env, p *actions.Plan, pl
 func (s *site) Compare(_ context.Context, _ *actions.Env, _ *actions.Plan, places []actions.Place, _ actions.Consent) []actions.Comparison {
 	results := make([]actions.Comparison, len(places))
 	for i, p := range places {
-		if p.Target.Name == s.failsUsers && !p.Drained {
-			f := actions.NewFinding("compare/lost", actions.Warn, p.Target.Name, "visitors get errors").Affecting("traffic in log")
-			results[i] = actions.Comparison{Lost: []actions.Finding{f}, Report: []string{f.Line()}}
+		var thing string
+		switch _, isBroken := s.broken.Load(p.Target.Name); {
+		case isBroken:
+			thing = "site"
+		case p.Target.Name == s.silent:
+			thing = actions.LostLogin
+		case p.Target.Name == s.failsUsers && !p.Drained:
+			thing = "traffic in log"
+		default:
+			continue
 		}
+		f := actions.NewFinding("compare/lost", actions.Warn, p.Target.Name, thing+" fails").Affecting(thing)
+		results[i] = actions.Comparison{Lost: []actions.Finding{f}, Report: []string{f.Line()}}
 	}
 	return results
 }
 
 func (s *site) plan(servers Servers) (_ *actions.Plan, err error) {
-	p := &actions.Plan{Kind: "test.restart", Title: "restart", Waves: true, Parallel: 2, Compare: &actions.Comparing{}}
+	p := &actions.Plan{Kind: "test.restart", Title: "restart", Waves: true, Parallel: len(s.hosts()), Compare: &actions.Comparing{}}
 	for stage, h := range s.env.Fleet.Hosts[1:] {
 		if s.inOneWave {
 			stage = 0
+		}
+
+		restarted := h.Target()
+		if s.staysUp {
+			restarted = fleet.Target{Kind: fleet.KindUnit, Scope: h.Name, Name: "app"}
 		}
 
 		isUndone := false
@@ -200,10 +232,14 @@ func (s *site) plan(servers Servers) (_ *actions.Plan, err error) {
 		}
 		p.Targets = append(p.Targets, h.Target())
 		p.Steps = append(p.Steps, actions.Step{Target: h.Target(), Stage: stage, Name: "restart " + h.Name, Detached: true,
-			Effects: actions.TakesDown.InManner(actions.ByRestart, h.Target()),
+			Effects: actions.TakesDown.InManner(actions.ByRestart, restarted),
 			Done:    func(context.Context) (bool, error) { return false, nil },
 			Undone:  func(context.Context) (bool, error) { return isUndone, nil },
-			Undo:    func(context.Context, actions.Progress) error { isUndone = true; return goDown() },
+			Undo: func(context.Context, actions.Progress) error {
+				err := goDown()
+				isUndone = err == nil
+				return err
+			},
 			Do: func(ctx context.Context, _ actions.Progress) error {
 				if err := goDown(); err != nil {
 					return err
@@ -213,7 +249,10 @@ func (s *site) plan(servers Servers) (_ *actions.Plan, err error) {
 			}})
 	}
 
-	servers.AddSteps(s.env, p)
+	if !s.onlyWrites {
+		servers.AddSteps(s.env, p)
+	}
+	servers.AddPooling(s.env, p)
 	p.Params, err = json.Marshal(servers)
 	return p, err
 }

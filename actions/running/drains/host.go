@@ -13,7 +13,6 @@ import (
 	"ringside/actions"
 	"ringside/actions/planning/livestate"
 	"ringside/actions/planning/peers"
-	"ringside/backends/base/human"
 	"ringside/backends/base/retry"
 	"ringside/backends/fleet"
 	"ringside/backends/webserver"
@@ -21,9 +20,8 @@ import (
 
 // How long a host waits for its HAProxies.
 const (
-	sessionsLimit = 30 * time.Second // for its open requests
-	checksLimit   = 20 * time.Second // for its health checks, once it is put back
-	pace          = 300 * time.Millisecond
+	checksLimit = 20 * time.Second // for its health checks, once it is put back
+	pace        = 300 * time.Millisecond
 )
 
 // choosing is held from the look for a spare until the server is drained, or the hosts of a wave would
@@ -36,7 +34,8 @@ type Host struct {
 	Target  fleet.Target
 	Servers []Server
 
-	wave []Server // of all hosts that a change drains together; nil if the host goes down anyway
+	staysUp     bool // its work is a change, so it is drained only while half of its pool stays in
+	endsWithRun bool // its work is in later steps, so nothing needs the wait once the run has stopped
 }
 
 // balancers is a reading of a host's HAProxies, by their hosts. It lacks those that did not answer.
@@ -113,26 +112,31 @@ func (h Host) IsDrained(ctx context.Context) bool {
 
 // TakeOut drains the servers that have a spare, and lets their requests finish. It may be repeated.
 func (h Host) TakeOut(ctx context.Context, pr actions.Progress) error {
+	return h.takeOut(ctx, pr, patient)
+}
+
+func (h Host) takeOut(ctx context.Context, pr actions.Progress, how haste) error {
+	if len(h.Servers) == 0 {
+		return nil
+	}
+
 	var lone []Server
 	if actions.IsAccepted(ctx, "peers/last") { // otherwise the guard has just seen a peer work
 		lone = h.findLonePools(ctx)
 	}
-	return h.takeOutExcept(ctx, pr, lone)
+	return h.takeOutExcept(ctx, pr, lone, how)
 }
 
-func (h Host) takeOutExcept(ctx context.Context, pr actions.Progress, lone []Server) error {
-	if len(h.Servers) == 0 {
-		return nil
-	}
+func (h Host) takeOutExcept(ctx context.Context, pr actions.Progress, lone []Server, how haste) error {
 	if err := h.adopt(ctx); err != nil {
 		return err
 	}
 
-	out, err := h.drain(ctx, pr, lone)
+	out, err := h.drain(ctx, pr, drainForWork, lone)
 	if err != nil || out == nil {
 		return err
 	}
-	return h.awaitSessions(ctx, pr, out)
+	return h.awaitSessions(ctx, pr, out, how)
 }
 
 // adopt makes the run answer for what earlier ones have left drained on the host.
@@ -146,18 +150,31 @@ func (h Host) adopt(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("cannot read what earlier runs left drained: %w", err)
 	}
-	if len(left[h.Target.Name]) == 0 {
+	servers := left[h.Target.Name]
+	if len(servers) == 0 {
 		return nil
 	}
-	return actions.SaveDrainNotes(ctx, notes.WithDrainedServers(left[h.Target.Name]).With(actions.NoteAdopted, "yes"))
+
+	for i := range servers {
+		servers[i].IsAdopted = true
+	}
+	return actions.SaveDrainNotes(ctx, notes.WithDrainedServers(servers).With(actions.NoteAdopted, "yes"))
 }
 
 func note(ctx context.Context, out []actions.DrainedServer) error {
 	return actions.SaveDrainNotes(ctx, actions.DrainNotes(ctx).WithDrainedServers(out))
 }
 
+// purpose is why a host is drained.
+type purpose int
+
+const (
+	drainForWork purpose = iota
+	drainOfBroken
+)
+
 // drain returns the servers that the run has out.
-func (h Host) drain(ctx context.Context, pr actions.Progress, lone []Server) (out []actions.DrainedServer, _ error) {
+func (h Host) drain(ctx context.Context, pr actions.Progress, why purpose, lone []Server) (out []actions.DrainedServer, _ error) {
 	choosing.Lock()
 	defer choosing.Unlock()
 	all, err := h.read(ctx)
@@ -166,7 +183,7 @@ func (h Host) drain(ctx context.Context, pr actions.Progress, lone []Server) (ou
 	}
 
 	var chosen []Server
-	noted := actions.DrainNotes(ctx).DrainedServers()
+	noted, held := actions.DrainNotes(ctx).DrainedServers(), actions.HeldServers(ctx)
 	for _, s := range h.Servers {
 		now, isListed := all.stateOf(s)
 		at := slices.IndexFunc(noted, s.is)
@@ -179,15 +196,18 @@ func (h Host) drain(ctx context.Context, pr actions.Progress, lone []Server) (ou
 			pr.Log("somebody else has taken %s out of service, so Ringside leaves it as it is", s)
 		case slices.ContainsFunc(lone, s.equals), !h.hasSpare(s, all):
 			pr.Log("not drained: %s is the last server of its pool that works", s)
-		case h.wouldTakeOverHalf(s, all):
+		case h.wouldTakeOverHalf(s, all, held, why):
 			pr.Log("not drained: without %s, its pool would have less than half of its working servers", s)
 		default:
 			chosen = append(chosen, s)
-			out = append(out, actions.DrainedServer{Front: s.Front, Name: s.Name})
+			out = append(out, actions.DrainedServer{Front: s.Front, Name: s.Name, WasIdle: why == drainForWork && !now.Serves})
 		}
 	}
 
-	notes := h.withTakenOut(actions.DrainNotes(ctx), all)
+	notes := h.withTakenOut(actions.DrainNotes(ctx), all).Without(actions.NotePool)
+	if chosen != nil && why == drainForWork { // it has had new sessions since any earlier wait
+		notes = notes.Without(actions.NoteCut)
+	}
 	if err := actions.SaveDrainNotes(ctx, notes.WithDrainedServers(out)); err != nil {
 		return nil, err
 	}
@@ -228,46 +248,6 @@ func set(ctx context.Context, all balancers, s Server, to webserver.Setting) err
 		return fmt.Errorf("cannot set %s to %s: %s", s, to, fleet.Reason(err))
 	}
 	return nil
-}
-
-// awaitSessions lets the open requests end. Sticky visitors keep coming to a drained server, so that is
-// disabled first, unless HAProxy would then close its sessions.
-func (h Host) awaitSessions(ctx context.Context, pr actions.Progress, out []actions.DrainedServer) error {
-	all, err := h.read(ctx)
-	if err != nil {
-		return err
-	}
-	answering := slices.DeleteFunc(slices.Clone(h.Servers), func(s Server) bool {
-		now, _ := all.stateOf(s)
-		return !slices.ContainsFunc(out, s.is) || now.IsDown
-	})
-
-	if err := h.disable(ctx, all, out, func(s Server) bool { return s.IsSticky && !s.EndsSessions }); err != nil {
-		return err
-	}
-	for began := time.Now(); ; {
-		sessions := 0
-		for _, s := range answering {
-			now, _ := all.stateOf(s)
-			sessions += now.Sessions
-		}
-
-		isOverdue := time.Since(began) >= sessionsLimit
-		if sessions > 0 && isOverdue {
-			pr.Log("%s still open after %s", human.Count(sessions, "session"), human.Span(sessionsLimit))
-		}
-		if sessions == 0 || isOverdue {
-			return h.disable(ctx, all, out, func(s Server) bool { return s.IsSticky })
-		}
-
-		actions.ReportWait(ctx, human.Count(sessions, "open session")+" must end, for up to "+human.Span(sessionsLimit))
-		if err := retry.Sleep(ctx, pace); err != nil {
-			return err
-		}
-		if all, err = h.read(ctx); err != nil {
-			return err
-		}
-	}
 }
 
 // disable notes the counts of the drained servers, disables the chosen ones, and then reads all again.
@@ -315,7 +295,7 @@ const (
 	seenWorking
 )
 
-// PutBack returns the host without a judgement, as a rollback does. HAProxy checks it first.
+// PutBack returns the host in the middle of its lane, without a judgement. HAProxy checks it first.
 func (h Host) PutBack(ctx context.Context, pr actions.Progress) error {
 	return h.putBack(ctx, pr, unproven, h.Servers)
 }
@@ -328,8 +308,9 @@ func (h Host) putBack(ctx context.Context, pr actions.Progress, known proof, ser
 	}
 
 	all, failure := h.read(ctx)
-	if err := actions.SaveDrainNotes(ctx, h.withTakenOut(notes, all)); err != nil || !h.IsDrained(ctx) {
-		return err
+	unsaved := actions.SaveDrainNotes(ctx, h.withTakenOut(notes, all)) // a broken ledger keeps no host out
+	if !h.IsDrained(ctx) {
+		return unsaved
 	}
 	out := notes.DrainedServers()
 
@@ -407,44 +388,12 @@ func (h Host) awaitChecks(ctx context.Context, pr actions.Progress, servers []Se
 }
 
 // Return puts back a host that has passed, and has it judged by what its visitors get. If they get less
-// than before, it drains the host again.
+// than before, the runner takes it out again.
 func (h Host) Return(ctx context.Context, pr actions.Progress) (actions.Comparison, error) {
 	if err := h.putBack(ctx, pr, seenWorking, h.Servers); err != nil {
 		return actions.Comparison{}, err
 	}
 
 	hasStickyVisitors := slices.ContainsFunc(h.Servers, func(s Server) bool { return s.IsSticky })
-	result, err := actions.AwaitHealth(ctx, actions.Awaiting{IsBackInPool: true, VisitorsHaveMoved: hasStickyVisitors})
-	if result.Lost == nil {
-		return result, err
-	}
-	if failure := h.takeOutExcept(ctx, pr, h.findLonePools(ctx)); failure != nil {
-		pr.Log("not drained again: %v", failure)
-	}
-	return result, err
-}
-
-// Abandon is for a lane that stops before Return. A host in doubt stays drained wherever a spare works.
-func (h Host) Abandon(ctx context.Context, pr actions.Progress, doubt error) {
-	if !h.IsDrained(ctx) {
-		return
-	}
-
-	known, needed := seenWorking, h.Servers
-	if doubt != nil {
-		known, needed = unproven, h.findLonePools(ctx)
-		all, _ := h.read(ctx) // where that fails, it stays drained
-		for _, s := range h.Servers {
-			if all[s.Front] != nil && !h.hasSpare(s, all) {
-				needed = append(needed, s)
-			}
-		}
-	}
-	if needed == nil {
-		return
-	}
-
-	if err := h.putBack(ctx, pr, known, needed); err != nil {
-		pr.Log("not put back: %v", err)
-	}
+	return actions.AwaitHealth(ctx, actions.Awaiting{IsBackInPool: true, VisitorsHaveMoved: hasStickyVisitors})
 }

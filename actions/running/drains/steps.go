@@ -15,40 +15,48 @@ const returnLimit = 15 * time.Minute
 
 // AddSteps puts a drain before and a return after each lane whose wave drains one of its host's servers.
 // The steps of a lane must follow each other.
-func (all Servers) AddSteps(env *actions.Env, p *actions.Plan) {
+func (all Servers) AddSteps(env *actions.Env, p *actions.Plan) { all.addSteps(env, p, patient) }
+
+// AddStepsForPowerCut is AddSteps for an emergency, which does not wait for long requests.
+func (all Servers) AddStepsForPowerCut(env *actions.Env, p *actions.Plan) {
+	all.addSteps(env, p, hurried)
+}
+
+func (all Servers) addSteps(env *actions.Env, p *actions.Plan, how haste) {
 	if len(all) == 0 {
 		return
 	}
 
-	waves := map[int][]Server{}
-	for _, s := range p.Steps {
-		waves[s.Stage] = append(waves[s.Stage], inWave(all[s.Target.Name], s.Stage)...)
-	}
-
 	var steps []actions.Step
-	for rest := p.Steps; len(rest) > 0; {
-		first := rest[0]
-		length := slices.IndexFunc(rest, func(s actions.Step) bool { return s.Target != first.Target || s.Stage != first.Stage })
-		if length < 0 {
-			length = len(rest)
-		}
-		work := rest[:length]
-		rest = rest[length:]
-
+	for _, work := range splitIntoLanes(p.Steps) {
+		first := work[0]
 		host := Host{Env: env, Target: first.Target, Servers: inWave(all[first.Target.Name], first.Stage)}
 		if len(host.Servers) == 0 {
 			steps = append(steps, work...)
 			continue
 		}
-		if !slices.ContainsFunc(work, takesHostDown) {
-			host.wave = waves[first.Stage]
-		}
+		host.staysUp = !slices.ContainsFunc(work, takesHostDown)
+		host.endsWithRun = true
 
-		l := &lane{Host: host, plan: p, stage: first.Stage}
+		l := &lane{Host: host, plan: p, stage: first.Stage, haste: how}
 		l.undoInterrupts = slices.ContainsFunc(work, func(s actions.Step) bool { return s.Undo != nil && !s.Looks })
 		steps = slices.Concat(steps, []actions.Step{l.drainStep()}, work, []actions.Step{l.returnStep()})
 	}
 	p.Steps = steps
+}
+
+// splitIntoLanes returns parts of the slice itself.
+func splitIntoLanes(steps []actions.Step) (lanes [][]actions.Step) {
+	for len(steps) > 0 {
+		first := steps[0]
+		length := slices.IndexFunc(steps, func(s actions.Step) bool { return s.Target != first.Target || s.Stage != first.Stage })
+		if length < 0 {
+			length = len(steps)
+		}
+		lanes = append(lanes, steps[:length])
+		steps = steps[length:]
+	}
+	return lanes
 }
 
 // lane is the two steps around the work on one host.
@@ -56,6 +64,7 @@ type lane struct {
 	Host
 	plan           *actions.Plan
 	stage          int
+	haste          haste
 	undoInterrupts bool // a rollback has work of its own there
 
 	// What this execution has done.
@@ -79,7 +88,7 @@ func (l *lane) drainStep() actions.Step {
 		Name:        "drain " + l.Target.Name,
 		Target:      l.Target,
 		Stage:       l.stage,
-		Timeout:     3 * time.Minute,
+		Timeout:     3*time.Minute + l.longestWait(),
 		Expects:     actions.Expectation{Unjudged: true},
 		Effects:     actions.Drains.InManner(actions.FromPools, l.Target),
 		UndoEffects: actions.PutsBack.InManner(actions.FromPools, l.Target),
@@ -87,11 +96,12 @@ func (l *lane) drainStep() actions.Step {
 		Do:          l.doDrain,
 		Undone:      func(context.Context) (bool, error) { return l.hasUndoneDrain, nil },
 		Undo:        l.undoDrain,
+		Pooling:     &actions.Pooling{Place: l.place, DrainForUndo: l.drainForUndo},
 	}
 }
 
 func (l *lane) doDrain(ctx context.Context, pr actions.Progress) error {
-	err := l.TakeOut(ctx, pr)
+	err := l.takeOut(ctx, pr, l.haste)
 	l.hasDrained = err == nil
 	switch {
 	case err == nil:
@@ -102,10 +112,8 @@ func (l *lane) doDrain(ctx context.Context, pr actions.Progress) error {
 	return actions.Halt(err) // the next host has the same HAProxy
 }
 
-func (l *lane) undoDrain(ctx context.Context, pr actions.Progress) error {
-	if err := l.PutBack(ctx, pr); err != nil {
-		return actions.Alone(err)
-	}
+// undoDrain ends the lane, and the runner then places the host by its health.
+func (l *lane) undoDrain(context.Context, actions.Progress) error {
 	l.hasUndoneDrain = true
 	return nil
 }
@@ -123,7 +131,6 @@ func (l *lane) returnStep() actions.Step {
 		UndoEffects: actions.Drains.InManner(actions.FromPools, l.Target),
 		Done:        func(context.Context) (bool, error) { return false, nil },
 		Do:          l.doReturn,
-		IfUnreached: l.Abandon,
 		Undone:      func(context.Context) (bool, error) { return l.hasUndoneReturn || !l.undoInterrupts, nil },
 		Undo:        l.undoReturn,
 	}
@@ -149,11 +156,19 @@ func (l *lane) doReturn(ctx context.Context, pr actions.Progress) error {
 	return err
 }
 
-// undoReturn never fails, since no HAProxy may be in the way of a rollback.
 func (l *lane) undoReturn(ctx context.Context, pr actions.Progress) error {
-	if err := l.takeOutExcept(ctx, pr, nil); err != nil {
-		pr.Log("not drained for the rollback: %v", err)
-	}
+	l.drainForUndo(ctx, pr)
 	l.hasUndoneReturn = true
 	return nil
+}
+
+// drainForUndo never fails, since no HAProxy may be in the way of a rollback.
+func (l *lane) drainForUndo(ctx context.Context, pr actions.Progress) {
+	if !l.undoInterrupts {
+		return
+	}
+
+	if err := l.takeOutExcept(ctx, pr, nil, hurried); err != nil {
+		pr.Log("not drained for the rollback: %v", err)
+	}
 }

@@ -138,26 +138,38 @@ func inWave(servers []Server, stage int) []Server {
 	return slices.DeleteFunc(slices.Clone(servers), func(s Server) bool { return s.Waves != nil && !slices.Contains(s.Waves, stage) })
 }
 
-// wouldTakeOverHalf reports whether the pool has lost so many servers since the plan was made that the
-// host must stay in it.
-func (h Host) wouldTakeOverHalf(s Server, all balancers) bool {
+// wouldTakeOverHalf reports whether the host must stay in a pool, so that half of its working servers do. Those
+// that the run holds out are among them, unless they had no visitors before. So are those of a broken host.
+func (h Host) wouldTakeOverHalf(s Server, all balancers, held []actions.DrainedServer, why purpose) bool {
 	working := listWorking(all[s.Front], s.pool().name)
-	if h.wave == nil || !slices.Contains(working, s.Name) {
+	self, _ := all.stateOf(s)
+	if why == drainForWork && (!h.staysUp || !slices.Contains(working, s.Name)) {
 		return false
 	}
 
-	own, drained := 0, 0
-	self, _ := all.stateOf(s)
-	for _, other := range h.wave {
-		now, _ := all.stateOf(other)
-		isOwn := slices.ContainsFunc(h.Servers, other.equals)
+	out, total := 0, len(working)
+	for _, own := range h.Servers {
+		now, _ := all.stateOf(own)
 		switch {
-		case other.pool() != s.pool(), now.IsBackup != self.IsBackup:
-		case isOwn && slices.Contains(working, other.Name):
-			own++
-		case now.Setting == webserver.Draining && !now.IsDown, now.Setting == webserver.Disabled && other.IsSticky:
-			drained++
+		case own.pool() != s.pool(), now.IsBackup != self.IsBackup:
+		case slices.Contains(working, own.Name):
+			out++
+		case why == drainOfBroken && now.Setting == webserver.Ready:
+			out++
+			total++
 		}
 	}
-	return isOverHalf(own+drained, len(working)+drained)
+
+	isCounted := map[string]bool{}
+	for _, d := range held {
+		other := Server{Front: d.Front, Name: d.Name}
+		now, isListed := all.stateOf(other)
+		isAlike := other.pool() == s.pool() && now.IsBackup == self.IsBackup
+		if isListed && isAlike && now.Setting != webserver.Ready && !d.WasIdle && !isCounted[d.Name] {
+			isCounted[d.Name] = true
+			out++
+			total++
+		}
+	}
+	return isOverHalf(out, total)
 }

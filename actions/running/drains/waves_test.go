@@ -95,17 +95,14 @@ func (d drawnFleet) playWave(t *testing.T, seed uint64, chosen Servers, steps []
 		before[pool] = listWorking(d.balancer, pool)
 	}
 
-	var wave []Server
-	for _, s := range steps {
-		wave = append(wave, inWave(chosen[s.Target.Name], s.Stage)...)
-	}
-
 	served := map[string]bool{}
 	all := balancers{"lb": d.balancer}
+	var held []actions.DrainedServer
 	for _, step := range steps {
-		h := Host{Servers: inWave(chosen[step.Target.Name], step.Stage), wave: wave}
-		for _, s := range slices.DeleteFunc(slices.Clone(h.Servers), func(s Server) bool { return !h.hasSpare(s, all) || h.wouldTakeOverHalf(s, all) }) {
+		h := Host{Servers: inWave(chosen[step.Target.Name], step.Stage), staysUp: true}
+		for _, s := range slices.DeleteFunc(slices.Clone(h.Servers), func(s Server) bool { return !h.hasSpare(s, all) || h.wouldTakeOverHalf(s, all, held, drainForWork) }) {
 			served[s.Name] = d.balancer.Servers[s.Name].Serves
+			held = append(held, actions.DrainedServer{Front: s.Front, Name: s.Name, WasIdle: !served[s.Name]})
 			d.set(s.Name, webserver.Draining, served[s.Name])
 		}
 	}
@@ -158,7 +155,7 @@ func TestARunWithoutStoredWavesKeepsItsRecordedDrains(t *testing.T) {
 	plan := &actions.Plan{Steps: []actions.Step{{Target: web1, Stage: 0}, {Target: web1, Stage: 1}}}
 	recorded := []actions.StepRecord{{Target: web1, Stage: 0}, {Key: actions.StepDrain, Target: web1, Stage: 1}}
 
-	Servers{"web1": {{Front: "lb", Name: "shop/web1"}}}.InRecordedWaves(recorded).AddSteps(nil, plan)
+	Servers{"web1": {{Front: "lb", Name: "shop/web1"}}}.InRecordedWaves(recorded).AddSteps(&actions.Env{Fleet: &fleet.Fleet{}}, plan)
 	var got []string
 	for _, s := range plan.Steps {
 		got = append(got, s.Key)

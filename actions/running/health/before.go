@@ -163,6 +163,9 @@ func lastKnownSnapshot(state *watch.State, lastKnown *dependents, want *expectat
 	s.Unreachable = true
 	s.Read = nil
 	s.Unknown = []string{"what worked before, since the host did not answer before the run"}
+	if want.isRollback { // it may only have been slow
+		s.Unknown = []string{"what worked just before the rollback, since the rollback did not wait to read the host"}
+	}
 	return s
 }
 

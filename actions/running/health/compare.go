@@ -177,6 +177,7 @@ func (c Comparer) readAll(ctx context.Context, env *actions.Env, p *actions.Plan
 		if s.login().State == works {
 			c.readEvidence(ctx, w, s)
 			c.askAgain(ctx, w, s)
+			c.excuseRefusals(ctx, w, s)
 			c.readServers(ctx, w, s)
 		}
 	})

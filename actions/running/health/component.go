@@ -73,6 +73,9 @@ type component struct {
 	Rented     bool          `json:"-"` // a guest of OpenStack
 	StaysDown  bool          `json:"-"` // a container has exited, and has no restart policy
 	GaveUp     bool          `json:"-"` // a container outside any project has ended by itself, as a failing job does
+
+	IsRefused      bool `json:"-"` // a port or a site turns Ringside's own request away
+	ServesVisitors bool `json:"-"` // all the same, as its load balancer has counted
 }
 
 func (part component) key() string { return part.Kind + " " + part.Name }

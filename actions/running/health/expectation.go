@@ -36,6 +36,7 @@ type expectation struct {
 
 // addSteps takes in what the plan's steps at the place declare.
 func (want *expectation) addSteps(p *actions.Plan, place actions.Place) {
+	want.isDrained = place.Drained
 	if want.isRollback {
 		for _, i := range slices.Backward(place.Steps) {
 			want.effects = append(want.effects, p.Steps[i].UndoEffects...)
@@ -46,7 +47,6 @@ func (want *expectation) addSteps(p *actions.Plan, place actions.Place) {
 	want.Awaiting = place.Awaiting
 	want.isRecheck = place.Passed
 	want.isMidway = place.Midway
-	want.isDrained = place.Drained
 	if place.Failed {
 		want.Patience = 0
 	}

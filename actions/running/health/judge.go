@@ -187,6 +187,8 @@ func (j *readingJudge) ruleOn(was component, current *component) ruling {
 		return excused
 	case current.State == pending:
 		return settling
+	case current.ServesVisitors:
+		return remarked
 	case current.State == works && j.needsMoreAnswers(*current) && !j.want.isGlance:
 		return settling
 	case was.Lifetime == crashLooping && !j.want.isStarted(was) && !hasEnded:

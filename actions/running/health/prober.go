@@ -168,6 +168,7 @@ func (p *prober) connectAgain(ctx context.Context, due []component) {
 			if err != nil {
 				due[i].fail("fails from outside: " + err.Error())
 				due[i].Altered = true
+				due[i].IsRefused = true
 			}
 		}
 	} else { // another machine has resumed the run
@@ -251,6 +252,7 @@ func (p *prober) visit(ctx context.Context, visitor sitecheck.Machine, part comp
 		}
 
 		part.judgeAnswer(answer, earlier)
+		part.IsRefused = answer.IsDenial() || answer.DialErr != nil
 		if move := sitecheck.DescribeMove(part.Answer, answer); move != "" && p.mindsMoveOf(part.Site) {
 			part.Remark = ""
 			part.fail(move)

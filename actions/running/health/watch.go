@@ -6,6 +6,7 @@ import (
 
 	"ringside/actions"
 	"ringside/backends/fleet"
+	"ringside/backends/webserver"
 )
 
 // placeWatch follows one place after a wave, reading by reading.
@@ -19,6 +20,10 @@ type placeWatch struct {
 	logs     logWatch
 	services servicePages
 
+	// For excuseRefusals.
+	countsAtRefusal map[string]webserver.BalancedServer // by the name of the server's component
+	askedFromFront  map[string]int                      // by key: the requests that have failed in a row
+
 	clients []*placeWatch // they are judged once the place itself has passed
 }
 
@@ -29,6 +34,9 @@ func newPlaceWatch(want *expectation, budget *requestBudget) *placeWatch {
 		history: past,
 		prober:  prober{want: want, history: past, budget: budget, results: map[string]*probeResult{}},
 		logs:    logWatch{want: want, history: past},
+
+		countsAtRefusal: map[string]webserver.BalancedServer{},
+		askedFromFront:  map[string]int{},
 	}
 }
 

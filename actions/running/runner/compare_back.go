@@ -106,6 +106,7 @@ func (x *run) judgeRollback(undone []int) {
 			result := actions.Comparison{Uncompared: []string{"whether it works after the rollback"}}
 			if ctx.Err() == nil {
 				result = results[i]
+				x.noteLookAt(p)
 			}
 			last := p.Steps[slices.IndexFunc(p.Steps, func(step int) bool { return slices.Contains(undone, step) })]
 			x.recordRollback(p, last, result)

@@ -27,6 +27,7 @@ func (c conductor) Turn(targets []fleet.Target) ([]actions.StepRecord, error) {
 
 	if x.record(x.picture().Steps[0]) == nil { // its notes say whose turn it is
 		x.lookAgainBefore(slices.Concat(lanes...))
+		x.placeBetweenWaves()
 		x.admitWave(lanes)
 		x.noteBefore(slices.Concat(lanes...))
 		x.stage(lanes)

@@ -28,6 +28,7 @@ type run struct {
 
 	stopRenewing func() // of a LapsingMutex; nil until that is held
 	reached      network.Reached
+	pools        poolLanes
 
 	began         time.Time
 	overridden    bool // this execution has an override
@@ -87,6 +88,7 @@ func newRun(r *Runner, a actions.Approval, rec actions.RunRecord) *run {
 	x := &run{r: r, id: rec.ID, plan: a.Plan, undo: undo, rec: rec, done: make(chan struct{}),
 		began: r.env.Now(), owns: newOwnerships(a.Plan.Targets), admission: newAdmission(a)}
 	x.overridden = a.Override != ""
+	x.pools = x.findPoolLanes()
 	x.ctx, x.cancel = context.WithCancel(x.track(context.Background()))
 	x.starting, x.stopStarting = context.WithCancel(x.ctx)
 	if a.Plan.Continues() && x.mayBeTakenOver() {
@@ -124,6 +126,7 @@ func (x *run) execute() {
 
 		if x.plan.Waves && !x.plan.TakesTurns() {
 			x.lookAgainBefore(slices.Concat(stage...))
+			x.placeBetweenWaves()
 		}
 		x.admitWave(stage)
 		before := x.begun()
@@ -131,6 +134,7 @@ func (x *run) execute() {
 			x.noteBefore(slices.Concat(stage...))
 			x.stage(stage)
 			x.compareWave(slices.Concat(stage...))
+			x.placeBetweenWaves()
 		} else {
 			x.stage(stage)
 			x.containFailure(stage)
@@ -151,6 +155,7 @@ func (x *run) execute() {
 	if !x.undo && x.stopped() {
 		x.takeBack()
 	}
+	x.placeAtEnd()
 	x.callAfterFailure()
 	turn.end()
 	x.endDowntime()
@@ -254,6 +259,7 @@ func (x *run) stage(lanes [][]int) {
 }
 
 func (x *run) lane(steps []int) {
+	defer x.placeAfterLane(steps)
 	for _, i := range steps {
 		if release := x.plan.Steps[i].Release; release != nil {
 			defer release()
@@ -269,6 +275,7 @@ func (x *run) lane(steps []int) {
 			x.passOver(steps[n:])
 			return
 		}
+		x.enterPoolStep(i)
 		if !x.stepInTurn(i) {
 			x.passOver(steps[n+1:])
 			return

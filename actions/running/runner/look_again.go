@@ -29,6 +29,12 @@ func (x *run) lastLookAt(p actions.Place) lookAtPlace {
 	return x.looks[p.Steps[0]]
 }
 
+func (x *run) noteLookAt(p actions.Place) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.looks[p.Steps[0]] = lookAtPlace{time.Now(), x.acts}
+}
+
 // passedPlaces returns the latest place of each target that the run has acted on, if that has passed.
 func (x *run) passedPlaces() (passed []actions.Place) {
 	records := x.picture().Steps

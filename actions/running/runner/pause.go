@@ -27,8 +27,6 @@ type admission struct {
 	looks  map[int]lookAtPlace // by the first step of the place
 	losses []string            // what the comparisons of the current wave have found
 	lostAt int                 // a step whose notes hold some of them
-
-	brokeTarget map[int]bool // by step: it has failed with a BrokenError
 }
 
 // series identifies the steps between which a run never pauses. Its name is empty for other steps.
@@ -41,7 +39,7 @@ func newAdmission(a actions.Approval) admission {
 	for i := range phases {
 		phases[i] = a.Plan.PhaseOf(i)
 	}
-	return admission{consent: a.Consent, phases: phases, begunSeries: map[series]bool{}, looks: map[int]lookAtPlace{}, brokeTarget: map[int]bool{}, admitting: make(chan struct{}, 1)}
+	return admission{consent: a.Consent, phases: phases, begunSeries: map[series]bool{}, looks: map[int]lookAtPlace{}, admitting: make(chan struct{}, 1)}
 }
 
 func (x *run) isPaused() bool {

@@ -235,6 +235,7 @@ func (x *run) already(i int, ran bool) bool {
 func (x *run) result(i int, status actions.Status, why error) bool {
 	x.noteEnding(why)
 	x.noteBreakage(i, why)
+	x.noteLeftHost(i, status, why)
 	if output := x.takeOutput(i, why); status == actions.Failed && why != nil {
 		x.noteFailure(i, why, output)
 	}
@@ -256,7 +257,6 @@ func (x *run) result(i int, status actions.Status, why error) bool {
 
 	x.mu.Lock()
 	x.handled++
-	x.brokeTarget[i] = errors.As(why, new(*actions.BrokenError))
 	if status == actions.Failed {
 		x.failures++
 	}

@@ -3,6 +3,7 @@ package verdict
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -31,7 +32,7 @@ func describe(r *actions.RunRecord, listChecks bool) []string {
 	if speaksOfUsers {
 		targets = slices.DeleteFunc(targets, func(line string) bool { return !namesGap(line) })
 	}
-	lines := slices.Concat(targets, describeDrained(r), users, describeNotUndone(r), DescribeUndoneInUse(r), linesFromSteps(r), compared)
+	lines := slices.Concat(targets, describeDrained(r), describeCut(r), users, DescribeNotRestored(r), describeNotUndone(r), DescribeUndoneInUse(r), linesFromSteps(r), compared)
 	if listChecks && r.Consent.Checked != nil {
 		lines = append(lines, "Checked: "+strings.Join(r.Consent.Checked, ", ")+".")
 	}
@@ -155,9 +156,11 @@ func describeTargets(r *actions.RunRecord) (lines []string) {
 	return lines
 }
 
-// describeDrained names the hosts that the run has left out of their pools, or has found so.
-func describeDrained(r *actions.RunRecord) []string {
+// describeDrained names the hosts that the run has left out of their pools or has found so, and those that it
+// could not place by their health.
+func describeDrained(r *actions.RunRecord) (lines []string) {
 	var hosts, takenOut []string
+	byLabel := map[string][]string{}
 	for _, s := range r.Steps {
 		if s.Notes[actions.NoteTakenOut] != nil && !wasUndoneEarlier(r, s) {
 			takenOut = append(takenOut, s.Notes[actions.NoteTakenOut]...)
@@ -165,12 +168,35 @@ func describeDrained(r *actions.RunRecord) []string {
 		if s.Notes[actions.NoteDrained] != nil {
 			hosts = append(hosts, s.Target.Name)
 		}
+		for _, label := range s.Notes[actions.NotePool] {
+			byLabel[label] = append(byLabel[label], s.Target.Name)
+		}
 	}
 
-	if hosts == nil {
-		return takenOut
+	if hosts != nil {
+		lines = append(lines, "Left drained, without visitors: "+listNames(hosts)+".")
 	}
-	return append([]string{"Left drained, without visitors: " + listNames(hosts) + "."}, takenOut...)
+	for _, label := range slices.Sorted(maps.Keys(byLabel)) {
+		lines = append(lines, label+": "+listNames(byLabel[label])+".")
+	}
+	return append(lines, takenOut...)
+}
+
+// describeCut counts the sessions that were still open when the work on their host began.
+func describeCut(r *actions.RunRecord) (lines []string) {
+	for i, drain := range r.Steps {
+		if drain.Notes[actions.NoteCut] == nil {
+			continue
+		}
+
+		isItsWork := func(s actions.StepRecord) bool {
+			return s.Target == drain.Target && s.Stage == drain.Stage && s.Key != actions.StepDrain && !s.OnlyChangesPools()
+		}
+		if slices.ContainsFunc(r.Steps[i:], func(s actions.StepRecord) bool { return isItsWork(s) && s.Acted }) {
+			lines = append(lines, drain.Notes[actions.NoteCut]...)
+		}
+	}
+	return lines
 }
 
 // wasUndoneEarlier reports whether a drain's notes are from an earlier attempt at a rollback. Each attempt
@@ -293,6 +319,21 @@ func linesFromSteps(r *actions.RunRecord) (lines []string) {
 		lines[i] = strings.Replace(line, anyTarget, " "+listNames(targets[line])+" ", 1)
 	}
 	return lines
+}
+
+// DescribeNotRestored names the files that a rollback has left as the run wrote them. It is nil if there are none.
+func DescribeNotRestored(r *actions.RunRecord) []string {
+	hosts := map[string][]string{} // by file
+	for _, s := range r.Steps {
+		for _, file := range s.Notes[actions.NoteNotRestored] {
+			hosts[file] = append(hosts[file], s.Target.Name)
+		}
+	}
+
+	if len(hosts) == 0 || !r.Back {
+		return nil
+	}
+	return []string{"Not restored: there is no backup of " + human.Few(sayWhere(hosts), 10) + "."}
 }
 
 // describeNotUndone names what a rollback has left of the steps that it has undone.

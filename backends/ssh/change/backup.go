@@ -105,8 +105,14 @@ d=${1%/*}; while [ -n "$d" ] && [ ! -e "$d" ]; do d=${d%/*}; done
 `
 
 // MarkUnsavable returns the effects with Lost set where no backup can be made. A script's line may
-// name anything, so that includes its directories and its files of over 256 MB.
+// name anything, so that includes its directories and its files of over 256 MB. A directory that the change
+// itself creates needs no backup.
 func (r Run) MarkUnsavable(ctx context.Context, effects []Effect) ([]Effect, error) {
+	effects, err := r.markNewDirectories(ctx, effects)
+	if err != nil {
+		return effects, err
+	}
+
 	test := `! restorable "$1"`
 	switch {
 	case r.Keep == nil, r.Change.Script == "" && r.Change.Playbook == "": // such a tool has the rights of its backup
@@ -115,7 +121,7 @@ func (r Run) MarkUnsavable(ctx context.Context, effects []Effect) ([]Effect, err
 		test += ` || [ -d "$1" -a ! -h "$1" ] || [ -n "$(find -L "$1" -prune -size +524288 2>/dev/null)" ]`
 	}
 
-	effects, err := r.chooseReadings(ctx, effects)
+	effects, err = r.chooseReadings(ctx, effects)
 	if err != nil {
 		return effects, err
 	}
@@ -129,6 +135,53 @@ func (r Run) MarkUnsavable(ctx context.Context, effects []Effect) ([]Effect, err
 			isSpelledOut := slices.ContainsFunc(r.Keep, func(file string) bool { return strings.HasPrefix(path.Clean(file), path.Clean(e.Name)+"/") })
 			effects[i].Bare = isSpelledOut || e.Existed
 			effects[i].Lost = !isSpelledOut || e.Existed
+		}
+	}
+	return effects, err
+}
+
+// isAbsent tests whether a path is seen not to exist. In a directory that this user cannot enter, it might.
+const isAbsent = `isNew() {
+d=${1%/}; while [ -n "$d" ] && [ ! -e "$d" ] && [ ! -h "$d" ]; do d=${d%/*}; done
+[ "$d" != "${1%/}" ] && [ -x "${d:-/}" ]
+}
+`
+
+// wasAbsent tests whether a path is a directory now, and had nothing to back up before the run.
+const wasAbsent = `isNew() {
+[ -d "$1" ] && [ ! -h "$1" ] && p=$(grep -lsxF -e "$1" "$out"/*.path) && [ ! -e "${p%.path}" ] && [ ! -h "${p%.path}" ]
+}
+`
+
+// markNewDirectories finds the trees that a tool is about to fill from nothing. Of the paths that a script
+// names, only its run shows which are directories.
+func (r Run) markNewDirectories(ctx context.Context, effects []Effect) ([]Effect, error) {
+	isScript := r.Change.Script != ""
+	mayBeNew := func(e Effect) bool {
+		isTree := e.Lost && r.Change.Playbook+r.Change.Ansible != ""
+		return e.Kind == File && e.Host == "" && (isTree || (isScript && !e.Lost))
+	}
+
+	tests := ""
+	for _, e := range effects {
+		if mayBeNew(e) {
+			tests += "try " + shellquote.Join(e.Name) + "\n"
+		}
+	}
+	if tests == "" {
+		return effects, nil
+	}
+
+	isNew := isAbsent
+	if isScript {
+		isNew = wasAbsent
+	}
+	created, err := r.answers(ctx, "new-directories", isNew+`try() { if isNew "$1"; then echo "ringside:$1"; fi; }`+"\n"+tests)
+
+	effects = slices.Clone(effects)
+	for i, e := range effects {
+		if mayBeNew(e) && slices.Contains(created, e.Name) {
+			effects[i].markAsNewDirectory()
 		}
 	}
 	return effects, err
@@ -185,26 +238,27 @@ done
 const KeptDir = ".ringside/kept"
 
 // Restore restores the files that the run replaced and removes those it created. It first copies
-// each to KeptDir. It returns a line for each file.
+// each to KeptDir. It returns a line for each file, also if it has failed on others.
 func (r Run) Restore(ctx context.Context) ([]string, error) {
-	return r.answers(ctx, "revert", ssh.CopyWhole+eachToRestore+`[ ! -d "$f" ] || [ -h "$f" ] || { echo "$f is a directory now; move it away, then retry the rollback" >&2; exit 1; }
+	return r.answers(ctx, "revert", "failed=\n"+ssh.CopyWhole+eachToRestore+`[ ! -d "$f" ] || [ -h "$f" ] || { echo "$f is a directory now; move it away, then retry the rollback" >&2; failed=1; continue; }
 kept=
 if there "$f"; then
 kept=$HOME/`+KeptDir+`/${out##*/}$f
 while there "$kept"; do kept=$kept~; done
-(umask 077; mkdir -p "${kept%/*}") && copy "$f" "$kept" || exit
+(umask 077; mkdir -p "${kept%/*}") && copy "$f" "$kept" || { failed=1; continue; }
 fi
 if there "$old"; then
-{ [ -d "${f%/*}/" ] || mkdir -p "${f%/*}"; } && restore "$old" "$f.ringside" && { [ ! -d "$f" ] || rm -f "$f"; } && mv -f "$f.ringside" "$f" || exit
+{ [ -d "${f%/*}/" ] || mkdir -p "${f%/*}"; } && restore "$old" "$f.ringside" && { [ ! -d "$f" ] || rm -f "$f"; } && mv -f "$f.ringside" "$f" || { failed=1; continue; }
 else
-rm -f "$f" || exit
+rm -f "$f" || { failed=1; continue; }
 fi
 echo "ringside:$f${kept:+ (what was there is kept as $kept)}"
 done
 `+eachDirectory+`[ "$is" != "$was" ] || continue
-chown -h "${was% *}" "$f" && chmod "00${was#* }" "$f" || exit # without the zeros, chmod keeps a setgid bit
+chown -h "${was% *}" "$f" && chmod "00${was#* }" "$f" || { failed=1; continue; } # without the zeros, chmod keeps a setgid bit
 echo "ringside:the owner and mode of $f (they were $is)"
 done
+[ -z "$failed" ] || exit 1
 true >"$out/restored"
 `)
 }

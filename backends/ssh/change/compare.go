@@ -42,8 +42,11 @@ func (r Run) Lasting(previewed, made []Effect, unreadable []string) []Effect {
 		saved := slices.ContainsFunc(previewed, func(p Effect) bool { return p.Kind == File && p.Label() == e.Label() && !p.Lost }) ||
 			e.Host == "" && slices.ContainsFunc(r.Patterns, func(pattern string) bool { ok, _ := path.Match(pattern, e.Name); return ok })
 		isAdded := slices.ContainsFunc(previewed, func(p Effect) bool {
-			return p.isNewDirectory() && p.Host == e.Host && strings.HasPrefix(e.Name, strings.TrimSuffix(p.Name, "/")+"/")
+			return p.isNewDirectory() && p.Host == e.Host && strings.HasPrefix(e.Name+"/", strings.TrimSuffix(p.Name, "/")+"/")
 		})
+		if isAdded && e.Lost {
+			e.markAsNewDirectory()
+		}
 		replacesFile := e.Kind == File && !e.isNewDirectory() && !isAdded
 		if replacesFile && (!saved || slices.Contains(unreadable, e.Label())) {
 			e.Lost = true
@@ -98,3 +101,9 @@ func TasksThatRan(effects []Effect) (tasks []string) {
 }
 
 func (e Effect) isNewDirectory() bool { return e.Bare && !e.Existed }
+
+func (e *Effect) markAsNewDirectory() {
+	e.Bare = true
+	e.Existed = false
+	e.Lost = false
+}
