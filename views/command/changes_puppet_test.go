@@ -32,9 +32,9 @@ func hostsOwnNoop(t *testing.T) {
 	b := systemdBench(t, "puppet", "puppet: site.pp")
 	b.in("s004", `printf '[main]\nnoop = true\n' >etc/puppet/puppet.conf`)
 	b.in("s005", `printf '[main]\nnoop = false\n' >etc/puppet/puppet.conf`)
-	b.write("files/site.pp", "file { '/srv/new': content => 'new' }")
+	b.write("files/site.pp", "file { '/etc/new': content => 'new' }")
 
 	b.want(cli.ExitFailed, "apply c s004 s005"+anyway, "s004  on hold (its puppet.conf sets noop)", "Not in the plan: s004")
-	b.has("s004", "srv/new", "absent")
-	b.has("s005", "srv/new", "new")
+	b.has("s004", "etc/new", "absent")
+	b.has("s005", "etc/new", "new")
 }

@@ -208,13 +208,13 @@ func unloadedConfiguration(t *testing.T) {
 	b := systemdBench(t, "sh", "script: run, dry_run: -n")
 	for _, host := range []string{"s004", "s005"} {
 		b.in(host, `mkdir -p etc/php/8.2/fpm; echo good >etc/php/8.2/fpm/www.conf
-cat >usr/sbin/php-fpm8.2 <<'END'
+cat >etc/php/php-fpm8.2 <<'END'
 #!/bin/sh
 [ "$2" = -t ] || exec sleep 9999
 grep -q good /etc/php/8.2/fpm/www.conf || { echo "unknown entry"; exit 78; }
 END
-chmod +x usr/sbin/php-fpm8.2
-printf '[Service]\nExecStart=/usr/sbin/php-fpm8.2 --nodaemonize\n' >etc/systemd/system/php8.2-fpm.service
+chmod +x etc/php/php-fpm8.2
+printf '[Service]\nExecStart=/etc/php/php-fpm8.2 --nodaemonize\n' >etc/systemd/system/php8.2-fpm.service
 systemctl daemon-reload; systemctl start php8.2-fpm`)
 	}
 	writes := func(text string) string {
