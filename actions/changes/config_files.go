@@ -21,7 +21,7 @@ func (x *hostStep) testWrittenFiles(ctx context.Context, effects []change.Effect
 		return nil, nil
 	}
 
-	for _, u := range slices.Concat(listed, unitsNamed(unlistedDaemons(facts))) {
+	for _, u := range withRunningDaemons(listed, facts) {
 		isItsOwn := func(file string) bool { return isConfigOf(u, file) }
 		if !slices.ContainsFunc(untested, isItsOwn) {
 			continue
@@ -41,9 +41,15 @@ func (x *hostStep) testWrittenFiles(ctx context.Context, effects []change.Effect
 	return untested, nil
 }
 
-func unitsNamed(names []string) (units []fleet.Unit) {
-	for _, name := range names {
-		units = append(units, fleet.UnitNamed(nil, name))
+// withRunningDaemons returns the listed units and the other daemons. It ignores Service.Listed, since a
+// step reads the daemons of its preview as if they were listed.
+func withRunningDaemons(listed []fleet.Unit, facts *survey.Facts) []fleet.Unit {
+	units := slices.Clone(listed)
+	for _, s := range facts.Services.Items {
+		isListed := slices.ContainsFunc(listed, func(u fleet.Unit) bool { return u.Is(s.Name) })
+		if s.Runs() && !isListed {
+			units = append(units, fleet.UnitNamed(nil, s.Name))
+		}
 	}
 	return units
 }

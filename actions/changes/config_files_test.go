@@ -6,6 +6,7 @@ import (
 
 	"ringside/backends/fleet"
 	"ringside/backends/ssh/change"
+	"ringside/backends/ssh/survey"
 )
 
 func TestOnlyConfigurationThatNothingLoadsNeedsATest(t *testing.T) {
@@ -28,5 +29,16 @@ func TestOnlyConfigurationThatNothingLoadsNeedsATest(t *testing.T) {
 		if got := listUnloadedFiles(effects, listed); !slices.Equal(got, want) {
 			t.Errorf("with a restart of %s: got %q, want %q", restarted, got, want)
 		}
+	}
+}
+
+func TestADaemonOfThePreviewIsTestedToo(t *testing.T) {
+	facts := &survey.Facts{}
+	facts.Services.Items = []survey.Service{
+		{Name: "haproxy", Active: "inactive"},
+		{Name: "nginx", Active: "active", Sub: "running", Listed: "nginx"},
+	}
+	if got := withRunningDaemons(nil, facts); len(got) != 1 || !isConfigOf(got[0], "/etc/nginx/nginx.conf") {
+		t.Errorf("got %+v, want nginx with its files", got)
 	}
 }
