@@ -248,7 +248,7 @@ func describeValues(values map[string]string) string {
 	return clip(strings.Join(words, " "))
 }
 
-// compareValues names each value that is not known to be the tested one: "release is 3, tested with 2".
+// compareValues names each value that may differ from the tested one: "release is 3, tested with 2".
 func compareValues(given, tested map[string]string) (differences []string) {
 	both := map[string]string{}
 	maps.Copy(both, given)
