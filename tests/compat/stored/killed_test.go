@@ -18,7 +18,7 @@ import (
 
 func (k killed) sampleReleases() []string { return chooseReleases(withSamples(k.older, k.isRetired)) }
 
-// Promise (data): A run that the last release left unfinished can be resumed or rolled back, and what an older run has saved can be put back.
+// Promise (data): A run that the last release left unfinished can be rolled back, and resumed or ended by its advice. What an older run has saved can be put back.
 func TestKilledRuns(t *testing.T) {
 	labtest.Slow(t)
 	t.Parallel()
@@ -185,13 +185,18 @@ func (k killed) undo(w *world, id string) {
 	}
 }
 
-// resume finishes the run, and then undoes it if that is possible.
+// resume finishes the run, and then undoes it if that is possible. If this version refuses, it follows the advice.
 func (k killed) resume(w *world) {
 	w.t.Helper()
 	id := k.unfinished(w)
 	if k.meanwhile != nil {
 		k.meanwhile(w)
 	}
+	if !w.isResumable(id) {
+		k.followAdvice(w, id)
+		return
+	}
+
 	r := k.again(w, "resume", id)
 	switch {
 	case k.unsure && (strings.Contains(r.err, "not repeated") || strings.Contains(r.err, "not run again")):

@@ -47,8 +47,9 @@ func TestRollbackWithoutCopy(t *testing.T) {
 func TestRollbackReleasesAnOldHold(t *testing.T) {
 	t.Parallel()
 	k, w := killedSwap(t, newest)
-	id := k.unfinished(w)
-	k.again(w, "resume", id)
+	k.rollBack(w)
+	w.succeed("", k.line)
+	id := w.rows("", "runs list")[0]["id"].(string)
 	db := w.openLedger()
 	defer db.Close()
 	w.exec(db, "UPDATE holds SET why = ?", "kept for a rollback of web (run "+id+")")

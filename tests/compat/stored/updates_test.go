@@ -39,13 +39,23 @@ func rollsUpdateBack(w *world) {
 	}
 }
 
-// expiresKept checks that the old containers stay for the two days that the release gave them.
+// expiresKept checks that the old containers stay for the two days that the release gave them. Those of
+// a release before 0.9 stay until somebody removes them, and the plan says so.
 func expiresKept(w *world) {
-	for _, want := range []int{2, 0} {
+	afterTwoDays := 0
+	isOlder := !strings.Contains(w.t.Name(), "/"+newest+"/")
+	if isOlder {
+		afterTwoDays = 2
+	}
+
+	for day, want := range []int{2, afterTwoDays} {
 		w.ageRuns(25 * time.Hour)
 		r := w.succeed("", "projects recreate shop --verify 10ms")
 		if got := countKept(w); got != want {
 			w.t.Fatalf("%d old containers are left, want %d: %+v", got, want, r)
+		}
+		if isOlder && day == 1 && !strings.Contains(r.out+r.err, "ringside containers remove") {
+			w.t.Errorf("got %+v, want the command that removes them", r)
 		}
 	}
 }
