@@ -3,7 +3,14 @@ package actions
 // actionVersions has the actions whose steps have changed their meaning since release 0.9. All others
 // have version 0. Raise an action's version when a run that the last release left could no longer be
 // finished rightly from its parameters and step keys. Write no code to finish such a run.
-var actionVersions = map[string]int{}
+var actionVersions = map[string]int{
+	// 1: they store their pools, so that a host which they break is taken out. A change also has Ansible's options.
+	"changes.apply":   1,
+	"changes.preview": 1,
+	"units.reload":    1,
+	"units.restart":   1,
+	"units.start":     1,
+}
 
 // Unversioned is the version of a run from before versions were recorded, unless its record shows that
 // release 0.9 wrote it.

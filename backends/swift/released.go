@@ -9,7 +9,7 @@ import (
 // bringUpToDate gives a placement that was just loaded the shape of today.
 func (p *Placement) bringUpToDate() {
 	for _, r := range p.Rings {
-		// Release 0.4 stored no number of partitions, and did not tell the late ones from the open ones.
+		// Release 0.4 stored no number of partitions, and had the late ones only among the open ones.
 		if r != nil && r.Partitions == 0 && r.Waiting > 0 {
 			r.Late = slices.Clone(r.Open)
 		}

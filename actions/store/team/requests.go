@@ -7,7 +7,6 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/planning/approval"
-	"ringside/actions/store/ledger"
 	"ringside/actions/store/team/database"
 	"ringside/actions/store/timeline"
 	"ringside/backends/base/redact"
@@ -31,7 +30,6 @@ func (r requestRow) request(role string) (q actions.Request, ok bool) {
 	if decode(r.Body, &q) != nil || q.ID != r.ID {
 		return q, false
 	}
-	ledger.ConvertRun(&q.Run)
 	q.State, q.Expires, q.Mine = r.State, r.Expires, r.Requester == role
 	q.Requester, q.Approver, q.Note = sanitize.Line(r.Requester), sanitize.Line(r.Approver), sanitize.Line(r.Note)
 	if r.Expired && q.Open() {

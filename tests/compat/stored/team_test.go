@@ -220,12 +220,15 @@ func (w team) check(s state) {
 	}
 
 	approved, waiting := w.findRun("", "approved"), w.findRun("", "waiting")
-	w.expect(0, "", "runs start "+approved)
 	w.expect(4, "", "runs start "+waiting)
-	mika.expect(0, "", "runs approve "+waiting)
-	w.expect(0, "", "runs start "+waiting)
-	if !container("name=app", "state=exited")(w.world) || !container("name=frozen", "state=running")(w.world) {
-		w.t.Errorf("after both requests: %v, want app stopped and frozen running", w.rows("", containers))
+	mika.expect(0, "", "runs approve "+waiting) // for a colleague who still has that release
+	for _, request := range []string{approved, waiting} {
+		if r := w.run("", "runs start "+request+" --yes"); r.code != 4 || !strings.Contains(r.err, "make the plan again") {
+			w.t.Errorf("starting an older release's request: %+v, want exit code 4, and the advice to make it again", r)
+		}
+	}
+	if !container("name=app", "state=running")(w.world) {
+		w.t.Errorf("after both requests: %v, want app still running", w.rows("", containers))
 	}
 
 	if !lists("hold list", "name=gone")(mika.world) {
