@@ -207,6 +207,7 @@ func (s *Set) newPeerReader(f *fleet.Fleet, machines Machines, comparer health.C
 	reader := &livestate.PeerReader{Fleet: f, Survey: s.Survey, ReadsProxies: machines == Real}
 	if machines == Real && !f.NoProbes {
 		reader.AskSites = comparer.AskSites
+		reader.AskFromFront = comparer.AskFromFront
 	}
 	if bmcs := s.BMCs; bmcs != nil {
 		reader.SweepBMCs = func(ctx context.Context, hosts []string, report func(string, *bmcstate.Facts, error)) {

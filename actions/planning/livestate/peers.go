@@ -14,6 +14,7 @@ import (
 	"ringside/backends/base/stable"
 	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
+	"ringside/backends/sitecheck"
 	"ringside/backends/ssh"
 	"ringside/backends/ssh/survey"
 	"ringside/backends/watch"
@@ -57,6 +58,8 @@ type PeerReader struct {
 
 	// AskSites, if set, gets a host's front pages, and those at the ports to which a front sends its users.
 	AskSites func(ctx context.Context, host string, facts *survey.Facts, proxied []int) peers.Visit
+	// AskFromFront repeats a denied request from the host of the load balancer. It is set with AskSites.
+	AskFromFront func(context.Context, peers.Denial) sitecheck.Response
 
 	fronts safe.Map // by host: a datedFront
 }
@@ -215,6 +218,23 @@ func (r *PeerReader) askPeers(ctx context.Context, hosts []string, chosen []*sur
 		store.Put(fleet.Reading{Source: peers.SitesSource(name), At: time.Now(), Facts: visit.Answers})
 		store.Put(fleet.Reading{Source: peers.RequestsSource(name), At: time.Now(), Facts: visit.Latest})
 	})
+	r.askAsBalancers(ctx, groups, known, store)
+}
+
+// askAsBalancers replaces a host's denial of Ringside by the page that its load balancer gets.
+func (r *PeerReader) askAsBalancers(ctx context.Context, groups peers.Groups, known *watch.State, store *watch.Store) {
+	denials := peers.NewView(r.Fleet, combine(known, store)).ListDenials(groups)
+	answers := make([]sitecheck.Response, len(denials))
+	safe.Each("ask a site from its front", denials, actions.DefaultParallel, func(i int, d peers.Denial) { answers[i] = r.AskFromFront(ctx, d) })
+
+	for i, d := range denials {
+		if answers[i].IsPage() {
+			sites, _ := watch.Get[peers.Sites](combine(known, store), peers.SitesSource(d.Host))
+			sites = maps.Clone(sites)
+			sites[d.Site.String()] = answers[i]
+			store.Put(fleet.Reading{Source: peers.SitesSource(d.Host), At: time.Now(), Facts: sites})
+		}
+	}
 }
 
 func mayBeFront(f *survey.Facts) bool {

@@ -3,6 +3,7 @@ package peers
 import (
 	"cmp"
 	"maps"
+	"net/http"
 	"slices"
 
 	"ringside/actions"
@@ -96,6 +97,41 @@ func (g Group) describeFailure(answer, ofPeer sitecheck.Response) string {
 		return "has almost no content"
 	}
 	return ""
+}
+
+// Denial is a site that a pool's server forbids to Ringside, while a peer serves it. The server may allow only
+// its load balancer.
+type Denial struct {
+	Host    string
+	Site    sitecheck.Site
+	Front   string // the host of the load balancer
+	Address string // at which that reaches the server
+}
+
+// ListDenials returns one for each such host and site. A site that all peers forbid is none.
+func (v *View) ListDenials(groups Groups) (denials []Denial) {
+	for _, g := range groups {
+		for _, name := range g.Hosts {
+			host := v.hosts[name]
+			if g.Pool == "" || host == nil {
+				continue
+			}
+
+			for _, site := range host.configured {
+				servesIt := func(peer string) bool { return v.hosts[peer] != nil && v.hosts[peer].sites[site.String()].IsPage() }
+				isListed := slices.ContainsFunc(denials, func(d Denial) bool { return d.Host == name && d.Site.String() == site.String() })
+				if host.sites[site.String()].Status != http.StatusForbidden || isListed || !slices.ContainsFunc(g.Hosts, servesIt) {
+					continue
+				}
+
+				servers := v.listServers(g, host)
+				if i := slices.IndexFunc(servers, func(s webserver.Member) bool { return cmp.Or(s.Port, 80) == site.Port }); i >= 0 {
+					denials = append(denials, Denial{Host: name, Site: site, Front: g.Front, Address: cmp.Or(servers[i].Address, servers[i].Host)})
+				}
+			}
+		}
+	}
+	return denials
 }
 
 // ListProxiedPorts returns the ports of a host to which a front speaks plain HTTP.

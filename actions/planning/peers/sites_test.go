@@ -1,6 +1,7 @@
 package peers_test
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -50,6 +51,21 @@ func TestAHealthCheckDoesNotVouchForAFailingSite(t *testing.T) {
 	for want, waves := range map[string][][]string{"peers/last": {{"a"}, {"b"}}, "peers/waits": {{"b"}, {"a"}}} {
 		if found := s.groups().Warn(restartsOf(waves, "app", true)); !actions.HasFinding(found, want) {
 			t.Errorf("%v: got %v, want %s", waves, found, want)
+		}
+	}
+}
+
+func TestOnlyAPageThatAPeerServesIsAskedAgainFromTheFront(t *testing.T) {
+	for _, c := range []struct{ a, b, want int }{{200, 403, 1}, {403, 403, 0}, {200, 401, 0}, {200, 502, 0}} {
+		s := newWebPair("", c.a, c.b)
+		s.addFront(map[string]webserver.MemberState{"a": webserver.Up, "b": webserver.Up})
+		s.serve("a", 80, "shop")
+		s.serve("b", 80, "shop")
+
+		got := peers.NewView(&s.Fleet, s.store.State()).ListDenials(s.groups())
+		want := []peers.Denial{{Host: "b", Site: sitecheck.Site{Name: "shop", Port: 80}, Front: "lb", Address: "b"}}[:c.want]
+		if !slices.Equal(got, want) {
+			t.Errorf("answers %d and %d: got %+v, want %+v", c.a, c.b, got, want)
 		}
 	}
 }

@@ -8,7 +8,9 @@ import (
 	"slices"
 	"strconv"
 
+	"ringside/actions/planning/peers"
 	"ringside/backends/sitecheck"
+	"ringside/backends/ssh"
 	"ringside/backends/webserver"
 )
 
@@ -89,9 +91,7 @@ func (c Comparer) answersFront(ctx context.Context, w *placeWatch, part componen
 
 	ctx, cancel := context.WithTimeout(ctx, probeLimit)
 	defer cancel()
-	dial := func(ctx context.Context, site sitecheck.Site) (net.Conn, error) {
-		return h.Dial(ctx, "tcp", net.JoinHostPort(server.Address, strconv.Itoa(site.Port)))
-	}
+	dial := dialThrough(h, server.Address)
 
 	works := false
 	if part.Kind == kindSite {
@@ -108,6 +108,26 @@ func (c Comparer) answersFront(ctx context.Context, w *placeWatch, part componen
 		w.askedFromFront[part.key()] = 0
 	}
 	return works
+}
+
+// AskFromFront implements livestate.PeerReader.AskFromFront.
+func (c Comparer) AskFromFront(ctx context.Context, d peers.Denial) sitecheck.Response {
+	h, hasSSH := c.Shells.Host(d.Front)
+	if !hasSSH {
+		return sitecheck.Response{}
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, probeLimit)
+	defer cancel()
+	visitor := sitecheck.Machine{Address: d.Address, Sites: []sitecheck.Site{d.Site}, Dial: dialThrough(h, d.Address)}
+	return visitor.Visit(ctx, d.Site, "/")
+}
+
+// dialThrough connects to the sites at an address from another host.
+func dialThrough(h *ssh.Host, address string) func(context.Context, sitecheck.Site) (net.Conn, error) {
+	return func(ctx context.Context, site sitecheck.Site) (net.Conn, error) {
+		return h.Dial(ctx, "tcp", net.JoinHostPort(address, strconv.Itoa(site.Port)))
+	}
 }
 
 // mostRequestsFromFront limits the failed ones, since many denials could get the load balancer itself banned.
