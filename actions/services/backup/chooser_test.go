@@ -142,7 +142,7 @@ func TestLatest(t *testing.T) {
 		return e
 	}
 	incomplete := func(e *Entry) { e.Flaw = "incomplete" }
-	beforeRestore := func(e *Entry) { e.Name += "-before-restore" }
+	beforeRestore := func(e *Entry) { e.Name, e.madeFor = e.Name+"-before-restore", "before restore" }
 
 	for name, c := range map[string]struct {
 		entries []Entry
@@ -347,6 +347,15 @@ func TestWhoseBackupIsRestored(t *testing.T) {
 		}
 		if got != c.want {
 			t.Errorf("%+v: got %s: %+v", c, got, found)
+		}
+	}
+}
+
+func TestAnOldSafetyCopyIsKnownByItsName(t *testing.T) {
+	for name, want := range map[string]string{"shop-20270101-030000-abcd-before-restore": "before restore", "shop-20270101-030000-abcd": ""} {
+		f := &folder{Manifest: Manifest{Service: "shop"}, dir: "/backups/" + name}
+		if f.bringUpToDate(); f.Occasion != want {
+			t.Errorf("%s: got the occasion %q, want %q", name, f.Occasion, want)
 		}
 	}
 }

@@ -52,15 +52,8 @@ func (e Entry) isGood() bool { return e.Flaw == "" }
 // isUsable reports whether the backup may be "latest".
 func (e Entry) isUsable() bool { return e.explainLeftOut() == "" }
 
-// explainLeftOut returns why the backup cannot be "latest", or "". Earlier releases have the occasion only in the name.
-func (e Entry) explainLeftOut() string {
-	if why := cmp.Or(e.Flaw, e.madeFor); why != "" {
-		return why
-	}
-	return strings.ReplaceAll(safetyName.FindString(strings.TrimPrefix(e.Name, e.Service)), "-", " ")
-}
-
-var safetyName = lazyregexp.New(`before-(restore|upgrade|rollback|resume)`)
+// explainLeftOut returns why the backup cannot be "latest", or "".
+func (e Entry) explainLeftOut() string { return cmp.Or(e.Flaw, e.madeFor) }
 
 // Size returns that of its files.
 func (e Entry) Size() (size int64) {

@@ -315,8 +315,19 @@ func openFolder(dir string) (*folder, error) {
 	if err := f.parseManifest(text); err != nil {
 		return nil, err
 	}
+	f.bringUpToDate()
 	return f, nil
 }
+
+// bringUpToDate gives a manifest the shape of today. Releases before 0.9 had the occasion only in the name.
+func (f *folder) bringUpToDate() {
+	if f.Occasion == "" {
+		ending := strings.TrimPrefix(filepath.Base(f.dir), f.Service)
+		f.Occasion = strings.ReplaceAll(safetyName.FindString(ending), "-", " ")
+	}
+}
+
+var safetyName = lazyregexp.New(`before-(restore|upgrade|rollback|resume)`)
 
 func sumOf(text []byte) string { return fmt.Sprintf("%x", sha256.Sum256(text)) }
 
