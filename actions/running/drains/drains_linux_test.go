@@ -52,6 +52,8 @@ type site struct {
 	silent     string   // the host that stops answering
 	broken     sync.Map // the hosts in which the judge finds a loss
 
+	undoStopsApp bool
+
 	mu   sync.Mutex
 	seen []string // the settings while each host was down
 }
@@ -235,8 +237,11 @@ func (s *site) plan(servers Servers) (_ *actions.Plan, err error) {
 			Effects: actions.TakesDown.InManner(actions.ByRestart, restarted),
 			Done:    func(context.Context) (bool, error) { return false, nil },
 			Undone:  func(context.Context) (bool, error) { return isUndone, nil },
-			Undo: func(context.Context, actions.Progress) error {
+			Undo: func(_ context.Context, pr actions.Progress) error {
 				err := goDown()
+				if s.undoStopsApp {
+					pr.Note(actions.Notes{actions.NoteDown: {"app"}})
+				}
 				isUndone = err == nil
 				return err
 			},

@@ -144,6 +144,21 @@ func TestEveryEndPutsWorkingHostsBack(t *testing.T) {
 	}
 }
 
+func TestASignalLeavesNoWorkingHostOut(t *testing.T) {
+	s := newSite(t)
+	s.staysUp = true
+	s.whileDown = func(string) error {
+		withoutWaiting, cancel := context.WithCancel(t.Context())
+		cancel()
+		_ = s.runner.Interrupt(withoutWaiting) // it reports that this step still runs
+		return context.Canceled
+	}
+
+	if run := s.restart(); s.settings() != "ready ready" {
+		t.Errorf("got %q after a run that is %s, want both servers ready", s.settings(), run.Status)
+	}
+}
+
 func (s *site) breakHosts(names ...string) {
 	s.whileDown = func(host string) error {
 		if slices.Contains(names, host) {
@@ -234,6 +249,37 @@ func TestFailingUndosLeaveNoWorkingHostOut(t *testing.T) {
 	s.whileDown = nil // the retry drains them again
 	s.await(s.runner.Rollback(t.Context(), run.ID, confirmed))
 	s.expect([]string{"ready drain", "drain ready"}, "ready ready")
+}
+
+func TestARollbackThatBreaksAHostSparesTheOthers(t *testing.T) {
+	s := newSiteOf(t, 4)
+	s.staysUp = true
+	run := s.restart()
+
+	s.undoStopsApp = true
+	s.breakHosts(s.hosts()...)
+	run = s.await(s.runner.Rollback(t.Context(), run.ID, confirmed))
+	if _, isBroken := s.broken.Load("web3"); isBroken || s.settings() != "ready ready ready drain" || run.Paused() == nil {
+		t.Errorf("got %q, and a rollback that is %s: %s; want it paused, with only web4 undone and out", s.settings(), run.Status, run.Error)
+	}
+
+	s.undoStopsApp = false
+	s.whileDown = func(host string) error { s.broken.Delete(host); return nil }
+	run = s.await(s.runner.Rollback(t.Context(), run.ID, confirmed))
+	if s.settings() != "ready ready ready ready" || run.Status != actions.RolledBack {
+		t.Errorf("the second attempt: got %q, and a run that is %s: %s; want all back", s.settings(), run.Status, run.Error)
+	}
+}
+
+func TestAUnitThatNobodyNeedsHoldsNoRollbackUp(t *testing.T) {
+	s := newSiteOf(t, 4)
+	s.staysUp = true
+	run := s.restart()
+
+	s.undoStopsApp = true
+	if run = s.await(s.runner.Rollback(t.Context(), run.ID, confirmed)); s.settings() != "ready ready ready ready" || run.Status != actions.RolledBack {
+		t.Errorf("got %q, and a run that is %s: %s; want all back", s.settings(), run.Status, run.Error)
+	}
 }
 
 func TestARunThatChangesNothingLeavesAnEarlierRunsHostOut(t *testing.T) {

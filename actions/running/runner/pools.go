@@ -150,6 +150,11 @@ func (h hostRecord) hasStep(matches func(actions.StepRecord) bool) bool {
 	return slices.ContainsFunc(h.work, matches)
 }
 
+// hasUnitDown reports whether the host's undo has found a unit stopped that ran before the run.
+func (h hostRecord) hasUnitDown() bool {
+	return h.hasStep(func(s actions.StepRecord) bool { return s.Undoing && len(s.Notes[actions.NoteDown]) > 0 })
+}
+
 func stateAfterLoss(lost []string) actions.HostState {
 	if slices.Contains(lost, actions.LostLogin) {
 		return actions.HostUnread
@@ -204,7 +209,11 @@ func (h hostRecord) stateInRollback(l *poolLane) actions.HostState {
 	isAsSeenWorking := h.lost == nil && !l.MustFinish && !h.hasStep(func(s actions.StepRecord) bool { return !isDone(s) })
 
 	switch {
-	case h.isLookedAt, isAsSeenWorking:
+	case h.isLookedAt:
+		return actions.HostWorks
+	case h.hasUnitDown(): // only the judge can tell whether visitors need it
+		return l.judged
+	case isAsSeenWorking:
 		return actions.HostWorks
 	case isUndone && !mayStillBeBroken:
 		return actions.HostRestored
@@ -220,8 +229,8 @@ func (x *run) judgeHost(l *poolLane, h hostRecord, limit time.Duration) actions.
 		return undecided
 	}
 
-	// A cancelled run still asks, or it would leave a working host out.
-	ctx, cancel := context.WithTimeout(x.r.leaving, limit)
+	// A run still asks after a cancel or a signal, or it would leave a working host out.
+	ctx, cancel := context.WithTimeout(x.r.overdue, limit)
 	defer cancel()
 
 	place := *h.place
@@ -266,7 +275,10 @@ func (x *run) placeBetweenWaves() {
 			states[l] = x.stateOf(l, h)
 		}
 	}
-	x.judgeUndecided(states, judgeBetweenWavesLimit, func(l *poolLane) bool { return !l.isSlow && x.readHost(l).isDrained() })
+	x.judgeUndecided(states, judgeBetweenWavesLimit, func(l *poolLane) bool {
+		h := x.readHost(l)
+		return !l.isSlow && (h.isDrained() || h.hasUnitDown())
+	})
 
 	for l, state := range states {
 		if state == l.placed {
@@ -274,6 +286,23 @@ func (x *run) placeBetweenWaves() {
 		}
 	}
 	x.placeHosts(states)
+	x.pauseHarmfulRollback(states)
+}
+
+// pauseHarmfulRollback keeps an undo that has broken a working host from the hosts that still work. A host that
+// was broken before holds nothing up, so the next attempt goes on.
+func (x *run) pauseHarmfulRollback(states map[*poolLane]actions.HostState) {
+	awaitsUndo := func(l *poolLane) bool { return !l.isReached && x.readHost(l).hasStep(actions.StepRecord.Ran) }
+	if !x.undo || !slices.ContainsFunc(x.pools.all, awaitsUndo) {
+		return
+	}
+
+	for _, l := range x.pools.all {
+		if h := x.readHost(l); states[l] == actions.HostBroken && h.lost == nil && h.hasUnitDown() {
+			x.addLoss(l.step, x.plan.Steps[l.step].Target.Name+": it worked before its rollback")
+		}
+	}
+	x.pauseForLosses()
 }
 
 // placeAtEnd places every host once more, since its spares may have come or gone.
@@ -284,7 +313,7 @@ func (x *run) placeAtEnd() {
 	}
 	x.judgeUndecided(states, judgeAtEndLimit, func(l *poolLane) bool {
 		h := x.readHost(l)
-		return h.isDrained() || (x.undo && h.hasFailedNow)
+		return h.isDrained() || (x.undo && (h.hasFailedNow || h.hasUnitDown()))
 	})
 
 	for l, state := range states {
@@ -341,7 +370,7 @@ func (x *run) placeHosts(states map[*poolLane]actions.HostState) {
 
 func (x *run) placeHost(l *poolLane, state actions.HostState) {
 	h := x.readHost(l)
-	isNews := h.isLookedAt || h.hasFailedNow // somebody may have fixed an earlier loss, and put the host back
+	isNews := h.isLookedAt || h.hasFailedNow || l.judged != undecided // somebody may have fixed an earlier loss, and put the host back
 	hasNotes := h.notes[actions.NotePool] != nil || h.notes[actions.NoteTakenOut] != nil
 	switch {
 	case state == undecided:
