@@ -39,12 +39,33 @@ func (v *View) FindUnshared(effects []actions.Effect) (found []actions.Finding) 
 		case m.hasKnownPorts():
 			if lost := v.findUnshared(m, target, around[m.Name]); lost.offers != nil {
 				found = append(found, v.describeUnshared(m, target, lost))
+			} else if pool := findPoolThatLoses(target, effects, around[m.Name]); pool != "" {
+				found = append(found, actions.NewFinding("peers/none", actions.Note, target.String(), "stays down on every working server of pool "+pool))
 			}
 		case !slices.ContainsFunc(around[m.Name], func(g Group) bool { return g.hasSpareFor(m.Name) }):
 			found = append(found, actions.NewFinding("peers/ports-unknown", actions.Note, target.String(), "its ports are unknown, and it has no known peer"))
 		}
 	}
 	return found
+}
+
+// findPoolThatLoses returns a pool on all of whose working servers the effects stop a unit, or "". The unit may
+// be an application behind a Unix socket, which no port shows.
+func findPoolThatLoses(unit fleet.Target, effects []actions.Effect, groups Groups) string {
+	stopsOn := func(host string) bool {
+		return slices.ContainsFunc(effects, func(e actions.Effect) bool {
+			isSameUnit := e.Target.Kind == fleet.KindUnit && e.Target.Name == unit.Name && e.Target.Scope == host
+			return isSameUnit && e.Verb == actions.TakesDown && !e.Restarts()
+		})
+	}
+
+	for _, g := range groups {
+		keepsIt := func(host string) bool { return !g.IsOut(host) && !stopsOn(host) }
+		if g.Pool != "" && stopsOn(unit.Scope) && !slices.ContainsFunc(g.Hosts, keepsIt) {
+			return g.Pool
+		}
+	}
+	return ""
 }
 
 // ListAlone returns those of the hosts that offer a port which no working peer does.

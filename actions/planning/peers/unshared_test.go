@@ -74,3 +74,26 @@ func TestWhatHasNoWorkingPeerIsNamed(t *testing.T) {
 		}
 	}
 }
+
+func TestAUnitThatStopsOnAWholePoolIsNamed(t *testing.T) {
+	s := newSite()
+	s.addFront(map[string]webserver.MemberState{"web1": webserver.Up, "web2": webserver.Up})
+	var apps []fleet.Target
+	for _, host := range []string{"web1", "web2"} {
+		s.add(fleet.Host{Name: host}, "nginx:80 app:local")
+		apps = append(apps, fleet.Target{Kind: fleet.KindUnit, Scope: host, Name: "app"})
+	}
+
+	for name, c := range map[string]struct {
+		effects []actions.Effect
+		want    int
+	}{
+		"stopped on both":   {actions.TakesDown.On(apps...), 2},
+		"stopped on one":    {actions.TakesDown.On(apps[0]), 0},
+		"restarted on both": {actions.TakesDown.InManner(actions.ByRestart, apps...), 0},
+	} {
+		if got := peers.NewView(&s.Fleet, s.store.State()).FindUnshared(c.effects); len(got) != c.want {
+			t.Errorf("%s: got %v, want %d findings", name, got, c.want)
+		}
+	}
+}
