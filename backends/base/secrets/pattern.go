@@ -46,6 +46,11 @@ func patterns(secret string, twice bool) []*pattern {
 			}
 		}
 	}
+	if strings.Contains(secret, "'") { // a shell's quotes are no escapes: they end and begin again
+		for _, quote := range []string{`'\''`, `'"'"'`} {
+			out = append(out, &pattern{text: strings.ReplaceAll(secret, "'", quote)})
+		}
+	}
 	if trimmed := strings.TrimSpace(secret); trimmed != secret && len(trimmed) >= tiny {
 		out = append(out, &pattern{text: trimmed, exact: exact(trimmed)})
 	}

@@ -74,8 +74,10 @@ var echoes = map[string]func(string) string{
 		b := b64(strings.Repeat("x", 44) + s + strings.Repeat("y", 50))
 		return b[:64] + "\r\n" + b[64:128] + "\n" + b[128:]
 	},
-	"HTML": html.EscapeString,
-	"hex":  func(s string) string { return strings.ToUpper(hex.EncodeToString([]byte("root:" + s))) },
+	"quoted for sh":    func(s string) string { return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'" },
+	"quoted by Python": func(s string) string { return "'" + strings.ReplaceAll(s, "'", `'"'"'`) + "'" },
+	"HTML":             html.EscapeString,
+	"hex":              func(s string) string { return strings.ToUpper(hex.EncodeToString([]byte("root:" + s))) },
 }
 
 func b64(s string) string { return base64.StdEncoding.EncodeToString([]byte(s)) }

@@ -12,8 +12,9 @@ OF_ANSIBLE = ("hostvars", "vars", "groups", "ansible_facts")
 
 
 def spellings_of(found: Iterable[str]) -> Set[str]:
-    """Returns secrets as they are, and as Ansible prints them in JSON."""
+    """Returns secrets as they are, as the filter "quote" writes them, and as Ansible prints both in JSON."""
     worth_masking = [secret for secret in found if len(secret) >= SHORTEST_SECRET and "{{" not in secret]
+    worth_masking += [secret.replace("'", "'\"'\"'") for secret in worth_masking]
     return {form for secret in worth_masking for form in (secret, json.dumps(secret)[1:-1], json.dumps(secret, ensure_ascii=False)[1:-1])}
 
 
