@@ -375,6 +375,15 @@ func TestPlaybookGetsVariablesAndTags(t *testing.T) {
 	b.want(0, "changes show c h4", "applied only with --tags app --skip-tags slow")
 }
 
+func TestTagsMayLeaveAHostNothingToDo(t *testing.T) {
+	b := playbookBench(t, `
+- {hosts: h3, gather_facts: false, tasks: [{LOG(web), tags: web}]}
+- {hosts: h4, gather_facts: false, tasks: [{LOG(db), tags: db}]}`)
+	b.want(cli.ExitFailed, "apply c h3 h4 --dry-run --tags wbe", "--tags wbe leaves none")
+	b.want(0, "apply c h3 h4 --tags web -y --reason test --accept none")
+	b.has("h3", "log", "web")
+}
+
 // Promise (secrets): A secret in a playbook's -e reaches its hosts, and is neither shown nor stored.
 func TestPlaybookStoresNoSecretVariable(t *testing.T) {
 	b := playbookBench(t, `- {hosts: db, tasks: [{LOG(set {{ admin_pin }}), name: "set {{ admin_pin }}"}, debug: {var: admin_pin}]}`)

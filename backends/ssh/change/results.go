@@ -47,16 +47,22 @@ type sortedReport struct {
 	byHost        map[string][]event
 	local         []Effect // of plays for localhost
 	root, reached map[string]bool
+	targeted      map[string]bool // by a play
 }
 
 func (p Play) sortReport(events []event, o Order) sortedReport {
-	s := sortedReport{named: p.store.named(), byHost: map[string][]event{}, root: map[string]bool{}, reached: map[string]bool{}}
+	s := sortedReport{named: p.store.named(), byHost: map[string][]event{}, root: map[string]bool{}, reached: map[string]bool{}, targeted: map[string]bool{}}
 	for _, e := range events {
 		if h, ok := s.named[e.Marked]; ok && s.named[e.Reached].Name == "" {
 			s.named[e.Reached] = h
 		}
 		s.root[s.named[e.Root].Name] = true
 		s.reached[s.named[e.Reached].Name] = true
+		if e.Outline != nil {
+			for _, host := range slices.Concat(e.Outline.Batches...) {
+				s.targeted[host] = true
+			}
+		}
 
 		if h, ok := s.named[e.Host]; ok && o.Hosts[h.Name] != "" {
 			s.byHost[h.Name] = append(s.byHost[h.Name], e)
@@ -67,6 +73,17 @@ func (p Play) sortReport(events []event, o Order) sortedReport {
 		}
 	}
 	return s
+}
+
+// explainIdle returns why a host has run no task, or nil if the tags have only chosen those of other hosts.
+func (s sortedReport) explainIdle(host string, o Options) error {
+	switch {
+	case o.Selection() == "" || !s.targeted[host]:
+		return errNoTask
+	case len(s.byHost) == 0:
+		return errors.New("no task ran: " + o.Selection() + " leaves none for these hosts")
+	}
+	return nil
 }
 
 // resultOf returns a host's effects, with an error if one was made where no marker had been read.
@@ -126,7 +143,7 @@ func (p Play) results(events []event, unread error, o Order, job ssh.JobState) m
 		case unread != nil, failed != nil:
 			r.Err = cmp.Or(unread, failed)
 		case report.byHost[host] == nil && !o.Paced:
-			r.Err = errNoTask
+			r.Err = report.explainIdle(host, o.Options)
 		}
 		out[host], hostsChange = r, hostsChange || r.Effects != nil
 	}

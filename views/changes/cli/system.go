@@ -280,7 +280,8 @@ secrets that it recognises in -e, and does not record them.`}
 		var outcome error
 		for _, g := range groups {
 			onlyOwesRestart := !ready && g.State == change.Owing
-			if g.IsLeftOut() || onlyOwesRestart {
+			isHeldInDryRun := g.State == change.Held && a.Flags.DryRun // which leaves nothing undone
+			if (g.IsLeftOut() && !isHeldInDryRun) || onlyOwesRestart {
 				outcome = cli.ExitQuietly(cli.ExitFailed)
 			}
 		}
