@@ -2,8 +2,10 @@ package console
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	tea "charm.land/bubbletea/v2"
@@ -114,7 +116,9 @@ func (pl *planner) continueRun(id string, op operation) operation {
 			return nil, nil, err
 		}
 		p, err := runner.Rebuild(ctx, o.Env, o.Registry, run, op.undo)
-		if err != nil {
+		if err != nil && run.HasOtherVersion() { // the dialog shows an error as one paragraph
+			return nil, nil, errors.New(strings.ReplaceAll(err.Error(), "\n", "; "))
+		} else if err != nil {
 			return nil, nil, err
 		}
 		return p, p.Recorded, nil
@@ -269,7 +273,7 @@ func (d *unfinishedDialog) View(w, h int) string {
 		switch run := d.runs[d.at]; {
 		case run.HasOtherVersion():
 			lines[1] = "This run cannot be resumed, because " + run.DescribeVersion() + "."
-			keys[1] = "what to do"
+			keys = keys[2:]
 		case run.IsIrreversible():
 			keys = []string{"u", "resume", "d", "dismiss", "esc", "later"}
 		}

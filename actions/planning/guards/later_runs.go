@@ -50,7 +50,7 @@ func findLaterChanges(ctx context.Context, env *actions.Env, run actions.RunReco
 
 	var all actions.Keys      // the targets' keys, computed lazily
 	for _, r := range later { // newest first; only the latest change to a target matters
-		if r.ID == run.ID || slices.Contains(own.ResumesAfter, r.Kind) {
+		if r.ID == run.ID || slices.Contains(own.ResumesAfter, r.Kind) || (undo && onlyStartsWhatIsLeft(r, run)) {
 			continue
 		}
 		for _, t := range r.Changed() {
@@ -72,4 +72,22 @@ func findLaterChanges(ctx context.Context, env *actions.Env, run actions.RunReco
 		}
 	}
 	return out
+}
+
+// onlyStartsWhatIsLeft reports whether a later run has done nothing but start what an earlier one has left down.
+// That is no decision which a rollback could overwrite.
+func onlyStartsWhatIsLeft(later, earlier actions.RunRecord) bool {
+	var effects []actions.Effect
+	for _, s := range later.Steps {
+		effects = append(effects, s.Effects...)
+	}
+	if len(effects) == 0 || slices.ContainsFunc(effects, func(e actions.Effect) bool { return e.Verb != actions.Starts }) {
+		return false
+	}
+
+	left := actions.LeftBy(&earlier)
+	wasNotLeft := func(e actions.Effect) bool {
+		return !slices.ContainsFunc(left, func(l actions.Left) bool { return l.Down && l.Target.Key() == e.Target.Key() })
+	}
+	return !slices.ContainsFunc(effects, wasNotLeft)
 }

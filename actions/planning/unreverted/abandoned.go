@@ -185,7 +185,8 @@ func abandonedProblem(run actions.RunRecord) problem.Problem {
 	case run.Back:
 		p.Advise("finish the rollback: %s", run.Continuation())
 	case run.HasOtherVersion():
-		adviseRemedies(&p, run, nil)
+		p.Why += "; it cannot be resumed, because " + run.DescribeVersion()
+		adviseRemedy(&p, run, nil)
 	case run.CanUndo():
 		p.Advise("roll it back, or continue: %s", run.Continuation())
 	default:

@@ -3,7 +3,6 @@ package unreverted
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"ringside/actions"
 	"ringside/actions/problem"
@@ -13,7 +12,7 @@ import (
 
 // Remedy is a command that puts right a part of what a run has left.
 type Remedy struct {
-	Purpose string // "to undo its steps"
+	Purpose string // "roll the run back"
 	Advice  *advice.Advice
 }
 
@@ -45,7 +44,16 @@ func ExplainOtherVersion(run actions.RunRecord, holds []actions.Hold) []string {
 	for _, remedy := range ListRemedies(run, left) {
 		lines = append(lines, remedy.String())
 	}
-	return append(lines, "to do its work after that, enter its command again")
+	isIrreversible := func(s actions.StepRecord) bool { return s.Ran() && s.Final != "" }
+	if run.CanUndo() && slices.ContainsFunc(run.Steps, isIrreversible) {
+		lines = append(lines, "the rollback exits with 3 if it leaves a step that cannot be undone, such as a restart")
+	}
+
+	again := "then enter its command again"
+	if run.Consent.Moves != nil {
+		again += ", and accept the warning that its release was rolled back"
+	}
+	return append(lines, again)
 }
 
 // wasPlacedBy is true only for the holds that last as long as their run's work.
@@ -55,29 +63,29 @@ func wasPlacedBy(h actions.Hold, run actions.RunRecord) bool {
 	return h.TurnIn() == run.ID || isForItsDisk
 }
 
-// ListRemedies returns the commands that end a run which cannot be resumed, in their order. What is down
-// comes first, since only a host that works goes back into its pool.
+// ListRemedies returns the commands that end a run which cannot be resumed, in their order. What no rollback
+// would start comes first, since only a host that works goes back into its pool.
 func ListRemedies(run actions.RunRecord, left []actions.Left) (remedies []Remedy) {
 	for _, l := range left {
-		if start := startActions[l.Target.Kind]; l.Down && start != "" && !wasReplacing(run, l.Target) {
-			remedies = append(remedies, Remedy{"if " + l.Target.String() + " is still down", advice.Action(start, l.Target)})
+		if start := startActions[l.Target.Kind]; l.Down && start != "" && isDownForGood(run, l.Target) {
+			purpose := "start " + l.Target.String() + ", if it is still down"
+			if l.Target.Kind == fleet.KindHost {
+				purpose += " and has a BMC"
+			}
+			remedies = append(remedies, Remedy{purpose, advice.Action(start, l.Target)})
 		}
 	}
 
-	dismiss := advice.Command("runs dismiss", run.ID)
 	rollback := advice.Command("runs rollback", run.ID)
 	switch {
 	case run.Back:
-		return append(remedies, Remedy{"to finish its rollback", rollback})
-	case run.Kind == "service.rollback": // undoing it would return users to the release that they were to leave
-		again := advice.Action(run.Kind, run.Targets[0])
-		return append(remedies, Remedy{"if users are not back yet", again}, Remedy{"to end the run", dismiss})
+		return append(remedies, Remedy{"finish the rollback", rollback})
 	case slices.ContainsFunc(left, actions.Left.IsOutOfPool):
-		return append(remedies, Remedy{"to undo its steps, and put back what it has drained", rollback})
+		return append(remedies, Remedy{"roll the run back, which ends its drains", rollback})
 	case run.CanUndo():
-		return append(remedies, Remedy{"to undo its steps", rollback})
+		return append(remedies, Remedy{"roll the run back", rollback})
 	}
-	return append(remedies, Remedy{"to end the run", dismiss})
+	return append(remedies, Remedy{"dismiss the run", advice.Command("runs dismiss", run.ID)})
 }
 
 // startActions has, by kind of target, the action that finishes an interrupted restart.
@@ -88,19 +96,17 @@ var startActions = map[string]string{
 	fleet.KindUnit:      "units.start",
 }
 
-// wasReplacing reports whether a target was down to make way for another, so that only a rollback may start it.
-func wasReplacing(run actions.RunRecord, t fleet.Target) bool {
-	replaces := func(e actions.Effect) bool { return e.Manner == actions.ByReplacement && e.Target.Key() == t.Key() }
-	return slices.ContainsFunc(run.Steps, func(s actions.StepRecord) bool { return slices.ContainsFunc(s.Effects, replaces) })
+// isDownForGood reports whether the step that has taken a target down cannot be undone.
+func isDownForGood(run actions.RunRecord, t fleet.Target) bool {
+	restartsIt := func(e actions.Effect) bool { return e.Restarts() && e.Target.Key() == t.Key() }
+	return slices.ContainsFunc(run.Steps, func(s actions.StepRecord) bool {
+		return s.Ran() && s.Final != "" && slices.ContainsFunc(s.Effects, restartsIt)
+	})
 }
 
-// adviseRemedies replaces the advice to resume a run of another version.
-func adviseRemedies(p *problem.Problem, run actions.RunRecord, left []actions.Left) {
-	remedies := ListRemedies(run, left)
-	texts := make([]string, len(remedies))
-	for i, remedy := range remedies {
-		texts[i] = remedy.String()
-	}
-	p.Do = "it cannot be resumed, because " + run.DescribeVersion() + "; " + strings.Join(texts, "; ")
-	p.Advice = remedies[0].Advice
+// adviseRemedy replaces the advice to resume a run of another version. Once that remedy has worked, the
+// problem has the next.
+func adviseRemedy(p *problem.Problem, run actions.RunRecord, left []actions.Left) {
+	first := ListRemedies(run, left)[0]
+	p.Advise("%s: %s", first.Purpose, first.Advice)
 }

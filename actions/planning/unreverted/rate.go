@@ -89,7 +89,7 @@ func Rate(w deployed.Picture, problems []problem.Problem, quiet map[string]strin
 		if len(away) > 0 {
 			p.Text = strings.Replace(p.Text, ": ", " left "+Describe(away)+": ", 1)
 			if run := away[0].Run; run.HasOtherVersion() {
-				adviseRemedies(p, *run, away)
+				adviseRemedy(p, *run, away)
 			}
 			advisePutBack(w, p, away[0])
 		}

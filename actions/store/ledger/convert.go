@@ -115,8 +115,9 @@ var newInRelease09 = lazyregexp.New(`"(data_only|overlaps|copies_first|ends_sess
 // inferVersion returns the version of a run that has recorded none. Release 0.9 had the same schema as 0.4,
 // so only its parameters can show that it wrote a run.
 func inferVersion(kind string, params []byte) int {
-	changesRings := strings.HasPrefix(kind, "rings.") // its steps mean the same in every release
-	if changesRings || newInRelease09.MatchString(string(params)) {
+	// The steps of these mean the same in every release, and no other command can finish their work.
+	mustFinish := strings.HasPrefix(kind, "rings.") || kind == "service.rollback" || kind == "container.rollback"
+	if mustFinish || newInRelease09.MatchString(string(params)) {
 		return 0
 	}
 	return actions.Unversioned

@@ -49,6 +49,7 @@ func TestOnlyARecordThatShowsRelease09IsResumable(t *testing.T) {
 		"a reset of 0.9":    {"power.reset", `{"targets":[{"start":{"mark":"1","protocol":"ipmi"}}]}`, 0},
 		"a reset of 0.8":    {"power.reset", `{"targets":[{"start":{"mark":"1"},"protocol":"ipmi"}]}`, actions.Unversioned},
 		"a quoted marker":   {"hosts.run", `{"command":"echo \"data_only\":true"}`, actions.Unversioned},
+		"any rollback":      {"service.rollback", `{}`, 0},
 		"any ring's change": {"rings.drain", `{}`, 0},
 	} {
 		run, err := openWith(t, 11, insertOldRun("r", c.kind, c.params)).Run(t.Context(), "r")

@@ -11,8 +11,8 @@ import (
 	"ringside/actions"
 )
 
-// mustResume has some kinds whose records show that the newest release wrote them.
-var mustResume = []string{"container.recreate", "service.deploy", "rings.add"}
+// mustResume has some kinds that this version must not refuse.
+var mustResume = []string{"container.recreate", "service.deploy", "rings.add", "service.rollback", "container.rollback"}
 
 // isResumable asks the migrated ledger for a run's version.
 func (w *world) isResumable(id string) bool {
@@ -24,7 +24,7 @@ func (w *world) isResumable(id string) bool {
 	return version == strconv.Itoa(actions.VersionOf(kind)) || slices.Contains(mustResume, kind)
 }
 
-// to undo its steps: ringside runs rollback 1mbj1w60gt000
+// roll the run back: ringside runs rollback 1mbj1w60gt000
 var advisedCommand = regexp.MustCompile(`(?m): ringside (.+)$`)
 
 // followAdvice checks that a refused resume names commands which end the run, and which leave things working.
