@@ -81,6 +81,8 @@ func onlyStartsWhatIsLeft(later, earlier actions.RunRecord) bool {
 	for _, s := range later.Steps {
 		effects = append(effects, s.Effects...)
 	}
+	onlyNamesHost := func(e actions.Effect) bool { return e.Is(actions.Changes, fleet.KindHost) && e.Identity != "" }
+	effects = slices.DeleteFunc(effects, onlyNamesHost)
 	if len(effects) == 0 || slices.ContainsFunc(effects, func(e actions.Effect) bool { return e.Verb != actions.Starts }) {
 		return false
 	}
