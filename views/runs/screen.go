@@ -153,6 +153,9 @@ func (s *Screen) act(what string) tea.Cmd {
 	if r.Request != nil {
 		return requestAct(*r.Request, what)
 	}
+	if what == "resume" && r.HasOtherVersion() {
+		return screen.Error("this run cannot be resumed, because " + r.DescribeVersion())
+	}
 	if why := refused(row(r, s.snap.Now), what); why != "" {
 		return screen.Error(why)
 	}

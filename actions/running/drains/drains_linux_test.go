@@ -53,6 +53,8 @@ type site struct {
 	broken     sync.Map // the hosts in which the judge finds a loss
 
 	undoStopsApp bool
+	isAttached   bool // the work ends with Ringside
+	whileJudged  func(context.Context)
 
 	mu   sync.Mutex
 	seen []string // the settings while each host was down
@@ -190,7 +192,11 @@ func (s *site) Glance(ctx context.Context, env *actions.Env, p *actions.Plan, pl
 	return s.Compare(ctx, env, p, places, actions.Consent{})
 }
 
-func (s *site) Compare(_ context.Context, _ *actions.Env, _ *actions.Plan, places []actions.Place, _ actions.Consent) []actions.Comparison {
+func (s *site) Compare(ctx context.Context, _ *actions.Env, _ *actions.Plan, places []actions.Place, _ actions.Consent) []actions.Comparison {
+	if s.whileJudged != nil {
+		s.whileJudged(ctx)
+	}
+
 	results := make([]actions.Comparison, len(places))
 	for i, p := range places {
 		var thing string
@@ -233,7 +239,7 @@ func (s *site) plan(servers Servers) (_ *actions.Plan, err error) {
 			return s.whileDown(h.Name)
 		}
 		p.Targets = append(p.Targets, h.Target())
-		p.Steps = append(p.Steps, actions.Step{Target: h.Target(), Stage: stage, Name: "restart " + h.Name, Detached: true,
+		p.Steps = append(p.Steps, actions.Step{Target: h.Target(), Stage: stage, Name: "restart " + h.Name, Detached: !s.isAttached,
 			Effects: actions.TakesDown.InManner(actions.ByRestart, restarted),
 			Done:    func(context.Context) (bool, error) { return false, nil },
 			Undone:  func(context.Context) (bool, error) { return isUndone, nil },

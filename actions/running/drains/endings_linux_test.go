@@ -144,18 +144,27 @@ func TestEveryEndPutsWorkingHostsBack(t *testing.T) {
 	}
 }
 
-func TestASignalLeavesNoWorkingHostOut(t *testing.T) {
-	s := newSite(t)
-	s.staysUp = true
-	s.whileDown = func(string) error {
-		withoutWaiting, cancel := context.WithCancel(t.Context())
-		cancel()
-		_ = s.runner.Interrupt(withoutWaiting) // it reports that this step still runs
-		return context.Canceled
-	}
+func (s *site) signal() {
+	withoutWaiting, cancel := context.WithCancel(s.t.Context())
+	cancel()
+	_ = s.runner.Interrupt(withoutWaiting) // it reports that a step still runs
+}
 
-	if run := s.restart(); s.settings() != "ready ready" {
-		t.Errorf("got %q after a run that is %s, want both servers ready", s.settings(), run.Status)
+func TestASignalLeavesNoWorkingHostOut(t *testing.T) {
+	for _, isAfterWork := range []bool{false, true} {
+		s := newSite(t)
+		s.staysUp = true
+		if isAfterWork {
+			var once sync.Once
+			s.whileJudged = func(ctx context.Context) { once.Do(func() { s.signal(); <-ctx.Done() }) }
+		} else {
+			s.isAttached = true
+			s.whileDown = func(string) error { s.signal(); return context.Canceled }
+		}
+
+		if run := s.restart(); s.settings() != "ready ready" {
+			t.Errorf("after the work: %t; got %q after a run that is %s, want both servers ready", isAfterWork, s.settings(), run.Status)
+		}
 	}
 }
 

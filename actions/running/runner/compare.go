@@ -202,6 +202,9 @@ func (c conductor) AwaitHealth(ctx context.Context, a actions.Awaiting) (actions
 		a.Waiting = c.ReportWait
 		defer c.ReportWait("")
 	}
+	if l := x.pools.byStep[c.index]; l != nil {
+		l.onlyAwaitsHealth = true
+	}
 	places[0].Awaiting = a
 	results, err := x.judge(ctx, places)
 	if err != nil {

@@ -31,6 +31,8 @@ type poolLane struct {
 	steps []int // all of the lane
 	work  []int // those that change the host
 
+	onlyAwaitsHealth bool // its present step has finished its work, and watches the host
+
 	isReached bool              // this execution has run some of its steps
 	judged    actions.HostState // by judgeHost
 	isSlow    bool              // judgeHost has run out of time between waves
@@ -73,6 +75,7 @@ func (x *run) enterPoolStep(i int) {
 
 	isFirst := !l.isReached
 	l.isReached = true
+	l.onlyAwaitsHealth = false
 	if x.undo && isFirst && l.DrainForUndo != nil && slices.Contains(l.work, i) {
 		x.inPoolStep(x.ctx, l, l.DrainForUndo)
 	}
@@ -177,7 +180,7 @@ func (x *run) stateOf(l *poolLane, h hostRecord) actions.HostState {
 		return actions.HostUntouched
 	case l.State != nil:
 		return l.State()
-	case h.hasStep(func(s actions.StepRecord) bool { return s.Status == actions.Running }):
+	case h.hasStep(func(s actions.StepRecord) bool { return s.Status == actions.Running }) && !l.onlyAwaitsHealth:
 		return actions.HostBusy
 	case h.lost != nil && (h.isLookedAt || !x.undo || !l.isReached):
 		return stateAfterLoss(h.lost)

@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"bytes"
 	"context"
 	"database/sql"
 	"slices"
@@ -115,8 +116,10 @@ var newInRelease09 = lazyregexp.New(`"(data_only|overlaps|copies_first|ends_sess
 // inferVersion returns the version of a run that has recorded none. Release 0.9 had the same schema as 0.4,
 // so only its parameters can show that it wrote a run.
 func inferVersion(kind string, params []byte) int {
-	// The steps of these mean the same in every release, and no other command can finish their work.
-	mustFinish := strings.HasPrefix(kind, "rings.") || kind == "service.rollback" || kind == "container.rollback"
+	// The steps of these mean the same in every release. Only a resume finishes their work without a loss.
+	isRollback := kind == "service.rollback" || kind == "container.rollback"
+	movesData := kind == "service.replace" || (kind == "service.restore" && bytes.Contains(params, []byte(`"objects":`))) // which 0.5 lacks
+	mustFinish := strings.HasPrefix(kind, "rings.") || isRollback || movesData
 	if mustFinish || newInRelease09.MatchString(string(params)) {
 		return 0
 	}

@@ -49,6 +49,8 @@ func TestOnlyARecordThatShowsRelease09IsResumable(t *testing.T) {
 		"a reset of 0.9":    {"power.reset", `{"targets":[{"start":{"mark":"1","protocol":"ipmi"}}]}`, 0},
 		"a reset of 0.8":    {"power.reset", `{"targets":[{"start":{"mark":"1"},"protocol":"ipmi"}]}`, actions.Unversioned},
 		"a quoted marker":   {"hosts.run", `{"command":"echo \"data_only\":true"}`, actions.Unversioned},
+		"a restore":         {"service.restore", `{"loads":[{"objects":[]}]}`, 0},
+		"a restore of 0.5":  {"service.restore", `{"loads":[{}]}`, actions.Unversioned},
 		"any rollback":      {"service.rollback", `{}`, 0},
 		"any ring's change": {"rings.drain", `{}`, 0},
 	} {

@@ -6,7 +6,7 @@ import (
 	"unicode/utf8"
 )
 
-// unescape removes one layer of JSON, URL and HTML escapes from text. places maps each
+// unescape removes one layer of backslash, URL and HTML escapes from text. places maps each
 // output byte to its offset in the original text. The argument at is the same mapping for
 // the input, or nil if the input is the original. more is false if there were no escapes.
 func unescape(text string, at []int) (out string, places []int, more bool) {
@@ -105,7 +105,7 @@ func escaped(s string) (stands []byte, n int) {
 		return []byte{(s[1]-'0')<<6 | (s[2]-'0')<<3 | (s[3] - '0')}, 4
 	case strings.IndexByte("nrt", s[1]) >= 0:
 		return []byte{' '}, 2
-	case strings.IndexByte("\"\\/'`", s[1]) >= 0:
+	case s[1] >= ' ' && s[1] <= '~' && !letter(s[1]): // also as in a regular expression, or a shell's word
 		return []byte{s[1]}, 2
 	}
 	return nil, 0

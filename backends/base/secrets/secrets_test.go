@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"html"
 	"net/url"
+	"regexp"
 	"strconv"
 	"strings"
 	"testing"
@@ -76,6 +77,7 @@ var echoes = map[string]func(string) string{
 	},
 	"quoted for sh":    func(s string) string { return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'" },
 	"quoted by Python": func(s string) string { return "'" + strings.ReplaceAll(s, "'", `'"'"'`) + "'" },
+	"as a pattern":     regexp.QuoteMeta,
 	"HTML":             html.EscapeString,
 	"hex":              func(s string) string { return strings.ToUpper(hex.EncodeToString([]byte("root:" + s))) },
 }

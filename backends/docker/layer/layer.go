@@ -27,15 +27,6 @@ type Files struct {
 	Roots []string        // the files and directories whose archives have all entries
 }
 
-// Named selects single files.
-func Named(names []string) Files {
-	files := Files{added: map[string]bool{}, Roots: names}
-	for _, name := range names {
-		files.added[name] = true
-	}
-	return files
-}
-
 // Read selects from the files that a container has now.
 func Read(ctx context.Context, e *docker.Engine, id string, isWanted func(string) bool) (Files, error) {
 	left, err := e.Left(ctx, id)

@@ -36,7 +36,7 @@ type Options struct {
 }
 
 // ErrSecretsLost is the error for Options that were read back from a run.
-var ErrSecretsLost = errors.New("Ansible cannot start, because the secret in -e was not recorded; apply the change again, or pass the secret as -e @FILE")
+var ErrSecretsLost = errors.New("the secret in -e was not recorded, so Ansible cannot start; apply the change again, or pass the secret as -e @FILE")
 
 // maxVarsFile limits the size of a file in -e @FILE.
 const maxVarsFile = 4 << 20
@@ -79,7 +79,7 @@ func (b *Store) ParseOptions(vars []string, tags, skipTags string) (Options, err
 		secrets.Add(secret)
 	}
 	if o.HasSecrets && b.Change.Playbook == "" {
-		return Options{}, errors.New("-e has a secret, which would be stored on each host; use a vault, or playbook: in place of ansible:")
+		return Options{}, errors.New("-e has a secret, which would be stored on each host; use a vault, or playbook: in place of ansible: in the change")
 	}
 	if o.HasSecrets {
 		o.typed, o.Vars = vars, nil

@@ -182,7 +182,7 @@ func (r Run) Result(ctx context.Context, job ssh.JobState, units []fleet.Unit) (
 		return nil, ErrRolledBack
 	}
 	if r.Change.Puppet != "" && !r.Preview && noopRun.Match(report) {
-		return nil, errors.New("Puppet ran with noop, and has not applied the change")
+		return nil, errors.New("the change was not applied, because Puppet ran with noop")
 	}
 	return toolOf(r.Change).read(report, job, units, r.Host.Spec().Name)
 }

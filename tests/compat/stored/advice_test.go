@@ -12,7 +12,7 @@ import (
 )
 
 // mustResume has some kinds that this version must not refuse.
-var mustResume = []string{"container.recreate", "service.deploy", "rings.add", "service.rollback", "container.rollback"}
+var mustResume = []string{"container.recreate", "service.deploy", "rings.add", "service.rollback", "container.rollback", "service.replace", "service.restore"}
 
 // isResumable asks the migrated ledger for a run's version.
 func (w *world) isResumable(id string) bool {
