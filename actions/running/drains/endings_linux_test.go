@@ -272,6 +272,11 @@ func TestARollbackThatBreaksAHostSparesTheOthers(t *testing.T) {
 		t.Errorf("got %q, and a rollback that is %s: %s; want it paused, with only web4 undone and out", s.settings(), run.Status, run.Error)
 	}
 
+	again, err := runner.Rebuild(t.Context(), s.env, s.reg, run, true)
+	if err != nil || !actions.HasFinding(again.Findings, "rollback/harmful") {
+		t.Errorf("got %+v and %v, want a second attempt to warn of what the first has broken", again, err)
+	}
+
 	s.undoStopsApp = false
 	s.whileDown = func(host string) error { s.broken.Delete(host); return nil }
 	run = s.await(s.runner.Rollback(t.Context(), run.ID, confirmed))

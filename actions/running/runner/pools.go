@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/backends/base/human"
 	"ringside/backends/base/safe"
 )
 
@@ -154,8 +155,10 @@ func (h hostRecord) hasStep(matches func(actions.StepRecord) bool) bool {
 }
 
 // hasUnitDown reports whether the host's undo has found a unit stopped that ran before the run.
-func (h hostRecord) hasUnitDown() bool {
-	return h.hasStep(func(s actions.StepRecord) bool { return s.Undoing && len(s.Notes[actions.NoteDown]) > 0 })
+func (h hostRecord) hasUnitDown() bool { return h.hasStep(hasStoppedUnit) }
+
+func hasStoppedUnit(s actions.StepRecord) bool {
+	return s.Undoing && len(s.Notes[actions.NoteDown]) > 0
 }
 
 func stateAfterLoss(lost []string) actions.HostState {
@@ -306,6 +309,22 @@ func (x *run) pauseHarmfulRollback(states map[*poolLane]actions.HostState) {
 		}
 	}
 	x.pauseForLosses()
+}
+
+// warnOfHarmfulRollback keeps a mere retry from going on after pauseHarmfulRollback.
+func warnOfHarmfulRollback(run actions.RunRecord) []actions.Finding {
+	var broken []string
+	for _, s := range run.Steps {
+		if hasStoppedUnit(s) {
+			broken = append(broken, s.Target.Name)
+		}
+	}
+	if !run.Back || run.Paused() == nil || broken == nil {
+		return nil
+	}
+
+	text := "this rollback has left a daemon stopped on " + human.Some(broken) + ", and may do the same to the servers that still work"
+	return []actions.Finding{actions.NewFinding("rollback/harmful", actions.Warn, "", text).Affecting(broken...)}
 }
 
 // placeAtEnd places every host once more, since its spares may have come or gone.

@@ -20,7 +20,9 @@ func Rebuild(ctx context.Context, env *actions.Env, r *actions.Registry, run act
 		return nil, err
 	}
 
-	if !undo {
+	if undo {
+		p.Findings = append(p.Findings, warnOfHarmfulRollback(run)...)
+	} else {
 		showRepeats(ctx, p)
 	}
 	r.Check(ctx, env, p)
