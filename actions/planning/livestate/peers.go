@@ -225,7 +225,7 @@ func (r *PeerReader) askPeers(ctx context.Context, hosts []string, chosen []*sur
 func (r *PeerReader) askAsBalancers(ctx context.Context, groups peers.Groups, known *watch.State, store *watch.Store) {
 	denials := peers.NewView(r.Fleet, combine(known, store)).ListDenials(groups)
 	answers := make([]sitecheck.Response, len(denials))
-	safe.Each("ask a site from its front", denials, actions.DefaultParallel, func(i int, d peers.Denial) { answers[i] = r.AskFromFront(ctx, d) })
+	safe.Each("ask a site from its proxy", denials, actions.DefaultParallel, func(i int, d peers.Denial) { answers[i] = r.AskFromFront(ctx, d) })
 
 	for i, d := range denials {
 		if answers[i].IsPage() {

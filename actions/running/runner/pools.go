@@ -311,7 +311,7 @@ func (x *run) pauseHarmfulRollback(states map[*poolLane]actions.HostState) {
 	x.pauseForLosses()
 }
 
-// warnOfHarmfulRollback keeps a mere retry from going on after pauseHarmfulRollback.
+// warnOfHarmfulRollback keeps a mere retry from continuing after pauseHarmfulRollback.
 func warnOfHarmfulRollback(run actions.RunRecord) []actions.Finding {
 	var broken []string
 	for _, s := range run.Steps {
