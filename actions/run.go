@@ -202,9 +202,15 @@ func (s StepRecord) Shown() StepRecord {
 	return s
 }
 
-// Deadline returns until when the step's target may be down without an alert, or zero if the step has not said.
+// usualAbsence is for a step that has noted no deadline, such as one that takes nothing down.
+const usualAbsence = 20 * time.Minute
+
+// Deadline returns until when the step's target may be down without an alert.
 func (s StepRecord) Deadline() time.Time {
-	at, _ := time.Parse(time.RFC3339, strings.Join(s.Notes[NoteDeadline], ""))
+	at, err := time.Parse(time.RFC3339, strings.Join(s.Notes[NoteDeadline], ""))
+	if err != nil {
+		return s.Started.Add(usualAbsence)
+	}
 	return at
 }
 
