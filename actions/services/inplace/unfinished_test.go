@@ -33,7 +33,7 @@ func killedIn(phase record.Phase, job docker.State) (now state) {
 func TestADeploySaysHowItEndsAnUnfinishedChange(t *testing.T) {
 	t.Parallel()
 	wasOpen := func(c *record.Change) { c.Private = false }
-	killedRollback := func(c *record.Change) { c.From, c.To, c.Colour = "2", "1", fleet.Blue }
+	killedRollback := func(c *record.Change) { c.From, c.To, c.Colour, c.Back = "2", "1", fleet.Blue, true }
 
 	for name, c := range map[string]struct {
 		now     state
