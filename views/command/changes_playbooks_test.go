@@ -380,8 +380,17 @@ func TestTagsMayLeaveAHostNothingToDo(t *testing.T) {
 - {hosts: h3, gather_facts: false, tasks: [{LOG(web), tags: web}]}
 - {hosts: h4, gather_facts: false, tasks: [{LOG(db), tags: db}]}`)
 	b.want(cli.ExitFailed, "apply c h3 h4 --dry-run --tags wbe", "--tags wbe leaves none")
-	b.want(0, "apply c h3 h4 --tags web -y --reason test --accept none")
+	b.want(0, "apply c h3 h4 --tags web -y --reason test --accept preview/warning")
 	b.has("h3", "log", "web")
+}
+
+func TestASecretVariableMakesEveryDiffPrivate(t *testing.T) {
+	b := playbookBench(t, `- {hosts: h1, tasks: [copy: {content: "{{ admin_pin | reverse }}\n", dest: "{{ farm }}/h1/pin"}]}`)
+	const preview, reversed = "apply c h1 --dry-run -e admin_pin=Tr0ub4dor3", "3rod4bu0rT"
+	if out := b.want(cli.ExitPlanned, preview, "apply --reveal shows them"); strings.Contains(out, reversed) {
+		t.Errorf("the output has the secret:\n%s", out)
+	}
+	b.want(cli.ExitPlanned, preview+" --reveal", reversed)
 }
 
 // Promise (secrets): A secret in a playbook's -e reaches its hosts, and is neither shown nor stored.

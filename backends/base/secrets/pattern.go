@@ -28,6 +28,19 @@ type pattern struct {
 	exact string // the unfolded secret, if it could be a common word
 }
 
+// quotings are the escapes that unescape cannot tell from ordinary text.
+var quotings = []*strings.Replacer{
+	strings.NewReplacer("'", `'\''`), // a shell's quotes end and begin again
+	strings.NewReplacer("'", `'"'"'`),
+	strings.NewReplacer("'", "''"),            // SQL, YAML
+	strings.NewReplacer(`"`, `""`),            // CSV
+	strings.NewReplacer("$", "$$"),            // Compose, Make
+	strings.NewReplacer("%", "%%"),            // Python's configuration files
+	strings.NewReplacer("$", "$$", "%", "%%"), // systemd
+	strings.NewReplacer("$", "$$", "'", "''"), // Compose, in YAML's quotes
+	strings.NewReplacer("{", "{{", "}", "}}"), // format strings
+}
+
 // patterns returns the encodings of secret to search for. Escaped forms are not included,
 // because the text is unescaped instead.
 func patterns(secret string, twice bool) []*pattern {
@@ -46,9 +59,9 @@ func patterns(secret string, twice bool) []*pattern {
 			}
 		}
 	}
-	if strings.Contains(secret, "'") { // a shell's quotes are no escapes: they end and begin again
-		for _, quote := range []string{`'\''`, `'"'"'`} {
-			out = append(out, &pattern{text: strings.ReplaceAll(secret, "'", quote)})
+	for _, quoting := range quotings {
+		if quoted := quoting.Replace(secret); quoted != secret {
+			out = append(out, &pattern{text: quoted})
 		}
 	}
 	if trimmed := strings.TrimSpace(secret); trimmed != secret && len(trimmed) >= tiny {

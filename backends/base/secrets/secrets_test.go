@@ -77,6 +77,9 @@ var echoes = map[string]func(string) string{
 	},
 	"quoted for sh":    func(s string) string { return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'" },
 	"quoted by Python": func(s string) string { return "'" + strings.ReplaceAll(s, "'", `'"'"'`) + "'" },
+	"for Compose":      strings.NewReplacer("$", "$$").Replace,
+	"for systemd":      strings.NewReplacer("$", "$$", "%", "%%").Replace,
+	"for SQL":          strings.NewReplacer("'", "''").Replace,
 	"as a pattern":     regexp.QuoteMeta,
 	"HTML":             html.EscapeString,
 	"hex":              func(s string) string { return strings.ToUpper(hex.EncodeToString([]byte("root:" + s))) },
@@ -85,7 +88,7 @@ var echoes = map[string]func(string) string{
 func b64(s string) string { return base64.StdEncoding.EncodeToString([]byte(s)) }
 
 func TestEchoes(t *testing.T) {
-	for _, secret := range []string{"hunter2", `p&"ss\w/ör<d>'1`, "correct horse battery", "a+b-c_d/e=1", "QzrtWxkl", strings.Repeat("Tk9-", 100)} {
+	for _, secret := range []string{"hunter2", `p&"ss\w/ör<d>'1`, "correct horse battery", "a+b-c_d/e=1", "QzrtWxkl", "Xa9$b%Zs3", strings.Repeat("Tk9-", 100)} {
 		fresh(t)
 		Login("root", secret)
 		for name, echo := range echoes {

@@ -37,6 +37,7 @@ printf 'ringside:%s\n' "$1"
 
 // Conceal returns a preview's effects as they may be shown and stored. Unless everyone on the host is
 // seen to be able to read a file, they have only the number of changed lines. Other diffs are redacted.
+// With a secret in -e every file is private, since a template can give a secret a form that no mask knows.
 func (r Run) Conceal(ctx context.Context, effects []Effect) []Effect {
 	var asked, open []string
 	for _, e := range effects {
@@ -44,7 +45,7 @@ func (r Run) Conceal(ctx context.Context, effects []Effect) []Effect {
 			asked = append(asked, e.Name)
 		}
 	}
-	if asked != nil {
+	if asked != nil && !r.Options.HasSecrets {
 		open, _ = r.answers(ctx, "readable", sayIfOpen+"for f in "+shellquote.Join(asked...)+`; do open "$f"; done`+"\n") // or they all count as private
 	}
 
