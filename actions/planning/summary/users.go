@@ -53,7 +53,7 @@ func describeUsers(p *actions.Plan, steps []actions.Step) []string {
 	runsCommands := slices.ContainsFunc(objects, func(o *object) bool { return o.fate == commanded })
 	interrupts := slices.ContainsFunc(objects, func(o *object) bool { return o.fate < started && o.Kind != fleet.KindImage })
 	isDoubted := interrupts && slices.ContainsFunc(p.Findings, raisesDoubt)
-	if runsCommands || isDoubted || slices.ContainsFunc(p.Findings, saysUnknown) {
+	if runsCommands || isDoubted || actions.HasFinding(p.Findings, "rollback/harmful") || slices.ContainsFunc(p.Findings, saysUnknown) {
 		return []string{harmUnknown}
 	}
 	return []string{noHarmKnown}

@@ -323,7 +323,7 @@ func warnOfHarmfulRollback(run actions.RunRecord) []actions.Finding {
 		return nil
 	}
 
-	text := "this rollback has left a daemon stopped on " + human.Some(broken) + ", and may do the same to the servers that still work"
+	text := "the last attempt stopped a daemon on " + human.Some(broken) + ", and this one may do the same to the servers that still work"
 	return []actions.Finding{actions.NewFinding("rollback/harmful", actions.Warn, "", text).Affecting(broken...)}
 }
 
