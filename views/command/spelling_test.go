@@ -106,6 +106,7 @@ var otherWords = strings.Fields("stop-after ref max long tags release")
 var ownMeanings = []string{
 	"hosts inventory --accept", // older than the global flag
 	"services backup --verify", // as other backup tools spell it
+	"apply --tags",             // as Ansible spells it
 }
 
 func TestHelpFlagsHaveOneMeaning(t *testing.T) {

@@ -5,10 +5,13 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"ringside/actions"
+	"ringside/actions/store/ledger"
 	"ringside/backends/bmc"
 	"ringside/backends/fleet"
 	"ringside/backends/lab"
@@ -44,16 +47,30 @@ func newDiskBench(t *testing.T) (*bench, *sshtest.Farm) {
 	}}, farm
 }
 
+// holdForReplacement places the hold of a run that replaces a host's d1.
+func holdForReplacement(t *testing.T, b *bench, host string) {
+	t.Helper()
+	l, err := ledger.Open(t.Context(), filepath.Join(b.env["XDG_STATE_HOME"], "ringside", "ledger.db"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+
+	disk := "objects/" + host + "/d1"
+	target := fleet.Target{Kind: fleet.KindHost, Name: host}
+	if err := l.Hold(t.Context(), actions.Hold{Target: target, By: "ops", Why: "replacing disk " + disk, Purpose: actions.Replacing(disk), Since: time.Now()}); err != nil {
+		t.Fatal(err)
+	}
+}
+
 // othersToo sets or releases the holds for two other disk replacements.
 func othersToo(t *testing.T, b *bench, on bool) {
 	t.Helper()
 	for _, h := range []string{"sw002", "sw003"} {
-		args := []string{"hold", "remove", h, "--yes", "--reason", "done"}
 		if on {
-			args = []string{"hold", "add", "host:" + h, "--reason", "replacing disk objects/" + h + "/d1"}
-		}
-		if r := b.run(t, args...); r.code != 0 {
-			t.Fatalf("%q: %+v", args, r)
+			holdForReplacement(t, b, h)
+		} else if r := b.run(t, "hold", "remove", h, "--yes", "--reason", "done"); r.code != 0 {
+			t.Fatalf("remove the hold on %s: %+v", h, r)
 		}
 	}
 }
@@ -93,12 +110,14 @@ func TestOneReplacementDoesNotBlockAnotherOnItsHost(t *testing.T) {
 	b.lab.Swift().Break("sw001", "d1")
 	b.lab.Swift().Break("sw001", "d2")
 
-	for reason, want := range map[string]int{"replacing disk objects/sw001/d1": cli.ExitPlanned, "a new fan": cli.ExitBlocked} {
-		b.run(t, "hold", "add", "host:sw001", "--reason", reason)
-		if r := b.line(t, "swift replace --dry-run sw001/d2"); r.code != want {
-			t.Errorf("with a hold for %q: got %+v, want exit code %d", reason, r, want)
-		}
-		b.run(t, "hold", "remove", "sw001", "--yes", "--reason", "done")
+	holdForReplacement(t, b, "sw001")
+	if r := b.line(t, "swift replace --dry-run sw001/d2"); r.code != cli.ExitPlanned {
+		t.Errorf("beside another replacement: got %+v, want a plan", r)
+	}
+
+	b.run(t, "hold", "add", "host:sw001", "--reason", "a new fan")
+	if r := b.line(t, "swift replace --dry-run sw001/d2"); r.code != cli.ExitBlocked {
+		t.Errorf("with a person's hold: got %+v, want a block", r)
 	}
 }
 
