@@ -6,6 +6,8 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -141,7 +143,10 @@ func (k killed) unfinished(w *world) string {
 	w.t.Helper()
 	schema := w.ledgerSchema()
 	r := w.run("", "runs list --unfinished --output json")
-	if migrated := w.ledgerSchema() > schema; migrated && !strings.Contains(r.err, "the copy for older versions of ringside is "+w.stateDir()) {
+	_, named, _ := strings.Cut(r.err, "the copy for older versions of ringside is ")
+	named, _, _ = strings.Cut(named, "\n")
+	_, err := os.Stat(filepath.Join(w.stateDir(), filepath.Base(named))) // a desk sees that directory elsewhere
+	if migrated := w.ledgerSchema() > schema; migrated && (named == "" || err != nil) {
 		w.t.Errorf("no word of the copy: %+v", r)
 	}
 	var rows []map[string]any
