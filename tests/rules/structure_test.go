@@ -47,6 +47,7 @@ func TestProblemsAreDefinedInActions(t *testing.T) {
 // readsWords lists the files that may look for words in a message, and whose words they are.
 var readsWords = map[string]string{
 	"actions/store/ledger/released.go":       "those that earlier releases stored",
+	"actions/store/team/database/tls.go":     "the PostgreSQL driver's",
 	"actions/changes/units_effect.go":        "systemctl's",
 	"actions/services/deploy/steps.go":       "the engine's",
 	"actions/containers/proxies/programs.go": "nginx's",

@@ -75,7 +75,7 @@ func (d *DB) open(ctx context.Context) (connections, error) {
 		return d.pool, d.life.Err()
 	}
 	team := d.fleet.Team
-	c, err := pgxpool.ParseConfig(team.Database)
+	c, err := parseURL(team.Database)
 	if err != nil {
 		return nil, err
 	}
@@ -261,7 +261,7 @@ func unusable(err error) error {
 	}
 	if c := new(*pgconn.ConnectError); errors.As(err, c) {
 		lines := strings.Split((*c).Unwrap().Error(), "\n") // one for each address and TLS mode
-		why = lines[len(lines)-1]
+		why = lines[len(lines)-1] + adviseOnTLS(err)
 	}
 	return fmt.Errorf("%w: %s", actions.ErrNoTeam, sanitize.Line(why))
 }
