@@ -63,7 +63,6 @@ type Finding struct {
 	Rings []RingHarm `json:"-"` // what the plan does to each ring of the cluster
 
 	Accepted bool `json:"-"` // a warning that the resumed run already has consent for
-	NeedsKey bool `json:"-"` // a warning that a script passes only with its key in --accept
 
 	Advice  *Advice         `json:"advice,omitempty"` // the command that Text recommends; see Advise
 	Options []advice.Option `json:"-"`                // the action's own arguments that Text recommends

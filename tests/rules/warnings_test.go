@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"ringside/actions"
 )
 
 const warningsIntro = `# Warnings
@@ -17,7 +19,13 @@ These are the keys that ~--accept~ takes. A script lists the warnings that it ex
 
 The same key can be a note or a block in another plan. For example, a check that fails is a warning in most plans, but it blocks a plan that destroys data. A rollback, or an update of several containers, can also show a block as a warning, under the block's key.
 
-A key that ends in ~/silent~ is not listed. It means that the check of that name gave no answer.
+| Class | Means | ~--yes~ without ~--accept~ |
+|---|---|---|
+| risk | downtime, a doubt, or a deletion that you asked for | passes it, unless you set ~strict_warnings~ |
+| leak | something private is opened | stops, except in a rollback |
+| loss | data is lost, left behind or overwritten, although you did not ask for that | stops, except for the files of a container that you remove |
+
+A key that ends in ~/silent~ is not listed, and is a risk. It means that the check of that name gave no answer.
 `
 
 // warningAreas are the sections of the page, with the folders under actions/ whose warnings they list.
@@ -41,10 +49,10 @@ var (
 	becomeWarnings = []string{"hold/unread"}
 )
 
-var warningRow = regexp.MustCompile("(?m)^\\| `([^`]+)` \\| (.*) \\|$")
+var warningRow = regexp.MustCompile("(?m)^\\| `([^`]+)` \\| (\\w*) ?\\| (.*) \\|$")
 
 // TestWarningsDoc checks docs/reference/warnings.md against the source. The keys and their
-// areas come from the source; only the meanings are written in the page.
+// areas come from the source; the classes and the meanings are written in the page.
 func TestWarningsDoc(t *testing.T) {
 	t.Parallel()
 	const file = root + "docs/reference/warnings.md"
@@ -54,7 +62,11 @@ func TestWarningsDoc(t *testing.T) {
 	}
 	meanings := map[string]string{}
 	for _, row := range warningRow.FindAllStringSubmatch(string(page), -1) {
-		meanings[row[1]] = row[2]
+		key, class := row[1], actions.Harm(row[2])
+		meanings[key] = row[3]
+		if want := actions.HarmOf(key); class != want {
+			t.Errorf("docs/reference/warnings.md gives %s the class %q, but the program treats it as %q; see actions/harm.go", key, class, want)
+		}
 	}
 
 	areaOf := map[string]string{}
@@ -67,7 +79,7 @@ func TestWarningsDoc(t *testing.T) {
 
 		for _, listed := range keysMatching(key, meanings) {
 			if meanings[listed] == "" {
-				t.Errorf("%s: docs/reference/warnings.md has no meaning for %s", found.at, listed)
+				t.Errorf("%s: docs/reference/warnings.md has no row with a class and a meaning for %s", found.at, listed)
 			}
 			if areaOf[listed] == "" || listed == key {
 				areaOf[listed] = findArea(found.at.Filename)
@@ -118,10 +130,10 @@ func warningsPage(areaOf, meanings map[string]string) string {
 	var b strings.Builder
 	b.WriteString(strings.ReplaceAll(warningsIntro, "~", "`"))
 	for _, area := range warningAreas {
-		fmt.Fprintf(&b, "\n## %s\n\n| Key | Meaning |\n|---|---|\n", area.title)
+		fmt.Fprintf(&b, "\n## %s\n\n| Key | Class | Meaning |\n|---|---|---|\n", area.title)
 		for _, key := range slices.Sorted(maps.Keys(areaOf)) {
 			if areaOf[key] == area.title {
-				fmt.Fprintf(&b, "| `%s` | %s |\n", key, meanings[key])
+				fmt.Fprintf(&b, "| `%s` | %s | %s |\n", key, actions.HarmOf(key), meanings[key])
 			}
 		}
 	}

@@ -42,13 +42,14 @@ func (a *App) IsStrict() bool {
 	return a.Flags.Accept.given || (a.Flags.Yes && a.Fleet != nil && a.Fleet.StrictWarnings)
 }
 
-// isStrictWith is IsStrict for one plan. The setting alone never keeps users on a bad release.
+// isStrictWith is IsStrict for one plan. A leak or a loss makes any script strict. The setting alone never
+// keeps users on a bad release, and never stops a backup.
 func (a *App) isStrictWith(p *actions.Plan) bool {
-	needsKey := func(f actions.Finding) bool { return f.NeedsKey && f.Level == actions.Warn && !f.Accepted }
-	if a.Flags.Yes && slices.ContainsFunc(p.Findings, needsKey) {
+	if a.Flags.Yes && slices.ContainsFunc(p.Findings, p.NeedsKey) {
 		return true
 	}
-	return a.Flags.Accept.given || (a.IsStrict() && !p.TakesUsersBack())
+	isExempt := p.TakesUsersBack() || p.IsBackup()
+	return a.Flags.Accept.given || (a.IsStrict() && !isExempt)
 }
 
 // CheckAccepted stops a plan with a warning that the script does not expect, and prints the flag
@@ -75,13 +76,8 @@ func (a *App) CheckAccepted(p *actions.Plan) error {
 	return Exitf(ExitBlocked, "nothing was started, because a warning is not accepted; to go ahead, use: --accept %s", &needed)
 }
 
-// ProposeStrictWarnings adds the setting to a new configuration, if a person is there to read of
-// it. A script that runs init gets a file under which its other commands keep working.
+// ProposeStrictWarnings adds the setting to a new configuration.
 func (a *App) ProposeStrictWarnings(configuration []byte) []byte {
-	if !a.Prompt.CanAsk() || !a.IsTerminal(a.Out) || a.Flags.Yes {
-		return configuration
-	}
-
 	a.Complain("proposing strict_warnings: with --yes, a warning needs --accept")
 	return append(configuration, fleet.StrictWarningsSection...)
 }

@@ -14,7 +14,7 @@ import (
 func (a *App) UnattendedRule() *actions.Unattended {
 	rule := &actions.Unattended{Accepted: map[string][]string{"": a.Flags.Accept.keys}}
 	if !a.IsStrict() && a.Flags.Reason != "" {
-		rule.Passes = func(id string) bool { return !containers.NeedsItsKey(id) }
+		rule.Passes = func(id string) bool { return actions.HarmOf(id) == actions.HarmRisk && !containers.NeedsItsKey(id) }
 	}
 	return rule
 }

@@ -36,13 +36,13 @@ func TestAcceptPassesOnlyWhatItNames(t *testing.T) {
 	b.prints(t, "containers stop dev/web test/ショップ🛒 --yes --reason x", 0, "warn: the targets span 2 environments")
 }
 
-func TestInitProposesStrictWarningsOnlyToAPerson(t *testing.T) {
+func TestInitAlwaysProposesStrictWarnings(t *testing.T) {
 	t.Parallel()
 	b := newBench(t)
 	for _, c := range []struct {
-		terminal, want bool
-		flag           string
-	}{{true, true, "--yes=false"}, {true, false, "--yes"}, {false, false, "--yes=false"}} {
+		terminal bool
+		flag     string
+	}{{true, "--yes=false"}, {true, "--yes"}, {false, "--yes=false"}} {
 		var out, errOut bytes.Buffer
 		path := filepath.Join(t.TempDir(), fleet.FileName)
 		a := b.app(&out, &errOut, "", "init", path, "--dry-run", c.flag)
@@ -53,8 +53,8 @@ func TestInitProposesStrictWarningsOnlyToAPerson(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if f.StrictWarnings != c.want {
-			t.Errorf("%+v: strict_warnings is %t", c, f.StrictWarnings)
+		if !f.StrictWarnings {
+			t.Errorf("%+v: got no strict_warnings, want it", c)
 		}
 	}
 }

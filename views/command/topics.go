@@ -72,7 +72,8 @@ overrides a blocking guard. Both reasons are recorded.
 
 In a script, add --accept none, or --accept KEY,KEY for the warnings that you expect.
 Any other warning then stops the plan. Without --accept, --reason accepts
-every warning, unless ringside.yaml has strict_warnings: true.`
+downtime, unless ringside.yaml has strict_warnings: true. It never accepts a leak, or
+a loss of data that the command did not ask for.`
 
 // keysText formats the key table for a terminal.
 func keysText() string {

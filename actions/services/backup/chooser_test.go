@@ -182,7 +182,7 @@ func TestLatestWarnsOfABackupOfAServerThatAwaitsItsRestore(t *testing.T) {
 	for restore, wantsWarning := range map[string]bool{"": true, "run": false} {
 		var found services.Findings
 		from.judgeChoice(&found, newShop(fleet.Backups{}), record.History{Releases: []record.Release{{At: built}}, Restore: record.Restore{Run: restore}}, empty.Began)
-		if warns := len(found) == 1 && found[0].Level == actions.Warn && found[0].NeedsKey && strings.Contains(found[0].Text, old.Name); warns != wantsWarning {
+		if warns := len(found) == 1 && found[0].Level == actions.Warn && actions.HarmOf(found[0].ID()) == actions.HarmLoss && strings.Contains(found[0].Text, old.Name); warns != wantsWarning {
 			t.Errorf("after the restore %q: got %+v, want a warning: %t", restore, found, wantsWarning)
 		}
 	}
@@ -228,7 +228,7 @@ func TestLatestWarnsOfDataThatHasShrunk(t *testing.T) {
 	var found services.Findings
 	from.judgeChoice(&found, newShop(fleet.Backups{}), record.History{}, drained.Began)
 	want := fmt.Sprintf("db, the first has %s in this backup, and had %s in %s", human.Size(900), human.Size(92e3), full.Name)
-	if len(found) != 1 || found[0].ID() != "restore/shrunk" || !found[0].NeedsKey || !strings.Contains(found[0].Text, want) {
+	if len(found) != 1 || found[0].ID() != "restore/shrunk" || !strings.Contains(found[0].Text, want) {
 		t.Errorf("got %+v, want a warning that needs its key, with %q", found, want)
 	}
 }

@@ -258,7 +258,6 @@ func (from source) judgeChoice(t *services.Findings, s fleet.Service, h record.H
 	}
 	if from.shrunk != nil {
 		t.Add("restore/shrunk", actions.Warn, s.Name, "may not get all its data back: %s. If that data was lost, restore the earlier backup by its name", strings.Join(from.shrunk, "; "))
-		requireKey(t)
 	}
 	if from.passedOver != nil {
 		t.Lead("restore/passes-over", s.Name, "skips newer backups: %s", human.Few(from.passedOver, 3))
@@ -268,7 +267,6 @@ func (from source) judgeChoice(t *services.Findings, s fleet.Service, h record.H
 	}
 	if old, isFound := from.findLastOfOldServer(h); isFound {
 		t.Add("restore/new-server", actions.Warn, s.Name, "may not get its old data back: this backup was made after its server was rebuilt. The last one from before that is %s", old.Name)
-		requireKey(t)
 	}
 	if from.isOfFormerServer(h) {
 		t.Add("restore/old-server", actions.Warn, s.Name, "may lose what users wrote here: another server made this backup, after the data had moved to this one. To choose another backup: %s", adviseList(s))
@@ -282,9 +280,6 @@ func (from source) judgeChoice(t *services.Findings, s fleet.Service, h record.H
 		t.Unseen("restore/offsite-unread", level, s.Name, "whether a newer backup is off-site: %v", from.unread)
 	}
 }
-
-// requireKey keeps a script from passing the last finding with --yes alone.
-func requireKey(t *services.Findings) { (*t)[len(*t)-1].NeedsKey = true }
 
 // judgeRoom adds up what a restore writes on this machine. It takes the current data to be as large as the backup's.
 func (p *restoring) judgeRoom(ctx context.Context, t *services.Findings, w services.World, s fleet.Service, from source) {
