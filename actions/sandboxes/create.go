@@ -55,7 +55,6 @@ func (o order) assemble(set *sandbox.Set) (*actions.Plan, error) {
 		return isBuilt(ctx)
 	}
 	start, startedOnce := once(c.start)
-	await, ready := once(c.await)
 	steps := []actions.Step{
 		{Key: "reserve", Name: "reserve " + t.String() + " for " + c.lease.Owner, Do: reserve, Done: isReserved},
 		{Key: "create", Name: "create " + o.Makes, Do: c.build, Done: isBuilt},
@@ -74,12 +73,12 @@ func (o order) assemble(set *sandbox.Set) (*actions.Plan, error) {
 	}
 	if o.Revision != nil {
 		steps[0] = c.updateStep()
-		steps[1].Do = c.withReloads(start)
+		steps = append(steps, c.reloadStep())
 	}
 	if o.Wait {
-		steps = append(steps, actions.Step{Key: "healthy", Name: "wait until " + t.String() + " is healthy", Looks: true, Do: await,
-			Done: func(context.Context) (bool, error) { return ready(), nil }, Undo: func(context.Context, actions.Progress) error { return nil },
-			Undone: func(context.Context) (bool, error) { return true, nil }})
+		steps = append(steps, lookStep("healthy", "wait until "+t.String()+" is healthy", c.await))
+	} else if c.Provider.Target().Kind == fleet.KindEngine {
+		steps = append(steps, lookStep("running", "check that no container of "+t.String()+" has failed", c.checkRunning))
 	}
 	for _, s := range steps {
 		s.Target, s.Timeout = t, createLimit
@@ -92,6 +91,20 @@ func (o order) assemble(set *sandbox.Set) (*actions.Plan, error) {
 		p.Outcome = "The containers that have changed are down while they are replaced. The sandbox keeps its volumes and its address."
 	}
 	return p, nil
+}
+
+// lookStep returns a step that changes nothing, and is done once look has passed.
+func lookStep(key, name string, look func(context.Context) error) actions.Step {
+	do, hasPassed := once(look)
+	return actions.Step{
+		Key:    key,
+		Name:   name,
+		Looks:  true,
+		Do:     do,
+		Done:   func(context.Context) (bool, error) { return hasPassed(), nil },
+		Undo:   func(context.Context, actions.Progress) error { return nil },
+		Undone: func(context.Context) (bool, error) { return true, nil },
+	}
 }
 
 func (c creation) startEffects() []actions.Effect {
@@ -234,6 +247,36 @@ func (c creation) start(ctx context.Context) error {
 
 // writesOutside is false if the sandbox is known to use nothing outside itself.
 func (c creation) writesOutside() bool { return c.recipe == nil || c.recipe.Outlets() != nil }
+
+// Times of an "up" that does not wait for health.
+const (
+	earlyExit    = time.Second // for so long, no part may fail
+	restartLimit = time.Minute // for a part that crashes until another, such as its database, has started
+)
+
+// checkRunning fails if a part fails right after its start, and does not recover. One that is still starting passes.
+func (c creation) checkRunning(ctx context.Context) error {
+	s, _, err := c.Read(ctx)
+	if err != nil {
+		return err
+	}
+
+	began := time.Now()
+	for wellSince := began; ; {
+		pause := 50 * time.Millisecond
+		_, err := c.Provider.Awaited(ctx, s)
+		switch {
+		case errors.Is(err, sandbox.ErrRestarting) && time.Since(began) < restartLimit:
+			pause = time.Second // each such answer reads its log
+			wellSince = time.Now().Add(pause)
+		case err != nil, time.Since(wellSince) >= earlyExit:
+			return err
+		}
+		if err := retry.Sleep(ctx, pause); err != nil {
+			return err
+		}
+	}
+}
 
 // await waits until every part is ready, and fails as soon as one cannot become ready.
 func (c creation) await(ctx context.Context) error {

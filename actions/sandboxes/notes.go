@@ -4,11 +4,13 @@ import (
 	"ringside/actions"
 	"ringside/actions/services"
 	"ringside/actions/services/exposure"
+	"ringside/backends/docker"
 	"ringside/backends/fleet/advice"
 	"ringside/backends/sandbox"
 )
 
-// noteExposure names the database ports that a new sandbox opens, and what its builds leave in their images.
+// noteExposure names the database ports that a template opens on purpose, and warns of what its builds
+// leave in their images.
 func (b *planner) noteExposure(s *sandbox.Sandbox, recipe sandbox.Recipe) {
 	var t services.Findings
 	e, _ := b.set.Engine(s.RunsOn.Name) // an instance has no members
@@ -19,7 +21,11 @@ func (b *planner) noteExposure(s *sandbox.Sandbox, recipe sandbox.Recipe) {
 		for _, port := range m.OpenDatabasePorts {
 			b.say("database-port", actions.Note, s, "%s opens its database port %d to everyone who can reach %s; keep a password on it, or bind it to 127.0.0.1", m.Service, port, s.RunsOn.Name)
 		}
-		exposure.NoteBuild(b.ctx, &t, s.Target().String(), m.Supply.Build, nil, "")
+		var running *docker.Container // what it has already is no new leak
+		if m.Supply.Build != nil && recipe.Revision != nil {
+			running, _ = e.Get(b.ctx, m.Name)
+		}
+		exposure.JudgeBuild(b.ctx, &t, s.Target().String(), m.Supply.Build, e, running)
 		services.BaseCheck{Fleet: b.set.Fleet, Engine: e, Subject: s.Target().String()}.JudgePart(b.ctx, &t, m.Supply.Build)
 	}
 	b.findings = append(b.findings, t...)

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/moby/moby/api/types/network"
+
 	"ringside/actions"
 	plans "ringside/actions/sandboxes"
 )
@@ -98,4 +100,66 @@ func TestACrashLoopEndsTheWaitForHealth(t *testing.T) {
 		err = steps[len(steps)-1].Do(t.Context(), nil)
 	}
 	contains(t, err.Error(), "db exited with code 1")
+}
+
+func TestUpFailsForAContainerThatHasFailed(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.writeTemplate("restart: 'no'")
+	b := w.bastion()
+	b.do(plans.UpID, "name", "one", "engine", "a")
+	steps := b.planned(plans.UpID, "name", "one").Steps
+
+	w.Engine("a").Crash("one-db-1")
+	contains(t, fmt.Sprint(steps[len(steps)-1].Do(t.Context(), nil)), "db exited with code 1")
+}
+
+func TestUpPassesAContainerThatRecovers(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.writeTemplate("restart: always")
+	b := w.bastion()
+	b.do(plans.UpID, "name", "one", "engine", "a")
+	steps := b.planned(plans.UpID, "name", "one").Steps
+
+	w.Engine("a").Crash("one-db-1")
+	w.must(steps[len(steps)-1].Do(t.Context(), nil))
+}
+
+func TestABuildWithPrivateFilesNeedsItsKey(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	files := map[string]string{"eval.yaml": "services: {web: {build: .}}", "Dockerfile": "FROM scratch\nCOPY . /www/\n", ".env": "SECRET_KEY=planted1key\n"}
+	b := w.bastion()
+	for ignored, want := range map[string]bool{"": true, ".env": false} {
+		files[".dockerignore"] = ignored
+		w.write(files)
+		if p := b.planned(plans.UpID); slices.ContainsFunc(p.Findings, p.NeedsKey) != want {
+			t.Errorf("ignoring %q: want a warning that needs its key: %t, got:\n%s", ignored, want, said(p.Findings))
+		}
+	}
+}
+
+// Promise (secrets): A sandbox publishes a database only on loopback, unless its template names an address.
+func TestADatabaseIsPublishedOnLoopback(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	b := w.bastion()
+	for i, c := range []struct{ port, inside, want string }{
+		{"6379:6379", "6379/tcp", "127.0.0.1"},
+		{"0.0.0.0::6379", "6379/tcp", "0.0.0.0"},
+		{"8080", "8080/tcp", "0.0.0.0"},
+	} {
+		name := fmt.Sprint("box", i)
+		w.writeTemplate("ports: ['" + c.port + "']")
+		notes := b.do(plans.UpID, "name", name, "engine", "a")
+
+		bindings := inspect(t, w.Engine("a").Address(), name+"-db-1").HostConfig.PortBindings[network.MustParsePort(c.inside)]
+		if len(bindings) != 1 || bindings[0].HostIP.String() != c.want {
+			t.Errorf("%s: got %v, want the address %s", c.port, bindings, c.want)
+		}
+		if isNamed := strings.Contains(notes, "only on 127.0.0.1"); isNamed != (c.want == "127.0.0.1") {
+			t.Errorf("%s: the plan says:\n%s", c.port, notes)
+		}
+	}
 }

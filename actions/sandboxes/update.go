@@ -152,22 +152,24 @@ func (c creation) update(ctx context.Context, p actions.Progress) error {
 	return c.Revise(ctx, r, c.lease, p.Log)
 }
 
-// withReloads has the sandbox's own proxies follow the replaced containers, once start has given those addresses.
-func (c creation) withReloads(start func(context.Context, actions.Progress) error) func(context.Context, actions.Progress) error {
-	return func(ctx context.Context, p actions.Progress) error {
-		if err := start(ctx, p); err != nil {
+// reloadStep has the sandbox's own proxies follow the replaced containers, once their start has given them addresses.
+func (c creation) reloadStep() actions.Step {
+	hasReloaded := false
+	return actions.Step{
+		Key:   "reload",
+		Name:  "reload its proxies, if an address has changed",
+		Final: "the proxies have the new addresses",
+		Done:  func(context.Context) (bool, error) { return hasReloaded, nil },
+		Do: func(ctx context.Context, p actions.Progress) error {
+			before := proxies.Before{Addresses: proxies.Addresses{}, Sandbox: c.lease.Name}
+			for _, r := range c.Revision.Replaces {
+				before.Addresses[r.Name] = c.addresses[r.Name] // unknown after a resume
+			}
+
+			e, _ := c.Set.Engine(c.Items[0].Target.Scope)
+			err := proxies.Follow(ctx, e, before, p.Log)
+			hasReloaded = err == nil
 			return err
-		}
-
-		before := proxies.Before{Addresses: proxies.Addresses{}, Sandbox: c.lease.Name}
-		for _, r := range c.Revision.Replaces {
-			before.Addresses[r.Name] = c.addresses[r.Name] // unknown after a resume
-		}
-
-		e, _ := c.Set.Engine(c.Items[0].Target.Scope)
-		if err := proxies.Follow(ctx, e, before, p.Log); err != nil {
-			p.Note(actions.Notes{actions.NoteVerdict: {"Check " + c.lease.Name + ": " + sanitize.Line(err.Error())}})
-		}
-		return nil
+		},
 	}
 }

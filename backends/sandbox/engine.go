@@ -234,8 +234,9 @@ func (e engine) await(ctx context.Context, s *Sandbox, p Part, need compose.Depe
 	return nil
 }
 
-// Awaited passes over a service that has failed if all that depend on it can do without it.
-func (e engine) Awaited(ctx context.Context, s *Sandbox) (string, error) {
+// Awaited reports a service that has failed before one that is not ready. It passes over a failure if all
+// that depend on that service can do without it.
+func (e engine) Awaited(ctx context.Context, s *Sandbox) (first string, _ error) {
 	for _, p := range s.Parts {
 		if p.Kind != Container || p.copier {
 			continue
@@ -245,12 +246,19 @@ func (e engine) Awaited(ctx context.Context, s *Sandbox) (string, error) {
 				return slices.ContainsFunc(o.needs, func(d compose.Dependency) bool { return d.Service == p.service && d.Required == required })
 			})
 		}
-		if waits, err := e.awaited(ctx, p, false); waits != "" || errors.As(err, new(*fleet.Error)) || err != nil && (wanted(true) || !wanted(false)) {
-			return waits, err
+
+		waits, err := e.awaited(ctx, p, false)
+		isOptional := wanted(false) && !wanted(true)
+		if errors.As(err, new(*fleet.Error)) || (err != nil && !isOptional) {
+			return "", err
 		}
+		first = cmp.Or(first, waits)
 	}
-	return "", nil
+	return first, nil
 }
+
+// ErrRestarting marks the failure of a container that its restart policy starts again.
+var ErrRestarting = errors.New("is restarting")
 
 // awaited returns the reason a container is not ready yet. A container that exited with
 // code 0 is treated as a finished job, and counts as ready.
@@ -261,7 +269,10 @@ func (e engine) awaited(ctx context.Context, p Part, toExit bool) (string, error
 		return "", err
 	case c.State == docker.Exited && c.ExitCode == 0:
 		return "", nil
-	case c.State == docker.Exited, c.State == docker.Dead, c.State == docker.Restarting && c.ExitCode != 0 && !toExit:
+	case c.State == docker.Restarting && c.ExitCode != 0 && !toExit:
+		e.KeepLog(ctx, c.ID, p.service)
+		return "", advice.Errorf("%s exited with code %d, and %w; see %s", p.service, c.ExitCode, ErrRestarting, advice.Command("containers logs", c.Engine+"/"+c.Name))
+	case c.State == docker.Exited, c.State == docker.Dead:
 		e.KeepLog(ctx, c.ID, p.service)
 		return "", advice.Errorf("%s exited with code %d; see %s", p.service, c.ExitCode, advice.Command("containers logs", c.Engine+"/"+c.Name))
 	case c.Health == docker.Unhealthy:

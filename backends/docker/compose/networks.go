@@ -225,6 +225,11 @@ func fixedPort(p types.ServicePortConfig) bool { return p.Published != "" && p.P
 
 // publish publishes each container port on any free port of the engine.
 func (c *conversion) publish(listed []network.Port) {
+	var private []string
+	if c.s, private = withDatabasesOnLoopback(c.s); private != nil && !c.out.HostNetwork() {
+		c.note("database-port", Noticeable, "its database port %s is published only on 127.0.0.1; to reach it from another machine, give it an address, as in 0.0.0.0::%s", fleet.Fold(private), private[0])
+	}
+
 	var moved []string
 	for i, p := range c.s.Ports {
 		if c.out.Host.PortBindings == nil {
