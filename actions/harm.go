@@ -25,6 +25,7 @@ var harms = map[string]Harm{
 	"compose/copy-written":      HarmLoss,
 	"data/adopted":              HarmLoss,
 	"data/conflict":             HarmLoss,
+	"data/discarded":            HarmLoss,
 	"data/layer":                HarmLoss,
 	"data/left":                 HarmLoss,
 	"data/moved":                HarmLoss,

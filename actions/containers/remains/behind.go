@@ -86,24 +86,6 @@ func PlanHandover(ctx context.Context, e *docker.Engine, c *docker.Container) Le
 	return l
 }
 
-// FindData returns the places of the databases and users' data that a container has outside volumes.
-func FindData(ctx context.Context, e *docker.Engine, c *docker.Container) ([]string, error) {
-	left, err := e.Left(ctx, c.ID)
-	if err != nil {
-		return nil, err
-	}
-	rule, starts, err := findRule(ctx, e, c, left)
-	if err != nil {
-		return nil, err
-	}
-
-	files, err := layer.Select(left, rule.isData)
-	if found := measure(ctx, planLimit, e, c.ID, files, starts); len(found.Tops) > 0 { // empty directories are no data
-		return files.Places(), nil
-	}
-	return nil, err
-}
-
 // readLegacy has a finding if the files are unknown.
 func readLegacy(ctx context.Context, e *docker.Engine, c *docker.Container) (l Legacy, _ docker.Left) {
 	l = Legacy{subject: c.Engine + "/" + c.Name, Rule: Rule{IsRead: true}}
@@ -122,6 +104,13 @@ func readLegacy(ctx context.Context, e *docker.Engine, c *docker.Container) (l L
 
 // findRule looks for what a path alone does not show: databases, and the configs that Compose has copied in.
 func findRule(ctx context.Context, e *docker.Engine, c *docker.Container, left docker.Left) (Rule, map[string]layer.Start, error) {
+	r, starts, err := findDatabases(ctx, e, c, left)
+	r.Configs = findConfigs(ctx, e, c, starts)
+	return r, starts, err
+}
+
+// findDatabases returns a rule without configs.
+func findDatabases(ctx context.Context, e *docker.Engine, c *docker.Container, left docker.Left) (Rule, map[string]layer.Start, error) {
 	r := Rule{IsRead: true}.For(e, c)
 	own, _ := layer.Select(left, mayBeDatabase) // its roots are not used
 	starts, err := own.Only(mayBeUsers).ReadStarts(ctx, e, c.ID)
@@ -132,8 +121,6 @@ func findRule(ctx context.Context, e *docker.Engine, c *docker.Container, left d
 			r.Extra = append(r.Extra, db.Directory)
 		}
 	}
-
-	r.Configs = findConfigs(ctx, e, c, starts)
 	return r, starts, err
 }
 

@@ -100,10 +100,11 @@ type saver struct {
 	isForOffsite      bool
 	isBesideLiveData  bool
 
-	spares   *spares // nil if no backup may give way to this one
-	draft    *draft
-	gaps     []Gap
-	watchdog *docker.Watchdog // of the container of withFiles, once that has copies of databases
+	spares    *spares // nil if no backup may give way to this one
+	draft     *draft
+	gaps      []Gap
+	unmounted []string         // the data outside volumes that is no gap
+	watchdog  *docker.Watchdog // of the container of withFiles, once that has copies of databases
 }
 
 func itemsOf(sources []data.Source) (items []Item) {
@@ -178,7 +179,7 @@ func (s *saver) beginManifest(ctx context.Context, now time.Time) Manifest {
 	m.Release, m.LiveRun = readLiveRelease(ctx, s.world, s.service)
 	m.Jobs = s.found.History.JobsOnData()
 	m.NewServerSince = findNewServerSince(s.found.History)
-	m.LeftOut = listLeftOut(ctx, s.found)
+	m.LeftOut = append(listLeftOut(ctx, s.found), s.unmounted...)
 	m.BeforeMigration = s.isBeforeMigration
 	m.ForOffsite = s.isForOffsite
 
@@ -247,11 +248,16 @@ func (s *saver) addUnreachable(ctx context.Context) {
 	}
 
 	unmounted, err := s.found.FindUnmounted(ctx)
-	for _, name := range unmounted {
-		s.gaps = append(s.gaps, Gap{Name: name, Text: "the database " + name + ", which is in no volume, and is deleted with its container", Cure: byExcept})
+	for _, u := range unmounted {
+		const why = ", which is in no volume, and is deleted with its container"
+		if u.IsSQLite {
+			s.gaps = append(s.gaps, Gap{Name: u.Name, Text: "the database " + u.Name + why, Cure: byExcept})
+		} else {
+			s.unmounted = append(s.unmounted, "the data in "+u.Name+why)
+		}
 	}
 	if err != nil {
-		s.pr.Log("not checked: whether a database is outside the volumes: %v", err)
+		s.unmounted = append(s.unmounted, "any data outside volumes; the containers' files could not be read: "+fleet.Reason(err))
 	}
 }
 

@@ -225,3 +225,29 @@ func FindExternalVolumes(ctx context.Context, s fleet.Service, h record.History)
 	}
 	return volumes
 }
+
+// checkDiscarded begins to look for the data that the live containers have outside volumes.
+func checkDiscarded(ctx context.Context, f *facts) (wait func() services.Findings) {
+	mountsOf := func(engine, role string) []docker.Storage {
+		i := slices.Index(f.engines, engine)
+		if i < 0 {
+			return nil
+		}
+		at := f.onEngines[i]
+		if k := slices.IndexFunc(at.roles, func(p part) bool { return p.role.Name == role }); k >= 0 {
+			return at.roles[k].Storage()
+		}
+		if role == "" {
+			return at.web.Storage()
+		}
+		return nil
+	}
+
+	check := data.DiscardCheck{
+		Service:    f.service,
+		Project:    cmp.Or(f.service.Compose.Project, f.state.History.ComposeProject(), f.onEngines[0].web.Project),
+		History:    f.state.History,
+		KeepsUsers: !f.hasFlag("swap"),
+	}
+	return check.Begin(ctx, data.ListReplaced(f.World, f.state, mountsOf))
+}

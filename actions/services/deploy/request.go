@@ -89,6 +89,9 @@ func (d *deployment) prepare(ctx context.Context, env *actions.Env, s fleet.Serv
 		return nil, err
 	}
 
+	awaitDiscarded := checkDiscarded(ctx, f)
+	defer awaitDiscarded()
+
 	checked := results{Findings: findings}
 	if err := checked.checkRelease(ctx, f); err != nil {
 		return nil, err
@@ -99,6 +102,7 @@ func (d *deployment) prepare(ctx context.Context, env *actions.Env, s fleet.Serv
 	if err := checked.checkRollout(ctx, f); err != nil {
 		return nil, err
 	}
+	checked.merge(awaitDiscarded())
 
 	plan, err := d.plan(env, f.service, newParams(f, checked))
 	if err != nil {

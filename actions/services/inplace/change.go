@@ -71,6 +71,9 @@ func (r *run) checkReadyToClose(ctx context.Context, now state, to *storedReleas
 	if err := r.requireImages(ctx, to); err != nil {
 		return err
 	}
+	if err := r.checkNothingDiscarded(ctx, now, to); err != nil {
+		return err
+	}
 
 	needsCopy := !r.plan.isRollback() || (r.plan.Restore != "" && !r.plan.Ends)
 	if err := r.data.takeInventory(ctx, now); err != nil && needsCopy {

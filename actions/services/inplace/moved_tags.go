@@ -18,10 +18,10 @@ import (
 // resolveLimit keeps a silent registry from holding up the plan.
 const resolveLimit = 5 * time.Second
 
-// noteMovedTags names the parts whose pull brings another image under the same name.
-func (p *planner) noteMovedTags(ctx context.Context, d *definition, live *record.Layout) {
+// noteMovedTags names and returns the parts whose pull brings another image under the same name.
+func (p *planner) noteMovedTags(ctx context.Context, d *definition, live *record.Layout) (parts []string) {
 	if actions.WantsOnlyBlocks(ctx) {
-		return
+		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, resolveLimit)
 	defer cancel()
@@ -51,8 +51,10 @@ func (p *planner) noteMovedTags(ctx context.Context, d *definition, live *record
 			p.AddOnce("image/unchecked", actions.Note, p.service.Name, "the pull of %s may bring another image: %s", m.Named, fleet.Reason(errs[i]))
 		} else if hasMoved[i] {
 			p.Lead("image/moved", p.service.Name, "the tag %s has moved: this image differs from the live one", m.Named)
+			parts = append(parts, m.Name)
 		}
 	}
+	return parts
 }
 
 func normalizeImage(image string) string {

@@ -72,9 +72,10 @@ func (p *planner) planDeploy(ctx context.Context) error {
 		}
 	}
 	p.ComposeNotes(p.service, d.Notes)
-	p.noteMovedTags(ctx, d, live)
+	movedTags := p.noteMovedTags(ctx, d, live)
 	p.judgeChanges(ctx, d, live)
 	p.followUpgrades(p.now.History, &d.Document)
+	p.checkDiscardedByDeploy(ctx, d, movedTags)
 	p.judgeData(ctx, d)
 	p.judgeDatabases(ctx, d)
 	p.judgeProxies(ctx, d, live)

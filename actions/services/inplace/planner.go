@@ -34,7 +34,8 @@ type planner struct {
 	adopted *record.Layout // what "docker compose up" has started, or nil
 	plan    params
 
-	publishedDatabase string // see findPublishedDatabase
+	publishedDatabase string                   // see findPublishedDatabase
+	awaitDiscarded    func() services.Findings // see checkDiscarded
 }
 
 func (strategy Strategy) newPlanner(ctx context.Context, env *actions.Env, s fleet.Service, kind string, args actions.Args) (p *planner, err error) {
@@ -259,6 +260,10 @@ func (p *planner) finish(ctx context.Context) (*actions.Plan, error) {
 		}
 	}
 
+	if p.plan.Kind != deployID && p.plan.movesUsers() {
+		p.checkDiscardedByStored(ctx)
+	}
+
 	var ending string
 	if p.now.Change.IsUnfinished() && (p.plan.Swap != nil || p.plan.Kind == swapID) {
 		ending = p.planEnding(ctx)
@@ -275,6 +280,9 @@ func (p *planner) finish(ctx context.Context) (*actions.Plan, error) {
 		p.Include(services.CheckRestore(p.service, record.History{Restore: p.now.Restore})) // it completes that of a change itself
 	}
 	p.plan.Takeover = lock.Lock{World: p.world, Service: p.service, Back: p.Back, Deploys: p.plan.Kind == deployID, Rival: p.plan.Rival}.Check(ctx, &p.Findings, p.env)
+	if p.awaitDiscarded != nil {
+		p.Include(p.awaitDiscarded())
+	}
 
 	plan, err := newRun(p.server, p.plan).buildPlan(p.env)
 	if err != nil {

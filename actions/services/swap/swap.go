@@ -204,6 +204,8 @@ func (a *way) build(ctx context.Context, env *actions.Env, targets []fleet.Targe
 	if !a.hold {
 		p.Hold, p.Keep, p.Back = 0, nil, true
 	}
+	awaitDiscarded := p.checkDiscarded(ctx, services.Without{World: a.World, Deaf: p.Deaf}, st, seen)
+	defer awaitDiscarded()
 	if p.Release, err = holdsOn(ctx, env, st.Colour(to)); err != nil && !p.Back {
 		return nil, err
 	}
@@ -243,6 +245,7 @@ func (a *way) build(ctx context.Context, env *actions.Env, targets []fleet.Targe
 	}
 	t.Include(services.CheckRestore(s, st.History))
 	p.Takeover = p.readLocksAndVariables(ctx, env, services.Without{World: a.World, Deaf: p.Deaf}, &t, st)
+	t.Include(awaitDiscarded())
 	plan, err := a.plan(env, s, p)
 	if err == nil {
 		plan.Findings = t

@@ -5,7 +5,9 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"path"
 	"slices"
+	"strings"
 
 	"ringside/backends/docker"
 )
@@ -100,4 +102,43 @@ func (s Files) FindDifferent(ctx context.Context, e *docker.Engine, id, other st
 		}
 	}
 	return names, cmp.Or(unread, err)
+}
+
+// Copy is where another container may have the files of a directory.
+type Copy struct{ From, Container, To string }
+
+func (c Copy) pathOf(name string) string { return path.Join(c.To, strings.TrimPrefix(name, c.From)) }
+
+// AreIn reports whether a copy has all files of a container, with the same content. If it is true with an error,
+// the copy has a sample of the files, but their content is unknown.
+func (s Files) AreIn(ctx context.Context, e *docker.Engine, id string, c Copy) (bool, error) {
+	names := s.Leaves()
+	copies := Files{added: map[string]bool{}}
+	for _, name := range names {
+		copies.added[c.pathOf(name)] = true
+	}
+	for _, root := range s.Roots {
+		if isWithin(c.From, root) {
+			root = c.From
+		}
+		copies.Roots = append(copies.Roots, c.pathOf(root))
+	}
+
+	sample, err := copies.ReadStarts(ctx, e, c.Container)
+	isAbsent := func(start Start) bool { return start.header.Name == "" }
+	if err != nil || len(sample) == 0 || slices.ContainsFunc(slices.Collect(maps.Values(sample)), isAbsent) {
+		return false, err
+	}
+
+	theirs, err := copies.readSums(ctx, e, c.Container)
+	if err != nil {
+		return true, err
+	}
+	if slices.ContainsFunc(names, func(name string) bool { return theirs[c.pathOf(name)] == "" }) {
+		return false, nil
+	}
+
+	own, err := s.readSums(ctx, e, id)
+	differs := func(name string) bool { return own[name] != "" && own[name] != theirs[c.pathOf(name)] }
+	return !slices.ContainsFunc(names, differs), err
 }

@@ -20,13 +20,23 @@ const measureBytes = 64 << 20
 
 // Inventory has the sizes of some entries, without the directories.
 type Inventory struct {
-	files Files
-	sizes map[string]int64 // -1 if unknown
+	files   Files
+	sizes   map[string]int64 // -1 if unknown
+	headers map[string]*tar.Header
 }
+
+// HasFile is false for a directory, a socket and a file that is gone, as far as the entries were measured.
+func (inv Inventory) HasFile(name string) bool {
+	_, isListed := inv.sizes[name]
+	return isListed
+}
+
+// Header returns that of an entry, or nil if it was not measured.
+func (inv Inventory) Header(name string) *tar.Header { return inv.headers[name] }
 
 // List returns the entries unmeasured, so it counts empty directories too.
 func (s Files) List() Inventory {
-	inv := Inventory{files: s, sizes: map[string]int64{}}
+	inv := Inventory{files: s, sizes: map[string]int64{}, headers: map[string]*tar.Header{}}
 	for _, name := range s.Leaves() {
 		inv.sizes[name] = -1
 	}
@@ -51,6 +61,7 @@ func (s Files) Measure(ctx context.Context, e *docker.Engine, id string, starts 
 }
 
 func (inv Inventory) add(name string, h *tar.Header) {
+	inv.headers[name] = h
 	if h.Typeflag == tar.TypeDir {
 		delete(inv.sizes, name)
 	} else {

@@ -113,6 +113,20 @@ func (s Files) Only(matches func(name string) bool) Files {
 	return part
 }
 
+// OnlyLeaves is Only for a test of the files. It keeps the directories around those that match.
+func (s Files) OnlyLeaves(matches func(name string) bool) Files {
+	isKept := map[string]bool{}
+	for _, name := range s.Leaves() {
+		if !matches(name) {
+			continue
+		}
+		for ; !isKept[name]; name = path.Dir(name) {
+			isKept[name] = true
+		}
+	}
+	return s.Only(func(name string) bool { return isKept[name] })
+}
+
 // Leaves returns the files and the empty directories, sorted.
 func (s Files) Leaves() []string {
 	isParent := map[string]bool{}
@@ -127,6 +141,9 @@ func (s Files) Has(name string) bool {
 	_, isEntry := s.added[name]
 	return isEntry
 }
+
+// IsAdded reports whether the image lacks an entry.
+func (s Files) IsAdded(name string) bool { return s.added[name] }
 
 // Top returns a file's highest ancestor that is not in the image, or the file itself.
 func Top(name string, added map[string]bool) string {
