@@ -26,6 +26,10 @@ const (
 	Migrating   AccessMode = "migrates"
 	Overwriting AccessMode = "overwrites"
 	Stopping    AccessMode = "stops" // or deletes
+
+	// These two concern only each other, and a command never waits.
+	Commanding AccessMode = "runs a command in"
+	Closing    AccessMode = "closes" // stops a container once its commands have ended
 )
 
 // accessMode returns "" for an effect that can run beside anything.
@@ -38,6 +42,10 @@ func (e Effect) accessMode() AccessMode {
 		return Overwriting
 	case e.Manner == ToMigrate:
 		return Migrating
+	case e.Manner == AfterCommands:
+		return Closing
+	case e.Is(RunsCommand, fleet.KindContainer):
+		return Commanding
 	case e.Verb == Uses:
 		return Reading
 	case e.Verb == TakesDown, e.Verb == Destroys:

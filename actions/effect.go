@@ -76,6 +76,9 @@ const (
 // ToMigrate is the manner of Uses for a job that may alter the data.
 const ToMigrate Manner = "migration"
 
+// AfterCommands is the manner of Uses for a container that a plan stops only once other runs' commands in it have ended.
+const AfterCommands Manner = "after commands"
+
 // ByCommand is the manner of Drains and PutsBack for a user's command, whose result no reading shows.
 const ByCommand Manner = "command"
 

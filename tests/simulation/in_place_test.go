@@ -286,6 +286,7 @@ func TestADeployThatCannotGoOnReopensTheSite(t *testing.T) {
 func TestARollbackNeverOpensAReleaseThatWasNotLive(t *testing.T) {
 	inCell(t, "", row{setup: []string{"add in-place"}}, func(c *cell) {
 		s := c.annexes[0].(*shop)
+		c.setRestorePolicy("always") // otherwise a full disk prevents the restore
 		p := c.start("aoi", strings.Fields("deploy shop "+slowJob+" --swap"), "", 0)
 		c.pass(10 * time.Second)
 		p.kill()

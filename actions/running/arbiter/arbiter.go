@@ -86,6 +86,7 @@ func (a Arbiter) newSearch(env *actions.Env, run string, accesses []actions.Acce
 		case t.Kind == fleet.KindUnit && survey.IsEngineUnit(t.Name):
 			s.wantEnginesOn(t.Scope)
 		case t.Kind != fleet.KindContainer && t.Kind != fleet.KindVolume:
+		case access.Mode == actions.Commanding && !slices.ContainsFunc(servicesOn(env.Fleet, t.Scope), isInPlace): // nobody would wait for it
 		case access.Mode != actions.Stopping || mayHoldData(env, t):
 			s.wanted[t.Scope] = append(s.wanted[t.Scope], access)
 		}
@@ -125,6 +126,8 @@ func mayHoldData(env *actions.Env, t fleet.Target) bool {
 func isStore(c *docker.Container, project string) bool {
 	return record.OfProject(c, project) && sharing.KeepsData(c)
 }
+
+func isInPlace(s fleet.Service) bool { return s.InPlace }
 
 func servicesOn(f *fleet.Fleet, engine string) (found []fleet.Service) {
 	for _, s := range f.Services {

@@ -159,3 +159,22 @@ func TestAClaimEndsUnlessItIsRenewed(t *testing.T) {
 	s.removeVoidClaims(t.Context())
 	r.expectNoClaims()
 }
+
+func TestOnlyADeployInPlaceWaitsForACommand(t *testing.T) {
+	r := newRig(t, "postgres")
+	r.env.Fleet.Services[0].InPlace = true
+
+	release := r.acquire("exec", to(actions.Commanding, "db"), nil)
+	r.expectWait(to(actions.Closing, "db"), true)
+	r.expectWait(to(actions.Closing, "stopped"), false)
+	for _, mode := range []actions.AccessMode{actions.Reading, actions.Migrating, actions.Overwriting, actions.Stopping, actions.Commanding} {
+		r.expectWait(to(mode, "db"), false)
+	}
+	release()
+	r.expectWait(to(actions.Closing, "db"), false)
+
+	release = r.acquire("deploy", slices.Concat(to(actions.Closing, "db"), to(actions.Migrating, "db")), nil)
+	r.expectWait(to(actions.Commanding, "db"), false)
+	release()
+	r.expectNoClaims()
+}

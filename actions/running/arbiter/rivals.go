@@ -107,11 +107,18 @@ func (s *search) conflictsWith(other actions.Access, on sharing.Picture) bool {
 	isDownAlready := other.Target.Kind == fleet.KindContainer && (c == nil || c.State != docker.Running)
 
 	return slices.ContainsFunc(s.wanted[other.Target.Scope], func(own actions.Access) bool {
+		if isAboutCommands(own) || isAboutCommands(other) {
+			return own.Mode == actions.Closing && other.Mode == actions.Commanding && own.Target.Name == other.Target.Name && !isDownAlready
+		}
 		if own.Mode == other.Mode || (own.Mode == actions.Stopping && isDownAlready) {
 			return false
 		}
 		return isOfWholeEngine(own) || (own.Target.Kind == other.Target.Kind && own.Target.Name == other.Target.Name)
 	})
+}
+
+func isAboutCommands(a actions.Access) bool {
+	return a.Mode == actions.Commanding || a.Mode == actions.Closing
 }
 
 func (s *search) listClaimed(ctx context.Context, engine string, on sharing.Picture) (work []actions.Rival) {

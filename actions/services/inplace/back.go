@@ -38,6 +38,7 @@ type wayBack struct {
 
 	// What an attempt has found or done before it lost its connection.
 	hadUsers, hasRestored bool
+	lacksRoom             bool // so the data has stayed as it is
 }
 
 // hasReturned is also true if the run never closed the site, or another has ended what it left unfinished.
@@ -110,6 +111,14 @@ func (b *wayBack) goBack(ctx context.Context, pr actions.Progress) error {
 	if err := b.stopNewRelease(ctx, pr, now, saved); err != nil {
 		return err
 	}
+	if b.lacksRoom && isOneWay {
+		return actions.Stale(b.adviseWithData(fmt.Errorf("%s cannot run after the contract migration, and %w", b.plan.oldName(), errNoRoomToKeep)))
+	}
+	if b.lacksRoom {
+		restores = false
+		saved = ""
+		change.Withheld = errNoRoomToKeep.Error()
+	}
 
 	b.hasRestored = b.hasRestored || restores
 	restores = b.hasRestored
@@ -160,12 +169,13 @@ func (b *wayBack) requireOldImages(ctx context.Context, now state) error {
 	return b.requireImages(ctx, old)
 }
 
-// stopNewRelease stops the new release, and puts saved data back, unless that is "".
+// stopNewRelease stops the new release, and puts saved data back, unless that is "". If there is no room to keep the
+// current data, that stays, and lacksRoom is set.
 func (b *wayBack) stopNewRelease(ctx context.Context, pr actions.Progress, now state, saved string) error {
 	kept := cmp.Or(now.layoutOf(b.plan.Was.Run), now.layoutOf(b.plan.Will.Run)) // its databases keep running
 
 	jobs, running, _ := now.listJobs()
-	err := b.journal.amend(ctx, func(c *record.Change) {
+	beginReturn := func(c *record.Change) {
 		if jobs != nil && saved == "" {
 			c.Migrated = jobs
 			c.Halted = running
@@ -175,14 +185,23 @@ func (b *wayBack) stopNewRelease(ctx context.Context, pr actions.Progress, now s
 		c.Attempt = c.Serial
 		c.Private = saved != "" && now.Change.Private
 		c.Withheld = now.Change.Withheld
-	})
+	}
+
+	err := b.journal.amend(ctx, beginReturn)
 	if err == nil {
 		err = b.stopFor(ctx, kept, now.layoutOf(b.plan.Will.Run))
 	}
 	if err == nil && saved != "" {
 		err = b.data.restore(ctx, pr, saved)
 	}
-	return err
+	if !errors.Is(err, errNoRoomToKeep) || b.plan.Restore != "" || now.Change.Restoring != "" {
+		return err
+	}
+
+	b.lacksRoom = true
+	saved = ""
+	now.Change.Withheld = errNoRoomToKeep.Error()
+	return b.journal.amend(ctx, beginReturn)
 }
 
 // reopenOldRelease gives users what they had. A first release stays stopped, with its logs.
@@ -277,10 +296,10 @@ func (b *wayBack) describeReturn(change record.Change, hasStarted, restored bool
 // downSince is zero if the site is open again.
 func (b *wayBack) abandon(ctx context.Context, pr actions.Progress, now state) (downSince time.Time, _ error) {
 	saved := now.findCopyToRestore(b.service)
-	keepsNewData := saved == "" && now.Change.Phase >= record.Shipped
 	if err := b.stopNewRelease(ctx, pr, now, saved); err != nil {
 		return downSince, err
 	}
+	keepsNewData := (saved == "" || b.lacksRoom) && now.Change.Phase >= record.Shipped
 
 	err := b.requireOldImages(ctx, now)
 	if b.plan.Migration && keepsNewData {

@@ -3,6 +3,7 @@ package inplace
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -69,6 +70,9 @@ func (r *run) checkReadyToClose(ctx context.Context, now state, to *storedReleas
 		}
 	}
 	if err := r.requireImages(ctx, to); err != nil {
+		return err
+	}
+	if err := r.awaitCommands(ctx, now); err != nil {
 		return err
 	}
 	if err := r.checkNothingDiscarded(ctx, now, to); err != nil {
@@ -157,12 +161,9 @@ func (r *run) shipNew(ctx context.Context, pr actions.Progress) error {
 		saved = now.Change.Saved
 	}
 	if saved != "" {
-		if err := r.data.restore(ctx, pr, saved); err != nil {
+		text, err := r.restoreData(ctx, pr, now, saved)
+		if err != nil {
 			return err
-		}
-		text := "The data is as " + r.plan.newName() + " left it."
-		if r.plan.KeepsJob {
-			text = "The data is restored, but still has the changes of an earlier run's job."
 		}
 		pr.Note(actions.Notes{actions.NoteVerdict: {text}})
 	}
@@ -171,6 +172,22 @@ func (r *run) shipNew(ctx context.Context, pr actions.Progress) error {
 		return err
 	}
 	return r.journal.recordPhase(ctx, record.Shipped)
+}
+
+// restoreData returns a line for the verdict. A restore that nobody has asked for gives way to a full disk.
+func (r *run) restoreData(ctx context.Context, pr actions.Progress, now state, saved string) (string, error) {
+	err := r.data.restore(ctx, pr, saved)
+	left := now.Release(r.plan.Was.Run)
+	isRequired := r.plan.Restore != "" || now.Change.Restoring != "" || (left != nil && left.Contract)
+
+	switch {
+	case errors.Is(err, errNoRoomToKeep) && !isRequired:
+		err := r.journal.amend(ctx, func(c *record.Change) { c.Withheld = errNoRoomToKeep.Error() })
+		return "The data is not restored, since " + errNoRoomToKeep.Error() + ".", err
+	case r.plan.KeepsJob:
+		return "The data is restored, but still has the changes of an earlier run's job.", err
+	}
+	return "The data is as " + r.plan.newName() + " left it.", err
 }
 
 func (r *run) launchOfNew() launch {

@@ -18,6 +18,7 @@ import (
 	"ringside/backends/docker"
 	"ringside/backends/docker/dump"
 	"ringside/backends/docker/sharing"
+	"ringside/backends/fleet"
 )
 
 // saveLimit is the size up to which files are copied while users wait. Databases are copied at any size.
@@ -157,7 +158,7 @@ func (k *dataKeeper) restore(ctx context.Context, pr actions.Progress, name stri
 
 	return k.store.open(ctx, sourcesOf(items), func(tools toolContainer) error {
 		if now.Change.Restoring != name {
-			if err := k.keepDisplaced(ctx, pr, tools, items, k.losesNothing(now, name)); err != nil {
+			if err := k.keepDisplaced(ctx, pr, tools, items, k.mayDiscard(now, name)); err != nil {
 				return err
 			}
 			if err := k.journal.amend(ctx, func(c *record.Change) { c.Restoring = name }); err != nil {
@@ -175,13 +176,20 @@ func (k *dataKeeper) restore(ctx context.Context, pr actions.Progress, name stri
 // findingNoRoom is a warning that only a step can be sure of.
 const findingNoRoom = "data/no-room"
 
-// losesNothing reports whether only the failed release can have written since a copy was made.
-func (k *dataKeeper) losesNothing(now state, saved string) bool {
-	return now.Change.MayRestore() && now.Change.Saved == saved && now.findOtherWriter() == ""
+// errNoRoomToKeep means that a restore has changed nothing.
+var errNoRoomToKeep = errors.New("the server has no room for a copy of the data that the restore replaces")
+
+// mayDiscard reports whether a restore goes on unasked without a copy of what it replaces. Only the failed release
+// must have written to that, and it must be a copy itself, or given up by "restore_data: always".
+func (k *dataKeeper) mayDiscard(now state, saved string) bool {
+	c := now.Change
+	hasNoOtherWriter := c.MayRestore() && c.Saved == saved && now.findOtherWriter() == ""
+	isCopy := c.Restoring != "" || (k.plan.Restore != "" && c.Phase == record.Returning)
+	return hasNoOtherWriter && (isCopy || k.service.RestoreData == fleet.RestoreAlways)
 }
 
-// keepDisplaced copies what a restore replaces. A migration may have filled the disk, which must not keep the site down.
-func (k *dataKeeper) keepDisplaced(ctx context.Context, pr actions.Progress, tools toolContainer, items []dataItem, losesNothing bool) error {
+// keepDisplaced copies what a restore replaces. A migration may have filled the disk.
+func (k *dataKeeper) keepDisplaced(ctx context.Context, pr actions.Progress, tools toolContainer, items []dataItem, mayDiscard bool) error {
 	displaced := "displaced/" + actions.NewID(time.Now())
 	err := tools.copyAside(ctx, displaced, items)
 	switch {
@@ -190,8 +198,8 @@ func (k *dataKeeper) keepDisplaced(ctx context.Context, pr actions.Progress, too
 		return nil
 	case !tools.lacksRoomFor(ctx, items):
 		return err
-	case !losesNothing && !actions.IsAccepted(ctx, findingNoRoom):
-		return offerWithoutCopy(errors.New("the server has no room for a copy of the data that the restore replaces"))
+	case !mayDiscard && !actions.IsAccepted(ctx, findingNoRoom):
+		return offerWithoutCopy(errNoRoomToKeep)
 	}
 	pr.Log("warning: the replaced data is not kept, because the server has no room for a copy")
 	return nil

@@ -214,6 +214,9 @@ func (r *run) changingSteps() []actions.Step {
 func (r *run) closeStep() actions.Step {
 	step := r.newStep(stepClose, "close the site, and stop what changes", r.hasReached(record.Closed), r.closeSite)
 	step.Effects = slices.Concat(actions.TakesDown.InManner(actions.WithService, r.containerTargets(r.plan.Stops)...), actions.Uses.InManner(actions.ToMigrate, r.containerTargets(r.plan.Databases)...))
+	if !r.plan.isRollback() {
+		step.Effects = append(step.Effects, actions.Uses.InManner(actions.AfterCommands, r.containerTargets(r.plan.Stops)...)...)
+	}
 	step.UndoEffects = append(r.startEffects(), actions.Effect{Verb: actions.SendsUsers, Target: r.service.Target(), Identity: r.plan.oldName()})
 
 	step.Commits = true

@@ -219,6 +219,9 @@ func (r *run) endUnfinished(ctx context.Context, pr actions.Progress) error {
 	pr.Note(actions.Notes{actions.NoteVerdict: {now.describeAbandoned(r.service)}}) // shown only if the step succeeds
 	wasClosed := !now.isReopened(r.service)
 	r.downSince, err = earlier.wayBack.abandon(ctx, pr, now)
+	if earlier.wayBack.lacksRoom {
+		pr.Note(actions.Notes{actions.NoteVerdict: {"Rolled the unfinished run " + now.Change.Run + " back first, without restoring data, since " + errNoRoomToKeep.Error() + "."}})
+	}
 	if earlier.launcher.visitor.loginAdvice != "" { // the plan could not ask a closed site
 		r.plan.Logins = logins{AtWeb: true, AtOwnProxy: true}
 	}
