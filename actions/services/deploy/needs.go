@@ -270,6 +270,10 @@ func (ck *needCheck) planCreation(ctx context.Context, n dependency, f engineFac
 		ck.Add("compose/unreachable", actions.Warn, ck.service.Name, "%s cannot reach the host %s: each release gives its containers new names; use the proxy, or strategy: in-place", n.Service, web)
 	}
 
+	if in.Host.RestartPolicy.Name == "" && n.Condition != isCompleted {
+		ck.AddOnce("compose/no-restart", actions.Note, ck.service.Name, "a reboot leaves %s stopped; add restart: unless-stopped in the Compose file", n.Service)
+	}
+
 	ck.Include(checkNameAndPorts(n, in, ck.tenants[n.Engine].Containers))
 	exposure.JudgePorts(&ck.Findings, ck.service.Name+"/"+n.Service, in.OpenDatabasePorts, nil)
 	exposure.JudgeBuild(ctx, &ck.Findings, ck.service.Name, in.Build, e, nil)

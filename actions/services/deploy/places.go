@@ -66,15 +66,28 @@ func checkDiskSpace(name string, f engineFacts) (findings services.Findings) {
 	return findings
 }
 
+// DefaultPolicy is the restart policy of a web container or a worker whose Compose file names none.
+const DefaultPolicy = "unless-stopped"
+
+// addDefaultPolicy must come after a spec's checksum, or the releases that were deployed without it would look changed.
+func addDefaultPolicy(spec *docker.Spec, role fleet.Role) {
+	isWeb := role.Name == ""
+	if spec.Host.RestartPolicy.Name == "" && (isWeb || role.Kind.Lasts()) {
+		spec.Host.RestartPolicy.Name = DefaultPolicy
+	}
+}
+
 // planWebPlaces returns the web role on each engine, with the containers that it replaces. Running ones
 // will be stopped; the others will be removed.
 func planWebPlaces(f *facts) (places []place) {
 	for i, at := range f.onEngines {
+		web := at.web.Spec
+		addDefaultPolicy(&web, fleet.Role{})
 		p := place{
 			Engine:     f.engines[i],
 			Repository: f.repository(f.engines[i]),
 			Sum:        at.web.Spec.Sum(f.run),
-			Restart:    at.web.Policy(),
+			Restart:    web.Policy(),
 			Platform:   at.web.Platform,
 			Files:      at.web.Files != nil,
 			Hostname:   at.hostname,

@@ -346,6 +346,7 @@ func (o newContainer) define(ctx context.Context) (compose.Container, error) {
 	}
 
 	spec.LimitLog(o.service.LogLimit)
+	addDefaultPolicy(&spec, o.place.Role)
 	o.addLabels(&spec, listCopies(in.Relatives))
 	o.place.mountLasting(&spec)
 	in.Spec = spec

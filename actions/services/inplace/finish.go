@@ -82,6 +82,10 @@ func (f *finisher) conclude(ctx context.Context, pr actions.Progress, live strin
 		return err
 	}
 
+	if err := f.setDefaultPolicies(ctx, live); err != nil {
+		pr.Log("warning: a reboot may leave the site stopped, since its restart policies could not be set: %v", err)
+	}
+
 	unremoved := f.removeLeftovers(ctx, pr, now, live)
 	unpruned := f.prune(ctx, now, live)
 	if err := cmp.Or(unremoved, unpruned); err != nil {

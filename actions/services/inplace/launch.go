@@ -242,21 +242,6 @@ func (l launch) describeFailedPart(ctx context.Context, names []string) string {
 	return ""
 }
 
-// restorePolicies is for the containers that Compose has only started again.
-func (l launch) restorePolicies(ctx context.Context, doc compose.Document) error {
-	now, err := l.read(ctx)
-	for _, c := range now.members {
-		service := maps.Clone(doc.Services[c.Service])
-		if service == nil || !services.IsActive(c) {
-			continue
-		}
-		condition := service.Child("deploy").Child("restart_policy").Text("condition")
-		policy := cmp.Or(map[string]string{"any": "always", "none": docker.NoRestart}[condition], condition, service.Text("restart"))
-		err = errors.Join(err, services.SetPolicy(ctx, l.engine, fleet.Target{ID: c.ID}, policy))
-	}
-	return err
-}
-
 // open lets users in.
 func (l launch) open(ctx context.Context, pr actions.Progress) error {
 	if opensByCompose := l.service.OwnProxy.Part != "" && len(l.service.Traffic) == 0; opensByCompose {

@@ -79,6 +79,7 @@ func (p *planner) planDeploy(ctx context.Context) error {
 	p.judgeData(ctx, d)
 	p.judgeDatabases(ctx, d)
 	p.judgeProxies(ctx, d, live)
+	p.notePolicies(d, live)
 	p.judgeNeighbours(ctx, d)
 	p.judgeExposure(ctx, d)
 	p.Include(p.checkImageRoom(ctx))

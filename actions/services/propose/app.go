@@ -16,6 +16,7 @@ import (
 
 	"github.com/distribution/reference"
 
+	"ringside/actions/services/inplace"
 	"ringside/backends/base/databases"
 	"ringside/backends/docker/compose"
 	"ringside/backends/fleet"
@@ -337,14 +338,22 @@ func (app *App) findImage(parts []compose.Part) error {
 	return nil
 }
 
+// isWorker reports whether a deploy gives a part a restart policy, if its file names none.
+func (app App) isWorker(r Role) bool {
+	if app.InPlace { // such a service's roles are not written
+		return slices.Contains(r.Twins, app.Web.Name) && inplace.IsWorkerName(r.Name)
+	}
+	return r.Kind.Lasts()
+}
+
 // Remarks returns what is fine on a developer's machine, but may surprise on a server.
 func (app App) Remarks() (remarks []string) {
 	var stayDown []string
-	if !app.Web.Restarts {
+	if app.Web.NeverRestarts {
 		stayDown = append(stayDown, app.Web.Name)
 	}
 	for _, r := range app.Roles {
-		if !r.Restarts && r.Kind != fleet.Job && r.Kind != NoRole && !isOneOff(r.Part) && !isTemplate(r.Part) {
+		if !r.Restarts && !app.isWorker(r) && r.Kind != fleet.Job && r.Kind != NoRole && !isOneOff(r.Part) && !isTemplate(r.Part) {
 			stayDown = append(stayDown, r.Name)
 		}
 		if r.Kind != fleet.LongLived {
