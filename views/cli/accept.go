@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"ringside/actions"
-	"ringside/backends/fleet"
 )
 
 // AcceptFlag is --accept: the keys of the warnings that a script expects.
@@ -74,10 +73,4 @@ func (a *App) CheckAccepted(p *actions.Plan) error {
 		return nil
 	}
 	return Exitf(ExitBlocked, "nothing was started, because a warning is not accepted; to go ahead, use: --accept %s", &needed)
-}
-
-// ProposeStrictWarnings adds the setting to a new configuration.
-func (a *App) ProposeStrictWarnings(configuration []byte) []byte {
-	a.Complain("proposing strict_warnings: with --yes, a warning needs --accept")
-	return append(configuration, fleet.StrictWarningsSection...)
 }

@@ -154,7 +154,8 @@ func writeStarter(a *cli.App, q initRequest) error {
 
 // writeConfiguration writes a new file. A dry run prints it, and ends the command.
 func writeConfiguration(a *cli.App, path string, text []byte, write func(path string, text []byte) error) error {
-	text = a.ProposeStrictWarnings(text)
+	a.Complain("proposing strict_warnings: with --yes, a warning needs --accept")
+	text = append(text, fleet.StrictWarningsSection...)
 	if a.Flags.DryRun {
 		if _, err := a.Out.Write(text); err != nil {
 			return err

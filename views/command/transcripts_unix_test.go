@@ -318,5 +318,5 @@ func proposeConfiguration(t *testing.T, page string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return site.Config() + fleet.StrictWarningsSection
+	return site.Config()
 }

@@ -51,6 +51,7 @@ func (s *Site) Config() string {
 	} else {
 		t.line("environment: %s", quote(s.Environment))
 	}
+	t.line("strict_warnings: true   # with --yes, a warning needs --accept")
 	engines := s.writeServers(&t)
 
 	image := cmp.Or(s.Repository, fleet.EngineOnly+s.Name)

@@ -26,7 +26,7 @@ func firstDeploy(program, service string) string {
 
 // writeSite writes the files, and says what is in them and what is left to do.
 func writeSite(ctx context.Context, a *cli.App, config string, site *propose.Site) error {
-	text := a.ProposeStrictWarnings([]byte(site.Config()))
+	text := []byte(site.Config())
 	parsed, err := fleet.Parse(config, text)
 	if err != nil {
 		return cli.Usagef("nothing was written: the configuration would be invalid: %w", err)
