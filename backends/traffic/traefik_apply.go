@@ -38,6 +38,14 @@ const undoEarlierScript = `for earlier in "$1".before-*; do set -- "$1" "$earlie
 
 const keepScript = `rm "$2" 2>/dev/null || { echo "the server has undone the change of $1, since no confirmation came in time" >&2; exit 1; }`
 
+// putUsersScript also removes the files of users that no file names. A new one may be about to be named.
+const putUsersScript = `umask 077
+cat >"$1.new" && [ "$(wc -c <"$1.new")" -eq "$2" ] && mv -f "$1.new" "$1" || { rm -f "$1.new"; echo "cannot write $1" >&2; exit 1; }
+find "${1%/*}" -maxdepth 1 -name '` + dynamic.UsersPrefix + `????????????????' -mmin +60 | while read -r f; do
+	grep -rqF "${f##*/}" "${1%/*}/" 2>/dev/null
+	[ $? -ne 1 ] || rm -f "$f"
+done`
+
 // undoAfter is how long a file on trial stays if its run has died.
 const undoAfter = 3 * applyLimit
 
@@ -87,6 +95,11 @@ func (p *Proxy) Ship(ctx context.Context, shipment dynamic.Shipment) (unchecked 
 	certificates := certificateWatch{proxy: p, shipment: shipment}
 	if err := certificates.checkBefore(ctx); err != nil {
 		return nil, p.fail(op, err)
+	}
+	for name, text := range shipment.UsersFiles {
+		if _, err := runPrivately(ctx, t.file.on, putUsersScript, []byte(text), name, strconv.Itoa(len(text))); err != nil {
+			return nil, p.fail(op, err)
+		}
 	}
 	if err := t.tryMiddlewares(ctx, shipment); err != nil {
 		return nil, p.fail(op, err)
@@ -166,6 +179,11 @@ func (p *Proxy) HasShipped(ctx context.Context, dir dynamic.Directory, shipment 
 	}
 	if shipment.Text == "" {
 		return true
+	}
+	for name, text := range shipment.UsersFiles {
+		if dir[name] != text {
+			return false
+		}
 	}
 
 	const failsIfOnTrial = `for f in "$1".before-*; do [ ! -e "$f" ] || exit; done`

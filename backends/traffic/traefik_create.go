@@ -12,6 +12,12 @@ import (
 	"ringside/backends/traffic/dynamic"
 )
 
+// The directory of the files of a Traefik that init has set up.
+const (
+	RoutesDir   = "ringside-traefik" // in the SSH user's home
+	RoutesMount = "/routes"          // in its container
+)
+
 // LabelRoutes marks a Traefik whose Compose file init wrote. It names the directory of its files.
 const LabelRoutes = "ringside.routes"
 

@@ -42,7 +42,7 @@ func runPrivately(ctx context.Context, on machine, script string, input []byte, 
 }
 
 // directoryScript prints each file's name and text, with a NUL before both.
-const directoryScript = `for f in "$1"*.yaml "$1"*.yml "$1"*.toml "$1"*/*.yaml "$1"*/*.yml "$1"*/*.toml; do
+const directoryScript = `for f in "$1"*.yaml "$1"*.yml "$1"*.toml "$1"*/*.yaml "$1"*/*.yml "$1"*/*.toml "$1"` + dynamic.UsersPrefix + `????????????????; do
 	[ -f "$f" ] || continue
 	printf '\000%s\000' "$f"
 	case $f in *.toml) false ;; *) tr -d '\000' 2>/dev/null <"$f" ;; esac || printf %s "$2"
@@ -74,6 +74,9 @@ func (p *Proxy) Site() dynamic.Site { return p.drv.(*traefik).site }
 func (p *Proxy) describeSite(s fleet.Service) dynamic.Site {
 	t := p.spec.Traefik
 	site := dynamic.Site{Name: s.Name, Service: strings.TrimSuffix(t.Service, "@file"), Router: strings.TrimSuffix(t.Router, "@file"), File: t.File, Domain: p.Domain()}
+	if path.Base(path.Dir(t.File)) == RoutesDir {
+		site.Mount = RoutesMount
+	}
 	if u, err := url.Parse(p.spec.URL); err == nil {
 		site.Origin = u.Scheme + "://" + p.userHost()
 	}

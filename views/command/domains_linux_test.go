@@ -163,6 +163,10 @@ func TestRealSiteDomains(t *testing.T) {
 	b.expectDomains("2")
 
 	b.expect(`stat -c %a ../rig/server/home/ops/ringside-traefik/shop.shipped.yaml`, "600")
+	b.expect(`stat -c %a ../rig/server/home/ops/ringside-traefik/users-*`, "600")
+	if shown := b.onServer("curl -sf http://127.0.0.1:18080/api/rawdata"); !strings.Contains(shown, "shop-login") || strings.Contains(shown, "$apr1$") {
+		t.Errorf("Traefik's API shows\n%s\nwant the login without its hashes", shown)
+	}
 	b.shell(`! grep -rF -e "$(cut -d: -f2 private/users)" -e "$(sed -n 2p private/partner.key)" "$XDG_STATE_HOME"`)
 
 	// Traefik refuses the one file as a whole, and of the other only a middleware.

@@ -16,6 +16,8 @@ type Shipment struct {
 	Text string // "" if the site needs none
 	Mark string // a middleware in it that shows when Traefik has loaded this very text
 
+	UsersFiles Directory // those that Text names; see moveUsersOut
+
 	// Edited lists the entries that somebody has changed on the server, and that Text has otherwise.
 	Edited []string
 
@@ -27,7 +29,7 @@ type Shipment struct {
 
 	Hosts []string // the names in the site's own file, also hand-written ones
 
-	data Object
+	data, stored Object // with the users, and as Text has it
 }
 
 func shortSum(parts ...string) string {
@@ -55,7 +57,9 @@ func (s Site) readShipped(dir Directory) (data Object, isEdited bool, _ error) {
 			setAt(f.data, []string{"http", middlewares, name}, nil)
 		}
 	}
-	return f.data, len(f.data) > 0 && mark != s.markOf(f.data), nil
+	isEdited = len(f.data) > 0 && mark != s.markOf(f.data)
+	hasEditedUsers := s.moveUsersIn(f.data, dir)
+	return f.data, isEdited || hasEditedUsers, nil
 }
 
 // Ship returns the file for the server. local may be nil. A middleware that it no longer has stays for
@@ -89,8 +93,10 @@ func (s Site) Ship(dir Directory, local Object) (Shipment, error) {
 		return shipment, nil
 	}
 
-	shipment.Mark = s.markOf(shipment.data)
-	marked := clone(shipment.data).(Object)
+	shipment.stored = clone(shipment.data).(Object)
+	shipment.UsersFiles = s.moveUsersOut(shipment.stored)
+	shipment.Mark = s.markOf(shipment.stored)
+	marked := clone(shipment.stored).(Object)
 	setAt(marked, []string{"http", middlewares, shipment.Mark}, emptyChain())
 	shipment.Text = shippedHead + encode(marked, "  ") + "\n"
 	return shipment, nil
@@ -183,6 +189,7 @@ func (s Site) findDefinitions(dir Directory) map[string]definition {
 			continue
 		}
 		f, _ := parse(dir[name]) // nothing is known of an opaque file
+		s.moveUsersIn(f.data, dir)
 		for key, value := range listNamed(f.data) {
 			found[key] = definition{name, value}
 		}
@@ -221,7 +228,7 @@ func (s Site) FindClashes(dir Directory, shipment Shipment) (clashes []string) {
 // none if some file is opaque.
 func (s Site) FindUndefined(dir Directory, local Object, names []string) (undefined []string) {
 	for name, text := range dir {
-		if _, err := parse(text); err != nil && name != s.ShippedFile() {
+		if _, err := parse(text); err != nil && name != s.ShippedFile() && !isUsersFile(name) {
 			return nil
 		}
 	}
@@ -260,7 +267,7 @@ func (s Site) FindOtherSite(dir Directory, host string) string {
 // Trial returns a file with a copy of each shipped middleware, behind a router that no request matches.
 // Traefik tests a middleware only once a router uses it, and a bad one switches that router off.
 func (s Site) Trial(shipment Shipment) (text string, routerNames map[string]string) {
-	own := child(shipment.data, "http", middlewares)
+	own := child(shipment.stored, "http", middlewares)
 	prefix := s.Name + "-trial-" + shortSum(shipment.Text) + "-"
 
 	data := Object{}

@@ -94,3 +94,45 @@ func TestShipping(t *testing.T) {
 		t.Errorf("once nothing is used, got\n%s", text)
 	}
 }
+
+func TestHashesStayOutOfTheShippedFile(t *testing.T) {
+	local, err := readFiles(t, "http: {middlewares: {login: {basicAuth: {usersFile: users}}}}")
+	if err != nil {
+		t.Fatal(err)
+	}
+	site := shop
+	site.Mount = "/routes"
+	ship := func(site Site, dir Directory) (Shipment, Directory) {
+		t.Helper()
+		shipment, err := site.Ship(dir, local)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return shipment, dir.With(shipment.UsersFiles).With(Directory{site.ShippedFile(): shipment.Text})
+	}
+
+	inline, dir := ship(shop, Directory{})
+	first, dir := ship(site, dir)
+	trial, _ := site.Trial(first)
+	if strings.Contains(first.Text+trial, "$apr1") || first.Edited != nil || len(first.UsersFiles) != 1 {
+		t.Fatalf("got %+v and the trial %s, want the hashes in one file of their own, and no edit", first, trial)
+	}
+	if got := site.FindUndefined(dir, local, []string{"other"}); got == nil {
+		t.Error("a file of users hides an undefined middleware")
+	}
+	for _, text := range []string{inline.Text, first.Text} {
+		if got := site.FindClashes(dir.With(Directory{"/r/blog.shipped.yaml": text}), first); got != nil {
+			t.Errorf("got the clashes %v with a site that has the same login", got)
+		}
+	}
+
+	for name := range first.UsersFiles {
+		if again, _ := ship(site, dir.With(Directory{name: "b:$apr1$two\n"})); !slices.Equal(again.Edited, []string{"http.middlewares.login.basicAuth.users"}) {
+			t.Errorf("after an edit of its users, got the edits %v", again.Edited)
+		}
+		delete(dir, name)
+		if again, _ := ship(site, dir); again.Edited != nil || again.UsersFiles[name] == "" {
+			t.Errorf("after the loss of its users, got %+v, want them shipped again", again)
+		}
+	}
+}

@@ -23,6 +23,7 @@ type Site struct {
 	Service string // its name in Traefik
 	Router  string // set instead of Service if a swap changes that router's service
 	File    string // has its router and its servers
+	Mount   string // where Traefik sees the directory of File; "" if that is unknown
 	Domain  string
 	Origin  string // where its redirects lead: https://shop.example
 	IP      string // on which its routes are published
