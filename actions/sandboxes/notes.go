@@ -9,7 +9,7 @@ import (
 	"ringside/backends/sandbox"
 )
 
-// noteExposure names the database ports that a template opens on purpose, and warns of what its builds
+// noteExposure names the ports of databases and consoles that a template opens, and warns of what its builds
 // leave in their images.
 func (b *planner) noteExposure(s *sandbox.Sandbox, recipe sandbox.Recipe) {
 	var t services.Findings
@@ -18,8 +18,10 @@ func (b *planner) noteExposure(s *sandbox.Sandbox, recipe sandbox.Recipe) {
 		if stays := recipe.Revision != nil && !recipe.Revision.Includes(m.Name); stays || m.Number > 1 {
 			continue
 		}
-		for _, port := range m.OpenDatabasePorts {
-			b.say("database-port", actions.Note, s, "%s opens its database port %d to everyone who can reach %s; keep a password on it, or bind it to 127.0.0.1", m.Service, port, s.RunsOn.Name)
+		for _, port := range m.OpenPorts {
+			if port.Serves != "" {
+				b.say("database-port", actions.Note, s, "%s opens its %s port %d to everyone who can reach %s; keep a password on it, or bind it to 127.0.0.1", m.Service, port.Serves, port.Number, s.RunsOn.Name)
+			}
 		}
 		var running *docker.Container // what it has already is no new leak
 		if m.Supply.Build != nil && recipe.Revision != nil {

@@ -275,7 +275,7 @@ func (ck *needCheck) planCreation(ctx context.Context, n dependency, f engineFac
 	}
 
 	ck.Include(checkNameAndPorts(n, in, ck.tenants[n.Engine].Containers))
-	exposure.JudgePorts(&ck.Findings, ck.service.Name+"/"+n.Service, in.OpenDatabasePorts, nil)
+	exposure.JudgePorts(&ck.Findings, ck.service.Name+"/"+n.Service, in.OpenPorts, nil)
 	exposure.JudgeBuild(ctx, &ck.Findings, ck.service.Name, in.Build, e, nil)
 	services.BaseCheck{Fleet: ck.env.Fleet, Engine: e, Subject: ck.service.Name}.JudgePart(ctx, &ck.Findings, in.Build)
 	n.Sum = in.Sum(ck.run)

@@ -40,7 +40,7 @@ func (ck *replaceCheck) judge(ctx context.Context, env *actions.Env, w services.
 	ctx, cancel := bound.Silence(ctx, searchLimit)
 	defer cancel()
 
-	exposure.JudgePorts(&ck.Findings, ck.subject(), ck.defined.OpenDatabasePorts, ck.old)
+	exposure.JudgePorts(&ck.Findings, ck.subject(), ck.defined.OpenPorts, ck.old)
 	exposure.JudgeBuild(ctx, &ck.Findings, ck.service.Name, ck.defined.Build, ck.engine, ck.old)
 	services.BaseCheck{Fleet: env.Fleet, Engine: ck.engine, Subject: ck.subject()}.JudgePart(ctx, &ck.Findings, ck.defined.Build)
 

@@ -17,6 +17,7 @@ import (
 	"ringside/backends/base/human"
 	"ringside/backends/base/redact"
 	"ringside/backends/base/sanitize"
+	"ringside/backends/docker/compose"
 )
 
 // judgeImage warns of an older version, unless the user has asked for it by its tag.
@@ -77,7 +78,8 @@ func (p *planner) judgeExposure(ctx context.Context, d *definition) {
 		part := d.part(m.Name)
 		live := p.now.predecessorOf(p.service, m.Name, p.plan.Was.Run)
 		if m.Public {
-			exposure.JudgePorts(&p.Findings, p.service.Name+"/"+m.Name, part.OpenDatabasePorts, live)
+			isBehindProxy := func(port compose.OpenPort) bool { return exposure.IsBehindProxy(p.service, m.Name, port.Number) }
+			exposure.JudgePorts(&p.Findings, p.service.Name+"/"+m.Name, slices.DeleteFunc(slices.Clone(part.OpenPorts), isBehindProxy), live)
 		}
 		if m.Image == "" { // otherwise it keeps its image
 			exposure.JudgeBuild(ctx, &p.Findings, p.service.Name, part.Build, p.engine, live)

@@ -246,7 +246,7 @@ services:
       - --certificatesresolvers.acme.acme.caserver=${ACME_SERVER:-https://acme-v02.api.letsencrypt.org/directory}
       - --certificatesresolvers.acme.acme.httpchallenge.entrypoint=web
       - --certificatesresolvers.acme.acme.storage=/certificates/acme.json
-      - --providers.file.directory=/routes
+      - --providers.file.directory=` + traffic.RoutesMount + `
       - --providers.providersthrottleduration=100ms
       - --serverstransport.forwardingtimeouts.idleconntimeout=4s   # a drain ends with the last connection
       - --api.insecure=true
@@ -264,7 +264,7 @@ volumes:
 // TraefikCompose returns the text of TraefikFile.
 func (s *Site) TraefikCompose() string {
 	dir := strings.ReplaceAll(s.RoutesDir, "$", "$$")
-	return fmt.Sprintf(traefikCompose, s.API, quote(dir+":/routes"+s.Servers[0].readOnlyMount()), traffic.LabelRoutes, quote(dir))
+	return fmt.Sprintf(traefikCompose, s.API, quote(dir+":"+traffic.RoutesMount+s.Servers[0].readOnlyMount()), traffic.LabelRoutes, quote(dir))
 }
 
 // Addition is something to add to a file of the user's proxy.

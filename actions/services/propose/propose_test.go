@@ -130,7 +130,7 @@ func describePlaced(site *Site) string {
 
 func TestServersMeetOnAPrivateNetwork(t *testing.T) {
 	second := Server{Reached: "192.0.2.2", Addresses: []string{"192.0.2.2", "10.0.0.2"}}
-	for theirs, want := range map[string]string{"10.0.0.1": "10.0.0.2", "10.9.0.1": "192.0.2.2"} {
+	for theirs, want := range map[string]string{"10.0.0.1": "10.0.0.2", "10.0.7.1": "10.0.0.2", "10.9.0.1": ""} {
 		if got := second.addressFor(Server{Addresses: []string{"192.0.2.1", theirs}}); got != want {
 			t.Errorf("from %s: got %s, want %s", theirs, got, want)
 		}

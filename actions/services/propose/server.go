@@ -15,9 +15,11 @@ import (
 	"ringside/actions/services/inplace"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/docker"
+	"ringside/backends/docker/compose"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh"
 	"ringside/backends/ssh/survey"
+	"ringside/backends/traffic"
 )
 
 // Server is a host with Docker, and what it runs.
@@ -38,9 +40,6 @@ type Server struct {
 	HasCompose  bool
 	NoForward   error // why its sockets cannot be reached
 }
-
-// routesDir is the directory of Traefik's files, in the SSH user's home.
-const routesDir = "ringside-traefik"
 
 const serverScript = `printf 'ringside:%s\n' "$HOME"
 uname -m
@@ -73,7 +72,7 @@ func ReadServer(ctx context.Context, host fleet.Host) (Server, error) {
 	}
 	s.Ports, s.Addresses = facts.Ports.Items, facts.Addresses
 
-	out, err := shell.Answer(ctx, ssh.Script{Name: "init", Text: serverScript, Args: []string{routesDir}})
+	out, err := shell.Answer(ctx, ssh.Script{Name: "init", Text: serverScript, Args: []string{traffic.RoutesDir}})
 	lines := strings.SplitN(string(out), "\n", 5)
 	if err != nil || len(lines) < 5 {
 		return s, cmp.Or(err, fmt.Errorf("the answer of %s is incomplete", host.Name))
@@ -176,18 +175,24 @@ func (s Server) owner(port int) string {
 	return ""
 }
 
-// addressFor returns the address at which another server reaches this one: a private one next to the
-// other's if there is one, or else that of the login.
+// addressFor returns the private address at which another server reaches this one: one next to the other's, or
+// else that of the login. It returns "" if there is none.
 func (s Server) addressFor(other Server) string {
-	for _, text := range s.Addresses {
-		own, _ := netip.ParseAddr(text)
-		near := func(theirs string) bool {
-			a, _ := netip.ParseAddr(theirs)
-			return a != own && netip.PrefixFrom(own, 24).Contains(a)
+	for _, bits := range []int{24, 16} {
+		for _, text := range s.Addresses {
+			own, _ := netip.ParseAddr(text)
+			isNear := func(theirs string) bool {
+				a, _ := netip.ParseAddr(theirs)
+				return a != own && netip.PrefixFrom(own, bits).Contains(a)
+			}
+			if own.Is4() && !own.IsLoopback() && !compose.IsOpenAddress(own) && slices.ContainsFunc(other.Addresses, isNear) {
+				return text
+			}
 		}
-		if own.Is4() && own.IsPrivate() && slices.ContainsFunc(other.Addresses, near) {
-			return text
-		}
+	}
+
+	if reached, _ := netip.ParseAddr(s.Reached); compose.IsOpenAddress(reached) {
+		return ""
 	}
 	return s.Reached
 }

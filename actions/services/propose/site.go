@@ -85,6 +85,9 @@ func (s *Site) Place() error {
 	s.noteReadiness()
 	s.noteLabels()
 	for i, server := range s.Servers[1:] {
+		if s.IP(i+1) == "" {
+			return fmt.Errorf("%s would serve plain HTTP to everyone, because it shares no private network with %s: connect them by one, or by a VPN, and give --host its address there", server.Name, s.Servers[0].Name)
+		}
 		s.note("%s serves plain HTTP on %s, ports %d and %d; allow only %s to reach these ports", server.Name, s.IP(i+1), s.Blue, s.Green, s.Servers[0].Name)
 	}
 	return nil
@@ -99,11 +102,11 @@ func (s *Site) checkServers() error {
 	const taken = "%s already has a route for %s, in ~/%s: use the configuration that created the route, or choose another %s"
 	for _, domain := range s.ListDomains() {
 		if strings.Contains(first.Routes, "`"+domain+"`") {
-			return fmt.Errorf(taken, first.Name, domain, routesDir, "--domain")
+			return fmt.Errorf(taken, first.Name, domain, traffic.RoutesDir, "--domain")
 		}
 	}
 	if strings.Contains(first.Routes, strconv.Quote(s.Name)+":") {
-		return fmt.Errorf(taken, first.Name, s.Name, routesDir, "--name")
+		return fmt.Errorf(taken, first.Name, s.Name, traffic.RoutesDir, "--name")
 	}
 
 	for _, server := range s.Servers {
@@ -145,7 +148,7 @@ func (s *Site) findProxy() error {
 	}
 	if first.owner(port) == "" && s.Proxy == "" {
 		s.Proxy, s.NewProxy = "traefik", true
-		s.RoutesDir, s.API = path.Join(first.Home, routesDir), s.findFreePorts(firstAPIPort, 1)
+		s.RoutesDir, s.API = path.Join(first.Home, traffic.RoutesDir), s.findFreePorts(firstAPIPort, 1)
 		return first.NoForward
 	}
 	return s.useProxyOn(port)

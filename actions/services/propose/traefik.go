@@ -190,7 +190,7 @@ func (s *Site) placeTraefikFile(has, wanted map[string]string) string {
 		return ""
 	}
 
-	onHost := path.Join(first.Home, routesDir)
+	onHost := path.Join(first.Home, traffic.RoutesDir)
 	own.file = path.Join(onHost, s.Name+".yaml")
 	if has["providers.file.directory"] != "" {
 		s.note("the new mount hides what Traefik has in %s; first copy that to %s", dir, onHost)

@@ -67,7 +67,7 @@ type Container struct {
 	Relatives []Relative // the relative directories that it writes to, on another host
 	Mounted   []string   // the relative paths that it only reads, on this machine
 
-	OpenDatabasePorts []int // see Part
+	OpenPorts []OpenPort
 
 	Scale  int    // containers that the file asks for
 	Called string // the name of a long-lived part's container
@@ -122,7 +122,7 @@ func Read(ctx context.Context, src Source) (*Container, error) {
 	c.out.Variables = r.listVariables(slices.DeleteFunc(slices.Sorted(maps.Keys(r.missing)), isUnused))
 	c.out.Notes = slices.Concat(r.notes, c.out.Variables.NoteUnset(Variables{}), c.out.Notes)
 	c.out.Project = p.Name
-	c.out.OpenDatabasePorts = findOpenDatabasePorts(c.s)
+	c.out.OpenPorts = findOpenPorts(c.s)
 	for _, f := range r.files {
 		c.out.Written += string(f.Content) + "\n"
 	}

@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"ringside/backends/base/databases"
+	"ringside/backends/base/lazyregexp"
 
 	"github.com/compose-spec/compose-go/v2/types"
 )
@@ -13,15 +14,43 @@ import (
 // databasePorts are the usual ones, for images with other names.
 var databasePorts = []int{1433, 3306, 5432, 5984, 6379, 6432, 9042, 9200, 11211, 26257, 27017}
 
-// findOpenDatabasePorts returns the ports, in its container, on which anyone can reach a database.
-func findOpenDatabasePorts(s types.ServiceConfig) (ports []int) {
+// Well-known pages on which a visitor can read or change an application's data, often without a login.
+var (
+	consoleImage = lazyregexp.New(`(^|/)(adminer|phpmyadmin|pgadmin4|pgweb|cloudbeaver|mongo-express|redis-commander|redisinsight|kibana|kafka-ui|` +
+		`flower|mailhog|mailpit|maildev|mailcatcher|smtp4dev|dozzle|portainer(-ce)?)([:@]|$)`)
+	consolePorts = []int{2375, 8025, 15672} // Docker, mail catchers, RabbitMQ
+)
+
+// What an OpenPort may serve.
+const (
+	ServesDatabase = "database"
+	ServesConsole  = "console"
+)
+
+// OpenPort is a port of a container that anyone who can reach the server can connect to.
+type OpenPort struct {
+	Number int    // in the container
+	Serves string // "" if it is neither a known database nor a known console
+}
+
+// findOpenPorts leaves out 80 and 443, on which a proxy takes visitors.
+func findOpenPorts(s types.ServiceConfig) (ports []OpenPort) {
 	for _, p := range s.Ports {
+		port := OpenPort{Number: int(p.Target)}
+		switch {
+		case isDatabasePort(s, p):
+			port.Serves = ServesDatabase
+		case consoleImage.MatchString(s.Image), slices.Contains(consolePorts, port.Number):
+			port.Serves = ServesConsole
+		}
+
 		address, _ := netip.ParseAddr(p.HostIP)
-		if isDatabasePort(s, p) && IsOpenAddress(address) {
-			ports = append(ports, int(p.Target))
+		isForVisitors := port.Serves == "" && (p.Published == "80" || p.Published == "443")
+		if IsOpenAddress(address) && !isForVisitors && !slices.Contains(ports, port) {
+			ports = append(ports, port)
 		}
 	}
-	return slices.Compact(ports)
+	return ports
 }
 
 func isDatabasePort(s types.ServiceConfig, p types.ServicePortConfig) bool {

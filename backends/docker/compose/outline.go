@@ -53,7 +53,7 @@ type Part struct {
 	Ports     []int // TCP ports in the container, the likeliest for HTTP first
 	Published []HostPort
 
-	OpenDatabasePorts []int // those in the container on which anyone can reach a database
+	OpenPorts []OpenPort
 
 	Calls       []string // the parts that its variables name as a host
 	Writes      bool     // it mounts a volume or a directory for its data
@@ -136,7 +136,7 @@ func outlinePart(p *types.Project, s types.ServiceConfig) Part {
 	file := readDockerfile(s.Build)
 	part.Base = cmp.Or(file.WrittenBase(), s.Image)
 	part.readPorts(s, file)
-	part.OpenDatabasePorts = findOpenDatabasePorts(s)
+	part.OpenPorts = findOpenPorts(s)
 	part.readHealth(s.HealthCheck, file)
 
 	part.Labels = map[string]string{}

@@ -83,7 +83,7 @@ func ReadProject(ctx context.Context, file, project string, vars map[string]stri
 		one.Service = name
 		for number := 1; number <= min(s.GetScale(), maxScale); number++ {
 			c := one.convert(p, unresolved, number)
-			c.out.OpenDatabasePorts = findOpenDatabasePorts(c.s)
+			c.out.OpenPorts = findOpenPorts(c.s)
 			if out.Members = append(out.Members, *c.out); number > 1 {
 				continue
 			}

@@ -59,6 +59,18 @@ func (s Site) ReadAccess(dir Directory) *Access {
 // IsKnown reports whether the site's router could be read. a may be nil.
 func (a *Access) IsKnown() bool { return a != nil && a.own != nil }
 
+// GuardsSite reports whether a login or an address list is known to stand before all of the site.
+func (a *Access) GuardsSite() bool {
+	if !a.IsKnown() {
+		return false
+	}
+
+	x := a.newSearch(Project{})
+	own := slices.DeleteFunc(slices.Clone(a.own), x.redirects)
+	lacksGuard := func(g gateway) bool { return !slices.ContainsFunc(x.listGuards(g), LostGuard.IsCertain) }
+	return len(own) > 0 && !slices.ContainsFunc(own, lacksGuard)
+}
+
 // DropDisabled forgets the routers with middlewares for a part of a site that Traefik has disabled. Their
 // visitors get to the site's router instead. whyDisabled returns Traefik's error, or "".
 func (a *Access) DropDisabled(whyDisabled func(router string) string) {

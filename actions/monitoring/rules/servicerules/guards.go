@@ -1,11 +1,15 @@
 package servicerules
 
 import (
+	"fmt"
 	"slices"
 
 	"ringside/actions/problem"
 	"ringside/actions/reading/deployed"
+	"ringside/backends/base/human"
 	"ringside/backends/base/sanitize"
+	"ringside/backends/docker"
+	"ringside/backends/docker/compose"
 	"ringside/backends/traffic/dynamic"
 )
 
@@ -54,4 +58,30 @@ func lostGuardProblems(s *deployed.Service) (out []problem.Problem) {
 		out = append(out, p)
 	}
 	return out
+}
+
+// bypassProblems reports a guarded site whose live containers anyone can reach without the proxy.
+func bypassProblems(s *deployed.Service) []problem.Problem {
+	isUnguarded := func(proxy deployed.ProxyState) bool { return proxy.Rates == nil || !proxy.Rates.Access.GuardsSite() }
+	if len(s.Proxies) == 0 || slices.ContainsFunc(s.Proxies, isUnguarded) {
+		return nil
+	}
+
+	var open []string
+	for _, at := range s.Colour(s.Live).Engines {
+		number := s.Ports.On(at.Engine).Port(s.Live)
+		isOpen := func(p docker.Port) bool { return int(p.Public) == number && compose.IsOpenAddress(p.IP) }
+		if at.Container != nil && slices.ContainsFunc(at.Container.Ports, isOpen) {
+			open = append(open, fmt.Sprintf("port %d on %s", number, at.Engine))
+		}
+	}
+	if open == nil {
+		return nil
+	}
+
+	p := newProblem(s, problem.Services.Symptom("bypassed").Of(s.Name), problem.Warning)
+	p.Text = "visitors may get round its login or address list"
+	p.Why = "everyone who can reach " + human.Some(open) + " gets the site without the proxy; Docker's ports bypass ufw"
+	p.Do = "under ports:, set ip to a private address, change the proxy's servers to match, and deploy; if a firewall in front closes those ports, acknowledge this"
+	return []problem.Problem{p}
 }

@@ -2,6 +2,7 @@ package servicerules_test
 
 import (
 	"maps"
+	"net/netip"
 	"testing"
 	"time"
 
@@ -33,6 +34,31 @@ func TestALiveSiteWithoutTheGuardOfItsLabels(t *testing.T) {
 		list[0].Proxies[0].Rates = &traffic.Facts{Access: site.ReadAccess(dynamic.Directory{site.File: file})}
 		if got := readingtest.Describe(servicerules.Problems(list)); got != c.want {
 			t.Errorf("%s in labels, and %s in the router: got %q, want %q", c.labelled, c.routed, got, c.want)
+		}
+	}
+}
+
+func TestAGuardedSiteWithAnOpenColourPort(t *testing.T) {
+	site := dynamic.Site{Name: "web", Service: "web", File: "web.yaml", Domain: "shop.example"}
+	for _, c := range []struct{ middleware, address, want string }{
+		{"login", "0.0.0.0", "warning web: visitors may get round its login or address list"},
+		{"login", "192.0.2.2", "warning web: visitors may get round its login or address list"},
+		{"login", "10.0.0.2", ""},
+		{"login", "127.0.0.1", ""},
+		{"zip", "0.0.0.0", ""},
+	} {
+		s := readingtest.NewService("production").Run("tokyo-1", "blue", docker.Healthy).Run("tokyo-2", "blue", docker.Healthy).Live("blue")
+		number := s.Fleet.Services[0].Ports.On("tokyo-2").Blue
+		s.Facts["tokyo-2"].Containers[0].Ports = []docker.Port{{IP: netip.MustParseAddr(c.address), Public: uint16(number)}}
+
+		list := deployed.Services(s.Fleet, s.State("tokyo-1", "tokyo-2"))
+		file := "http: {middlewares: {zip: {compress: {}}, login: {basicAuth: {usersFile: /u}}}, routers: {web: {service: web, middlewares: [" + c.middleware + "]}}}"
+		list[0].Traffic = []fleet.Traffic{{Traefik: &fleet.Traefik{}}}
+		for i := range list[0].Proxies {
+			list[0].Proxies[i].Rates = &traffic.Facts{Access: site.ReadAccess(dynamic.Directory{site.File: file})}
+		}
+		if got := readingtest.Describe(servicerules.Problems(list)); got != c.want {
+			t.Errorf("%s, with the port on %s: got %q, want %q", c.middleware, c.address, got, c.want)
 		}
 	}
 }

@@ -101,7 +101,7 @@ func liveColourProblems(s *deployed.Service) []problem.Problem {
 		p.Text = "no colour is live on all proxies"
 		p.Do = "resume or roll back the unfinished run on its machine, deploy again, or switch the proxy by hand"
 	default:
-		return slices.Concat(unprovenProblems(s), roleProblems(s), behindProblems(s), servingProblems(s), lostGuardProblems(s))
+		return slices.Concat(unprovenProblems(s), roleProblems(s), behindProblems(s), servingProblems(s), lostGuardProblems(s), bypassProblems(s))
 	}
 	return []problem.Problem{p}
 }
