@@ -186,7 +186,9 @@ func (s *Set) previewAll(ctx context.Context, env *actions.Env, b *change.Store,
 				err = s.noteStoppedUnlisted(running, b, h.Name, p)
 			}
 			b.OfferDiffs(h.Name, p.Effects)
-			p.Effects = conceal(running, NewRun(b, run.Host, f.Revision, id, p.Effects), p.Effects)
+			asking := NewRun(b, run.Host, f.Revision, id, p.Effects)
+			asking.Options = f.Options
+			p.Effects = conceal(running, asking, p.Effects)
 
 			var unwell error
 			was := withColleaguesLoss(f.Records[h.Name], b.Change.Name, losses[h.Name])

@@ -385,12 +385,22 @@ func TestTagsMayLeaveAHostNothingToDo(t *testing.T) {
 }
 
 func TestASecretVariableMakesEveryDiffPrivate(t *testing.T) {
-	b := playbookBench(t, `- {hosts: h1, tasks: [copy: {content: "{{ admin_pin | reverse }}\n", dest: "{{ farm }}/h1/pin"}]}`)
-	const preview, reversed = "apply c h1 --dry-run -e admin_pin=Tr0ub4dor3", "3rod4bu0rT"
-	if out := b.want(cli.ExitPlanned, preview, "apply --reveal shows them"); strings.Contains(out, reversed) {
-		t.Errorf("the output has the secret:\n%s", out)
+	b := playbookBench(t, `- {hosts: h1, tasks: [copy: {content: "{{ admin_pin | default(colour) | reverse }}\n", dest: "{{ farm }}/h1/pin", mode: "0644"}]}`)
+	for dir := b.Path("h1", ""); strings.HasPrefix(dir, os.TempDir()+"/"); dir = filepath.Dir(dir) {
+		if err := os.Chmod(dir, 0o755); err != nil {
+			t.Fatal(err)
+		}
 	}
-	b.want(cli.ExitPlanned, preview+" --reveal", reversed)
+	b.write("files/pin.yml", "admin_pin: Tr0ub4dor3\n")
+
+	const preview, reversed = "apply c h1 --dry-run -e colour=green ", "3rod4bu0rT"
+	b.want(cli.ExitPlanned, preview, "+neerg")
+	for _, secret := range []string{"-e admin_pin=Tr0ub4dor3", "-e @pin.yml"} {
+		if out := b.want(cli.ExitPlanned, preview+secret, "apply --reveal shows them"); strings.Contains(out, reversed) {
+			t.Errorf("with %s, the output has the secret:\n%s", secret, out)
+		}
+	}
+	b.want(cli.ExitPlanned, preview+"-e @pin.yml --reveal", reversed)
 }
 
 // Promise (secrets): A secret in a playbook's -e reaches its hosts, and is neither shown nor stored.

@@ -24,11 +24,12 @@ import (
 // Options are Ansible's -e, --tags and --skip-tags, as given for one run. Runs store them, so the exported
 // fields have no secret.
 type Options struct {
-	Vars       []string          `json:"vars,omitempty"`   // each -e as it was typed; nil with HasSecrets
-	Values     map[string]string `json:"values,omitempty"` // masked, by name; a file is "@NAME", with a short digest
-	HasSecrets bool              `json:"has_secrets,omitempty"`
-	Tags       string            `json:"tags,omitempty"` // sorted, with commas
-	SkipTags   string            `json:"skip_tags,omitempty"`
+	Vars         []string          `json:"vars,omitempty"`   // each -e as it was typed; nil with HasSecrets
+	Values       map[string]string `json:"values,omitempty"` // masked, by name; a file is "@NAME", with a short digest
+	HasSecrets   bool              `json:"has_secrets,omitempty"`
+	NamesSecrets bool              `json:"names_secrets,omitempty"` // in a file of -e @FILE
+	Tags         string            `json:"tags,omitempty"`          // sorted, with commas
+	SkipTags     string            `json:"skip_tags,omitempty"`
 
 	typed   []string // like Vars, with HasSecrets
 	secrets []string
@@ -120,7 +121,9 @@ func (b *Store) readVarsFile(name string) (string, error) {
 
 func (o *Options) addFile(name, content string) {
 	o.Values["@"+filepath.Base(name)] = Short(fmt.Sprintf("%x", sha256.Sum256([]byte(content))))
-	o.secrets = append(o.secrets, redact.InSettings(placeholder.ReplaceAllString(content, ""))...)
+	found := redact.InSettings(placeholder.ReplaceAllString(content, ""))
+	o.secrets = append(o.secrets, found...)
+	o.NamesSecrets = o.NamesSecrets || len(found) > 0 || strings.Contains(content, "$ANSIBLE_VAULT")
 }
 
 // pairWord matches a word of: release=2 note="two words" port={{ base + 1 }}

@@ -45,7 +45,7 @@ func (r Run) Conceal(ctx context.Context, effects []Effect) []Effect {
 			asked = append(asked, e.Name)
 		}
 	}
-	if asked != nil && !r.Options.HasSecrets {
+	if asked != nil && !r.Options.HasSecrets && !r.Options.NamesSecrets {
 		open, _ = r.answers(ctx, "readable", sayIfOpen+"for f in "+shellquote.Join(asked...)+`; do open "$f"; done`+"\n") // or they all count as private
 	}
 
