@@ -61,7 +61,8 @@ func TestInstancesOfAFilterAreJudgedOneByOne(t *testing.T) {
 	const stop = "instances stop tag:Schedule=office-hours --yes "
 	b.prints(t, "instances stop held plain --yes --accept none", cli.ExitBlocked, "put on hold")
 	b.prints(t, stop+"--accept none", cli.ExitFailed, "aws/held: left out: put on hold", "add instances/stop-destroys to --accept", "Down: aws/plain.")
-	b.prints(t, stop+"--override urgent --reason x", cli.ExitFailed, "aws/held: left out: put on hold", "done      stop aws/cache")
+	b.prints(t, stop+"--override urgent --reason x", cli.ExitFailed, "aws/held: left out: put on hold", "add instances/stop-destroys to --accept")
+	b.prints(t, stop+"--override urgent --reason x --accept instances/stop-destroys", cli.ExitFailed, "aws/held: left out: put on hold", "done      stop aws/cache")
 	b.prints(t, stop+"--override urgent", cli.ExitFailed, "aws/held: left out: put on hold")
 
 	if got := b.objects(t, "instances list state:running", 0); len(got) != 2 {
