@@ -214,6 +214,9 @@ func (j *job) make(ctx context.Context, pr actions.Progress, a *build.Attempt, r
 	}
 	labels := map[string]string{fleet.LabelBuild: r.Build, fleet.LabelBuildRun: r.Run, fleet.LabelEnvironment: r.Environment,
 		fleet.LabelRevision: r.Revision, fleet.LabelBaseName: r.Base, fleet.LabelBaseDigest: r.BaseDigest}
+	if j.engine != nil {
+		labels[build.LabelInputs] = j.builder.SumInputs(ctx, sources.Docker)
+	}
 	if err := a.Run(ctx, j.builder, sources, labels); err != nil {
 		return err
 	}

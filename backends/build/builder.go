@@ -41,6 +41,7 @@ type Builder struct {
 
 	builds safe.Map // by part and tag, a func() error that runs once
 	pulls  safe.Map // likewise, by input
+	sums   safe.Map // by command line, what sumLocalInputs has returned
 	kept   []string // see KeepBases
 
 	mu       sync.Mutex

@@ -36,15 +36,7 @@ func SumSources(what docker.Build) (_ string, isComplete bool) {
 	}
 
 	sum := sha256.New()
-	text, _ := compose.SumFile(file.Flags.File) // the build reports what is unreadable
-	fmt.Fprintln(sum, text, what.Dockerfile)
-	fmt.Fprintf(sum, "%.2x\n", sha256.Sum256(fmt.Append(nil, file.Flags.Arguments))) // too short to give a secret away
-	for _, flag := range what.Flags {
-		if name, _, _ := strings.Cut(flag, "="); !slices.Contains(flagsWithPaths, name) || strings.Contains(flag, "://") {
-			fmt.Fprintln(sum, flag)
-		}
-	}
-
+	sumCommand(sum, what, file)
 	sumDirectory(sum, what.Context, patterns, file.Flags.File+ignoreSuffix)
 	for _, name := range slices.Sorted(maps.Keys(file.Flags.Directories)) {
 		sumDirectory(sum, file.Flags.Directories[name], []string{"."}, "")
@@ -57,6 +49,18 @@ func SumSources(what docker.Build) (_ string, isComplete bool) {
 	return fmt.Sprintf("%.8x", sum.Sum(nil)), isComplete
 }
 
+// sumCommand adds the Dockerfile, the arguments and the flags.
+func sumCommand(sum io.Writer, what docker.Build, file *dockerfile.File) {
+	text, _ := compose.SumFile(file.Flags.File) // the build reports what is unreadable
+	fmt.Fprintln(sum, text, what.Dockerfile)
+	fmt.Fprintf(sum, "%.2x\n", sha256.Sum256(fmt.Append(nil, file.Flags.Arguments))) // too short to give a secret away
+	for _, flag := range what.Flags {
+		if name, _, _ := strings.Cut(flag, "="); !slices.Contains(flagsWithPaths, name) || strings.Contains(flag, "://") {
+			fmt.Fprintln(sum, flag)
+		}
+	}
+}
+
 // flagsWithPaths have values that differ between checkouts.
 var flagsWithPaths = []string{"--file", "--secret", "--ssh", "--build-context"}
 
@@ -64,8 +68,16 @@ func isURL(pattern string) bool {
 	return strings.Contains(pattern, "://") || strings.HasPrefix(pattern, "git@")
 }
 
-// sumDirectory adds the files that match a pattern, and that docker would send. ownIgnoreFile goes before .dockerignore.
 func sumDirectory(sum io.Writer, dir string, patterns []string, ownIgnoreFile string) {
+	walkContext(dir, patterns, ownIgnoreFile, func(name string, d fs.DirEntry) {
+		if !d.IsDir() {
+			fmt.Fprintln(sum, name, SumEntry(filepath.Join(dir, name)))
+		}
+	})
+}
+
+// walkContext finds what matches a pattern, and what docker would send. ownIgnoreFile goes before .dockerignore.
+func walkContext(dir string, patterns []string, ownIgnoreFile string, found func(name string, d fs.DirEntry)) {
 	text, err := bound.File(ownIgnoreFile, bound.Small)
 	if err != nil {
 		text, _ = bound.File(filepath.Join(dir, ignoreSuffix), bound.Small) // there may be none
@@ -85,8 +97,8 @@ func sumDirectory(sum io.Writer, dir string, patterns []string, ownIgnoreFile st
 		switch {
 		case d.IsDir() && (d.Name() == ".git" || (isIgnored && name != "." && !ignored.Exclusions())):
 			return fs.SkipDir
-		case !d.IsDir() && !isIgnored:
-			fmt.Fprintln(sum, name, SumEntry(filepath.Join(dir, name)))
+		case !isIgnored:
+			found(name, d)
 		}
 		return nil
 	}
