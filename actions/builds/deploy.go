@@ -59,7 +59,9 @@ func (x Set) prepareDeploy(ctx context.Context, env *actions.Env, kind, service 
 	if err := x.judge(ctx, env, &t, params{Kind: kind}, b, tag); err != nil {
 		return nil, fmt.Errorf("cannot build %s: %w", b.Name, err)
 	}
-	checked, err := x.Prepare(ctx, env, s, unbuilt(env.Fleet, b, actions.NewID(env.Now()), tag), args)
+	image := unbuilt(env.Fleet, b, actions.NewID(env.Now()), tag)
+	image.PredictInputs = func(ctx context.Context, tag string) string { return x.predictInputs(ctx, env, b, tag) }
+	checked, err := x.Prepare(ctx, env, s, image, args)
 	if err != nil {
 		return nil, err
 	}
@@ -74,6 +76,17 @@ func (x Set) prepareDeploy(ctx context.Context, env *actions.Env, kind, service 
 		plan.Findings, plan.Sides = append(t, checked.Findings...), checked.Sides
 	}
 	return plan, err
+}
+
+// predictInputs returns the build.LabelInputs that a build with a tag would have, or "" if that is unknown.
+func (x Set) predictInputs(ctx context.Context, env *actions.Env, b fleet.Build, tag string) string {
+	b.Tag = tag // a Compose file may pass it to the build
+	sources, err := x.Store().Check(ctx, b)
+	e, hasEngine := x.World.Engine(b.Engine)
+	if err != nil || !hasEngine {
+		return ""
+	}
+	return services.NewPredictor(env.Fleet, e).PredictInputs(ctx, sources.Docker)
 }
 
 func (x Set) planDeploy(env *actions.Env, kind string, raw json.RawMessage) (*actions.Plan, error) {

@@ -31,6 +31,11 @@ func NewBuilder(ctx context.Context, e *docker.Engine, pr actions.Progress) *bui
 	}
 }
 
+// NewPredictor returns a builder for a plan. It only says what a build would read.
+func NewPredictor(f *fleet.Fleet, e *docker.Engine) *build.Builder {
+	return &build.Builder{Engine: e, Flaws: fleet.FlawedBases.Of(f), Builds: fleet.Builds.Of(f)}
+}
+
 // BaseCheck tells a plan about the flawed images that its builds would read. The builder checks again.
 type BaseCheck struct {
 	Fleet     *fleet.Fleet
@@ -56,7 +61,8 @@ func (ck BaseCheck) Judge(ctx context.Context, t *Findings, sources build.Source
 	ctx, cancel := context.WithTimeout(ctx, baseLimit)
 	defer cancel()
 
-	b := &build.Builder{Engine: ck.Engine, Flaws: fleet.FlawedBases.Of(ck.Fleet), Builds: fleet.Builds.Of(ck.Fleet), MustPull: ck.IsRebuild}
+	b := NewPredictor(ck.Fleet, ck.Engine)
+	b.MustPull = ck.IsRebuild
 	for _, f := range b.PredictFlaws(ctx, sources) {
 		if f.Unread != nil {
 			t.AddOnce("flawed base/unknown", actions.Note, ck.Subject, "cannot tell whether %s is the flawed base %s; if it is, the build stops: %v", f.Image, f.Flaw.Name, f.Unread)

@@ -308,3 +308,51 @@ func TestARollbackNeverOpensAReleaseThatWasNotLive(t *testing.T) {
 		}
 	})
 }
+
+const deployFour = "aoi$ ringside deploy shop 4 --swap"
+
+func (c *cell) deployFourTwice() {
+	for _, event := range []string{deployFour, "it succeeded", deployFour, "it succeeded", "it says nothing to do", "it says containers restart shop"} {
+		c.happen(event)
+	}
+}
+
+func TestDeployingTheLiveReleaseInPlaceChangesNothing(t *testing.T) {
+	inCell(t, "", row{setup: []string{"add in-place"}}, func(c *cell) {
+		c.deployFourTwice()
+		if starts := len(c.annexes[0].(*shop).jobStarts); starts != 2 {
+			c.fail("untrue", "the job has run for %d releases, want 2", starts)
+		}
+
+		c.happen("aoi$ ringside rollback shop")
+		if fault := servesShop("3")(c); fault != "" {
+			c.fail("untrue", "after a rollback, %s", fault)
+		}
+	})
+}
+
+func TestReasonsToDeployTheLiveReleaseInPlaceAgain(t *testing.T) {
+	labtest.Slow(t)
+	edit := func(old, text string) func(*cell) {
+		return func(c *cell) { c.write("shop.compose.yaml", strings.Replace(shopCompose, old, text, 1)) }
+	}
+	for name, change := range map[string]func(*cell){
+		"a variable":        edit("depends_on: [app]", "depends_on: [app], environment: {TOKEN: other}"),
+		"a dependency":      edit("depends_on: [app]", "depends_on: {app: {condition: service_started, restart: true}}"),
+		"a moved tag":       func(c *cell) { c.lab.Push(repository + ":4") },
+		"a missing part":    func(c *cell) { c.lab.Engine("e2").Remove("shop-door-1") },
+		"a stopped part":    func(c *cell) { c.lab.Engine("e2").SetRunning("shop-door-1", false) },
+		"an unhealthy part": func(c *cell) { c.lab.Engine("e2").SetHealth("shop-door-1", "unhealthy") },
+		"a pruned job":      func(c *cell) { c.lab.Engine("e2").Remove("shop-migrate-1") },
+		"a skipped job":     func(c *cell) { c.happen("aoi$ ringside deploy shop @live --swap --skip-jobs") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			inCell(t, "", row{setup: []string{"add in-place"}}, func(c *cell) {
+				c.deployFourTwice()
+				change(c)
+				c.happen(deployFour + " --dry-run")
+				c.happen("it says close the site")
+			})
+		})
+	}
+}

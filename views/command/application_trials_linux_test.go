@@ -59,7 +59,7 @@ my 'CREATE TABLE past (n int) WITH SYSTEM VERSIONING; INSERT INTO past VALUES (7
 
 	// Whoever has checked the data can say so.
 	b.killRestore(backup)
-	b.shell("ringside services backup shop --yes --override checked && ringside deploy shop --swap --yes --reason test")
+	b.shell("ringside services backup shop --yes --override checked && ringside deploy shop @live --swap --yes --reason test")
 }
 
 func TestRealApplicationWithUnusualVolumes(t *testing.T) {

@@ -119,7 +119,9 @@ func TestRealSiteInPlaceRepeated(t *testing.T) {
 	killed := b.killDeploy("open the site")
 	b.expect(deployFromCI, "nothing was stopped")
 	b.expectRelease(2, "1;2;")
-	b.expect(deployFromCI, "was live already")
+	b.expect(deployFromCI, "nothing to do")
+	b.expectRelease(2, "1;2;")
+	b.expect("ringside deploy shop @live --swap --yes --accept none", "was live already")
 	b.expectRelease(2, "1;2;2;")
 	for _, way := range []string{"resume ", "rollback "} {
 		b.expect("! ringside runs "+way+killed+" --yes --reason test", "since this run stopped")

@@ -29,7 +29,7 @@ type Member struct {
 	Image string `json:"image,omitempty"` // a name for it that never moves
 	Sum   string `json:"sum,omitempty"`   // of its definition and its shipped files
 
-	Sources string `json:"sources,omitempty"` // the checksum of a built database's sources; "" if unknown
+	Sources string `json:"sources,omitempty"` // a checksum of what its build has read; "" if unknown
 
 	Database bool `json:"database,omitempty"` // it keeps running unless it changes
 	Job      bool `json:"job,omitempty"`      // it ends by itself

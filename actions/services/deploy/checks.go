@@ -84,8 +84,7 @@ func (r *results) checkRelease(ctx context.Context, f *facts) error {
 	r.merge(findings)
 
 	r.origin.Inputs = f.sumInputs()
-	r.ending = planEnding(ctx, f, r.origin, r.needs)
-	r.merge(checkSecondCopy(ctx, f, r.origin))
+	r.ending = planEnding(f)
 	return nil
 }
 

@@ -38,28 +38,7 @@ func checkDifferences(ctx context.Context, f *facts, needs needPlan) (record.Ori
 		ck.judgePasswords(ctx)
 	}
 	findings.Include(checkChangedParts(f, distinct(liveParts)))
-
-	if f.hasLiveDigest() && len(findings) == 0 {
-		findings.Add("digest/same", actions.Note, f.service.Name, "%s already on this release", f.liveIs())
-	}
 	return origin, findings
-}
-
-// checkSecondCopy says when a copy of the live release replaces the previous one, as in a retried CI job.
-// It is no warning, since scripts deploy again to restart a service.
-func checkSecondCopy(ctx context.Context, f *facts, origin record.Origin) (findings services.Findings) {
-	live := f.liveColour().Record()
-	idle := f.idleColour().Record()
-	isWayBack := idle.Run != "" && idle.Run < live.Run && !f.hasImageOf(idle, origin)
-	if !isWayBack || !f.hasImageOf(live, origin) {
-		return nil
-	}
-
-	if live.Inputs == origin.Inputs && f.hasSettingsOf(ctx, live) {
-		previous, _ := f.idleColour().Release()
-		findings.Lead("rollback/same", f.service.Name, "you can no longer roll back to %s: a second copy of the live release replaces it", previous.Name())
-	}
-	return findings
 }
 
 // checkSharedData finds the storage and the outside databases that the release would share with another service.

@@ -10,6 +10,7 @@ import (
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
 	"ringside/backends/build"
+	"ringside/backends/docker"
 	"ringside/backends/fleet"
 )
 
@@ -123,10 +124,29 @@ func (f *facts) hasSettingsOf(ctx context.Context, r record.Release) bool {
 		for name, sum := range recorded.Definitions() {
 			role, _ := f.service.Role(name)
 			w := composeQuery{service: f.service, engine: at.Engine, remote: services.Remote(e), colour: r.Colour, role: role, tag: r.Version}
-			if _, err := w.readUnchanged(ctx, r.Run, sum); err != nil {
+			today, err := w.read(ctx)
+			if err != nil || withRecordedSources(today.Spec, recorded, name).Sum(r.Run) != sum {
 				return false
 			}
 		}
 	}
 	return true
+}
+
+// withRecordedSources gives a role's copied files the paths that they had in a release's checkout, which are
+// part of its checksum. sumInputs covers their contents.
+func withRecordedSources(today docker.Spec, r *record.Release, role string) docker.Spec {
+	i := slices.IndexFunc(r.Parts, func(p record.Part) bool { return p.Role == role })
+	if i < 0 {
+		return today
+	}
+	then, _ := r.Parts[i].Sealed() // a job has none
+
+	today.Files = slices.Clone(today.Files)
+	for k, file := range today.Files {
+		if k < len(then.Files) && file.Source != "" && then.Files[k].Source != "" {
+			today.Files[k].Source = then.Files[k].Source
+		}
+	}
+	return today
 }

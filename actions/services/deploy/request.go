@@ -96,9 +96,17 @@ func (d *deployment) prepare(ctx context.Context, env *actions.Env, s fleet.Serv
 	if err := checked.checkRelease(ctx, f); err != nil {
 		return nil, err
 	}
-	if checked.ending != nil && checked.ending.IsAll {
+
+	isLive, findings := checkAlreadyLive(ctx, f, checked)
+	switch {
+	case isLive && checked.ending != nil:
+		checked.ending.IsAll = true
 		return d.prepareEnding(ctx, f, checked.ending)
+	case isLive:
+		return nil, fmt.Errorf("deploy: %w", AlreadyLive(s, f.live, checked.unapplied))
 	}
+	checked.merge(findings)
+
 	if err := checked.checkRollout(ctx, f); err != nil {
 		return nil, err
 	}

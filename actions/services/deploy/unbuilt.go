@@ -18,6 +18,10 @@ type Unbuilt struct {
 	Build, Engine        string
 	Environment          string // its stamp
 	Dir                  string // of its sources
+
+	// PredictInputs returns the build.LabelInputs of an image that is built now with a tag, or "" if that is
+	// unknown. It is nil if the user has asked for the build itself.
+	PredictInputs func(ctx context.Context, tag string) string
 }
 
 // Ahead plans deploys of images whose digests are not known yet.

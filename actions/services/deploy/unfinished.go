@@ -3,13 +3,10 @@ package deploy
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
-	"fmt"
 	"slices"
 
 	"ringside/actions"
 	"ringside/actions/reading/deployed"
-	"ringside/actions/reading/record"
 	"ringside/actions/services"
 	"ringside/actions/services/lock"
 	"ringside/actions/services/swap"
@@ -56,45 +53,14 @@ func (f *facts) stateForRequests() deployed.Service {
 	return st
 }
 
-// planEnding returns nil if the deploy ends no swap. If a job is retried after its release has got the users,
-// a second copy would only replace the way back.
-func planEnding(ctx context.Context, f *facts, origin record.Origin, needs needPlan) *swap.Ending {
+// planEnding returns nil if the deploy ends no swap.
+func planEnding(f *facts) *swap.Ending {
 	if !f.endsSwap() {
 		return nil
 	}
 	ending := *f.ending
 	ending.MayGoBack = f.hasFlag("swap")
-
-	staysLive := ending.Kind == swap.Accepts || ending.Kind == swap.Finishes
-	isNamedBuild := f.want.unbuilt != nil && f.args["image"] != deployed.ComposeImage
-	wantsMore := f.want.live || isNamedBuild || needs.toStart != nil
-	if !staysLive || wantsMore || !f.hasFlag("swap") {
-		return &ending
-	}
-
-	live := f.liveColour().Record()
-	hasSameTag := f.want.unbuilt != nil || live.Version == f.release.Version
-	hasSameImage := hasSameTag && f.hasImageOf(live, origin)
-	ending.IsAll = hasSameImage && live.Inputs == origin.Inputs && f.hasSettingsOf(ctx, live)
 	return &ending
-}
-
-// sumInputs covers what tells two releases apart, besides their images and the definitions of their parts.
-func (f *facts) sumInputs() string {
-	sum := sha256.New()
-	fmt.Fprintln(sum, f.service.Engines, f.service.Roles, f.service.Ports.Count, f.hasFlag("contract-migration"), f.hasFlag("skip-jobs"))
-
-	seen := map[string]bool{}
-	for _, at := range f.onEngines {
-		for _, p := range append([]part{{Container: at.web}}, at.roles...) {
-			if !seen[p.role.Name] {
-				seen[p.role.Name] = true
-				p.Mounted = nil // the container sees those as they are now
-				fmt.Fprintln(sum, p.role.Name, p.Scale, p.SumFiles())
-			}
-		}
-	}
-	return fmt.Sprintf("%.6x", sum.Sum(nil))
 }
 
 // onlyEndsSwap reports whether the deploy has nothing to do but end an unfinished swap.

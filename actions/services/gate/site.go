@@ -25,6 +25,13 @@ func AwaitSite(ctx context.Context, w services.World, s fleet.Service, live flee
 	return unchecked, err
 }
 
+// IsSiteUp reports whether the live release is seen to answer as its gate demands, or with a login.
+func IsSiteUp(ctx context.Context, w services.World, s fleet.Service, live fleet.Colour) bool {
+	s.Gate.ToleratesLogin = true
+	fault, unreached := askSite(ctx, w, s, live)
+	return fault == "" && unreached == nil
+}
+
 // askSite asks through the proxies. If they give no answer of the application's, as behind a login, it asks that itself.
 func askSite(ctx context.Context, w services.World, s fleet.Service, live fleet.Colour) (fault string, unreached error) {
 	ctx, cancel := context.WithTimeout(ctx, 3*sitecheck.Timeout)

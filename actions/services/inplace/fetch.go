@@ -25,6 +25,7 @@ type imageFetcher struct {
 	progress actions.Progress
 	builder  *build.Builder
 	ids      map[string]string // by part
+	sources  map[string]string // of the images that were built, by ID; see build.Builder.SumInputs
 	stale    []string          // not pulled, though a registry once had them
 }
 
@@ -35,7 +36,7 @@ func (p *preparer) fetchImages(ctx context.Context, pr actions.Progress) error {
 		return err
 	}
 
-	f := &imageFetcher{preparer: p, progress: pr, builder: services.NewBuilder(ctx, p.engine, pr), ids: map[string]string{}}
+	f := &imageFetcher{preparer: p, progress: pr, builder: services.NewBuilder(ctx, p.engine, pr), ids: map[string]string{}, sources: map[string]string{}}
 	f.builder.SupplySibling = f.supplySibling
 	f.builder.MustPull = p.plan.Rebuilds
 	for _, name := range p.plan.KeptBases {
@@ -143,6 +144,9 @@ func (f *imageFetcher) fetch(ctx context.Context, m *record.Member) (err error) 
 	default:
 		id, err = f.pull(ctx, part)
 	}
+	if !m.Database { // see planDatabaseBuild
+		m.Sources = f.sources[id]
+	}
 	if err == nil {
 		m.Image, err = f.pinImage(ctx, id, *m)
 	}
@@ -175,30 +179,30 @@ func (f *imageFetcher) supplySibling(ctx context.Context, s docker.Sibling) (ima
 
 func (f *imageFetcher) build(ctx context.Context, part compose.RenderedPart, what docker.Build) (id string, _ error) {
 	name := cmp.Or(part.Image, strings.ToLower(f.plan.Project+"-"+part.Name)) // as Compose does
+	inputs := f.builder.SumInputs(ctx, what)
 	if err := f.builder.Build(ctx, part.Name, what, name); err != nil {
 		return "", err
 	}
 	image, err := f.engine.ImageOf(ctx, name)
+	f.sources[image.ID] = inputs
 	return image.ID, err
 }
 
 // pull falls back on the engine's copy or on a build, as Compose does.
 func (f *imageFetcher) pull(ctx context.Context, part compose.RenderedPart) (id string, _ error) {
 	image, absent := f.engine.ImageOf(ctx, part.Image)
-	takesAny := part.PullPolicy == "missing" || part.PullPolicy == "if_not_present"
-	if part.PullPolicy == "never" || (takesAny && absent == nil) {
+	if part.PullPolicy == "never" || (takesAnyCopy(part) && absent == nil) {
 		return image.ID, absent
 	}
 
 	f.progress.Detail("pulling %s", part.Image)
 	_, err := f.engine.PullWithinRoom(ctx, part.Image, part.Platform, docker.Summed(f.progress.Amount))
-	isUnpublished := len(image.Digests) == 0 || docker.IsUnknownImage(err) || docker.IsDenied(err)
 	switch {
 	case err == nil:
 		image, err = f.engine.ImageOf(ctx, part.Image)
 	case ctx.Err() != nil, docker.IsDiskFull(err):
 		return "", err
-	case part.FallbackBuild != nil && isUnpublished:
+	case part.FallbackBuild != nil && isUnpublished(image, err):
 		f.progress.Log("%v", err)
 		return f.build(ctx, part, *part.FallbackBuild)
 	case absent == nil && part.PullPolicy != "always":
@@ -213,6 +217,15 @@ func (f *imageFetcher) pull(ctx context.Context, part compose.RenderedPart) (id 
 		err = fmt.Errorf("%s is labelled for %s, but this is production", part.Image, stamp)
 	}
 	return image.ID, err
+}
+
+func takesAnyCopy(part compose.RenderedPart) bool {
+	return part.PullPolicy == "missing" || part.PullPolicy == "if_not_present"
+}
+
+// isUnpublished reports whether a failed pull is taken to mean that no registry has the image.
+func isUnpublished(local docker.ImageFacts, failure error) bool {
+	return len(local.Digests) == 0 || docker.IsUnknownImage(failure) || docker.IsDenied(failure)
 }
 
 // lowRoom is the free space below which a plan mentions the disk.

@@ -160,6 +160,7 @@ type params struct {
 	Expired   []string         `json:"expired,omitempty"` // the backups that are deleted after it
 	SkipSave  bool             `json:"skip_save,omitempty"`
 	Rebuilds  bool             `json:"rebuilds,omitempty"`   // every build must get fresh bases
+	Repeats   bool             `json:"repeats,omitempty"`    // the user has asked for the live release again
 	KeptBases []string         `json:"kept_bases,omitempty"` // the databases whose builds use the engine's copies
 	Adopts    bool             `json:"adopts,omitempty"`     // Was is what "docker compose up" has started
 

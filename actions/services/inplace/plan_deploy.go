@@ -56,12 +56,14 @@ func (p *planner) planDeploy(ctx context.Context) error {
 
 	p.plan.Image = image
 	p.plan.Rebuilds = p.args[services.ArgRebuild] == "true"
+	p.plan.Repeats = p.args["image"] == deployed.LiveImage
 	p.plan.Project = d.Document.Name
 	p.plan.Directory = d.layout.Directory
 	p.plan.Layout = d.layout
 	p.publishedDatabase = d.findPublishedDatabase()
 	p.planAdoption(ctx)
 	p.describeRelease(ctx, d)
+	p.plan.Origin.Inputs = d.sumInputs(p.service)
 	if err := p.keepImages(ctx, d, live); err != nil {
 		return err
 	}
@@ -87,7 +89,10 @@ func (p *planner) planDeploy(ctx context.Context) error {
 	p.plan.Setups = p.plan.Setups.PlanRouting(ctx, &p.Findings, p.world, p.service, live.Routes)
 	p.judgeLabels(ctx)
 	p.plan.Origin.Variables = d.Variables
-	return p.planOptions(ctx)
+	if err := p.planOptions(ctx); err != nil {
+		return err
+	}
+	return p.checkAlreadyLive(ctx, d)
 }
 
 func (p *planner) judgeLabels(ctx context.Context) {

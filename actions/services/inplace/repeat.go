@@ -31,7 +31,7 @@ func isSameLayout(a, b *record.Layout) bool {
 // users the very release of this run.
 func (r *run) canInheritChange(now state) bool {
 	change := now.Change
-	if r.plan.Unfinished == nil || change.Run != r.plan.Unfinished.Run || change.Phase != record.Finished {
+	if r.plan.Repeats || r.plan.Unfinished == nil || change.Run != r.plan.Unfinished.Run || change.Phase != record.Finished {
 		return false
 	}
 

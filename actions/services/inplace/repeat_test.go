@@ -70,6 +70,16 @@ func TestOnlyAnOpenDeployOfTheSameReleaseIsInherited(t *testing.T) {
 	}
 }
 
+func TestTheLiveReleaseIsDeployedAgainOnRequest(t *testing.T) {
+	t.Parallel()
+	now, r := afterRepeat(liveWeb)
+	r.plan.Unfinished = &unfinished{Run: "2", Accepts: true}
+	r.plan.Repeats = true
+	if r.canInheritChange(now) {
+		t.Error("the deploy of @live takes over the unfinished change, want it to start the release again")
+	}
+}
+
 func TestDowntimeCountsFromTheFirstClosing(t *testing.T) {
 	const want = "Downtime: 9 min 14 s, including 9 min after an unfinished run."
 	if got := describeDowntime(9*time.Minute, 14*time.Second); got != want {

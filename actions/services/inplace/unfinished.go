@@ -148,7 +148,7 @@ func (p *planner) planEnding(ctx context.Context) string {
 			return "First Ringside accepts " + p.plan.oldName() + ", which an unfinished run has made live."
 		}
 		text := "First Ringside watches " + p.plan.oldName() + ", which an unfinished run has made live, and rolls it back if it fails."
-		if p.plan.Kind == deployID && now.hasSameDefinition(now.Change.To, p.plan.Layout) {
+		if p.plan.Kind == deployID && !p.plan.Repeats && now.hasSameDefinition(now.Change.To, p.plan.Layout) {
 			text += " If the images are still the same, it deploys nothing new."
 		}
 		return text

@@ -40,6 +40,14 @@ func (r *rig) inFolder(t *testing.T, name string, change func(*fleet.Service)) *
 	return other
 }
 
+// releaseTwoFor returns the image to ask for. The service that has release 2 live may have nothing to do for "2".
+func releaseTwoFor(change func(*fleet.Service)) string {
+	if change == nil {
+		return "@live"
+	}
+	return "2"
+}
+
 // Promise (data): A service keeps its database and volumes from any folder, and shares them only if its configuration says so.
 func TestAServiceOwnsItsData(t *testing.T) {
 	labtest.Slow(t)
@@ -70,7 +78,7 @@ func TestAServiceOwnsItsData(t *testing.T) {
 	} {
 		other := r.inFolder(t, cmp.Or(c.folder, "shop"), c.change)
 		other.editCompose(t, c.edit[0], c.edit[1])
-		got := said(other.build(t, "service.deploy", release("2", "start-missing")).Findings)
+		got := said(other.build(t, "service.deploy", release(releaseTwoFor(c.change), "start-missing")).Findings)
 		if !regexp.MustCompile(c.want).MatchString(got) || (c.unsaid != "" && regexp.MustCompile(c.unsaid).MatchString(got)) {
 			t.Errorf("%s: want %q and no %q in\n%s", name, c.want, c.unsaid, got)
 		}
@@ -99,7 +107,7 @@ func TestACopyWarnsOfTheOriginalsOutsideDatabase(t *testing.T) {
 	} {
 		other := r.inFolder(t, "shop", c.change)
 		other.editCompose(t, "/orders", c.database)
-		got := said(other.build(t, "service.deploy", release("2")).Findings)
+		got := said(other.build(t, "service.deploy", release(releaseTwoFor(c.change))).Findings)
 		if warns := strings.Contains(got, "DATABASE_URL points to the database of web"); warns != c.warns || strings.Contains(got, "hunter2") {
 			t.Errorf("%s: want a warning: %t, and no password, in\n%s", name, c.warns, got)
 		}

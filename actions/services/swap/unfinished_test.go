@@ -239,17 +239,3 @@ func TestWaitingDeploysEndOnTheNewest(t *testing.T) {
 		r.expectReleases(t, c.live, c.idle)
 	}
 }
-
-func TestARepeatedDeploySaysThatItReplacesTheWayBack(t *testing.T) {
-	t.Parallel()
-	_, _, r := roleLab(t, roleOptions(shape{proxies: 1, verify: 50 * time.Millisecond}), nil)
-	r.done(t, "service.deploy", release("good"))
-	r.done(t, "service.deploy", release("2"))
-
-	for tag, want := range map[string]bool{"2": true, "good": false} {
-		findings := r.build(t, "service.deploy", release(tag)).Findings
-		if got := actions.HasFinding(findings, "rollback/same"); got != want {
-			t.Errorf("release %s: got %v, want the note: %t", tag, findings, want)
-		}
-	}
-}

@@ -62,7 +62,10 @@ Users stay on the live colour until the swap, so there is no downtime.
 
 A service with "strategy: in-place" runs only one release at a time. A deploy
 only prepares the new release on the server. The swap causes downtime: Ringside
-stops the old release, saves the data, then starts and tests the new release.`
+stops the old release, saves the data, then starts and tests the new release.
+
+If the release is already live and healthy, a deploy with --swap changes nothing
+and exits with 0. To deploy it again, give @live as the image.`
 
 // defaultToCompose lets deploy go without an image for a service with "release: compose". For any
 // other, that stays an error: it may come from a script's empty variable.
