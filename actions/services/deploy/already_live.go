@@ -160,7 +160,7 @@ func (ck liveCheck) findMountChange(ctx context.Context) string {
 	return ""
 }
 
-// findTrouble finds a live release that is not known to work. The ending of a swap tests that itself.
+// findTrouble finds a live release that may not work. The ending of a swap tests that itself.
 func (ck liveCheck) findTrouble(ctx context.Context) string {
 	if ending := ck.ending; ending != nil {
 		if ending.Kind == swap.Accepts || ending.Kind == swap.Finishes {

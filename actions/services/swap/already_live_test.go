@@ -118,14 +118,14 @@ func TestReasonsToDeployTheLiveReleaseAgain(t *testing.T) {
 			x.expectNothingToDo()
 			x.args = release("3")
 		}, "the job migrate is due"},
-		"a missing worker":      {func(x *liveTwo) { x.lab.Engine("tokyo-2").Remove(x.nameOf("worker")) }, "worker has no container on tokyo-2"},
-		"a stopped worker":      {func(x *liveTwo) { x.lab.Engine("tokyo-2").SetRunning(x.nameOf("worker"), false) }, "exited"},
-		"a missing container":   {func(x *liveTwo) { x.lab.Engine("tokyo-2").Remove(x.nameOf("web")) }, "tokyo-2 does not have it"},
-		"a stopped database":    {func(x *liveTwo) { x.lab.Engine("tokyo-2").SetRunning("web-db-1", false) }, "db does not run"},
-		"an unhealthy database": {func(x *liveTwo) { x.lab.Engine("tokyo-2").SetHealth("web-db-1", "unhealthy") }, "web-db-1 is unhealthy"},
-		"an unhealthy worker":   {func(x *liveTwo) { x.lab.Engine("tokyo-2").SetHealth(x.nameOf("worker"), "unhealthy") }, "is unhealthy"},
-		"a failing page":        {func(x *liveTwo) { x.fleet.Services[0].Gate.Status = 204 }, "does not answer at"},
-		"a silent server":       {func(x *liveTwo) { x.lab.Engine("tokyo-1").Stop() }, ""},
+		"a missing worker":       {func(x *liveTwo) { x.lab.Engine("tokyo-2").Remove(x.nameOf("worker")) }, "worker has no container on tokyo-2"},
+		"a stopped worker":       {func(x *liveTwo) { x.lab.Engine("tokyo-2").SetRunning(x.nameOf("worker"), false) }, "exited"},
+		"a missing container":    {func(x *liveTwo) { x.lab.Engine("tokyo-2").Remove(x.nameOf("web")) }, "tokyo-2 does not have it"},
+		"a stopped database":     {func(x *liveTwo) { x.lab.Engine("tokyo-2").SetRunning("web-db-1", false) }, "db does not run"},
+		"an unhealthy database":  {func(x *liveTwo) { x.lab.Engine("tokyo-2").SetHealth("web-db-1", "unhealthy") }, "web-db-1 is unhealthy"},
+		"an unhealthy container": {func(x *liveTwo) { x.lab.Engine("tokyo-2").SetHealth(x.nameOf("web"), "unhealthy") }, "is unhealthy"},
+		"a failing page":         {func(x *liveTwo) { x.fleet.Services[0].Gate.Status = 204 }, "does not answer at"},
+		"a silent server":        {func(x *liveTwo) { x.lab.Engine("tokyo-1").Stop() }, ""},
 		"a drained server": {func(x *liveTwo) {
 			st := x.look(x.t)
 			x.must(x.world.Proxies("web")[0].Drain(x.t.Context(), st.Live, st.Proxies[0].View.Side(st.Live).Servers[0].Name))
