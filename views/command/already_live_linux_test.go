@@ -10,7 +10,7 @@ import (
 
 // startShopWithInputs deploys releases 1 and 2 of a site that is built on the image "base". It has a job,
 // a secret, a file of the checkout, and a file and a directory of the server.
-func startShopWithInputs(t *testing.T, strategy string) bareServers {
+func startShopWithInputs(t *testing.T, initFlags string) bareServers {
 	b := startBareServers(t, 1)
 	b.addCompose()
 	b.onServer("docker tag busybox base; mkdir -p /srv/settings/deep /srv/uploads; echo 1 | tee /srv/settings/deep/limits /srv/motd")
@@ -34,7 +34,7 @@ END
 echo workers 4 >app.conf; echo first-value >token.txt
 printf '%s\n' 'FROM base' 'COPY index.html /www/' 'COPY migrate /' 'RUN ln -s /data/applied /www/' >Dockerfile
 git init -q; printf '%s\n' ringside.yaml app.conf token.txt >.gitignore`)
-	b.initShape("--strategy " + strategy + " --role worker=worker")
+	b.initShape(initFlags)
 	b.commitRelease(1)
 	b.shell(deployInPlace)
 	b.commitRelease(2)
@@ -56,9 +56,9 @@ func (b bareServers) expectPlan(reason string, change, undo func()) {
 
 func TestRealSiteIsNotDeployedTwice(t *testing.T) {
 	needsAllTests(t)
-	for _, strategy := range []string{"blue-green", "in-place"} {
+	for strategy, flags := range map[string]string{"blue-green": " --role worker=worker", "in-place": ""} {
 		t.Run(strategy, func(t *testing.T) {
-			b := startShopWithInputs(t, strategy)
+			b := startShopWithInputs(t, "--strategy "+strategy+flags)
 			atDesk := func(script string) func() { return func() { b.shell(script) } }
 			onServer := func(script string) func() { return func() { b.onServer(script) } }
 			inWeb := func(script, health string) func() {
