@@ -83,6 +83,8 @@ var stories = map[string]string{
 		ben$ ringside deploy web 4 --swap
 		it says has restored the data since
 		ben$ ringside deploy web 4 --swap
+		it says nothing to do
+		ben$ ringside deploy web @live --swap
 		it says does not run again`,
 	"the life of a volume": `
 		add data
