@@ -100,7 +100,7 @@ func TestStopThatDestroys(t *testing.T) {
 		{Name: "cache", Size: "i4i.large"}, {Name: "scratch", Size: "m6gd.large"}, {Name: "plain", Size: "m6i.large"}}})
 	b.prints(t, "instances stop member --dry-run", cli.ExitPlanned, "cannot be undone: its Auto Scaling group pool terminates")
 	b.prints(t, "instances stop cache scratch --dry-run", cli.ExitPlanned, "local disks of i4i.large", "local disks of m6gd.large")
-	b.prints(t, "instances stop member --yes --accept instances/stop-destroys", cli.ExitUsage, "needs --reason")
+	b.prints(t, "instances stop member --yes", cli.ExitBlocked, "not accepted")
 	b.prints(t, "instances stop member cache --yes --reason x", cli.ExitBlocked, "--accept instances/stop-destroys")
 	b.prints(t, "instances stop member cache --yes --reason x --accept instances/stop-destroys", cli.ExitDone)
 	b.prints(t, "instances stop plain --yes", cli.ExitDone)
