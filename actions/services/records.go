@@ -261,10 +261,11 @@ func UnnamedVolumes(ctx context.Context, e *docker.Engine, id string) (map[strin
 // keep their parts.
 func Carried(h record.History, s fleet.Service, runs ...string) string {
 	h = h.Trimmed(carriedReleases, func(r record.Release) bool { return slices.Contains(runs, r.Run) })
-	for i, r := range h.Releases { // a label cannot learn of a retirement, or of a watch
+	mayBePruned := s.Headless() || (s.StopOld && !s.InPlace) // nothing of the previous release runs
+	for i, r := range h.Releases {                           // a label cannot learn of a retirement, or of a watch
 		h.Releases[i].SwappedBy = ""
 		h.Releases[i].WatchedBy = ""
-		h.Releases[i].Kept = r.Kept && s.Headless()
+		h.Releases[i].Kept = r.Kept && mayBePruned
 	}
 	h.Stopping = nil
 	h.Paused = nil

@@ -240,9 +240,21 @@ func Stays(s actions.Step) actions.Step {
 // noteStop records that a web container is about to be stopped, so that a rollback which takes over
 // sends no user there. Its restart policy cannot show that, since no label says what it was.
 func noteStop(ctx context.Context, e *docker.Engine, s fleet.Service, t fleet.Target) {
-	if c, _ := FindContainer(ctx, e, t); c != nil {
-		_ = Amend(ctx, e, s.Name, func(h *record.History) { h.Stopping = map[string]time.Time{c.ID: c.Started} }) // the rollback's watch remains
+	c, _ := FindContainer(ctx, e, t)
+	if c == nil {
+		return
 	}
+
+	all, _ := e.Brief(ctx, fleet.LabelService+"="+s.Name)
+	_ = Amend(ctx, e, s.Name, func(h *record.History) { // on failure, the rollback's watch remains
+		stopping := map[string]time.Time{c.ID: c.Started}
+		for _, other := range all { // a worker may still be in its grace period
+			if started, isNoted := h.Stopping[other.ID]; isNoted && other.ID != c.ID && IsActive(other) {
+				stopping[other.ID] = started
+			}
+		}
+		h.Stopping = stopping
+	})
 }
 
 // GraceLimit is the timeout of a step that stops workers. The engine applies their own grace

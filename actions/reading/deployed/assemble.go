@@ -31,7 +31,7 @@ func ServiceOf(s fleet.Service, engines map[string]Reading[record.Holdings], pro
 		out.History = record.Merge(out.History, r.Facts.History)
 		for _, c := range []*ColourState{&out.Blue, &out.Green} {
 			p := EngineColour{Engine: e, Known: !r.At.IsZero(), At: r.At, Err: r.Err, Headless: s.Headless()}
-			p.chooseContainers(s.Name, c.Colour, r.Facts.Containers)
+			p.chooseContainers(s, c.Colour, r.Facts)
 			p.findRecord(c.Colour, r.Facts.History)
 			p.findUnadopted(s, c.Colour, r.Facts)
 			if slices.Contains(s.EnginesOf(c.Colour), e) {
@@ -70,12 +70,19 @@ func ServiceOf(s fleet.Service, engines map[string]Reading[record.Holdings], pro
 }
 
 // chooseContainers picks the containers of a colour.
-func (p *EngineColour) chooseContainers(service string, c fleet.Colour, all []*docker.Container) {
+func (p *EngineColour) chooseContainers(s fleet.Service, c fleet.Colour, has record.Holdings) {
 	var found []*docker.Container
-	for _, x := range all {
-		if x.Labels[fleet.LabelService] == service && x.Labels[fleet.LabelColour] == string(c) {
+	for _, x := range has.Containers {
+		if x.Labels[fleet.LabelService] == s.Name && x.Labels[fleet.LabelColour] == string(c) {
 			found = append(found, x)
 		}
+	}
+
+	// A deploy creates its containers before its jobs run. Until it starts them, the stopped release is still the way back.
+	kept := has.History.KeptIn(c)
+	isOnlyPrepared := func(x *docker.Container) bool {
+		isKept := kept != nil && kept.Run == x.Labels[fleet.LabelRun]
+		return s.StopOld && !s.InPlace && x.State == docker.Created && !isKept
 	}
 
 	stable.Sort(found, func(a, b *docker.Container) int {
@@ -84,6 +91,12 @@ func (p *EngineColour) chooseContainers(service string, c fleet.Colour, all []*d
 				return -1
 			}
 			return 1
+		}
+		if isOnlyPrepared(a) != isOnlyPrepared(b) {
+			if isOnlyPrepared(a) {
+				return 1
+			}
+			return -1
 		}
 		if record.Adopted(a) != record.Adopted(b) { // a stray "docker compose up" makes no release the newest
 			return cmp.Compare(b.Labels[fleet.LabelRun], a.Labels[fleet.LabelRun])
@@ -104,7 +117,7 @@ func (p *EngineColour) chooseContainers(service string, c fleet.Colour, all []*d
 			p.Others = append(p.Others, x)
 		}
 	}
-	p.Roles = slices.DeleteFunc(RolesOf(service, all), func(r Role) bool { return r.Colour() != c })
+	p.Roles = slices.DeleteFunc(RolesOf(s.Name, has.Containers), func(r Role) bool { return r.Colour() != c })
 }
 
 // sumTraffic sums the proxies' sessions and rates for the colour. While one cannot be read, both are unknown.

@@ -115,7 +115,7 @@ func (r *results) checkRollout(ctx context.Context, f *facts) (err error) {
 	r.merge(services.CheckRestore(f.service, f.state.History))
 	r.takeover = lock.Lock{World: f.World, Service: f.service, Deploys: true}.Check(ctx, &r.Findings, f.env)
 
-	if findings, err = checkReplacedColour(ctx, f, r.volumes.web); err != nil {
+	if findings, err = checkReplacedColour(ctx, f); err != nil {
 		return err
 	}
 	r.merge(findings)
@@ -170,7 +170,7 @@ func checkMigrations(f *facts, roles rolePlan) (findings services.Findings) {
 
 // checkReplacedColour reports what the deploy destroys: a colour kept for rollback, and any
 // sessions still open on it.
-func checkReplacedColour(ctx context.Context, f *facts, web []place) (findings services.Findings, _ error) {
+func checkReplacedColour(ctx context.Context, f *facts) (findings services.Findings, _ error) {
 	old := f.idleColour()
 	if old.Empty() {
 		return nil, nil
@@ -184,16 +184,16 @@ func checkReplacedColour(ctx context.Context, f *facts, web []place) (findings s
 		return findings, nil
 	}
 
-	stops := map[string]bool{}
-	for _, p := range web {
-		for _, container := range p.Stop {
-			stops[container.Key()] = true
+	replaced := map[string]bool{}
+	for _, at := range old.Engines {
+		for _, c := range at.Web() {
+			replaced[services.ContainerTarget(f.service, at.Engine, c.ID, c.Name).Key()] = true
 		}
 	}
 
 	holds, err := f.env.Ledger.Holds(ctx)
 	for _, h := range holds {
-		if h.KeepsColour() && stops[h.Target.Key()] {
+		if h.KeepsColour() && replaced[h.Target.Key()] {
 			findings.Add("hold/replaced", actions.Note, h.Target.String(), "%s: %s until %s; this deploy replaces it", h.By, h.Why, describeEnd(h))
 			break
 		}

@@ -100,10 +100,14 @@ func planWebPlaces(f *facts) (places []place) {
 		old := f.idleColour().Engines[i]
 		for _, c := range slices.Concat(old.Web(), old.Others, f.findUnneededRoles(old)) {
 			target := services.ContainerTarget(f.service, p.Engine, c.ID, c.Name)
-			if services.IsActive(c) {
+			isStoppedRelease := slices.Contains(old.Web(), c) && c.State == docker.Exited && !c.StartsAtBoot()
+			switch {
+			case services.IsActive(c):
 				p.Stop = append(p.Stop, target)
 				p.Policies[c.ID] = c.Policy
-			} else {
+			case f.service.StopOld && isStoppedRelease:
+				// It is the way back until the new release starts, and again if this deploy is rolled back.
+			default:
 				p.Leftovers = append(p.Leftovers, target)
 			}
 		}

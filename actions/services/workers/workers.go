@@ -322,9 +322,22 @@ func (w Workers) recordBeforeStop(ctx context.Context, engine string, members []
 
 	captured, err := services.Capture(ctx, e, w.service, has)
 	return errors.Join(err, services.Amend(ctx, e, w.service.Name, func(h *record.History) {
-		*h = record.Merge(*h, captured)
+		addCaptured(h, captured)
 		h.Stopping = stopping
 	}))
+}
+
+// addCaptured also corrects a release's image, if Compose has replaced its web container since the adoption.
+func addCaptured(h *record.History, captured record.History) {
+	*h = record.Merge(*h, captured)
+	for _, r := range captured.Releases {
+		if slices.ContainsFunc(r.Parts, func(p record.Part) bool { return p.Role == "" }) {
+			known := h.Release(r.Run)
+			known.Image = r.Image
+			known.Version = r.Version
+			known.Digest = r.Digest
+		}
+	}
 }
 
 // Failing returns an error if one of the release's containers is gone, has crashed or is unhealthy.
