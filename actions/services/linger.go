@@ -14,7 +14,7 @@ import (
 // users last moved: it was long ago, or on another machine.
 const longIdle = 24 * time.Hour
 
-// Linger marks the idle colours that are still running although nobody needs them. Call it
+// Linger marks the idle colours that are still there although nobody needs them. Call it
 // after Mark. runs must be sorted newest first.
 func Linger(list []deployed.Service, holds []actions.Hold, runs []actions.RunRecord, now time.Time) {
 	for i := range list {
@@ -27,7 +27,8 @@ func Linger(list []deployed.Service, holds []actions.Hold, runs []actions.RunRec
 // findLingering returns why a service's idle colour is no longer needed, or nil if it may be.
 func findLingering(s *deployed.Service, holds []actions.Hold, runs []actions.RunRecord, now time.Time) *deployed.Lingering {
 	idle := s.Colour(s.Live.Other())
-	if !isRunning(idle) || s.Share().Percent > 0 || isHeld(idle, holds, now) {
+	mayLinger := isRunning(idle) || (s.AutoRetire && hasStopped(idle))
+	if !mayLinger || s.Share().Percent > 0 || isHeld(idle, holds, now) {
 		return nil
 	}
 
@@ -38,10 +39,10 @@ func findLingering(s *deployed.Service, holds []actions.Hold, runs []actions.Run
 
 	release, _ := idle.Release()
 	if since, hasFailed := findFailedStart(runs, s.Service, release.Run); hasFailed {
-		return &deployed.Lingering{Failed: true, Since: since}
+		return &deployed.Lingering{Runs: isRunning(idle), Failed: true, Since: since}
 	}
 	if end, isKnown := findEndOfHold(runs, s); isKnown && !now.Before(end) {
-		return &deployed.Lingering{Since: end}
+		return &deployed.Lingering{Runs: isRunning(idle), Since: end}
 	}
 	return nil
 }
@@ -88,6 +89,13 @@ func isRunning(c *deployed.ColourState) bool {
 	return slices.ContainsFunc(c.Engines, func(p deployed.EngineColour) bool {
 		isSeen := p.Err == nil && p.Container != nil
 		return isSeen && (p.Container.State == docker.Running || p.Container.State == docker.Restarting)
+	})
+}
+
+// hasStopped reports whether any engine is known to have a stopped web container of a colour.
+func hasStopped(c *deployed.ColourState) bool {
+	return slices.ContainsFunc(c.Engines, func(p deployed.EngineColour) bool {
+		return p.Err == nil && p.Container != nil && p.Container.State == docker.Exited
 	})
 }
 

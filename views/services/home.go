@@ -148,11 +148,14 @@ func (s *glimpse) other(svc *deployed.Service, c fleet.Colour) string {
 		return name + " " + didNotStart
 	case other.Failed != "":
 		return name + " " + other.Failed.State()
-	case !ready:
+	case !ready && !isAtRest(svc, other):
 		return name + " not ready"
 	}
 	if h, ok := releases.Held(other, s.Holds, s.Now); ok && !h.Until.IsZero() {
 		return name + " kept " + kit.Age(h.Until.Sub(s.Now)) + " for rollback"
+	}
+	if isAtRest(svc, other) {
+		return name + " stopped"
 	}
 	if g := s.gates.Of(svc.Name, rel).String(); g != "" {
 		return name + " ready, " + g

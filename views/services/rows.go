@@ -39,7 +39,7 @@ type Row struct {
 	Share       *int       `json:"share"` // of users, in percent; below 100 during a canary
 
 	Other         string     `json:"other"`       // the idle colour
-	OtherState    string     `json:"other_state"` // empty, ready, canary, held (for a rollback), gate failed, canary failed, watch failed, rolled back, not ready, unknown
+	OtherState    string     `json:"other_state"` // empty, ready, canary, held (for a rollback), stopped, gate failed, canary failed, watch failed, rolled back, not ready, unknown
 	OtherVersion  string     `json:"other_version"`
 	OtherDigest   string     `json:"other_digest"`
 	OtherHealth   string     `json:"other_health"`
@@ -127,7 +127,9 @@ func row(s *deployed.Service, holds []actions.Hold, now time.Time) Row {
 		r.OtherState = "empty"
 	case other.Failed != "":
 		r.OtherState = other.Failed.State()
-	case !ready:
+	case isAtRest(s, other) && r.HeldBy == "":
+		r.OtherState = "stopped"
+	case !ready && !isAtRest(s, other):
 		r.OtherState = "not ready"
 	case r.HeldBy != "":
 		r.OtherState = "held"
@@ -135,6 +137,13 @@ func row(s *deployed.Service, holds []actions.Hold, now time.Time) Row {
 		r.OtherState = "ready"
 	}
 	return r
+}
+
+// isAtRest reports whether a colour is stopped as stop_old intends, which is no fault.
+func isAtRest(s *deployed.Service, c *deployed.ColourState) bool {
+	hasUsers := s.Live != c.Colour.Other() || s.Share().To == c.Colour
+	hasExited := func(p deployed.EngineColour) bool { return p.Container != nil && p.Container.State == docker.Exited }
+	return s.StopOld && !s.InPlace && !hasUsers && Health(c) == "stopped" && slices.ContainsFunc(c.Engines, hasExited)
 }
 
 // OtherStatus returns OtherState, with the share of a canary.

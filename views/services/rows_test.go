@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/traffic"
 )
@@ -53,5 +54,24 @@ func TestOneOfTwoProxiesIsSilent(t *testing.T) {
 	}
 	if home := atHome.Read(s).Rows[0].Cells; home[1] != "green 2 live" || home[2] != "edge-1 does not answer" {
 		t.Errorf("home says %q", home)
+	}
+}
+
+func TestAnOldColourThatIsMeantToStopIsNoFault(t *testing.T) {
+	for stopsOld, want := range map[bool]string{true: "stopped", false: "not ready"} {
+		w := newFleet()
+		w.serve("web", "production", []string{"tokyo-1"})
+		w.fleet.Services[0].StopOld = stopsOld
+		w.run("tokyo-1", "web", fleet.Blue, "2", "r2", time.Minute)
+		w.run("tokyo-1", "web", fleet.Green, "1", "r1", time.Hour).State = docker.Exited
+		w.proxy("web", "haproxy", fleet.Blue, 1, 0)
+
+		s := w.snapshot()
+		if got := itemsOf(s)[0].OtherState; got != want {
+			t.Errorf("stop_old %t: got the state %q, want %q", stopsOld, got, want)
+		}
+		if got := atHome.Read(s).Rows[0].Cells[2]; got != "green 1 "+want {
+			t.Errorf("stop_old %t: got %q at Home, want green 1 %s", stopsOld, got, want)
+		}
 	}
 }

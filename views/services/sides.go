@@ -97,7 +97,7 @@ func (d *detail) colours(sheet *kit.Sheet, w int) {
 	}, blue, green)
 	s.both("health", func(c *deployed.ColourState) string {
 		if word := Health(c); word != "missing" || it.Live == string(c.Colour) {
-			return healthText(t, word)
+			return d.healthOf(c, word)
 		}
 		return t.Dim.Paint(none)
 	}, blue, green)
@@ -175,6 +175,15 @@ func healthSign(t *kit.Theme, word string) string {
 
 func healthText(t *kit.Theme, word string) string {
 	return healthStyle(t, word).Paint(healthSign(t, word) + " " + orNone(word))
+}
+
+// healthOf is like healthText, but raises no alarm for a colour that is meant to be stopped.
+func (d *detail) healthOf(c *deployed.ColourState, word string) string {
+	t := d.s.look.Theme
+	if isAtRest(d.it.svc, c) {
+		return t.Dim.Paint(healthSign(t, word) + " " + word)
+	}
+	return healthText(t, word)
 }
 
 // place describes a colour on one engine.

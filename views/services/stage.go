@@ -163,7 +163,7 @@ func (d *detail) box(c fleet.Colour, w int) []string {
 	case state.Rate.Known:
 		errors = plain.Dim.Paint("0 err/s")
 	}
-	health := healthText(plain, Health(state))
+	health := d.healthOf(state, Health(state))
 	if d.it.Seen == string(c) && d.it.state == summary.Bad && soundsWell(Health(state)) {
 		health = plain.Dim.Paint("running")
 	}
@@ -246,6 +246,7 @@ func (d *detail) sentence() string {
 
 	r, e := d.run()
 	isRunning := r != nil && r.Alive && !r.Status.Final()
+	lingers := it.svc.Colour(live.Other()).Lingers
 	switch {
 	case r != nil && r.WaitsFor() != "":
 		return t.Warn.Paint("Waiting for " + r.WaitsFor() + ".")
@@ -271,7 +272,7 @@ func (d *detail) sentence() string {
 		return t.Strong.Paint("It failed before the switch.") + " " + on
 	case isDown && servesNobody(it.svc.Colour(live.Other())):
 		return on
-	case it.svc.Colour(live.Other()).Lingers != nil:
+	case lingers != nil && lingers.Runs:
 		return on + " " + upper(live.Other()) + " is still running: E retires it."
 	case it.HeldUntil != nil:
 		until := " until " + it.HeldUntil.Local().Format("15:04") + "."

@@ -178,8 +178,9 @@ func (c *ColourState) ServingWhere(counts func(EngineColour) bool) (out []string
 	return out
 }
 
-// Lingering describes an idle colour that is still running although nobody needs it.
+// Lingering describes an idle colour that is still there although nobody needs it.
 type Lingering struct {
+	Runs   bool      // otherwise it only takes up room
 	Failed bool      // its release failed the gate; otherwise its time for a rollback is over
 	Since  time.Time // when that happened
 }

@@ -323,7 +323,7 @@ func serviceColumns(a *cli.App) []cli.Column[view.Row] {
 				return cli.Cell{Text: "none: in place", Style: cli.DimStyle}
 			}
 			style := map[string]kit.Style{"ready": cli.GoodStyle, "held": cli.GoodStyle, "canary": cli.WarnStyle, "not ready": cli.BadStyle, "gate failed": cli.BadStyle,
-				"canary failed": cli.BadStyle, "watch failed": cli.BadStyle, "unknown": cli.DimStyle, "empty": cli.DimStyle}[r.OtherState]
+				"canary failed": cli.BadStyle, "watch failed": cli.BadStyle, "unknown": cli.DimStyle, "empty": cli.DimStyle, "stopped": cli.DimStyle}[r.OtherState]
 			return cli.Cell{Text: g.Off + " " + r.Other + " " + r.OtherStatus(), Style: style}
 		}},
 		{Title: "VERSION", Flex: true, Cell: cli.TextCell(func(r view.Row) string { return r.OtherRelease.Name() })},

@@ -33,7 +33,7 @@ func idleColourProblems(s *deployed.Service) (out []problem.Problem) {
 		})
 	}
 
-	if idle := s.Colour(s.Live.Other()); idle.Lingers != nil {
+	if idle := s.Colour(s.Live.Other()); idle.Lingers != nil && idle.Lingers.Runs {
 		r, _ := idle.Release()
 		name := strings.TrimSpace(string(idle.Colour) + " " + r.Name())
 		const twice = "; any scheduler or worker in it is still running too"
