@@ -61,7 +61,7 @@ const (
 	StepPruneImages     = "prune-images"
 	StepCarry           = "carry" // what the old colour has written to its copies
 	StepCarryRest       = "carry-rest"
-	StepWake            = "wake"       // start a colour that stop_old has stopped
+	StepWake            = "wake"       // start a colour that Ringside has stopped
 	StepFrontPage       = "front-page" // follows the hooks; without any, the gate tests that page
 	StepEndUnfinished   = "end-unfinished"
 	StepBackup          = "backup"

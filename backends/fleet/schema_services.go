@@ -59,7 +59,7 @@ var service = &shape{kind: kindObject, doc: "A service with two colours, one of 
 	{name: "middlewares", shape: middlewareNames("Traefik middlewares for the site and its routes, in order. For the Traefik that Ringside sets up.")},
 	{name: "restore_data", shape: &shape{kind: kindText, enum: []string{string(RestoreAuto), string(RestoreAlways), string(RestoreNever)},
 		doc: "For a service deployed in place: whether its data is restored if a release fails before users reach it. Default: auto, which restores only data that no other program can have written to."}},
-	{name: "stop_old", shape: &shape{kind: kindBool, doc: "Whether the old colour stops once the swap has been watched for errors. A rollback then starts it first."}},
+	{name: "stop_old", shape: &shape{kind: kindBool, doc: "Whether the old colour stops after the watch and the drain. A rollback then starts it first. A release that has failed is stopped either way. Default: true."}},
 	{name: "roles", shape: roles},
 	{name: "hooks", shape: hooksShape()},
 	{name: "ports", shape: ports},

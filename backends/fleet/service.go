@@ -57,7 +57,7 @@ type Service struct {
 	Canary      Canary
 	Verify      time.Duration // how long a swap is monitored for automatic rollback
 	Drain       time.Duration // how long the old colour gets to finish its requests
-	Hold        time.Duration // how long the old colour is kept running for a rollback
+	Hold        time.Duration // how long the old colour is reserved for a rollback
 	AutoRetire  bool          // "ringside serve" retires the old colour after that
 	Assets      string        // a directory in the image, whose files both colours serve
 	KeepImages  int           // how many releases keep their image; 0 for all

@@ -33,6 +33,7 @@ func TestServices(t *testing.T) {
 	equal(t, "key is host", web.Traffic[0].Host, "web.example")
 	api := f.Services[1]
 	equal(t, "defaults", api.Gate, Gate{Path: "/", Status: 200, Times: 35, Interval: 50 * time.Millisecond, Within: time.Minute, Errors: 1})
+	equal(t, "stop_old by default", api.StopOld, true)
 	equal(t, "environment of its engine", api.Environment, "development")
 	equal(t, "nginx", *api.Traffic[0].Nginx, Nginx{Include: "/etc/nginx/up/api.conf", Upstream: "api", Config: "/etc/nginx/nginx.conf", PID: nginxPID, Tells: "X-Upstream", Blue: []string{"a:1", "b:1"}, Green: []string{"a:2", "b:2"}})
 	equal(t, "compose service", api.Compose, Compose{File: "/srv/api/compose.yaml", Service: "api"})

@@ -46,6 +46,9 @@ func (w *writer) service(s Service) {
 	w.fields(kv{"gate", raw(flow(gateFields(s.Gate)...))})
 	w.canary(s.Canary)
 	w.fields(kv{"verify", span1(s.Verify)}, kv{"drain", span1(s.Drain)}, kv{"hold", span1(s.Hold)}, kv{"auto_retire", s.AutoRetire})
+	if !s.StopOld {
+		w.line("    stop_old: false")
+	}
 	if !s.Headless() {
 		w.line("    traffic:")
 	}

@@ -221,9 +221,9 @@ func Demo() []EngineOptions {
 // demoServices are the demo's services. The first has both colours running, so it can be
 // swapped immediately. The tags in demoReleases exercise every action.
 var demoServices = []ServiceOptions{
-	{Name: "web", Engines: []string{"tokyo-1"}, Image: tokyo + "team/web", Gate: demoGate, Rate: 8, Wavy: true, Verify: 5 * time.Second,
+	{Name: "web", Engines: []string{"tokyo-1"}, Image: tokyo + "team/web", Gate: demoGate, Rate: 8, Wavy: true, Verify: 5 * time.Second, KeepsOld: true,
 		Env: map[string][]string{"": kinds["web"].Env}},
-	{Name: "search", Engines: []string{"tokyo-2"}, Image: tokyo + "team/api", Gate: demoGate, Rate: 5, Wavy: true, Passthrough: true, Database: "search-db-1",
+	{Name: "search", Engines: []string{"tokyo-2"}, Image: tokyo + "team/api", Gate: demoGate, Rate: 5, Wavy: true, Passthrough: true, Database: "search-db-1", KeepsOld: true,
 		Env:   map[string][]string{"": kinds["api"].Env, "indexer": kinds["worker"].Env},
 		Roles: []fleet.Role{{Name: "migrate", Kind: fleet.Job, Timeout: time.Hour}, {Name: "indexer", Kind: fleet.Worker}}},
 }

@@ -38,6 +38,8 @@ type ServiceOptions struct {
 	Hold    time.Duration             // default 30 min
 	Canary  fleet.Canary
 
+	KeepsOld bool // as with "stop_old: false"
+
 	Roles       []fleet.Role // each gets a service in the Compose file
 	Database    string       // a container without which its web containers are unhealthy
 	Tag         string       // if set, the Compose file names this release
@@ -242,6 +244,7 @@ func (l *Lab) fleetServices(engines []fleet.Engine) (out []fleet.Service) {
 			Ports: fleet.Ports{Container: 8080, Publish: s.ports[s.Engines[0]], Engines: s.ports}, Gate: s.gate(), Roles: s.Roles, Canary: s.Canary,
 			Verify: cmp.Or(s.Verify, 10*time.Second), Drain: cmp.Or(s.Drain, 10*time.Second), Hold: cmp.Or(s.Hold, 30*time.Minute)}
 		f.FromCompose = s.Tag != ""
+		f.StopOld = !s.KeepsOld
 		for _, e := range engines {
 			if e.Name == s.Engines[0] {
 				f.Environment = e.Environment

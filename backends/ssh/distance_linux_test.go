@@ -78,6 +78,7 @@ echo one >index.html`)
 	d.relay.SetRoundTrip(*roundTrip)
 	d.measure("ringside init --host ops@server --domain shop.example --role worker=worker", "")
 	d.run(`printf '    %s: 1s\n' verify drain >>ringside.yaml`) // they begin once users have moved
+	d.run(`echo '    stop_old: false' >>ringside.yaml`)         // the budget is for a rollback to a running release
 	d.measure("ringside deploy shop --swap --start-missing --yes", "one")
 	d.run("echo two >index.html")
 	d.measure("ringside deploy shop --swap --yes", "two")

@@ -27,6 +27,7 @@ func (p *process) followPlans(a *cli.App) {
 		defer p.w.mu.Unlock()
 		for _, step := range plan.Steps {
 			p.effects = slices.Concat(p.effects, step.Effects, step.UndoEffects)
+			p.stopsCanary = p.stopsCanary || step.Key == "stop-canary"
 			if !step.Looks {
 				p.effects = append(p.effects, actions.Changes.On(step.Target)...)
 			}
@@ -187,7 +188,9 @@ func (w *world) findUndeclaredContainer(p *process, engine, id string, c lab.Con
 	named := p.declares(fleet.KindContainer, func(t fleet.Target) bool {
 		return t.Scope == engine && (t.ID == id || t.ID == "" && t.Name == c.Name)
 	})
-	return unless(named || isNew || followsUsers || ofSandbox, "the container "+c.Name)
+	// An abort waits for no engine, so its plan cannot name the canary's containers.
+	endsCanary := p.stopsCanary && c.Labels[fleet.LabelColour] != "" && (operation == "update" || operation == "stop")
+	return unless(named || isNew || followsUsers || endsCanary || ofSandbox, "the container "+c.Name)
 }
 
 func TestAnUndeclaredChangeFails(t *testing.T) {

@@ -265,6 +265,7 @@ var found = map[string]string{
 		aoi$ ringside install run base n1
 		it says an operating system has been seen on it`,
 	"an overridden rollback to a stopped colour is resumed without an override": `
+		keep-old
 		no-health-checks
 		aoi$ ringside deploy web 3 --swap # ctrl-c 31
 		aoi$ ringside rollback web --override sure # kill 10

@@ -258,6 +258,9 @@ func (w *world) accident(verb, object string) {
 			w.untagged[object] = time.Now()
 		}
 		w.configure()
+	case "keep-old":
+		w.keepsOld = true
+		w.configure()
 	case "no-health-checks":
 		for _, name := range proxies {
 			w.proxy(name).HideChecks()

@@ -61,6 +61,8 @@ type process struct {
 	ended     bool // it has recorded the end of its run
 	saved     bool // it has saved a log
 	disturbed bool // something else happened while it ran
+
+	stopsCanary bool // one of its plans ends a canary
 }
 
 // run is what the operators know of a run.

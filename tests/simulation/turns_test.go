@@ -45,7 +45,7 @@ func TestARollbackPassesAWaitingDeploy(t *testing.T) {
 		c.happen("it says waiting up to")
 
 		c.start("aoi", strings.Fields("rollback web"), "", 0)
-		c.pass(2 * time.Second)
+		c.pass(4 * time.Second) // blue has to start
 		if live := c.proxy(proxies[0]).Live("web.example"); live != "be_web_blue" {
 			c.fail("no way back", "users are on %s, want blue", live)
 		}

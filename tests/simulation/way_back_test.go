@@ -11,7 +11,7 @@ import (
 
 func TestARollbackAsksTheOldColour(t *testing.T) {
 	labtest.Slow(t)
-	inCell(t, "", row{}, func(c *cell) {
+	inCell(t, "", row{setup: []string{"keep-old"}}, func(c *cell) {
 		for _, engine := range engines {
 			old := colour("green", "bad-home", "always", 2*time.Hour)
 			old.Labels[fleet.LabelRun] = "01k9q2m4xt7a1"

@@ -56,6 +56,7 @@ type world struct {
 	poke      chan struct{}
 	secrets   []string
 	labels    sync.Map // the processes, by the labels of their goroutines
+	keepsOld  bool     // the service has "stop_old: false"
 
 	// The table of gaps sets these before its commands start.
 	production bool
@@ -224,8 +225,9 @@ sandboxes:
     gate: {path: /healthz, within: 10s}
     verify: 4s
     drain: 2s
+    stop_old: %t
     traffic:
-`, more.sandboxes, repository, one.Blue, one.Green, two.Blue, two.Green)
+`, more.sandboxes, repository, one.Blue, one.Green, two.Blue, two.Green, !w.keepsOld)
 	for _, t := range s.Traffic {
 		h := t.HAProxy
 		fmt.Fprintf(&b, "      - {name: %s, url: %q, haproxy: {socket: %q, map: %q, file: %s, key: %s, blue: %s, green: %s}}\n", t.Name, t.URL, h.Socket, h.Map, filepath.Base(h.File), h.Key, h.Blue, h.Green)

@@ -242,7 +242,7 @@ func (b bareServers) replaceParts() {
 
 func (b bareServers) keepAssets() {
 	b.shell("rm -r ../backups/*-before-restore www/assets/*; echo 'second style' >www/assets/app-2.css; echo 'second release' >www/index.html")
-	b.shell("sed -i /stop_old:/d ringside.yaml") // so that both colours can be asked
+	b.shell("echo '    stop_old: false' >>ringside.yaml") // so that both colours can be asked
 	b.shell("ringside hold add shop --reason freeze")
 	b.expect("! ringside deploy shop --swap --yes", "freeze")
 	b.shell("ringside hold remove shop")

@@ -18,13 +18,13 @@ import (
 )
 
 // newReleasedService has release 2 live on green, with a worker, and release 1 idle on blue.
-func newReleasedService(t *testing.T) *bench {
+func newReleasedService(t *testing.T, keepsOld bool) *bench {
 	b := startBench(t, lab.Options{Seed: 1, Releases: map[string]lab.Release{"team/web:1": {}, "team/web:2": {}},
 		Engines: []lab.EngineOptions{{Name: "prod", Environment: "production", PullTakes: time.Millisecond, Containers: []lab.ContainerSpec{
 			{Name: "web-blue", Image: "team/web:1", Labels: map[string]string{fleet.LabelService: "web", fleet.LabelColour: "blue", fleet.LabelImage: "team/web:1"}}}}},
 		Services: []lab.ServiceOptions{{Name: "web", Engines: []string{"prod"}, Image: "team/web", Health: 30 * time.Millisecond,
 			Roles: []fleet.Role{{Name: "mailer", Kind: fleet.Worker}},
-			Gate:  fleet.Gate{Times: 1, Within: time.Minute}, Verify: time.Millisecond, Drain: time.Millisecond}}})
+			Gate:  fleet.Gate{Times: 1, Within: time.Minute}, Verify: time.Millisecond, Drain: time.Millisecond, KeepsOld: keepsOld}}})
 	b.says(t, cli.ExitDone, "deploy web 2 --swap --yes --reason test")
 	return b
 }
@@ -83,7 +83,8 @@ func TestCuresOfServices(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			b := newReleasedService(t)
+			needsRunningSpare := c.cure == "service.swap" || c.cure == "service.retire"
+			b := newReleasedService(t, needsRunningSpare)
 			for _, happen := range c.mishaps {
 				happen(t, b)
 			}

@@ -95,7 +95,7 @@ func swap(p *player) {
 	run := p.confirm()
 	p.say("", "Watch the failed request count as the graph changes colour.")
 	p.follow(run, actions.Succeeded)
-	p.say("", "Every user moved to GREEN. BLUE stays up in case you want it back.")
+	p.say("", "Every user moved to GREEN. BLUE is kept in case you want it back.")
 }
 
 func badRelease(p *player) {

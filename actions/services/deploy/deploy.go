@@ -150,7 +150,10 @@ func (d *deployment) addSteps(env *actions.Env, s fleet.Service, p params, plan 
 		plan.Steps = append(plan.Steps, steps...)
 		plan.Sides = swap.Sides(*p.Swap)
 		plan.Restored = swap.Restored(*p.Swap)
-		p.Swap.StopFailedColour(plan, d.World, s)
+		p.Swap.StopFailedColour(plan, env, d.World, s)
+	} else {
+		candidate := swap.Params{Run: p.Run, From: p.Colour.Other(), To: p.Colour, Was: p.Was, Will: p.Release, Drain: s.Drain, Headless: p.Headless}
+		candidate.StopFailedRelease(plan, env, d.World, s)
 	}
 
 	if p.KeepImages > 0 {

@@ -93,8 +93,6 @@ func (s *Site) writeCompose(t *text) {
 func (s *Site) writeStrategy(t *text) {
 	if s.InPlace {
 		t.line("    strategy: in-place   # %s", sanitize.Line(s.Reason))
-	} else if s.BuiltFrom == "" || s.Web.Writes {
-		t.line("    stop_old: true   # after the watch, so that its timers do not run twice")
 	}
 
 	for i, r := range s.Routes {

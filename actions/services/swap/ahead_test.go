@@ -34,16 +34,15 @@ func TestRollbackGoesBack(t *testing.T) {
 	r.done(t, "service.swap", nil)
 	r.done(t, "service.swap", nil)
 	r.done(t, "service.rollback", nil)
-	r.expect(t, strings.Replace(swapped, "2 holds", "0 holds", 1))
+	r.expect(t, strings.Replace(blueStopped, "2 holds", "0 holds", 1))
 
 	// If a deploy replaced the previous release, the finding explains how to restore it.
 	rec := r.done(t, "service.deploy", actions.Args{"image": "3"})
 	blocked("the release before was replaced", "To get 1 back into blue, run: ringside runs rollback "+rec.ID+"; then roll back again. To move users to 3")
 	id, err := r.Rollback(t.Context(), rec.ID, confirmed)
 	r.ended(t, id, err)
-	until(t, "blue is up", func() bool { st := r.look(t); ok, _ := st.Blue.Up(); return ok })
 	r.done(t, "service.rollback", nil)
-	r.expect(t, afterDeploy)
+	r.expect(t, greenStopped)
 }
 
 func TestAColleaguesFastClockDoesNotReorderReleases(t *testing.T) {

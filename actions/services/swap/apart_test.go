@@ -37,7 +37,7 @@ func apart(t *testing.T, stray bool) (*lab.Lab, *rig) {
 func TestRollbackFromDeadEngine(t *testing.T) {
 	t.Parallel()
 	l, r := apart(t, false)
-	if got, want := r.picture(t), "live green, settled true; blue on tokyo-1: 1 running; green on tokyo-2: 2 running; 1 holds"; got != want {
+	if got, want := r.picture(t), "live green, settled true; blue on tokyo-1: 1 exited; green on tokyo-2: 2 running; 1 holds"; got != want {
 		t.Fatalf("got  %s\nwant %s", got, want)
 	}
 	l.Engine("tokyo-2").Stop()

@@ -75,7 +75,7 @@ func TestRollbackWithDeadParts(t *testing.T) {
 		"a proxy and an engine": {func(l *lab.Lab, r *rig) { l.Proxies("web")[1].Hang(true); l.Engine("tokyo-2").Hang(true) }, "blue green", "tokyo-1 would serve all users", "haproxy-2 to blue"},
 	} {
 		all.run(t, name, name == "a proxy hangs" || name == "a proxy and an engine", func(t *testing.T) {
-			l, r := newLab(t, shape{proxies: 2})
+			l, r := newLab(t, shape{proxies: 2, keepsOld: name == "all engines hang"})
 			r.done(t, "service.deploy", argsOf("service.deploy"))
 			c.fault(l, r)
 			p := r.build(t, "service.rollback", nil)
@@ -86,6 +86,9 @@ func TestRollbackWithDeadParts(t *testing.T) {
 			rec := r.ended(t, id, err)
 			if rec.Status != actions.Succeeded || on(l) != c.want {
 				t.Errorf("%s %s: users are on %s, want %s\n%s", rec.Status, rec.Error, on(l), c.want, steps(rec))
+			}
+			if green := r.look(t).Green; c.list != "" && len(green.Serving()) == 0 {
+				t.Errorf("got %s, want green running while a proxy may lead to it", r.picture(t))
 			}
 			if got := r.listed(t); got != c.list {
 				t.Errorf("late are %q, want %q", got, c.list)

@@ -79,6 +79,7 @@ func TestCanaryGoesOn(t *testing.T) {
 	labtest.Slow(t)
 	t.Parallel()
 	_, r := canaryLab(t, fleet.Canary{Shares: []int{25, 50}, Responses: 20})
+	r.fleet.Services[0].StopOld = false // so that no stream is cut
 	stop := r.load(t)
 	rec := r.done(t, "service.swap", nil)
 	if res := stop(); res.Failed+res.Cut > 0 {

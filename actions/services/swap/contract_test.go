@@ -241,6 +241,7 @@ var contract = map[string]struct {
 		s.rollback()
 	}},
 	"engines hang": {run: func(s *site) {
+		s.fleet.Services[0].StopOld = false // only an engine can start a stopped colour
 		s.unnoticed(2, func() {
 			s.release("2")
 			s.hangEngines()
@@ -311,7 +312,7 @@ var contract = map[string]struct {
 // Every scenario runs behind every proxy, set up as docs/reference/proxies.md prints it.
 //
 // Promise (gate): The proxy examples in docs/reference/proxies.md work as written, with Ringside on the proxy's machine.
-// Promise (way back): Behind HAProxy, nginx, Caddy and Traefik alike, a rollback works while the live colour is dead, the engines hang or the ledger is full.
+// Promise (way back): Behind HAProxy, nginx, Caddy and Traefik alike, a rollback works while the live colour is dead or the ledger is full, and to a running colour while the engines hang.
 func TestRealContract(t *testing.T) {
 	for name, c := range contract {
 		for _, kind := range traffictest.Kinds {

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"ringside/actions"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/services"
 	"ringside/backends/fleet"
 )
@@ -21,6 +22,23 @@ func DeclareWorkOn(env *actions.Env, s fleet.Service, steps []actions.Step) {
 
 	for i := range steps {
 		steps[i].AddEffectsBothWays(actions.Changes.On(targets...)...)
+	}
+}
+
+// listWeb returns a colour's web containers.
+func listWeb(s fleet.Service, c *deployed.ColourState) (targets []fleet.Target) {
+	for _, place := range c.Engines {
+		for _, web := range place.Web() {
+			targets = append(targets, services.ContainerTarget(s, place.Engine, web.ID, web.Name))
+		}
+	}
+	return targets
+}
+
+// declareStartOrStop is for the web containers whose fate depends on how a release does. See checkIdleHolds for holds.
+func declareStartOrStop(step *actions.Step, web []fleet.Target) {
+	for _, t := range web {
+		step.AddEffectsBothWays(actions.Effect{Verb: actions.Changes, Target: t, DespiteHold: true})
 	}
 }
 

@@ -93,7 +93,7 @@ func TestLiveReleaseCannotSwitchTheGateOff(t *testing.T) {
 func TestStreamsThatCannotBeSeen(t *testing.T) {
 	labtest.Slow(t)
 	t.Parallel()
-	l, r := newLab(t, shape{})
+	l, r := newLab(t, shape{keepsOld: true})
 	r.done(t, "service.deploy", actions.Args{"image": "2"})
 	load := traffictest.Load{URL: l.Proxies("web")[0].URL(), Host: "web.example", Streams: 3}.Start(t)
 	load.Warm(t)

@@ -221,7 +221,7 @@ func checkStopForRollback(_ context.Context, _ *actions.Env, plan *actions.Plan)
 	return actions.Found(actions.NewFinding("restore/replaces", actions.Warn, plan.Targets[0].Name, "is down while its earlier data is restored"))
 }
 
-// checkIdleHolds warns of people's holds on the idle containers that a plan stops or removes. The
+// checkIdleHolds warns of people's holds on the idle containers that a plan starts, stops or removes. The
 // plan itself says what becomes of a colour that a swap keeps for rollback.
 func checkIdleHolds(ctx context.Context, env *actions.Env, plan *actions.Plan) actions.Answer {
 	effects := plan.EffectsAhead()
@@ -230,6 +230,7 @@ func checkIdleHolds(ctx context.Context, env *actions.Env, plan *actions.Plan) a
 		return actions.DoesNotApply
 	}
 	removed := actions.TargetsOf(effects, actions.Effect.LosesData)
+	stopped := actions.TargetsOf(effects, func(e actions.Effect) bool { return e.Verb == actions.TakesDown })
 
 	var found []actions.Finding
 	holds, _ := env.Ledger.Holds(ctx) // the common guard reports an error
@@ -242,6 +243,8 @@ func checkIdleHolds(ctx context.Context, env *actions.Env, plan *actions.Plan) a
 		id, fate := "hold/replaced", "stops"
 		if slices.ContainsFunc(removed, isHeld) {
 			id, fate = "hold/kept", "removes"
+		} else if !slices.ContainsFunc(stopped, isHeld) {
+			fate = "may start or stop"
 		}
 		f := actions.NewFinding(id, actions.Warn, h.Target.String(), fmt.Sprintf("put on hold by %s: %s; this plan %s it", h.By, h.Why, fate))
 		f.Affects, f.Within = []string{h.Identity()}, []string{"hold/kept"}

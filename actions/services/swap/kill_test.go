@@ -139,9 +139,15 @@ type scene struct {
 
 var labScene = scene{set: setLab, quick: true}
 
+// setLab keeps the old colour running, as the scene on real engines does, so that no stream may be cut.
 func setLab(t *testing.T, before ...string) (string, *rig) {
 	t.Helper()
-	l, err := lab.Start(shape{proxies: 2, verify: 150 * time.Millisecond}.options())
+	return setLabOf(t, shape{proxies: 2, verify: 150 * time.Millisecond, keepsOld: true}, before...)
+}
+
+func setLabOf(t *testing.T, s shape, before ...string) (string, *rig) {
+	t.Helper()
+	l, err := lab.Start(s.options())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -321,7 +327,8 @@ func killAndGoOn(t *testing.T, dir string, r *rig, do, at, way, begin, end strin
 		complete(t, r, r.ended(t, id, err), actions.RolledBack)
 		r.expect(t, begin)
 	}
-	if res := stop(); res.Failed+res.IdleClosed > 0 || way == "resume" && res.Cut > 0 {
+	keepsStreams := way == "resume" && !r.s.StopOld
+	if res := stop(); res.Failed+res.IdleClosed > 0 || (keepsStreams && res.Cut > 0) {
 		t.Errorf("%v, first %s", res, res.First)
 	}
 }

@@ -51,7 +51,7 @@ func has(l *lab.Lab, site, tag string) string {
 func TestRegistryLag(t *testing.T) {
 	labtest.Slow(t)
 	t.Parallel()
-	l := newSites(t, shape{})
+	l := newSites(t, shape{keepsOld: true})
 	_, r := stage(t, l.Fleet())
 	p := r.build(t, "service.deploy", actions.Args{"image": "1.9.2"})
 	if want := "block registry: shanghai-1 team/web:1.9.2 is not in shanghai yet: sync tyo-sha can copy it first: deploy with sync (--sync)"; !strings.Contains(said(p.Findings), want) {
@@ -185,7 +185,7 @@ func TestRegistryLagKilled(t *testing.T) {
 			continue
 		}
 		t.Run(f.point+"/"+f.way, func(t *testing.T) {
-			l := newSites(t, shape{})
+			l := newSites(t, shape{keepsOld: true})
 			dir, r := stage(t, l.Fleet())
 			if first := r.build(t, "service.deploy", argsOf("service.deploy")).Steps[0].Name; first != "copy team/web:1.9.2 to shanghai" {
 				t.Fatalf("the first step is %s", first)

@@ -37,11 +37,22 @@ func (r *rig) problems(t *testing.T, after time.Duration, ledger bool) string {
 	return strings.Join(ids, " ")
 }
 
+func (r *rig) startWeb(t *testing.T, c fleet.Colour) {
+	t.Helper()
+	st := r.look(t)
+	for _, at := range st.Colour(c).Engines {
+		e, _ := r.world.Engine(at.Engine)
+		if err := e.Start(t.Context(), at.Container.ID); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
 // An idle colour is reported once its hold is over, or as soon as it has failed its gate.
 func TestIdleColourStillRunning(t *testing.T) {
 	labtest.Slow(t)
 	t.Parallel()
-	_, r := newLab(t, shape{gate: fleet.Gate{Command: []string{"true"}}}) // the hold lasts an hour
+	_, r := newLab(t, shape{keepsOld: true, gate: fleet.Gate{Command: []string{"true"}}}) // the hold lasts an hour
 	want := func(when string, after time.Duration, ledger bool, ids string) {
 		t.Helper()
 		if got := r.problems(t, after, ledger); got != ids {
@@ -62,7 +73,9 @@ func TestIdleColourStillRunning(t *testing.T) {
 	want("waiting for the next swap", 2*time.Hour, true, "")
 	r.fleet.Services[0].Gate.Command = []string{"false"}
 	r.act(t, "service.deploy", actions.Args{"image": "2"})
-	want("after a failed gate", 0, true, "service/refused/web")
+	want("after a failed gate", 0, true, "")
+	r.startWeb(t, fleet.Green)
+	want("once the failed release runs again", 0, true, "service/refused/web")
 	r.done(t, "service.retire", nil)
 	want("after retire", 48*time.Hour, true, "")
 }

@@ -270,7 +270,7 @@ func (m *moving) upStep() actions.Step {
 }
 
 // drainStep waits, up to the drain timeout, for the old colour's sessions to finish.
-// Remaining streams stay open until the colour is retired.
+// Remaining streams stay open until the colour stops.
 func (m *moving) drainStep() actions.Step {
 	return services.Check(actions.Step{Target: m.s.Target(), Key: services.StepDrain, Name: fmt.Sprintf("drain %s", m.p.From), Timeout: m.p.Drain + 15*time.Second},
 		func(ctx context.Context, pr actions.Progress) error {

@@ -1,7 +1,6 @@
 package swap
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -13,11 +12,9 @@ import (
 	"ringside/actions/reading/record"
 	"ringside/actions/running/runner"
 	"ringside/actions/services"
-	"ringside/actions/services/gate"
 	"ringside/actions/services/lock"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
-	"ringside/backends/sitecheck"
 	"ringside/backends/traffic"
 )
 
@@ -35,13 +32,6 @@ func (p Params) NoteOverlap(t *services.Findings, s deployed.Service) {
 	}
 }
 
-// isAsleep reports whether stop_old has stopped a colour, so that a plan may start it.
-func isAsleep(s fleet.Service, c *deployed.ColourState) bool {
-	return s.StopOld && slices.ContainsFunc(c.Engines, func(p deployed.EngineColour) bool {
-		return slices.ContainsFunc(p.Web(), func(x *docker.Container) bool { return x.State == docker.Exited })
-	})
-}
-
 // stopSteps come after the drain. The undo of each starts its container again, before users return to it.
 func (p Params) stopSteps(w services.World, s fleet.Service) (steps []actions.Step) {
 	for _, old := range p.Stop {
@@ -53,40 +43,86 @@ func (p Params) stopSteps(w services.World, s fleet.Service) (steps []actions.St
 		drained := s
 		drained.Drain = 0
 		step := services.Stop(w, e, drained, p.From, old.Target, old.Policy, "stop "+old.String()+" (stop_old)")
-		stop, start := step.Do, step.Undo
-		step.Do = func(ctx context.Context, pr actions.Progress) error {
-			if len(p.Silent) > 0 {
-				return actions.LeftOut(fmt.Errorf("%s may still send users to it", p.Silent[0]))
-			}
-			return stop(ctx, pr)
-		}
+		step.Requires = append(step.Requires, p.requireNoRoute(w, s))
+
+		start := step.Undo
+		wait := answerWait{world: services.Without{World: w, Silent: p.Silent}, service: s, colour: p.From}
+		wait.isPartial = len(steps) > 0 // the containers of the earlier steps start later
 		step.Undo = func(ctx context.Context, pr actions.Progress) error {
 			if err := start(ctx, pr); err != nil {
 				return err
 			}
-			return awaitAnswer(ctx, w, s, p.From)
+			return wait.run(ctx, pr)
 		}
 		steps = append(steps, step)
 	}
 	return steps
 }
 
+// requireNoRoute leaves the old colour running while any proxy may lead to it, now or after a reload.
+func (p Params) requireNoRoute(w services.World, s fleet.Service) actions.Precondition {
+	return actions.Precondition{Text: "no proxy leads to " + string(p.From), Holds: func(ctx context.Context) error {
+		if name := p.findProxyToOldColour(ctx, w, s); name != "" {
+			return actions.LeftOut(fmt.Errorf("%s may still send users to it", name))
+		}
+		return ctx.Err()
+	}}
+}
+
+// findProxyToOldColour returns the name of a proxy that may lead to the old colour, or "".
+func (p Params) findProxyToOldColour(ctx context.Context, w services.World, s fleet.Service) string {
+	if len(p.Silent) > 0 {
+		return p.Silent[0]
+	}
+
+	proxies := w.Proxies(s.Name)
+	for i, v := range livestate.ReadRoutes(ctx, proxies) {
+		if ctx.Err() == nil && (v == nil || !v.Only(p.From.Other())) {
+			return proxies[i].Spec().Name
+		}
+	}
+	return ""
+}
+
 // StopFailedColour makes a plan with stop_old end with one running colour, also if its users never move or go back.
-func (p Params) StopFailedColour(plan *actions.Plan, w services.World, s fleet.Service) {
-	if !s.StopOld || p.Headless || p.Was == (deployed.Release{}) {
+// Without stop_old, it is StopFailedRelease.
+func (p Params) StopFailedColour(plan *actions.Plan, env *actions.Env, w services.World, s fleet.Service) {
+	if s.StopOld {
+		p.stopNewColourIf(plan, w, s, func(context.Context) bool { return true })
+	} else if !p.Back {
+		p.StopFailedRelease(plan, env, w, s)
+	}
+}
+
+// StopFailedRelease makes a plan stop the new colour if its release fails the gate, a canary or the watch.
+func (p Params) StopFailedRelease(plan *actions.Plan, env *actions.Env, w services.World, s fleet.Service) {
+	p.stopNewColourIf(plan, w, s, func(ctx context.Context) bool {
+		failure := services.HistoryIn(services.Runs(ctx, env, s), s).Failure(p.Will.Run, "")
+		return failure != nil && failure.Trial != record.Rollback
+	})
+}
+
+// stopNewColourIf asks isUnwanted once the plan has ended early.
+func (p Params) stopNewColourIf(plan *actions.Plan, w services.World, s fleet.Service, isUnwanted func(context.Context) bool) {
+	if p.Headless || p.Was == (deployed.Release{}) {
 		return
 	}
-	plan.AfterFailure = func(ctx context.Context, pr actions.Progress) string { return p.stopNewColour(ctx, pr, w, s) }
+	plan.AfterFailure = func(ctx context.Context, pr actions.Progress) string {
+		if !isUnwanted(ctx) {
+			return ""
+		}
+		return p.stopNewColour(ctx, pr, w, s)
+	}
 
 	gateAt := slices.IndexFunc(plan.Steps, func(st actions.Step) bool { return st.Key == services.StepGate || st.Key == services.StepUp })
 	if gateAt < 0 || p.Wakes {
 		return
 	}
 	test := plan.Steps[gateAt].Do
-	plan.Steps[gateAt].Timeout += s.Gate.Within + time.Minute
+	plan.Steps[gateAt].Timeout += wakeLimit(s)
 	plan.Steps[gateAt].Do = func(ctx context.Context, pr actions.Progress) error {
 		if plan.Continues() { // an earlier execution may have stopped it
-			if err := p.wakeNewColour(ctx, w, s); err != nil {
+			if err := p.wakeIfAsleep(ctx, pr, w, s); err != nil {
 				pr.Log("cannot start %s again: %v", p.To, err)
 			}
 		}
@@ -150,90 +186,7 @@ func (p Params) stopNewColour(ctx context.Context, pr actions.Progress, w servic
 	if err != nil {
 		return fmt.Sprintf("Ringside could not stop %s: %v.", p.To, err)
 	}
-	return fmt.Sprintf("Ringside stopped %s (stop_old).", p.To)
-}
-
-// wakeStep starts the new colour. That also proves that it accepts the data as it is now.
-func (p Params) wakeStep(w services.World, s fleet.Service) actions.Step {
-	return services.Repeatable(s, services.StepWake, "start "+string(p.To), func(ctx context.Context, _ actions.Progress) error {
-		return p.wakeNewColour(ctx, w, s)
-	})
-}
-
-func (p Params) wakeNewColour(ctx context.Context, w services.World, s fleet.Service) error {
-	st := services.Look(ctx, services.WithoutProxies(w), s)
-	if err := p.wake(ctx, w, s, st.Colour(p.To)); err != nil {
-		return actions.NothingDone(fmt.Errorf("users stay on %s: %w", p.From, err))
-	}
-	return awaitAnswer(ctx, w, s, p.To)
-}
-
-// wake starts all containers before it waits for any, since a rollback asks the colour as a whole.
-func (p Params) wake(ctx context.Context, w services.World, s fleet.Service, colour *deployed.ColourState) error {
-	ctx, cancel := context.WithTimeout(ctx, s.Gate.Within+time.Minute)
-	defer cancel()
-
-	for _, place := range colour.Engines {
-		e, _ := w.Engine(place.Engine)
-		for _, c := range place.Web() {
-			if err := e.Start(ctx, c.ID); err != nil {
-				return err
-			}
-		}
-	}
-
-	var serves func(context.Context) bool
-	if p.Back {
-		serves = func(ctx context.Context) bool {
-			return services.AnswersEverywhere(ctx, services.Without{World: w, Silent: p.Silent}, s, p.To)
-		}
-	}
-	for _, place := range colour.Engines {
-		e, _ := w.Engine(place.Engine)
-		for _, c := range place.Web() {
-			if err := services.AwaitServing(ctx, e, c.Name, s.Gate.Within, serves); err != nil {
-				return err
-			}
-			if err := services.SetPolicy(ctx, e, fleet.Target{ID: c.ID}, findPolicy(place.Record, c)); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
-// findPolicy returns the restart policy that a container was deployed with.
-func findPolicy(release *record.Release, c *docker.Container) string {
-	for _, part := range cmp.Or(release, &record.Release{}).Parts {
-		if spec, recorded := part.Sealed(); recorded && part.Name == c.Name {
-			return spec.Policy()
-		}
-	}
-	return "unless-stopped"
-}
-
-// awaitAnswer waits for a colour that has just started, since few proxies have a health check that would.
-func awaitAnswer(ctx context.Context, w services.World, s fleet.Service, c fleet.Colour) error {
-	proxies := w.Proxies(s.Name)
-	ask := func(ctx context.Context) (failure error) {
-		for i, v := range livestate.ReadRoutes(ctx, proxies) {
-			if v == nil {
-				continue
-			}
-			for _, address := range proxies[i].Addresses(v, c) {
-				a, err := proxies[i].Direct(address)(ctx, s.Gate.Path)
-				if !sitecheck.Serving.Fails(a, err) && (!v.Side(c).Checked() || v.Side(c).Serves()) {
-					return nil
-				}
-				failure = fmt.Errorf("%s has started, but does not serve requests", c)
-				if err == nil && sitecheck.Serving.Fails(a, err) {
-					failure = fmt.Errorf("%w: it %s", failure, a)
-				}
-			}
-		}
-		return failure
-	}
-	return gate.Wait{Ask: ask, Within: s.Gate.Within}.UntilAnswered(ctx)
+	return fmt.Sprintf("Ringside stopped %s.", p.To)
 }
 
 // hasCopies reports whether a web container writes to a copy of a relative directory.

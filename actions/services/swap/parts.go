@@ -1,6 +1,7 @@
 package swap
 
 import (
+	"context"
 	"slices"
 
 	"ringside/actions"
@@ -47,7 +48,13 @@ func (p Params) beforeGate(w services.World, s fleet.Service) (steps []actions.S
 		steps = append(steps, p.wakeStep(w, s))
 	}
 	if p.LostWeb != "" && !p.recreatesLate() {
-		steps = append(steps, services.Repeatable(s, services.StepRecreateWeb, "recreate the web containers of "+string(p.To), workers.Of(w, s, p.To, p.Will.Run).RecreateWeb))
+		recreate := func(ctx context.Context, pr actions.Progress) error {
+			if err := workers.Of(w, s, p.To, p.Will.Run).RecreateWeb(ctx, pr); err != nil || !p.Back { // a swap has its gate
+				return err
+			}
+			return p.awaitAnswers(ctx, pr, w, s)
+		}
+		steps = append(steps, services.Repeatable(s, services.StepRecreateWeb, "recreate the web containers of "+string(p.To), recreate))
 	}
 	return steps
 }

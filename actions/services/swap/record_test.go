@@ -367,7 +367,7 @@ func TestComposeProjectIsAdopted(t *testing.T) {
 		up(service, 1)
 	}
 	r.done(t, "service.swap", nil)
-	wantRunning("db web")
+	wantRunning("db")
 	green := r.look(t).Green.Engines[0].Container
 	if got, err := services.UnnamedVolumes(t.Context(), e, green.ID); got["/uploads"] != uploads {
 		t.Errorf("green has the volumes %v (%v), want that of the project", got, err)

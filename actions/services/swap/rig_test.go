@@ -143,6 +143,7 @@ type shape struct {
 	checkEvery  time.Duration // the first release's health check
 	releases    map[string]lab.Release
 	compose     string
+	keepsOld    bool // for tests about an old colour that still runs
 }
 
 func (s shape) options() lab.Options {
@@ -166,7 +167,7 @@ func (s shape) options() lab.Options {
 			{Name: "tokyo-1", Site: "tokyo", Environment: s.environment, PullTakes: 24 * time.Millisecond, Containers: blue()},
 			{Name: "tokyo-2", Site: "tokyo", Environment: s.environment, PullTakes: 24 * time.Millisecond, Containers: blue()}},
 		Services: []lab.ServiceOptions{{Name: "web", Engines: []string{"tokyo-1", "tokyo-2"}, Image: "team/web", Proxies: s.proxies, Rate: s.rate, Gate: s.gate, Compose: s.compose,
-			Health: 30 * time.Millisecond, Verify: s.verify, Drain: 700 * time.Millisecond, Hold: time.Hour}}}
+			Health: 30 * time.Millisecond, Verify: s.verify, Drain: 700 * time.Millisecond, Hold: time.Hour, KeepsOld: s.keepsOld}}}
 }
 
 func newLab(t testing.TB, s shape) (*lab.Lab, *rig) {

@@ -87,6 +87,7 @@ func Steps(env *actions.Env, w services.World, s fleet.Service, p Params, stage 
 		add(m.drainStep())
 	}
 	for _, st := range p.stopSteps(w, s) {
+		st.Requires = slices.Insert(st.Requires, 0, v.requireNoFault())
 		add(st)
 	}
 	if p.Carries {

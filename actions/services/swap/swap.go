@@ -88,6 +88,7 @@ type Params struct {
 	TakenOut   []record.Server          `json:"taken_out,omitempty"`  // servers that lack the new colour's release
 
 	Stop    []oldContainer `json:"stop,omitempty"`
+	Web     []fleet.Target `json:"web,omitempty"`     // the new colour's containers, which may have to start, and stop if they fail
 	Wakes   bool           `json:"wakes,omitempty"`   // the new colour has to start first
 	Carries bool           `json:"carries,omitempty"` // see CarryStep
 
@@ -215,6 +216,11 @@ func (a *way) build(ctx context.Context, env *actions.Env, targets []fleet.Targe
 	p.Partial = !known(st.Colour(to)) || p.TakenOut != nil
 
 	judge(ctx, a.World, &t, st, p)
+	rivalMayStopIt := s.StopOld && !p.Headless && rival.To == p.From // at the end of its watch, while this plan awaits confirmation
+	p.Wakes = p.Wakes || rivalMayStopIt
+	if s.StopOld || p.Wakes || !p.Back {
+		p.Web = listWeb(s, st.Colour(to))
+	}
 	t.Include(services.CheckSwitchCosts(st.Service, isRollback))
 	if p.Back {
 		contractOnRecord(ctx, env, &t, st, false)
@@ -301,7 +307,7 @@ func Prepare(env *actions.Env, st services.Present, run string) Params {
 			if c.State == docker.Running {
 				p.Keep = append(p.Keep, services.ContainerTarget(st.Service.Service, place.Engine, c.ID, c.Name))
 			}
-			if st.StopOld && services.IsActive(c) {
+			if st.StopOld && services.IsActive(c) && place.Err == nil {
 				p.Stop = append(p.Stop, oldContainer{services.ContainerTarget(st.Service.Service, place.Engine, c.ID, c.Name), c.Policy})
 			}
 		}
@@ -330,7 +336,9 @@ func judge(ctx context.Context, w services.World, t *services.Findings, st servi
 	if !same {
 		t.Add("digest/mixed", actions.Block, st.Name, "%s runs different releases on different engines: deploy again", to.Colour)
 	}
-	if ok, why := to.Up(); !ok && p.LostWeb == "" && !p.Wakes {
+	if p.Wakes {
+		judgeWaking(t, to, st.Name, back)
+	} else if ok, why := to.Up(); !ok && p.LostWeb == "" {
 		level, serves := actions.Block, ""
 		up, dead := serving(st, to), stopped(to)
 		if len(up) == 0 && !known(to) {
@@ -347,6 +355,9 @@ func judge(ctx context.Context, w services.World, t *services.Findings, st servi
 		if back && (len(up) > 0 || !known(to) && !dead) {
 			level = actions.Warn
 		}
+		if st.StopOld && len(up) == 0 && !known(to) {
+			serves += ". If Ringside has stopped it, it can only start once its engine is back"
+		}
 		if back && to.Failed != "" {
 			serves += fmt.Sprintf(". That release %s. To return to an older one, deploy its version with --swap; to list them: %s", to.Failed.Verdict(), advice.Command("services history", st.Name))
 		}
@@ -360,6 +371,29 @@ func judge(ctx context.Context, w services.World, t *services.Findings, st servi
 	}
 	judgeRoles(t, st, p)
 	t.Include(services.CheckAddresses(st.Service, to.Colour))
+}
+
+// judgeWaking adds a finding if a stopped colour cannot start on all its engines.
+func judgeWaking(t *services.Findings, c *deployed.ColourState, service string, back bool) {
+	var unread, others []string
+	for _, place := range c.Engines {
+		switch {
+		case place.Behind:
+		case place.Err != nil || !place.Known:
+			unread = append(unread, place.Engine)
+		case place.Container != nil:
+			others = append(others, place.Engine)
+		}
+	}
+	if unread == nil {
+		return
+	}
+
+	level := actions.Block
+	if back {
+		level = actions.Warn
+	}
+	t.Add("health/not-ready", level, service, "%s is not ready for users: %s cannot be read; %s would serve all users", c.Colour, strings.Join(unread, ", "), strings.Join(others, ", "))
 }
 
 // holding is like services.Holds, but does not call a colour empty if it was not seen.
@@ -461,6 +495,7 @@ func (a *way) plan(env *actions.Env, s fleet.Service, p Params) (*actions.Plan, 
 		more[i].Requires = append(more[i].Requires, asPlanned(a.World, s, p))
 	}
 	DeclareWorkOn(env, s, more)
+	declareStartOrStop(&more[0], p.Web)
 
 	locked := a.World
 	if p.Back {
@@ -475,7 +510,7 @@ func (a *way) plan(env *actions.Env, s fleet.Service, p Params) (*actions.Plan, 
 	plan := &actions.Plan{ID: p.Run, Kind: a.id, Urgent: p.Back, Sides: Sides(p), Restored: Restored(p), Params: raw, Targets: []fleet.Target{s.Target()}, Parallel: max(1, len(p.Silent)), Steps: more,
 		Title: fmt.Sprintf("%s %s from %s to %s", a.verb, s.Name, labelled(p.From, p.Was), labelled(p.To, p.Will)),
 		Mutex: mutex, Compare: &actions.Comparing{}}
-	p.StopFailedColour(plan, a.World, s)
+	p.StopFailedColour(plan, env, a.World, s)
 	services.Outline(plan, p.Move())
 	return plan, nil
 }

@@ -11,10 +11,12 @@ import (
 )
 
 const (
-	atFirst     = "live blue, settled true; blue on tokyo-1: 1 running; blue on tokyo-2: 1 running; green on tokyo-1:; green on tokyo-2:; 0 holds"
-	afterDeploy = "live blue, settled true; blue on tokyo-1: 1 running; blue on tokyo-2: 1 running; green on tokyo-1: 2 running; green on tokyo-2: 2 running; 0 holds"
-	swapped     = "live green, settled true; blue on tokyo-1: 1 running; blue on tokyo-2: 1 running; green on tokyo-1: 2 running; green on tokyo-2: 2 running; 2 holds"
-	retired     = "live green, settled true; blue on tokyo-1:; blue on tokyo-2:; green on tokyo-1: 2 running; green on tokyo-2: 2 running; 0 holds"
+	atFirst      = "live blue, settled true; blue on tokyo-1: 1 running; blue on tokyo-2: 1 running; green on tokyo-1:; green on tokyo-2:; 0 holds"
+	afterDeploy  = "live blue, settled true; blue on tokyo-1: 1 running; blue on tokyo-2: 1 running; green on tokyo-1: 2 running; green on tokyo-2: 2 running; 0 holds"
+	swapped      = "live green, settled true; blue on tokyo-1: 1 running; blue on tokyo-2: 1 running; green on tokyo-1: 2 running; green on tokyo-2: 2 running; 2 holds"
+	blueStopped  = "live green, settled true; blue on tokyo-1: 1 exited; blue on tokyo-2: 1 exited; green on tokyo-1: 2 running; green on tokyo-2: 2 running; 2 holds"
+	greenStopped = "live blue, settled true; blue on tokyo-1: 1 running; blue on tokyo-2: 1 running; green on tokyo-1: 2 exited; green on tokyo-2: 2 exited; 0 holds"
+	retired      = "live green, settled true; blue on tokyo-1:; blue on tokyo-2:; green on tokyo-1: 2 running; green on tokyo-2: 2 running; 0 holds"
 )
 
 func (r *rig) expect(t *testing.T, want string) {
@@ -33,7 +35,7 @@ func (r *rig) expect(t *testing.T, want string) {
 // retired, all without affecting users.
 func TestWholeLife(t *testing.T) {
 	t.Parallel()
-	_, r := newLab(t, shape{proxies: 2})
+	_, r := newLab(t, shape{proxies: 2, keepsOld: true})
 	stop := r.load(t)
 	r.expect(t, atFirst)
 
@@ -84,7 +86,7 @@ func TestDeployAndSwap(t *testing.T) {
 	_, r := newLab(t, shape{})
 	stop := r.load(t)
 	rec := r.done(t, "service.deploy", actions.Args{"image": ":2", "swap": "true"})
-	r.expect(t, swapped)
+	r.expect(t, blueStopped)
 	id, err := r.Rollback(t.Context(), rec.ID, confirmed)
 	if rec := r.ended(t, id, err); rec.Status != actions.RolledBack {
 		t.Errorf("%s %s\n%s", rec.Status, rec.Error, steps(rec))

@@ -27,14 +27,15 @@ func undoes(rival lock.Rival, st services.Present) bool {
 
 	previous := st.Colour(rival.To)
 	up, _ := staysUp(previous)
-	return !up || newest(previous) > liveOrder(st)
+	mayStart := st.StopOld && isAsleep(st.Service.Service, previous)
+	return (!up && !mayStart) || newest(previous) > liveOrder(st)
 }
 
 // staysUp is like Up, but does not count a container that was asked to stop.
 func staysUp(c *deployed.ColourState) (bool, string) {
 	for _, place := range c.Engines {
 		for _, web := range place.Web() {
-			if started, asked := place.History.Stopping[web.ID]; asked && started.Equal(web.Started) {
+			if wasAskedToStop(place, web) {
 				return false, place.Engine + "/" + web.Name + " was asked to stop"
 			}
 		}
@@ -58,7 +59,12 @@ func (p Params) awaitRival(w services.World, s fleet.Service) actions.Step {
 		}
 
 		st := services.Look(ctx, services.Without{World: w, Silent: p.Proxies, Deaf: p.Deaf}, s)
-		if up, why := staysUp(st.Colour(p.To)); !up {
+		up, why := staysUp(st.Colour(p.To))
+		if p.Wakes { // the next step starts it
+			up = p.replaced(st.Colour(p.To)) == nil
+			why = "has started its own release there"
+		}
+		if !up {
 			if p.KnowsRival {
 				return advice.Errorf("users stay on %s: the interrupted run had begun to replace %s, and %s; to restore it, run: %s", p.From, p.To, why, advice.Command("runs rollback", p.Rival))
 			}

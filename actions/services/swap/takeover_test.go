@@ -20,7 +20,7 @@ import (
 func TestAdviceAfterARollbackThatCameTooLate(t *testing.T) {
 	labtest.Slow(t)
 	t.Parallel()
-	_, r := newLab(t, shape{verify: 50 * time.Millisecond, checkEvery: 2 * time.Second})
+	_, r := newLab(t, shape{keepsOld: true, verify: 50 * time.Millisecond, checkEvery: 2 * time.Second})
 	r.done(t, "service.deploy", release("2"))
 
 	deploy, sent, locked := r.build(t, "service.deploy", release("3")), make(chan struct{}, 2), make(chan struct{})

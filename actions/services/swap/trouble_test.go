@@ -380,7 +380,7 @@ func TestTwoOperators(t *testing.T) {
 	if rec.Status != actions.Succeeded {
 		t.Errorf("%s %s\n%s", rec.Status, rec.Error, steps(rec))
 	}
-	one.expect(t, swapped)
+	one.expect(t, blueStopped)
 	// The proxy refuses a switch if its state differs from what the operator saw.
 	var moved *traffic.MovedError
 	if err := one.world.Proxies("web")[0].Switch(context.Background(), "", fleet.Blue); !errors.As(err, &moved) {
@@ -467,7 +467,7 @@ func TestSettle(t *testing.T) {
 // Containers kept for rollback are protected from other plans.
 func TestKept(t *testing.T) {
 	t.Parallel()
-	_, r := newLab(t, shape{})
+	_, r := newLab(t, shape{keepsOld: true})
 	r.done(t, "service.deploy", argsOf("service.deploy"))
 	blue := r.look(t).Blue.Engines[0].Container
 	p, err := r.reg.Build(t.Context(), r.env, "container.stop", []fleet.Target{{Kind: fleet.KindContainer, Scope: "tokyo-1", ID: blue.ID, Name: blue.Name}}, nil)

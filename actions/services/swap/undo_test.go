@@ -40,7 +40,7 @@ func TestRunRollbackNeedsTheOldColour(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			l, r := newLab(t, shape{proxies: 2})
+			l, r := newLab(t, shape{proxies: 2, keepsOld: true})
 			var run actions.RunRecord
 			if c.swapAlone {
 				r.done(t, "service.deploy", actions.Args{"image": "2"})

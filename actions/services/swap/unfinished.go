@@ -135,8 +135,14 @@ func (e *Ending) planMove(env *actions.Env, st services.Present, run string) {
 	if e.Kind != GoesBack {
 		st.Live = st.Live.Other()
 	}
+	if e.Kind == GoesBack && e.Fault != "" { // a failed release always stops
+		st.StopOld = true
+	}
 	e.Move = Prepare(env, st, run)
 	e.Move.Will, _ = st.Colour(e.Move.To).Release()
+	if e.Kind == Accepts {
+		e.Move.Web = listWeb(st.Service.Service, st.Colour(e.Move.To))
+	}
 	if e.Kind != Settles {
 		e.Move.Proxies = listProxiesToSwitch(st, e.Move.To)
 		e.Move.Carries = hasCopies(st.Service)

@@ -50,6 +50,10 @@ func (e Ending) Step(env *actions.Env, w services.World, s fleet.Service) action
 	if e.MovesUsers() || (e.Kind == Accepts && e.MayGoBack) {
 		step.Effects = []actions.Effect{{Verb: actions.SendsUsers, Target: s.Target()}}
 	}
+	declareStartOrStop(&step, e.Move.Web)
+	for _, old := range e.Move.Stop {
+		declareStartOrStop(&step, []fleet.Target{old.Target})
+	}
 	for _, t := range e.Move.Adopted {
 		step.Effects = append(step.Effects, actions.Effect{Verb: actions.TakesDown, Target: t, Manner: actions.WhileIdle})
 	}
@@ -269,7 +273,7 @@ func (e *ender) runLastSteps(ctx context.Context, pr actions.Progress) error {
 	return runner.RunNested(ctx, pr, slices.Concat(hold, e.hookAfter))
 }
 
-// stopOtherColour is for stop_old, once the users' colour is known to work. If it is left out, the rest goes on.
+// stopOtherColour is called once the users' colour is known to work. If it is left out, the rest goes on.
 func (e *ender) stopOtherColour(ctx context.Context, pr actions.Progress) error {
 	p := e.Move
 	if p.Stop == nil || !slices.Contains([]EndingKind{Finishes, Accepts, GoesBack}, e.Kind) {

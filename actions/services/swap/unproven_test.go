@@ -19,8 +19,6 @@ import (
 	"ringside/backends/lab"
 )
 
-func stopsOld(s *fleet.Service) { s.StopOld = true }
-
 // expectOneColour fails unless only the live colour has running web containers.
 func (r *rig) expectOneColour(t *testing.T) {
 	t.Helper()
@@ -42,7 +40,7 @@ func TestOnlyTheWatchProvesARelease(t *testing.T) {
 			t.Parallel()
 			o := roleOptions(shape{})
 			o.Releases["team/web:2"] = lab.Release{Errors: 100, GoodFor: 40}
-			l, dir, r := roleLab(t, o, stopsOld)
+			l, dir, r := roleLab(t, o, nil)
 			r.done(t, "service.deploy", release("good"))
 
 			r.fleet.Services[0].Verify = patience
@@ -80,7 +78,7 @@ func TestStopOldEndsWithOneColour(t *testing.T) {
 			t.Parallel()
 			o := roleOptions(shape{})
 			o.Releases["team/web:2"] = bad
-			_, _, r := roleLab(t, o, stopsOld)
+			_, _, r := roleLab(t, o, nil)
 			r.done(t, "service.deploy", release("good"))
 
 			r.fleet.Services[0].Verify = time.Minute
@@ -107,7 +105,7 @@ func (r *rig) missSwitch(t *testing.T, want fleet.Colour) {
 
 func TestKeepingAReleaseEndsItsMissedUndo(t *testing.T) {
 	t.Parallel()
-	_, dir, r := roleLab(t, roleOptions(shape{proxies: 1}), stopsOld)
+	_, dir, r := roleLab(t, roleOptions(shape{proxies: 1}), nil)
 	r.done(t, "service.deploy", release("good"))
 	old := r.look(t).Live
 	killBefore(t, dir, r, "service.deploy", "watch")
@@ -146,7 +144,6 @@ func TestAbortingACanaryWithoutARunStopsIt(t *testing.T) {
 	t.Parallel()
 	_, r := canaryLab(t, fleet.Canary{})
 	r.leave(t, 5)
-	r.fleet.Services[0].StopOld = true
 
 	r.done(t, swap.Abort, nil)
 	r.expectOneColour(t)
@@ -154,7 +151,7 @@ func TestAbortingACanaryWithoutARunStopsIt(t *testing.T) {
 
 func TestNoProxyFollowsToAStoppedColour(t *testing.T) {
 	t.Parallel()
-	l, r := newLab(t, shape{proxies: 1})
+	l, r := newLab(t, shape{proxies: 1, keepsOld: true})
 	r.done(t, "service.deploy", argsOf("service.deploy"))
 	r.missSwitch(t, fleet.Blue)
 

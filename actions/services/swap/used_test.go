@@ -31,7 +31,7 @@ func TestRollbackOfALiveDeploy(t *testing.T) {
 	if rec := r.ended(t, id, err); rec.Status == actions.RolledBack {
 		t.Errorf("%s\n%s", rec.Status, steps(rec))
 	}
-	r.expect(t, swapped)
+	r.expect(t, blueStopped)
 	r.done(t, "service.rollback", nil)
 	if res := stop(); res.Failed > 0 {
 		t.Errorf("%v, first %s", res, res.First)

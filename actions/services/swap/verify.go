@@ -63,6 +63,16 @@ func (v *verifying) verdict() actions.Step {
 		})
 }
 
+// requireNoFault leaves the colour that users have left running, if a rollback has found the other one unwell.
+func (v *verifying) requireNoFault() actions.Precondition {
+	return actions.Precondition{Text: string(v.p.To) + " works", Holds: func(context.Context) error {
+		if v.p.Back && v.ill != nil {
+			return actions.LeftOut(fmt.Errorf("%s may be failing", v.p.To))
+		}
+		return nil
+	}}
+}
+
 type verifying struct {
 	services.World
 	s       fleet.Service
