@@ -392,10 +392,11 @@ func TestASecretVariableMakesEveryDiffPrivate(t *testing.T) {
 		}
 	}
 	b.write("files/pin.yml", "admin_pin: Tr0ub4dor3\n")
+	b.write("files/db.json", `{"db":{"password":"Kv9w$nest@Zq7x"}}`)
 
 	const preview, reversed = "apply c h1 --dry-run -e colour=green ", "3rod4bu0rT"
 	b.want(cli.ExitPlanned, preview, "+neerg")
-	for _, secret := range []string{"-e admin_pin=Tr0ub4dor3", "-e @pin.yml"} {
+	for _, secret := range []string{"-e admin_pin=Tr0ub4dor3", "-e @pin.yml", "-e @db.json"} {
 		if out := b.want(cli.ExitPlanned, preview+secret, "apply --reveal shows them"); strings.Contains(out, reversed) {
 			t.Errorf("with %s, the output has the secret:\n%s", secret, out)
 		}

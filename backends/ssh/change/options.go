@@ -121,7 +121,10 @@ func (b *Store) readVarsFile(name string) (string, error) {
 
 func (o *Options) addFile(name, content string) {
 	o.Values["@"+filepath.Base(name)] = Short(fmt.Sprintf("%x", sha256.Sum256([]byte(content))))
-	found := redact.InSettings(placeholder.ReplaceAllString(content, ""))
+
+	inFile := Options{Values: map[string]string{}}
+	_ = inFile.addMapping(content) // Ansible reports a file that it cannot read
+	found := slices.Concat(inFile.secrets, redact.InSettings(placeholder.ReplaceAllString(content, "")))
 	o.secrets = append(o.secrets, found...)
 	o.NamesSecrets = o.NamesSecrets || len(found) > 0 || strings.Contains(content, "$ANSIBLE_VAULT")
 }
