@@ -136,8 +136,8 @@ func TestSandboxesInCI(t *testing.T) {
 		if !regexp.MustCompile(`made test DB=127\.0\.0\.1:\d+\n`).MatchString(out) || !strings.Contains(out, "deleted container") {
 			t.Errorf("%s:\n%s", system, out)
 		}
-		if !strings.Contains(out, "db opens its database port 5432") {
-			t.Errorf("%s was not told of the open port:\n%s", system, out)
+		if !strings.Contains(out, "its database port 5432 is published only on 127.0.0.1") {
+			t.Errorf("%s was not told where its port is:\n%s", system, out)
 		}
 		if set := w.set(); len(set.Survey(t.Context(), set.Providers).Sandboxes) > 0 {
 			t.Errorf("%s left its sandbox behind", system)

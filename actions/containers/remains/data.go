@@ -19,13 +19,15 @@ var (
 	sessionFile    = lazyregexp.New(`(?i)/(((flask|php)?[._-])?sessions?/|sess_\w+$)`)
 	cacheDatabase  = lazyregexp.New(`(?i)/(([^/]*[._-])?caches?|sessions?)\.(db3?|sqlite3?)(-wal|-shm|-journal)?$`)
 	browserProfile = lazyregexp.New(`/(\.pki|\.mozilla|\.config/(google-chrome|chromium|libreoffice))/|^/tmp/(puppeteer|playwright|\.org\.chromium|rust_mozprofile)`)
+	scratchFile    = lazyregexp.New(`/storage/(debugbar|clockwork)/|/celerybeat-schedule[^/]*$|/[^/]*prom[^/]*/(counter|gauge|histogram|summary)_\w+\.db$`)
 	placeholder    = lazyregexp.New(`/\.(git)?keep$|/\.gitignore$`)
 )
 
 // isDisposable leaves uploads alone: users choose the names there.
 func isDisposable(name string) bool {
 	isOfOneVisit := sessionFile.MatchString(name) || cacheDatabase.MatchString(name) || browserProfile.MatchString(name)
-	return placeholder.MatchString(name) || (isOfOneVisit && !uploadsPlace.MatchString(name))
+	isByProduct := isOfOneVisit || scratchFile.MatchString(name)
+	return placeholder.MatchString(name) || (isByProduct && !uploadsPlace.MatchString(name))
 }
 
 // FindData returns the places of the databases and users' data that a container has outside volumes.

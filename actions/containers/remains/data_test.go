@@ -24,6 +24,11 @@ func TestSessionsAndCachesAreNoData(t *testing.T) {
 		"/app/data/therapy-sessions/1.txt":   false,
 		"/app/geocache.db":                   false,
 		"/app/db.sqlite3":                    false,
+		"/app/data/events.log":               false,
+		"/app/storage/debugbar/a.json":       true,
+		"/app/celerybeat-schedule":           true,
+		"/tmp/prometheus/counter_7.db":       true,
+		"/app/data/counter.db":               false,
 	} {
 		if got := isDisposable(name); got != want {
 			t.Errorf("%s is disposable: %t, want %t", name, got, want)
