@@ -186,9 +186,8 @@ func (s *Set) previewAll(ctx context.Context, env *actions.Env, b *change.Store,
 				err = s.noteStoppedUnlisted(running, b, h.Name, p)
 			}
 			b.OfferDiffs(h.Name, p.Effects)
-			asking := NewRun(b, run.Host, f.Revision, id, p.Effects)
-			asking.Options = f.Options
-			p.Effects = conceal(running, asking, p.Effects)
+			mayHoldSecrets := f.Options.CarriesSecrets() || f.Records[h.Name].GotSecrets
+			p.Effects = conceal(running, NewRun(b, run.Host, f.Revision, id, p.Effects), p.Effects, mayHoldSecrets)
 
 			var unwell error
 			was := withColleaguesLoss(f.Records[h.Name], b.Change.Name, losses[h.Name])
@@ -377,10 +376,10 @@ func markUnsavable(ctx context.Context, run change.Run, effects []change.Effect)
 	return run.MarkUnsavable(ctx, effects)
 }
 
-func conceal(ctx context.Context, run change.Run, effects []change.Effect) []change.Effect {
+func conceal(ctx context.Context, run change.Run, effects []change.Effect, mayHoldSecrets bool) []change.Effect {
 	ctx, cancel := context.WithTimeout(ctx, callLimit)
 	defer cancel()
-	return run.Conceal(ctx, effects)
+	return run.Conceal(ctx, effects, mayHoldSecrets)
 }
 
 func state(ctx context.Context, job ssh.Job) (ssh.JobState, error) {

@@ -227,7 +227,7 @@ func (x *hostStep) checkRestored(ctx context.Context, progress actions.Progress,
 	o.notRestored = notRestored
 	o.log(progress, o.down)
 	return x.store.Update(x.name(), func(r *change.Record) {
-		*r = change.Record{Owed: o.stale, Started: o.started, Down: o.down, Failed: failed, Run: r.Run, Before: r.Before, Running: r.Running, Lasting: r.Lasting,
+		*r = change.Record{GotSecrets: r.GotSecrets, Owed: o.stale, Started: o.started, Down: o.down, Failed: failed, Run: r.Run, Before: r.Before, Running: r.Running, Lasting: r.Lasting,
 			Lost: lost, Tried: r.Tried, Unloaded: unloaded.only(o.stale)}
 	})
 }

@@ -402,6 +402,11 @@ func TestASecretVariableMakesEveryDiffPrivate(t *testing.T) {
 		}
 	}
 	b.want(cli.ExitPlanned, preview+"-e @pin.yml --reveal", reversed)
+
+	b.want(0, "apply c h1 -e admin_pin=Tr0ub4dor3"+anyway)
+	if out := b.want(cli.ExitPlanned, preview, "apply --reveal shows them"); strings.Contains(out, reversed) {
+		t.Errorf("a later preview has the secret:\n%s", out)
+	}
 }
 
 // Promise (secrets): A secret in a playbook's -e reaches its hosts, and is neither shown nor stored.

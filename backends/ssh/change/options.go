@@ -200,6 +200,9 @@ func (o *Options) addValue(name, value string) {
 	o.secrets = append(o.secrets, redact.Parts(literal, shown)...)
 }
 
+// CarriesSecrets reports whether a secret is in -e, or in its file.
+func (o Options) CarriesSecrets() bool { return o.HasSecrets || o.NamesSecrets }
+
 // AreSecretsLost reports whether the options were read back from a run, and so cannot start Ansible.
 func (o Options) AreSecretsLost() bool { return o.HasSecrets && o.typed == nil }
 

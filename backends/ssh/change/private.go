@@ -37,15 +37,15 @@ printf 'ringside:%s\n' "$1"
 
 // Conceal returns a preview's effects as they may be shown and stored. Unless everyone on the host is
 // seen to be able to read a file, they have only the number of changed lines. Other diffs are redacted.
-// With a secret in -e every file is private, since a template can give a secret a form that no mask knows.
-func (r Run) Conceal(ctx context.Context, effects []Effect) []Effect {
+// With mayHoldSecrets every file is private, since a template can give a secret a form that no mask knows.
+func (r Run) Conceal(ctx context.Context, effects []Effect, mayHoldSecrets bool) []Effect {
 	var asked, open []string
 	for _, e := range effects {
 		if e.Quoted > 0 && e.mayBeOpen() {
 			asked = append(asked, e.Name)
 		}
 	}
-	if asked != nil && !r.Options.HasSecrets && !r.Options.NamesSecrets {
+	if asked != nil && !mayHoldSecrets {
 		open, _ = r.answers(ctx, "readable", sayIfOpen+"for f in "+shellquote.Join(asked...)+`; do open "$f"; done`+"\n") // or they all count as private
 	}
 

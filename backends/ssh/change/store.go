@@ -31,6 +31,8 @@ type Record struct {
 	Selections []string          `json:"selections,omitempty"` // each Options.Selection that has run; nil if only the whole change has
 	Values     map[string]string `json:"values,omitempty"`     // the latest Options.Values
 
+	GotSecrets bool `json:"got_secrets,omitempty"` // some application has had one in -e, so its files may still hold it
+
 	Run     string         `json:"run,omitempty"`                  // the last run that began on the host
 	Wave    string         `json:"wave,omitempty"`                 // its Play, if Ansible ran on this machine
 	Open    bool           `json:"open,omitempty"`                 // whether that run is unfinished, as far as we know
@@ -53,6 +55,7 @@ type Record struct {
 
 // NoteApplied records that the host has a revision of a change, as far as the options select it.
 func (r *Record) NoteApplied(c fleet.Change, revision string, o Options) {
+	r.GotSecrets = r.GotSecrets || o.CarriesSecrets()
 	selections := []string{o.Selection()}
 	if r.Applied == revision && cmp.Or(r.With, Behaviour(c)) == Behaviour(c) {
 		selections = append(selections, r.listSelections()...)
