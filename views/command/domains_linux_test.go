@@ -180,7 +180,7 @@ func TestRealSiteDomains(t *testing.T) {
 	b.expect("! "+deploy, "users of partner.example would get a certificate error")
 	b.shell("cp good/* private")
 	b.expect("! CABLE_PORT=8001 "+deploy, "the route /cable gets no answer")
-	b.expect("! ringside deploy shop --config plain.yaml --swap --yes --accept none", "may be open to everyone")
+	b.expect("sed -i /^strict_warnings/d plain.yaml; ! ringside deploy shop --config plain.yaml --swap --yes --reason CI", "may be open to everyone")
 	b.expectDomains("2")
 
 	b.shell(deploy)

@@ -38,6 +38,7 @@ echo VERSION=1 >.env`)
 		flags += " --role worker=worker --role mail=long-lived"
 	}
 	b.initShape(flags)
+	b.shell("sed -i /^strict_warnings/d ringside.yaml") // so that only a warning's class stops --yes
 	b.shell(deployUnattended + " --accept none")
 	return b
 }
