@@ -115,7 +115,7 @@ func TestRealSiteInPlaceRepeated(t *testing.T) {
 	t.Parallel()
 	b := startMigratingShop(t)
 
-	b.shell("echo VERSION=2 >.env")
+	b.shell("echo VERSION=2 >.env; echo ringside.yaml >.dockerignore") // killDeploy edits that
 	killed := b.killDeploy("open the site")
 	b.expect(deployFromCI, "nothing was stopped")
 	b.expectRelease(2, "1;2;")

@@ -178,7 +178,7 @@ func (ck liveCheck) findTrouble(ctx context.Context) string {
 	if !ck.service.Headless() && !gate.IsSiteUp(ctx, ck.World, ck.service, ck.state.Live) {
 		return "it does not answer at " + ck.service.Gate.Path
 	}
-	return FindOtherRun(ctx, ck.World, ck.service, ck.record.Run)
+	return FindOtherRun(ctx, ck.env, ck.World, ck.service, ck.record.Run)
 }
 
 func (ck liveCheck) findFailingPart() string {

@@ -16,6 +16,7 @@ import (
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
 	"ringside/actions/services/data"
+	"ringside/actions/services/lock"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/sanitize"
@@ -82,18 +83,12 @@ func FindUnhealthy(containers []*docker.Container) string {
 }
 
 // FindOtherRun comes last, since another run may have changed the live release while the rest was read.
-func FindOtherRun(ctx context.Context, w services.World, s fleet.Service, liveRun string) string {
+func FindOtherRun(ctx context.Context, env *actions.Env, w services.World, s fleet.Service, liveRun string) string {
 	ctx, cancel := bound.Silence(ctx, askLimit)
 	defer cancel()
 
-	for _, name := range s.Engines {
-		e, ok := w.Engine(name)
-		if !ok {
-			return name + " cannot be read"
-		}
-		if locks, err := e.Labelled(ctx, fleet.LabelLock+"="+s.Name); err != nil || len(locks) > 0 {
-			return "another run has locked the service"
-		}
+	if holder, err := lock.FindHolder(ctx, env, w, s); err != nil || holder != "" { // a dead run's lock is no reason
+		return "another run has locked the service"
 	}
 
 	now := services.Look(traffic.WithoutCounts(ctx), w, s)

@@ -211,5 +211,5 @@ func (ck liveCheck) findSiteFault(ctx context.Context) string {
 }
 
 func (ck liveCheck) findOtherRun(ctx context.Context) string {
-	return deploy.FindOtherRun(ctx, ck.world, ck.service, ck.live.Run)
+	return deploy.FindOtherRun(ctx, ck.env, ck.world, ck.service, ck.live.Run)
 }

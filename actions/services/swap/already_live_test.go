@@ -98,6 +98,15 @@ func TestDeployingTheLiveReleaseChangesNothing(t *testing.T) {
 	x.expectReleases(t, "good", "2")
 }
 
+func TestTheLockOfAnEndedRunIsNoReasonToDeploy(t *testing.T) {
+	t.Parallel()
+	x := startLiveTwo(t)
+	st := x.look(t)
+	ended := st.Colour(st.Live).Record().Run
+	x.lab.Engine("tokyo-1").Add(lab.ContainerSpec{Name: "ringside-lock-web", Labels: map[string]string{fleet.LabelLock: "web", fleet.LabelRun: ended}})
+	x.expectNothingToDo()
+}
+
 func TestReasonsToDeployTheLiveReleaseAgain(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
