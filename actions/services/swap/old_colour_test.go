@@ -36,6 +36,39 @@ func TestLateRollback(t *testing.T) {
 	}
 }
 
+func TestLateRollbackWaitsForAColourThatSomebodyHasStarted(t *testing.T) {
+	t.Parallel()
+	l, r := newLab(t, shape{})
+	r.done(t, "service.deploy", release("2"))
+	for _, at := range r.look(t).Blue.Engines {
+		l.Engine(at.Engine).SetRunning(at.Container.Name, true)
+	}
+
+	run := r.done(t, "service.rollback", nil)
+	if !slices.ContainsFunc(run.Steps, func(s actions.StepRecord) bool { return s.Key == services.StepWake }) {
+		t.Error("got no step that waits for blue")
+	}
+	if got := r.look(t).Blue.Engines[0].Container.Policy; got != "unless-stopped" {
+		t.Errorf("got the restart policy %q, want unless-stopped", got)
+	}
+}
+
+func TestAnOldColourThatSomebodyHasStoppedDoesNotReturnAtBoot(t *testing.T) {
+	t.Parallel()
+	l, r := newLab(t, shape{})
+	blue := r.look(t).Blue.Engines[0]
+	e, _ := r.world.Engine(blue.Engine)
+	if err := e.SetPolicy(t.Context(), blue.Container.ID, "always"); err != nil {
+		t.Fatal(err)
+	}
+	l.Engine(blue.Engine).SetRunning(blue.Container.Name, false)
+
+	r.done(t, "service.deploy", release("2"))
+	if got := r.look(t).Blue.Engines[0].Container.Policy; got != "no" {
+		t.Errorf("got the restart policy %q, want no", got)
+	}
+}
+
 func TestLateRollbackWithContainersThatCannotStart(t *testing.T) {
 	labtest.Slow(t)
 	t.Parallel()

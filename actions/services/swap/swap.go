@@ -307,7 +307,8 @@ func Prepare(env *actions.Env, st services.Present, run string) Params {
 			if c.State == docker.Running {
 				p.Keep = append(p.Keep, services.ContainerTarget(st.Service.Service, place.Engine, c.ID, c.Name))
 			}
-			if st.StopOld && services.IsActive(c) && place.Err == nil {
+			returnsAtBoot := c.Policy == "always" // also if a person has stopped it
+			if st.StopOld && (services.IsActive(c) || returnsAtBoot) && place.Err == nil {
 				p.Stop = append(p.Stop, oldContainer{services.ContainerTarget(st.Service.Service, place.Engine, c.ID, c.Name), c.Policy})
 			}
 		}

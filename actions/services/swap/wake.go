@@ -18,17 +18,25 @@ import (
 	"ringside/backends/fleet/advice"
 )
 
-// isAsleep reports whether Ringside has stopped a colour, or has begun to, so that a plan may start it.
+// isAsleep reports whether Ringside has stopped a colour, or has begun to, and has not seen it serve since.
+// A plan then starts it, and waits for it.
 func isAsleep(s fleet.Service, c *deployed.ColourState) bool {
 	isMeantToStop := s.StopOld || c.Failed != ""
 	for _, place := range c.Engines {
 		for _, web := range place.Web() {
-			if wasAskedToStop(place, web) || (isMeantToStop && web.State == docker.Exited) {
+			if wasAskedToStop(place, web) || (isMeantToStop && (web.State == docker.Exited || isStillDisarmed(place, web))) {
 				return true
 			}
 		}
 	}
 	return false
+}
+
+// isStillDisarmed is true of a stopped container that a person or a killed run has started: see sleeper.await.
+func isStillDisarmed(place deployed.EngineColour, c *docker.Container) bool {
+	_, wasStopped := place.History.Stopping[c.ID]
+	lacksItsPolicy := place.Record != nil && findPolicy(place.Record, c) != docker.NoRestart
+	return services.IsActive(c) && c.Policy == docker.NoRestart && (wasStopped || lacksItsPolicy)
 }
 
 // wasAskedToStop is also true of a container that still runs, in its grace period.
