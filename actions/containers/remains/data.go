@@ -21,13 +21,14 @@ var (
 	browserProfile = lazyregexp.New(`/(\.pki|\.mozilla|\.config/(google-chrome|chromium|libreoffice))/|^/tmp/(puppeteer|playwright|\.org\.chromium|rust_mozprofile)`)
 	scratchFile    = lazyregexp.New(`/storage/(debugbar|clockwork)/|/celerybeat-schedule[^/]*$|/[^/]*prom[^/]*/(counter|gauge|histogram|summary)_\w+\.db$`)
 	placeholder    = lazyregexp.New(`/\.(git)?keep$|/\.gitignore$`)
+	bytecode       = lazyregexp.New(`/__pycache__/[^/]+\.pyc$`)
 )
 
 // isDisposable leaves uploads alone: users choose the names there.
 func isDisposable(name string) bool {
 	isOfOneVisit := sessionFile.MatchString(name) || cacheDatabase.MatchString(name) || browserProfile.MatchString(name)
 	isByProduct := isOfOneVisit || scratchFile.MatchString(name)
-	return placeholder.MatchString(name) || (isByProduct && !uploadsPlace.MatchString(name))
+	return placeholder.MatchString(name) || bytecode.MatchString(name) || (isByProduct && !uploadsPlace.MatchString(name))
 }
 
 // FindData returns the places of the databases and users' data that a container has outside volumes.
@@ -45,6 +46,7 @@ type Data struct {
 
 	rule      Rule
 	inventory layer.Inventory
+	hasCode   map[string]bool // by directory of data: the image has code there, which a volume would freeze
 }
 
 // selectData may return some files together with an error.
@@ -106,6 +108,16 @@ func ReadData(ctx context.Context, e *docker.Engine, c *docker.Container, except
 		_, isWritten := slices.BinarySearch(written, found.rule.wholeOf(name))
 		return isWritten && found.inventory.HasFile(name) && !found.isSharedMemory(name)
 	})
+
+	found.hasCode = map[string]bool{}
+	for _, name := range found.Files.Leaves() {
+		findDirectoryWithoutCode(name, func(dir string) bool {
+			if _, isRead := found.hasCode[dir]; !isRead {
+				found.hasCode[dir] = found.Files.HasImageCodeIn(limited, e, c.ID, dir)
+			}
+			return found.hasCode[dir]
+		})
+	}
 	return found, unread
 }
 
@@ -200,7 +212,8 @@ const usualCodePlace = "/app"
 
 // findDirectory returns the outermost directory around a file that has only data, or "".
 func (d Data) findDirectory(name string) (outermost string) {
-	candidates := slices.Concat([]string{findDataDirectory(name)}, d.rule.Extra, d.rule.Databases)
+	named := findDirectoryWithoutCode(name, func(dir string) bool { return d.hasCode[dir] })
+	candidates := slices.Concat([]string{named}, d.rule.Extra, d.rule.Databases)
 	if listed, isCarried := d.rule.findListed(name); isCarried {
 		candidates = append(candidates, listed)
 	}
@@ -212,4 +225,18 @@ func (d Data) findDirectory(name string) (outermost string) {
 		}
 	}
 	return outermost
+}
+
+// findDirectoryWithoutCode returns a file's directory of users' data or, if that has code, the outermost one
+// below it that has none. It may return "".
+func findDirectoryWithoutCode(name string, hasCode func(dir string) bool) string {
+	dir := findDataDirectory(name)
+	for dir != "" && hasCode(dir) {
+		below, _, isDirectory := strings.Cut(strings.TrimPrefix(name, dir+"/"), "/")
+		if !isDirectory {
+			return ""
+		}
+		dir += "/" + below
+	}
+	return dir
 }

@@ -13,22 +13,23 @@ import (
 
 func TestSessionsAndCachesAreNoData(t *testing.T) {
 	for name, want := range map[string]bool{
-		"/app/storage/framework/sessions/a1": true,
-		"/app/data/flask_session/a1":         true,
-		"/app/data/sess_a1":                  true,
-		"/app/http_cache.sqlite-wal":         true,
-		"/app/sessions.db":                   true,
-		"/root/.pki/nssdb/cert9.db":          true,
-		"/app/uploads/.gitkeep":              true,
-		"/app/uploads/sessions/keynote.pdf":  false,
-		"/app/data/therapy-sessions/1.txt":   false,
-		"/app/geocache.db":                   false,
-		"/app/db.sqlite3":                    false,
-		"/app/data/events.log":               false,
-		"/app/storage/debugbar/a.json":       true,
-		"/app/celerybeat-schedule":           true,
-		"/tmp/prometheus/counter_7.db":       true,
-		"/app/data/counter.db":               false,
+		"/app/storage/framework/sessions/a1":              true,
+		"/app/data/flask_session/a1":                      true,
+		"/app/data/sess_a1":                               true,
+		"/app/http_cache.sqlite-wal":                      true,
+		"/app/sessions.db":                                true,
+		"/root/.pki/nssdb/cert9.db":                       true,
+		"/app/uploads/.gitkeep":                           true,
+		"/app/uploads/sessions/keynote.pdf":               false,
+		"/app/data/therapy-sessions/1.txt":                false,
+		"/app/geocache.db":                                false,
+		"/app/db.sqlite3":                                 false,
+		"/app/data/events.log":                            false,
+		"/app/storage/debugbar/a.json":                    true,
+		"/src/documents/__pycache__/views.cpython-39.pyc": true,
+		"/app/celerybeat-schedule":                        true,
+		"/tmp/prometheus/counter_7.db":                    true,
+		"/app/data/counter.db":                            false,
 	} {
 		if got := isDisposable(name); got != want {
 			t.Errorf("%s is disposable: %t, want %t", name, got, want)
@@ -94,5 +95,14 @@ func TestNoVolumeIsProposedOverCode(t *testing.T) {
 	const want = "[{/app/db.sqlite3 [/app/db.sqlite3 /app/db.sqlite3-wal] true 0 0} {/app/instance [] true 0 0} {/app/public/uploads [] false 0 0}]"
 	if got := fmt.Sprint(found.ListPlaces()); got != want {
 		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+func TestAVolumeGoesBelowADirectoryWithTheImagesCode(t *testing.T) {
+	const upload = "/app/documents/incoming/2027/a.pdf"
+	for hasCode, want := range map[bool]string{false: "/app/documents", true: "/app/documents/incoming"} {
+		if got := (Data{hasCode: map[string]bool{"/app/documents": hasCode}}).findDirectory(upload); got != want {
+			t.Errorf("with code: %t; got %s, want %s", hasCode, got, want)
+		}
 	}
 }

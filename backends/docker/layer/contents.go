@@ -136,12 +136,22 @@ func (s Files) FindDatabases(starts map[string]Start) (found []Database) {
 }
 
 // HasCodeIn reports whether a directory is known to have code: the image's own, or what a start has unpacked.
-func (s Files) HasCodeIn(ctx context.Context, e *docker.Engine, id, dir string) (hasCode bool) {
+func (s Files) HasCodeIn(ctx context.Context, e *docker.Engine, id, dir string) bool {
 	for name := range s.added {
 		if strings.HasPrefix(name, dir+"/") && codeFile.MatchString(name) {
 			return true
 		}
 	}
+	return s.searchImage(ctx, e, id, dir, func(h *tar.Header) bool { return codeFile.MatchString(h.Name) || h.Mode&0o100 != 0 })
+}
+
+// HasImageCodeIn reports whether the image has code in a directory. Modes do not count, since many images
+// make a whole directory of uploads writable with chmod.
+func (s Files) HasImageCodeIn(ctx context.Context, e *docker.Engine, id, dir string) bool {
+	return s.searchImage(ctx, e, id, dir, func(h *tar.Header) bool { return codeFile.MatchString(h.Name) })
+}
+
+func (s Files) searchImage(ctx context.Context, e *docker.Engine, id, dir string, isCode func(*tar.Header) bool) (hasCode bool) {
 	if s.added[dir] {
 		return false
 	}
@@ -150,7 +160,7 @@ func (s Files) HasCodeIn(ctx context.Context, e *docker.Engine, id, dir string) 
 	defer cancel()
 	var read int64
 	_ = e.Download(ctx, id, dir, func(h *tar.Header, _ io.Reader) error { // if in doubt, more is kept
-		isProgram := h.Typeflag == tar.TypeReg && (codeFile.MatchString(h.Name) || h.Mode&0o100 != 0)
+		isProgram := h.Typeflag == tar.TypeReg && isCode(h)
 		hasCode = isProgram && !s.Has(path.Join(path.Dir(dir), h.Name))
 		if read += h.Size; hasCode || read > searchBytes {
 			cancel()
