@@ -203,7 +203,7 @@ func (ck *volumeCheck) mayShare(ctx context.Context, e *docker.Engine, old *dock
 	}
 
 	if kind != "" {
-		ck.Add("volume/database", actions.Block, subject, "%s would start empty: it holds %s files, which two processes must not write to at once. Make the database a long-lived role; "+
+		ck.Add("volume/database", actions.Block, subject, "%s would start empty: it holds %s files, which two processes must not write to at once. Make the database a long-lived role, or set strategy: in-place; "+
 			"if two processes may share it, mount the volume %s there as an external volume", m.Path, kind, m.Volume)
 	}
 	return kind == ""

@@ -1,6 +1,7 @@
 package exposure
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -18,14 +19,15 @@ func JudgePorts(t *services.Findings, subject string, open []compose.OpenPort, l
 	var others []string
 	for _, port := range open {
 		isSame := func(p docker.Port) bool {
-			return int(p.Private) == port.Number && p.Public != 0 && compose.IsOpenAddress(p.IP)
+			hasItsNumber := p.Public != 0 && (port.Public == 0 || port.Public == int(p.Public))
+			return int(p.Private) == port.Number && hasItsNumber && compose.IsOpenAddress(p.IP)
 		}
 		switch {
 		case live != nil && slices.ContainsFunc(live.Ports, isSame):
 		case port.Serves != "":
 			t.AddOnce("exposure/port", actions.Warn, subject, "%s", describePort(port))
 		case live == nil || live.State == docker.Running: // a stopped container shows no ports
-			others = append(others, strconv.Itoa(port.Number))
+			others = append(others, strconv.Itoa(cmp.Or(port.Public, port.Number)))
 		}
 	}
 
@@ -55,5 +57,5 @@ func DescribePorts(ctx context.Context, s fleet.Service) (texts []string) {
 const howToClose = "remove it from ports:, or bind it to 127.0.0.1 or a private address"
 
 func describePort(port compose.OpenPort) string {
-	return fmt.Sprintf("opens the %s port %d to everyone who can reach the server; %s", port.Serves, port.Number, howToClose)
+	return fmt.Sprintf("opens the %s port %d to everyone who can reach the server; %s", port.Serves, cmp.Or(port.Public, port.Number), howToClose)
 }

@@ -11,7 +11,7 @@ import (
 )
 
 func TestOnlyANewlyOpenPortWarns(t *testing.T) {
-	mail, git := compose.OpenPort{Number: 8025, Serves: compose.ServesConsole}, compose.OpenPort{Number: 22}
+	mail, git := compose.OpenPort{Number: 8025, Serves: compose.ServesConsole}, compose.OpenPort{Number: 22, Public: 2222}
 	publishing := func(address string) *docker.Container {
 		ip := netip.MustParseAddr(address)
 		return &docker.Container{State: docker.Running, Ports: []docker.Port{{IP: ip, Private: 8025, Public: 8025}, {IP: ip, Private: 22, Public: 2222}}}
@@ -28,6 +28,10 @@ func TestOnlyANewlyOpenPortWarns(t *testing.T) {
 	} {
 		var found services.Findings
 		JudgePorts(&found, "shop/tools", []compose.OpenPort{mail, git}, c.live)
+
+		if strings.Contains(c.want, "other-port") && !strings.Contains(found[len(found)-1].Text, "port 2222 ") {
+			t.Errorf("%s: got %v, want the server's port named", name, found)
+		}
 
 		var keys []string
 		for _, f := range found {

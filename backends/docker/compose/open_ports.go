@@ -30,6 +30,7 @@ const (
 // OpenPort is a port of a container that anyone who can reach the server can connect to.
 type OpenPort struct {
 	Number int    // in the container
+	Public int    // on the server; 0 if the engine chooses it
 	Serves string // "" if it is neither a known database nor a known console
 }
 
@@ -37,6 +38,7 @@ type OpenPort struct {
 func findOpenPorts(s types.ServiceConfig) (ports []OpenPort) {
 	for _, p := range s.Ports {
 		port := OpenPort{Number: int(p.Target)}
+		port.Public, _ = strconv.Atoi(p.Published)
 		switch {
 		case isDatabasePort(s, p):
 			port.Serves = ServesDatabase
@@ -45,7 +47,7 @@ func findOpenPorts(s types.ServiceConfig) (ports []OpenPort) {
 		}
 
 		address, _ := netip.ParseAddr(p.HostIP)
-		isForVisitors := port.Serves == "" && (p.Published == "80" || p.Published == "443")
+		isForVisitors := port.Serves == "" && (port.Public == 80 || port.Public == 443)
 		if IsOpenAddress(address) && !isForVisitors && !slices.Contains(ports, port) {
 			ports = append(ports, port)
 		}
