@@ -32,7 +32,7 @@ func isAsleep(s fleet.Service, c *deployed.ColourState) bool {
 	return false
 }
 
-// isStillDisarmed is true of a stopped container that a person or a killed run has started: see sleeper.await.
+// isStillDisarmed is true of a stopped container that a person or a killed run has started: see wake.
 func isStillDisarmed(place deployed.EngineColour, c *docker.Container) bool {
 	_, wasStopped := place.History.Stopping[c.ID]
 	lacksItsPolicy := place.Record != nil && findPolicy(place.Record, c) != docker.NoRestart
@@ -83,18 +83,31 @@ func (p Params) wake(ctx context.Context, pr actions.Progress, w services.World,
 
 	working, err := p.startContainers(ctx, reachable, s, colour)
 	if err != nil {
-		mayGoOn := isForced || (p.Back && working > 0)
+		mayGoOn := isForced || (p.Back && len(working) > 0)
 		if !mayGoOn || ctx.Err() != nil {
 			return actions.NothingDone(fmt.Errorf("users stay on %s: %w", p.From, err))
 		}
 		pr.Log("warning: %v", err)
-		if working == 0 {
+		if len(working) == 0 {
 			return nil // it has had its time, and the next step asks the proxies
 		}
 	}
 
 	p.Partial = p.Partial || err != nil || p.LostWeb != ""
-	return p.awaitAnswers(ctx, pr, w, s)
+	if err := p.awaitAnswers(ctx, pr, w, s); err != nil {
+		return err
+	}
+
+	// The policies come last, so that a release which cannot start does not loop, and the next run sees that this one was cut short.
+	for _, x := range working {
+		err := services.SetPolicy(ctx, x.engine, fleet.Target{ID: x.container.ID}, findPolicy(x.place.Record, x.container))
+		if err != nil && !p.Back {
+			return err
+		} else if err != nil {
+			pr.Log("warning: %s has no restart policy: %v", x.container.Name, err)
+		}
+	}
+	return nil
 }
 
 // awaitAnswers keeps users from the new colour until it serves, unless a rollback is overridden.
@@ -112,8 +125,8 @@ func (p Params) awaitAnswers(ctx context.Context, pr actions.Progress, w service
 }
 
 // startContainers starts all containers before it waits for any, since a rollback asks the colour as a whole.
-// It returns how many of them work, and why the others do not.
-func (p Params) startContainers(ctx context.Context, w services.World, s fleet.Service, colour *deployed.ColourState) (working int, failures error) {
+// It returns those that work, and why the others do not.
+func (p Params) startContainers(ctx context.Context, w services.World, s fleet.Service, colour *deployed.ColourState) (working []*sleeper, failures error) {
 	ctx, cancel := context.WithTimeout(ctx, wakeLimit(s))
 	defer cancel()
 
@@ -133,13 +146,13 @@ func (p Params) startContainers(ctx context.Context, w services.World, s fleet.S
 	}
 	safe.Each("wait for "+string(p.To), all, safe.AllAtOnce, func(_ int, x *sleeper) {
 		if x.err == nil {
-			x.err = x.await(ctx, s, serves)
+			x.err = services.AwaitServing(ctx, x.engine, x.container.Name, s.Gate.Within, serves)
 		}
 	})
 
 	for _, x := range all {
 		if x.err == nil {
-			working++
+			working = append(working, x)
 		}
 		failures = errors.Join(failures, x.err)
 	}
@@ -163,14 +176,6 @@ func (x *sleeper) start(ctx context.Context, w services.World, s fleet.Service, 
 		}
 	}
 	return x.engine.Start(ctx, x.container.ID)
-}
-
-// await restores the restart policy last, so that a release which cannot start does not loop.
-func (x *sleeper) await(ctx context.Context, s fleet.Service, serves func(context.Context) bool) error {
-	if err := services.AwaitServing(ctx, x.engine, x.container.Name, s.Gate.Within, serves); err != nil {
-		return err
-	}
-	return services.SetPolicy(ctx, x.engine, fleet.Target{ID: x.container.ID}, findPolicy(x.place.Record, x.container))
 }
 
 // findPolicy returns the restart policy that a container was deployed with.
