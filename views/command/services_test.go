@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/lab"
 	"ringside/backends/lab/labtest"
@@ -135,6 +136,7 @@ func TestWaits(t *testing.T) {
 	labtest.Slow(t)
 	t.Parallel()
 	b := newServices(t)
+	b.lab.Engine("prod").AddImage(lab.ImageSpec{Ref: docker.LockImage}) // its import is the same call, with a short deadline
 	pulling, release := b.lab.Engine("prod").Hold("POST /images/create")
 	first := make(chan result, 1)
 	go func() { first <- b.run(t, "deploy", "web", "2", "--yes", "--reason", "x") }()
