@@ -15,8 +15,8 @@ require (
 	github.com/aws/aws-sdk-go-v2/service/ssooidc v1.46.2
 	github.com/aws/aws-sdk-go-v2/service/sts v1.57.2
 	github.com/aws/smithy-go v1.31.2
-	github.com/bmc-toolbox/bmclib/v2 v2.3.5
-	github.com/bmc-toolbox/common v0.0.0-20250112191656-b6de52e8303d
+	github.com/bmc-toolbox/bmclib/v2 v2.3.6
+	github.com/bmc-toolbox/common v0.0.3
 	github.com/bougou/go-ipmi v0.9.1
 	github.com/charmbracelet/colorprofile v0.4.3
 	github.com/charmbracelet/ultraviolet v0.0.0-20261008173134-6b8d4baf91b4
@@ -53,7 +53,7 @@ require (
 	github.com/sirupsen/logrus v1.10.2
 	github.com/spf13/cobra v1.10.2
 	github.com/spf13/pflag v1.0.10
-	github.com/stmcginnis/gofish v0.20.0
+	github.com/stmcginnis/gofish v0.28.0
 	github.com/wneessen/go-mail v0.8.1
 	golang.org/x/crypto v0.61.0
 	golang.org/x/net v0.65.0

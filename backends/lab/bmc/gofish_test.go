@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/stmcginnis/gofish"
-	"github.com/stmcginnis/gofish/redfish"
+	"github.com/stmcginnis/gofish/schemas"
 )
 
 // TestGofish reads and changes every BMC model with gofish, a third-party client written
@@ -27,16 +27,17 @@ func TestGofish(t *testing.T) {
 			must(err)
 			systems, err := c.Service.Systems()
 			must(err)
-			if len(systems) != 1 || systems[0].PowerState != redfish.OnPowerState || systems[0].SerialNumber != b.serial("S") || systems[0].Status.Health != "OK" {
+			if len(systems) != 1 || systems[0].PowerState != schemas.OnPowerState || systems[0].SerialNumber != b.serial("S") || systems[0].Status.Health != "OK" {
 				t.Fatalf("systems %+v", systems)
 			}
-			must(systems[0].SetBoot(redfish.Boot{BootSourceOverrideTarget: redfish.PxeBootSourceOverrideTarget, BootSourceOverrideEnabled: redfish.OnceBootSourceOverrideEnabled, BootSourceOverrideMode: redfish.UEFIBootSourceOverrideMode}))
+			must(systems[0].SetBoot(&schemas.Boot{BootSourceOverrideTarget: schemas.PxeBootSource, BootSourceOverrideEnabled: schemas.OnceBootSourceOverrideEnabled, BootSourceOverrideMode: schemas.UEFIBootSourceOverrideMode}))
 			systems, err = c.Service.Systems()
 			must(err)
 			if o := systems[0].Boot; o.BootSourceOverrideTarget != "Pxe" || o.BootSourceOverrideEnabled != "Once" || o.BootSourceOverrideMode != "UEFI" {
 				t.Errorf("boot %+v", o)
 			}
-			must(systems[0].Reset(redfish.ForceRestartResetType))
+			_, err = systems[0].Reset(schemas.ForceRestartResetType)
+			must(err)
 			if from, _ := b.Booted(); from != "pxe" {
 				t.Errorf("booted from %s", from)
 			}
@@ -53,7 +54,7 @@ func TestGofish(t *testing.T) {
 				must(err)
 				power, err := chassis[0].Power()
 				must(err)
-				if len(thermal.Fans) != 4 || thermal.Fans[0].Reading < 3000 || len(thermal.Temperatures) != 4 || len(power.PowerSupplies) != 2 || power.PowerControl[0].PowerConsumedWatts < 100 {
+				if len(thermal.Fans) != 4 || *thermal.Fans[0].Reading < 3000 || len(thermal.Temperatures) != 4 || len(power.PowerSupplies) != 2 || *power.PowerControl[0].PowerConsumedWatts < 100 {
 					t.Errorf("thermal %+v, power %+v", thermal, power)
 				}
 			}
@@ -69,12 +70,14 @@ func TestGofish(t *testing.T) {
 			if len(entries) < b.spec.Events || entries[0].Message == "" {
 				t.Errorf("%d entries in the log", len(entries))
 			}
-			must(logs[0].ClearLog())
-			must(systems[0].Reset(redfish.ForceOffResetType))
+			_, err = logs[0].ClearLog("")
+			must(err)
+			_, err = systems[0].Reset(schemas.ForceOffResetType)
+			must(err)
 			until(t, "off", func() bool {
 				systems, err := c.Service.Systems()
 				must(err)
-				return systems[0].PowerState == redfish.OffPowerState
+				return systems[0].PowerState == schemas.OffPowerState
 			})
 			c.Logout()
 			if n := b.Counters(); n.Opened != 1 || n.Closed != 1 || n.Open != 0 {
