@@ -168,6 +168,22 @@ func TestASignalLeavesNoWorkingHostOut(t *testing.T) {
 	}
 }
 
+func TestACancelledResumePutsBackTheHostThatItHasMended(t *testing.T) {
+	s := newSite(t)
+	s.staysUp = true
+	s.breakHosts("web1")
+	run := s.restart()
+
+	s.whileDown = func(host string) error {
+		s.broken.Delete(host)
+		s.runner.Cancel(run.ID)
+		return context.Canceled
+	}
+	if s.await(s.runner.Resume(t.Context(), run.ID, confirmed)); s.settings() != "ready ready" {
+		t.Errorf("got %q, want both servers ready", s.settings())
+	}
+}
+
 func (s *site) breakHosts(names ...string) {
 	s.whileDown = func(host string) error {
 		if slices.Contains(names, host) {

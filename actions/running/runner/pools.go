@@ -185,6 +185,8 @@ func (x *run) stateOf(l *poolLane, h hostRecord) actions.HostState {
 		return l.State()
 	case h.hasStep(func(s actions.StepRecord) bool { return s.Status == actions.Running }) && !l.onlyAwaitsHealth:
 		return actions.HostBusy
+	case h.lost != nil && !x.undo && h.hasFailedNow && !h.isLookedAt && h.isDrained(): // the resume may have mended it
+		return l.judged
 	case h.lost != nil && (h.isLookedAt || !x.undo || !l.isReached):
 		return stateAfterLoss(h.lost)
 	case x.undo:
