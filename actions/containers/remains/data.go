@@ -28,7 +28,8 @@ var (
 func isDisposable(name string) bool {
 	isOfOneVisit := sessionFile.MatchString(name) || cacheDatabase.MatchString(name) || browserProfile.MatchString(name)
 	isByProduct := isOfOneVisit || scratchFile.MatchString(name)
-	return placeholder.MatchString(name) || bytecode.MatchString(name) || (isByProduct && !uploadsPlace.MatchString(name))
+	isNeverUploaded := placeholder.MatchString(name) || bytecode.MatchString(name)
+	return isNeverUploaded || (isByProduct && !uploadsPlace.MatchString(name))
 }
 
 // FindData returns the places of the databases and users' data that a container has outside volumes.
@@ -46,7 +47,7 @@ type Data struct {
 
 	rule      Rule
 	inventory layer.Inventory
-	hasCode   map[string]bool // by directory of data: the image has code there, which a volume would freeze
+	hasCode   map[string]bool // by directory of data: the image may have code there, which a volume would freeze
 }
 
 // selectData may return some files together with an error.
@@ -109,16 +110,26 @@ func ReadData(ctx context.Context, e *docker.Engine, c *docker.Container, except
 		return isWritten && found.inventory.HasFile(name) && !found.isSharedMemory(name)
 	})
 
-	found.hasCode = map[string]bool{}
-	for _, name := range found.Files.Leaves() {
-		findDirectoryWithoutCode(name, func(dir string) bool {
-			if _, isRead := found.hasCode[dir]; !isRead {
-				found.hasCode[dir] = found.Files.HasImageCodeIn(limited, e, c.ID, dir)
-			}
-			return found.hasCode[dir]
-		})
-	}
+	found.hasCode = findCode(ctx, e, c.ID, found.Files)
 	return found, unread
+}
+
+// findCode returns Data.hasCode, for the directories that findDirectoryWithoutCode asks about.
+func findCode(ctx context.Context, e *docker.Engine, id string, files layer.Files) map[string]bool {
+	ctx, cancel := context.WithTimeout(ctx, timesLimit)
+	defer cancel()
+
+	hasCode := map[string]bool{}
+	readOnce := func(dir string) bool {
+		if _, isRead := hasCode[dir]; !isRead {
+			hasCode[dir] = files.MayHaveImageCodeIn(ctx, e, id, dir)
+		}
+		return hasCode[dir]
+	}
+	for _, name := range files.Leaves() {
+		findDirectoryWithoutCode(name, readOnce)
+	}
+	return hasCode
 }
 
 // isSharedMemory is true of the index that SQLite rebuilds from its log.

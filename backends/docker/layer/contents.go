@@ -142,24 +142,29 @@ func (s Files) HasCodeIn(ctx context.Context, e *docker.Engine, id, dir string) 
 			return true
 		}
 	}
-	return s.searchImage(ctx, e, id, dir, func(h *tar.Header) bool { return codeFile.MatchString(h.Name) || h.Mode&0o100 != 0 })
+
+	isProgram := func(h *tar.Header) bool { return codeFile.MatchString(h.Name) || h.Mode&0o100 != 0 }
+	hasCode, _ := s.searchImage(ctx, e, id, dir, isProgram) // if in doubt, more is kept
+	return hasCode
 }
 
-// HasImageCodeIn reports whether the image has code in a directory. Modes do not count, since many images
-// make a whole directory of uploads writable with chmod.
-func (s Files) HasImageCodeIn(ctx context.Context, e *docker.Engine, id, dir string) bool {
-	return s.searchImage(ctx, e, id, dir, func(h *tar.Header) bool { return codeFile.MatchString(h.Name) })
+// MayHaveImageCodeIn reports whether the image has code in a directory, or that cannot be read. Modes do not
+// count, since many images make a whole directory of uploads writable with chmod.
+func (s Files) MayHaveImageCodeIn(ctx context.Context, e *docker.Engine, id, dir string) bool {
+	hasCode, err := s.searchImage(ctx, e, id, dir, func(h *tar.Header) bool { return codeFile.MatchString(h.Name) })
+	return hasCode || err != nil
 }
 
-func (s Files) searchImage(ctx context.Context, e *docker.Engine, id, dir string, isCode func(*tar.Header) bool) (hasCode bool) {
+// searchImage reads only the first searchBytes of a directory.
+func (s Files) searchImage(ctx context.Context, e *docker.Engine, id, dir string, isCode func(*tar.Header) bool) (hasCode bool, _ error) {
 	if s.added[dir] {
-		return false
+		return false, nil
 	}
 
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var read int64
-	_ = e.Download(ctx, id, dir, func(h *tar.Header, _ io.Reader) error { // if in doubt, more is kept
+	err := e.Download(ctx, id, dir, func(h *tar.Header, _ io.Reader) error {
 		isProgram := h.Typeflag == tar.TypeReg && isCode(h)
 		hasCode = isProgram && !s.Has(path.Join(path.Dir(dir), h.Name))
 		if read += h.Size; hasCode || read > searchBytes {
@@ -168,5 +173,8 @@ func (s Files) searchImage(ctx context.Context, e *docker.Engine, id, dir string
 		}
 		return nil
 	})
-	return hasCode
+	if errors.Is(err, errEnough) {
+		err = nil
+	}
+	return hasCode, err
 }
