@@ -224,6 +224,7 @@ func (x *hostStep) prepare(ctx context.Context) error {
 		}
 		r.Worked, r.Tried = worked, kindsOf(x.effects, x.name(), r.Tried...)
 		r.Run, r.Wave, r.Open, r.Preview, r.Lasting = x.run.ID, "", true, nil, nil
+		r.GotSecrets = r.GotSecrets || x.run.Options.CarriesSecrets() // also a run that fails may write them
 		if x.wave != nil {
 			r.Wave = x.wave.part
 		}

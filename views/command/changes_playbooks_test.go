@@ -384,13 +384,28 @@ func TestTagsMayLeaveAHostNothingToDo(t *testing.T) {
 	b.has("h3", "log", "web")
 }
 
-func TestASecretVariableMakesEveryDiffPrivate(t *testing.T) {
-	b := playbookBench(t, `- {hosts: h1, tasks: [copy: {content: "{{ admin_pin | default(colour) | reverse }}\n", dest: "{{ farm }}/h1/pin", mode: "0644"}]}`)
+// pinBench writes a variable, reversed, into a file that everyone can read. With "breaks", a real run then fails.
+func pinBench(t *testing.T) *changeBench {
+	b := playbookBench(t, `- {hosts: h1, tasks: [copy: {content: "{{ admin_pin | default(colour) | reverse }}\n", dest: "{{ farm }}/h1/pin", mode: "0644"},
+  {fail: {}, when: breaks is defined and not ansible_check_mode}]}`)
 	for dir := b.Path("h1", ""); strings.HasPrefix(dir, os.TempDir()+"/"); dir = filepath.Dir(dir) {
 		if err := os.Chmod(dir, 0o755); err != nil {
 			t.Fatal(err)
 		}
 	}
+	return b
+}
+
+func TestAFailedRunWithASecretMakesLaterDiffsPrivate(t *testing.T) {
+	b := pinBench(t)
+	b.want(cli.ExitFailed, "apply c h1 -e admin_pin=Tr0ub4dor3 -e breaks=1"+anyway)
+	if out := b.want(cli.ExitPlanned, "apply c h1 --dry-run -e colour=green --override test", "apply --reveal shows them"); strings.Contains(out, "3rod4bu0rT") {
+		t.Errorf("a later preview has the secret:\n%s", out)
+	}
+}
+
+func TestASecretVariableMakesEveryDiffPrivate(t *testing.T) {
+	b := pinBench(t)
 	b.write("files/pin.yml", "admin_pin: Tr0ub4dor3\n")
 	b.write("files/db.json", `{"db":{"password":"Kv9w$nest@Zq7x"}}`)
 
