@@ -87,11 +87,20 @@ func FindOtherRun(ctx context.Context, env *actions.Env, w services.World, s fle
 	ctx, cancel := bound.Silence(ctx, askLimit)
 	defer cancel()
 
-	if holder, err := lock.FindHolder(ctx, env, w, s); err != nil || holder != "" { // a dead run's lock is no reason
+	holder, err := lock.FindHolder(ctx, env, w, s) // a dead run's lock is no reason
+	if err != nil {
+		return "the service's lock cannot be read"
+	}
+	if holder != "" {
 		return "another run has locked the service"
 	}
 
 	now := services.Look(traffic.WithoutCounts(ctx), w, s)
+	for _, at := range now.Colour(now.Live).Engines {
+		if at.Err != nil { // so neither can its lock
+			return at.Engine + " cannot be read"
+		}
+	}
 	if live, _ := now.Colour(now.Live).Release(); now.Live == "" || live.Run != liveRun {
 		return "another run has changed the live release"
 	}
