@@ -11,6 +11,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/reading/deployed"
+	"ringside/actions/running/verdict"
 	"ringside/actions/services"
 	"ringside/backends/fleet"
 	"ringside/backends/lab"
@@ -66,6 +67,20 @@ func TestAnOldColourThatSomebodyHasStoppedDoesNotReturnAtBoot(t *testing.T) {
 	r.done(t, "service.deploy", release("2"))
 	if got := r.look(t).Blue.Engines[0].Container.Policy; got != "no" {
 		t.Errorf("got the restart policy %q, want no", got)
+	}
+}
+
+func TestLateRollbackNamesAPolicyThatItCannotRestore(t *testing.T) {
+	t.Parallel()
+	l, r := newLab(t, shape{})
+	r.done(t, "service.deploy", release("2"))
+	blue := r.look(t).Blue.Engines[0]
+	l.Engine(blue.Engine).Refuse("POST /containers/"+blue.Container.ID+"/update", 500, "no space left", -1)
+
+	run := r.done(t, "service.rollback", nil)
+	r.wantLive(t, "1")
+	if said, want := strings.Join(verdict.Lines(&run), "\n"), "docker update --restart unless-stopped "+blue.Container.Name; !strings.Contains(said, want) {
+		t.Errorf("got the verdict %q, want %q in it", said, want)
 	}
 }
 

@@ -308,7 +308,8 @@ func Prepare(env *actions.Env, st services.Present, run string) Params {
 				p.Keep = append(p.Keep, services.ContainerTarget(st.Service.Service, place.Engine, c.ID, c.Name))
 			}
 			returnsAtBoot := c.Policy == "always" // also if a person has stopped it
-			if st.StopOld && (services.IsActive(c) || returnsAtBoot) && place.Err == nil {
+			mayRun := services.IsActive(c) || returnsAtBoot
+			if st.StopOld && mayRun && place.Err == nil {
 				p.Stop = append(p.Stop, oldContainer{services.ContainerTarget(st.Service.Service, place.Engine, c.ID, c.Name), c.Policy})
 			}
 		}

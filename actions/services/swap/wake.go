@@ -24,7 +24,8 @@ func isAsleep(s fleet.Service, c *deployed.ColourState) bool {
 	isMeantToStop := s.StopOld || c.Failed != ""
 	for _, place := range c.Engines {
 		for _, web := range place.Web() {
-			if wasAskedToStop(place, web) || (isMeantToStop && (web.State == docker.Exited || isStillDisarmed(place, web))) {
+			looksStopped := web.State == docker.Exited || isStillDisarmed(place, web)
+			if wasAskedToStop(place, web) || (isMeantToStop && looksStopped) {
 				return true
 			}
 		}
@@ -32,11 +33,12 @@ func isAsleep(s fleet.Service, c *deployed.ColourState) bool {
 	return false
 }
 
-// isStillDisarmed is true of a stopped container that a person or a killed run has started: see wake.
+// isStillDisarmed is true of a stopped container that a person or a killed run has started: see restorePolicies.
 func isStillDisarmed(place deployed.EngineColour, c *docker.Container) bool {
 	_, wasStopped := place.History.Stopping[c.ID]
-	lacksItsPolicy := place.Record != nil && findPolicy(place.Record, c) != docker.NoRestart
-	return services.IsActive(c) && c.Policy == docker.NoRestart && (wasStopped || lacksItsPolicy)
+	hadPolicy := place.Record != nil && findPolicy(place.Record, c) != docker.NoRestart
+	runsWithoutPolicy := services.IsActive(c) && c.Policy == docker.NoRestart
+	return runsWithoutPolicy && (wasStopped || hadPolicy)
 }
 
 // wasAskedToStop is also true of a container that still runs, in its grace period.
@@ -97,15 +99,28 @@ func (p Params) wake(ctx context.Context, pr actions.Progress, w services.World,
 	if err := p.awaitAnswers(ctx, pr, w, s); err != nil {
 		return err
 	}
+	return p.restorePolicies(ctx, pr, working)
+}
 
-	// The policies come last, so that a release which cannot start does not loop, and the next run sees that this one was cut short.
+// restorePolicies comes once the colour serves, so that a release which cannot start does not loop, and the next
+// run sees that this one was cut short. A failure holds no rollback up, and is in its verdict.
+func (p Params) restorePolicies(ctx context.Context, pr actions.Progress, working []*sleeper) error {
+	var lines []string
 	for _, x := range working {
-		err := services.SetPolicy(ctx, x.engine, fleet.Target{ID: x.container.ID}, findPolicy(x.place.Record, x.container))
-		if err != nil && !p.Back {
-			return err
-		} else if err != nil {
-			pr.Log("warning: %s has no restart policy: %v", x.container.Name, err)
+		policy := findPolicy(x.place.Record, x.container)
+		err := services.SetPolicy(ctx, x.engine, fleet.Target{ID: x.container.ID}, policy)
+		if err == nil {
+			continue
 		}
+		if !p.Back {
+			return err
+		}
+		lines = append(lines, fmt.Sprintf("%s will not start after a crash or a reboot (%s). Run on %s: docker update --restart %s %[1]s",
+			x.container.Name, fleet.Reason(err), x.place.Engine, policy))
+	}
+
+	if lines != nil {
+		pr.Note(actions.Notes{actions.NoteVerdict: lines})
 	}
 	return nil
 }
