@@ -154,6 +154,9 @@ func (h hostRecord) hasStep(matches func(actions.StepRecord) bool) bool {
 	return slices.ContainsFunc(h.work, matches)
 }
 
+// mayBeMended reports whether a broken host has been worked on again, and not judged since.
+func (h hostRecord) mayBeMended() bool { return h.lost != nil && h.hasFailedNow && !h.isLookedAt }
+
 // hasUnitDown reports whether the host's undo has found a unit stopped that ran before the run.
 func (h hostRecord) hasUnitDown() bool { return h.hasStep(hasStoppedUnit) }
 
@@ -185,7 +188,7 @@ func (x *run) stateOf(l *poolLane, h hostRecord) actions.HostState {
 		return l.State()
 	case h.hasStep(func(s actions.StepRecord) bool { return s.Status == actions.Running }) && !l.onlyAwaitsHealth:
 		return actions.HostBusy
-	case h.lost != nil && !x.undo && h.hasFailedNow && !h.isLookedAt && h.isDrained(): // the resume may have mended it
+	case !x.undo && h.isDrained() && h.mayBeMended():
 		return l.judged
 	case h.lost != nil && (h.isLookedAt || !x.undo || !l.isReached):
 		return stateAfterLoss(h.lost)
