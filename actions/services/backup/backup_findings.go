@@ -101,7 +101,7 @@ func judgeGaps(ctx context.Context, t *services.Findings, found *data.List, plan
 	}
 
 	free, isKnown := findRoom(planned.dir)
-	for _, e := range listSpares(found.Service, planned) {
+	for _, e := range listEvictable(found.Service, planned, false) {
 		free += e.Size()
 	}
 

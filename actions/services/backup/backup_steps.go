@@ -128,7 +128,8 @@ func (p saving) saveBeforeMigration(ctx context.Context, s *saver) error {
 	s.isBeforeMigration = true
 	m, err := p.saveAndRecord(ctx, s)
 	if errors.Is(err, errNothingSaved) {
-		s.pr.Note(actions.Notes{actions.NoteVerdict: append([]string{"No backup was made before the migration."}, describeLeftOut(m.LeftOut)...)})
+		lines := slices.Concat([]string{"No backup was made before the migration."}, describeLeftOut(m.LeftOut), s.floor.describeDeleted())
+		s.pr.Note(actions.Notes{actions.NoteVerdict: lines})
 		return nil
 	}
 	if err != nil {
@@ -193,7 +194,7 @@ func (p saving) saveAndRecord(ctx context.Context, s *saver) (m Manifest, err er
 	}
 	fresh := &folder{Manifest: newManifest(s.found, now), dir: p.Dir}
 	markInherited(fresh, s.found.History)
-	s.spares = &spares{left: listSpares(s.service, fresh), pr: s.pr}
+	s.floor = newFloor(ctx, s.pr, s.found, fresh)
 
 	for _, on := range s.found.Engines {
 		isHere, _ := on.Engine.IsOnThisMachine(ctx) // if it is silent, saving its data fails too
@@ -202,14 +203,23 @@ func (p saving) saveAndRecord(ctx context.Context, s *saver) (m Manifest, err er
 
 	s.addUnreachable(ctx)
 	if m, err = s.save(ctx, itemsOf(s.found.Wanted()), p.Dir); err != nil {
+		if lines := s.floor.describeDeleted(); lines != nil {
+			s.pr.Note(actions.Notes{actions.NoteVerdict: lines})
+		}
 		return m, err
+	}
+
+	var shortage []string
+	if !p.Verify { // see makeRoomAfterVerifying
+		s.floor.countNewBackup()
+		shortage = s.floor.describeShortage()
 	}
 
 	heading := "Backup: "
 	if m.Missing != nil {
 		heading = "Incomplete backup: "
 	}
-	lines := slices.Concat([]string{heading + p.Dir}, describeLeftOut(m.LeftOut), describeCures(s.service, m.Missing), s.spares.describeDeleted())
+	lines := slices.Concat([]string{heading + p.Dir}, describeLeftOut(m.LeftOut), describeCures(s.service, m.Missing), s.floor.describeDeleted(), shortage)
 	s.pr.Note(actions.Notes{actions.NoteVerdict: lines})
 
 	err = s.amendReachable(ctx, m, func(h *record.History) {
@@ -266,6 +276,17 @@ func (p saving) verifyStep(c copier) actions.Step {
 		}
 		p.recordVerification(ctx, pr, c, from, judgeVerification(ctx, failure))
 
+		var verdict []string
+		if failure == nil && from.Missing == nil {
+			verdict = describeVerified(from.Items)
+		}
+		if failure == nil || lacksRoom(failure) {
+			verdict = append(verdict, c.makeRoomAfterVerifying(ctx, pr, from)...)
+		}
+		if verdict != nil {
+			pr.Note(actions.Notes{actions.NoteVerdict: verdict})
+		}
+
 		if lacksRoom(failure) { // the run ends here, and this disk must not fill up as well
 			unverified := fmt.Errorf("not verified: not enough space for %w. The backup is kept; free some space, or leave out --verify", failure)
 			if p.Copies { // see mayFollow
@@ -273,11 +294,23 @@ func (p saving) verifyStep(c copier) actions.Step {
 			}
 			return errors.Join(unverified, p.expire(pr, c.service))
 		}
-		if failure == nil && from.Missing == nil {
-			pr.Note(actions.Notes{actions.NoteVerdict: describeVerified(from.Items)})
-		}
 		return failure
 	})
+}
+
+// makeRoomAfterVerifying returns lines for the verdict. A backup that may still fail its test replaces no earlier one.
+func (c copier) makeRoomAfterVerifying(ctx context.Context, pr actions.Progress, fresh *folder) []string {
+	if listEvictable(c.service, fresh, true) == nil {
+		return nil
+	}
+	found, err := data.ReadReachable(ctx, c.world, c.service)
+	if err != nil { // the next backup makes room
+		return nil
+	}
+
+	f := newFloor(ctx, pr, found, fresh)
+	f.countNewBackup()
+	return append(f.describeDeleted(), f.describeShortage()...)
 }
 
 func judgeVerification(ctx context.Context, failure error) record.Verification {

@@ -31,13 +31,28 @@ func dropRecentHere(expired []Entry, keep fleet.Keep, localTime time.Time) []Ent
 	})
 }
 
-// chooseSpares returns the backups that the last retention has kept only because they were recent.
-func chooseSpares(series []Entry, keep fleet.Keep) []Entry {
-	newest := slices.IndexFunc(series, Entry.isGood)
-	if newest < 0 {
+// newestKept is how many backups never give way to a full disk.
+const newestKept = 3
+
+// chooseEvictable returns the earlier backups that the last retention has kept only because they were recent.
+// written has the new backup once it counts, and is empty until then.
+func chooseEvictable(written, earlier []Entry, keep fleet.Keep) []Entry {
+	lastGood := slices.IndexFunc(earlier, Entry.isGood)
+	if lastGood < 0 {
 		return nil
 	}
-	return slices.DeleteFunc(chooseUnneeded(series[newest:], keep), func(e Entry) bool { return !isKeptAsRecent(e, keep, series[newest].Began) })
+
+	all := slices.Concat(written, earlier)
+	good := slices.DeleteFunc(slices.Clone(all), func(e Entry) bool { return !e.isGood() })
+	protected := slices.Concat(all[:min(len(all), newestKept)], good[:min(len(good), newestKept)])
+	if i := slices.IndexFunc(earlier, func(e Entry) bool { return e.awaitsCopy }); i >= 0 {
+		protected = append(protected, earlier[i])
+	}
+
+	unneeded := chooseUnneeded(all[slices.IndexFunc(all, Entry.isGood):], keep)
+	return slices.DeleteFunc(unneeded, func(e Entry) bool {
+		return hasEntry(protected, e) || !isKeptAsRecent(e, keep, earlier[lastGood].Began)
+	})
 }
 
 func isKeptAsRecent(e Entry, keep fleet.Keep, now time.Time) bool {

@@ -23,7 +23,6 @@ import (
 	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/ownfile"
 	"ringside/backends/base/sanitize"
-	"ringside/backends/docker"
 	"ringside/backends/docker/dump"
 )
 
@@ -99,7 +98,7 @@ type draft struct {
 	room    int64 // what may be written before the disk is asked again
 
 	isBesideLiveData bool // which then needs room to grow
-	spares           *spares
+	floor            *floor
 }
 
 func draftOf(dir string) string {
@@ -141,10 +140,8 @@ const (
 
 // findRoom returns the free space for a directory, which need not exist yet.
 func findRoom(dir string) (free int64, isKnown bool) {
-	if free, isKnown = docker.FreeAt(dir); isKnown || filepath.Dir(dir) == dir {
-		return free, isKnown
-	}
-	return findRoom(filepath.Dir(dir))
+	d, isKnown := measureDisk(dir)
+	return d.free, isKnown
 }
 
 func (d *draft) checkRoom(size int64) error {
@@ -153,10 +150,8 @@ func (d *draft) checkRoom(size int64) error {
 		reserve = max(reserve, data.Margin(d.meter.done+max(size, syncEvery)))
 	}
 
+	aboveFloor := d.floor.makeRoom(size, reserve)
 	free, isKnown := findRoom(d.dir)
-	for isKnown && size > free-reserve && d.spares.deleteOldest() {
-		free, isKnown = findRoom(d.dir)
-	}
 	if isKnown && size > free-reserve {
 		why := fmt.Errorf("no space left for it in %s", filepath.Dir(d.dir))
 		if d.isBesideLiveData {
@@ -164,7 +159,7 @@ func (d *draft) checkRoom(size int64) error {
 		}
 		return noRoomError{why}
 	}
-	d.room = min(free-reserve, syncEvery)
+	d.room = min(free-reserve, aboveFloor, syncEvery)
 	return nil
 }
 

@@ -85,8 +85,9 @@ func planRetention(t *services.Findings, s fleet.Service, h record.History, plan
 	if names != nil {
 		t.Lead("backup/keep", s.Name, "keeps %s; once the new one is complete, deletes %s", keep, strings.Join(names, ", "))
 	}
-	if spare := listNames(listSpares(s, planned)); spare != nil {
-		t.Add("backup/spares", actions.Note, s.Name, "if the disk fills up, makes room by deleting %s, oldest first", human.Few(spare, 3))
+	isExpired := func(name string) bool { return slices.Contains(names, name) }
+	if evictable := slices.DeleteFunc(listNames(listEvictable(s, planned, true)), isExpired); evictable != nil {
+		t.Add("backup/spares", actions.Note, s.Name, "if the disk is short of space, makes room by deleting %s, oldest first", human.Few(evictable, 3))
 	}
 	if strangers != nil {
 		t.Add("backup/other-site", actions.Note, s.Name, "does not count or delete %s that may belong to another site, such as %s", human.Count(len(strangers), "backup"), strangers[0].Name)

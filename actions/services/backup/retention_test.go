@@ -213,31 +213,3 @@ func TestTheNewestUncopiedBackupStays(t *testing.T) {
 		}
 	}
 }
-
-func TestOnlyWhatItsAgeHasKeptGivesWayOnAFullDisk(t *testing.T) {
-	s := newShop(fleet.Backups{Directory: t.TempDir(), Keep: fleet.Keep{Days: 7}})
-	var b drawnBackup
-	var names []string
-	for minute := range 5 {
-		b.Manifest = Manifest{Service: s.Name, Site: s.SiteURL(), Began: firstNight.Add(time.Duration(minute) * time.Minute)}
-		b.dir, _ = NewDir(s, "7k2p", b.Began)
-		names = append(names, filepath.Base(b.dir))
-		if minute < 4 {
-			b.write(t)
-		}
-	}
-
-	d, err := beginDraft(b.dir, unwatched{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	d.spares = &spares{left: listSpares(s, &b.folder), pr: unwatched{}}
-	if err := d.checkRoom(1); err != nil || d.spares.deleted != nil {
-		t.Fatalf("with room: got %v, and %q deleted; want neither", err, d.spares.deleted)
-	}
-
-	err = d.checkRoom(1 << 60)
-	if want := names[1:3]; !lacksRoom(err) || !slices.Equal(d.spares.deleted, want) || len(listFolders(s.Backups.Directory)) != 2 {
-		t.Errorf("got %v, and %q deleted; want no room, and %q", err, d.spares.deleted, want)
-	}
-}

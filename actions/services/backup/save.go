@@ -100,7 +100,7 @@ type saver struct {
 	isForOffsite      bool
 	isBesideLiveData  bool
 
-	spares    *spares // nil if no backup may give way to this one
+	floor     *floor // nil if no backup may give way to this one
 	draft     *draft
 	gaps      []Gap
 	unmounted []string         // the data outside volumes that is no gap
@@ -124,13 +124,13 @@ func (s *saver) save(ctx context.Context, items []Item, dir string) (m Manifest,
 	m = s.beginManifest(ctx, now)
 	m.Occasion = Entry{Name: filepath.Base(dir), Origin: Origin{Service: m.Service}}.Occasion()
 
-	s.spares.clearForDraft(dir)
+	s.floor.makeRoom(0, minReserve)
 	if s.draft, err = beginDraft(dir, s.pr); err != nil {
 		return m, err
 	}
 	defer os.RemoveAll(s.draft.dir)
 	s.draft.isBesideLiveData = s.isBesideLiveData
-	s.draft.spares = s.spares
+	s.draft.floor = s.floor
 
 	stable.Sort(items, func(a, b Item) int { return cmp.Or(cmp.Compare(b.Kind, a.Kind), cmp.Compare(a.Directory, b.Directory)) })
 	checkedGaps := 0

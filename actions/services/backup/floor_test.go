@@ -1,0 +1,93 @@
+package backup
+
+import (
+	"path/filepath"
+	"slices"
+	"testing"
+	"time"
+
+	"ringside/actions/reading/record"
+	"ringside/backends/fleet"
+)
+
+// Each of seven earlier backups, and the new one, takes 10 of a disk of 200.
+func TestOnlyWhatItsAgeHasKeptGivesWay(t *testing.T) {
+	const earlier = 7
+	week := fleet.Keep{Days: 7}
+
+	for name, c := range map[string]struct {
+		keep        fleet.Keep
+		others      int64 // taken by other files
+		isOtherDisk bool
+		isUnknown   bool
+		change      func(i int, b *drawnBackup)
+
+		whileWriting, afterwards []int // deleted by then
+	}{
+		"above the floor":      {keep: week, others: 70},
+		"only what is needed":  {keep: week, others: 85, whileWriting: []int{1, 2}, afterwards: []int{1, 2}},
+		"the newest three":     {keep: week, others: 120, whileWriting: []int{1, 2, 3}, afterwards: []int{1, 2, 3, 4}},
+		"the last five":        {keep: fleet.Keep{Days: 7, Last: 5}, others: 120, whileWriting: []int{1}, afterwards: []int{1, 2}},
+		"no rule of 48 hours":  {keep: fleet.Keep{Last: 2}, others: 120},
+		"no retention":         {others: 120},
+		"unknown free space":   {keep: week, others: 120, isUnknown: true},
+		"fits on another disk": {keep: week, others: 120, isOtherDisk: true},
+		"another disk is full": {keep: week, others: 125, isOtherDisk: true, whileWriting: []int{1}, afterwards: []int{1}},
+		"verified, or not copied yet": {keep: week, others: 120, whileWriting: []int{3}, afterwards: []int{3, 4}, change: func(i int, b *drawnBackup) {
+			b.ForOffsite = i == 2
+			if i == 1 {
+				b.result = record.Verified
+			}
+		}},
+		"incomplete ones replace nothing": {keep: week, others: 120, whileWriting: []int{1, 2}, afterwards: []int{1, 2}, change: func(i int, b *drawnBackup) {
+			if i >= 6 {
+				b.Missing = []Gap{{Name: "db"}}
+			}
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newShop(fleet.Backups{Directory: t.TempDir(), Keep: c.keep})
+			var b drawnBackup
+			var names []string
+			for i := range earlier + 1 {
+				b = drawnBackup{}
+				b.Manifest = Manifest{Service: s.Name, Site: s.SiteURL(), Began: firstNight.Add(time.Duration(i) * time.Minute)}
+				b.dir, _ = NewDir(s, "7k2p", b.Began)
+				names = append(names, filepath.Base(b.dir))
+				if c.change != nil {
+					c.change(i, &b)
+				}
+				if i < earlier {
+					b.write(t)
+				}
+			}
+
+			f := &floor{service: s, fresh: &b.folder, pr: unwatched{}, isSiteDisk: !c.isOtherDisk}
+			f.measure = func(string) (disk, bool) {
+				used := c.others + 10*int64(len(listFolders(s.Backups.Directory)))
+				return disk{free: 200 - used, size: 200}, !c.isUnknown
+			}
+			expectDeleted := func(when string, want []int) {
+				t.Helper()
+				var gone, reported []int
+				for i, name := range names[:earlier] {
+					if !exists(filepath.Join(s.Backups.Directory, name)) {
+						gone = append(gone, i)
+					}
+				}
+				for _, name := range f.deleted {
+					reported = append(reported, slices.Index(names, name))
+				}
+				if !slices.Equal(gone, want) || !slices.Equal(reported, want) {
+					t.Errorf("%s: deleted %v, and reported %v; want %v", when, gone, reported, want)
+				}
+			}
+
+			f.makeRoom(10, 0)
+			expectDeleted("while writing", c.whileWriting)
+			b.write(t)
+			f.countNewBackup()
+			expectDeleted("afterwards", c.afterwards)
+		})
+	}
+}
