@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -22,6 +23,9 @@ import (
 func (r *run) closeSite(ctx context.Context, pr actions.Progress) error {
 	if r.plan.Rival != "" {
 		_ = retry.Sleep(ctx, lock.YieldTime) // the next call fails too
+	}
+	if r.plan.isRollback() {
+		r.spendEngineReserve(ctx, pr)
 	}
 	now, to, err := r.store.loadRelease(ctx, r.plan.Will.Run)
 	if err == nil && r.canInheritChange(now) {
@@ -49,7 +53,7 @@ func (r *run) closeSite(ctx context.Context, pr actions.Progress) error {
 		h.Change = begun
 	})
 	if err != nil {
-		return err
+		return r.adviseOnFullDisk(err, engineDirectory)
 	}
 
 	if err := r.stopFor(ctx, to.Layout, now.layoutOf(r.plan.Was.Run), now.layoutOf(now.Change.To)); err != nil {
@@ -79,11 +83,42 @@ func (r *run) checkReadyToClose(ctx context.Context, now state, to *storedReleas
 		return err
 	}
 
-	needsCopy := !r.plan.isRollback() || (r.plan.Restore != "" && !r.plan.Ends)
+	if r.plan.isRollback() {
+		return r.checkReadyToReturn(ctx, now, to)
+	}
+
+	if err := r.validate(ctx, r.plan, to); err != nil {
+		return err
+	}
+	if r.plan.Was.Run != "" {
+		if err := r.store.reserveWayBack(ctx, to.Run, r.plan.Was.Run); err != nil {
+			return err
+		}
+	}
+	return r.data.takeInventory(ctx, now)
+}
+
+// checkReadyToReturn keeps a rollback from stopping a site that it then cannot start.
+func (r *run) checkReadyToReturn(ctx context.Context, now state, to *storedRelease) error {
+	needsCopy := r.plan.Restore != "" && !r.plan.Ends
 	if err := r.data.takeInventory(ctx, now); err != nil && needsCopy {
 		return err
 	}
-	return nil
+
+	isSiteDown := !slices.ContainsFunc(now.containersOf(r.service.Compose.Service), services.IsActive)
+	if isSiteDown { // it has nothing to lose
+		return nil
+	}
+
+	err := r.validate(ctx, r.plan, to)
+	if err != nil { // the SSH user's home may share a full disk with the store
+		_ = r.store.open(ctx, nil, func(tools toolContainer) error { return tools.spendReserve(ctx) })
+		err = r.validate(ctx, r.plan, to)
+	}
+	if err != nil {
+		return err
+	}
+	return r.store.checkRoomToReturn(ctx, to.Run)
 }
 
 // requireImages pulls those again that were pruned, if their tags have not moved since.

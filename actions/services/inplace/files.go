@@ -2,9 +2,7 @@ package inplace
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
 	"maps"
 	"os"
 	"path"
@@ -115,7 +113,7 @@ func (tools toolContainer) upload(ctx context.Context, release string, files map
 	}
 
 	if err := tools.engine.Put(ctx, tools.id, list); err != nil {
-		return err
+		return tools.adviseOnFullDisk(err, engineDirectory)
 	}
 	_, err := tools.run(ctx, `mkdir -p "$1"; rm -rf "$1/files"; cp -a /ringside-upload "$1/files"`, "", release)
 	return err
@@ -198,7 +196,7 @@ done | xargs -0 -r sha256sum`
 
 func (tools toolContainer) planShipment(ctx context.Context, release string, doc compose.Document, data []string) (shipment, error) {
 	s := shipment{sent: manifest{}, writable: listWritable(doc)}
-	if err := tools.load(ctx, "shipped.json", &s.sent); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := tools.loadIfAny(ctx, "shipped.json", &s.sent); err != nil {
 		return s, err
 	}
 	if err := tools.load(ctx, release+"/manifest.json", &s.wanted); err != nil {
@@ -263,10 +261,14 @@ func (tools toolContainer) ship(ctx context.Context, pr actions.Progress, releas
 	for _, line := range s.listOrders(tools.directory) {
 		fmt.Fprintln(&orders, line)
 	}
+	if maps.Equal(s.sent, s.wanted) { // it needs no record, and so no free space
+		_, err := tools.run(ctx, shipScript, orders.String(), release.Run)
+		return err
+	}
+
 	for _, name := range slices.Concat(s.remove, s.put) {
 		s.sent[name] = isInFlux
 	}
-
 	if err := tools.write(ctx, "shipped.json", s.sent); err != nil {
 		return err
 	}

@@ -164,10 +164,16 @@ func (l launch) composeUp(ctx context.Context, pr actions.Progress, chosen func(
 	if err := l.removeNamesakes(ctx, pr, now, doc); err != nil {
 		return err
 	}
-	if err := l.runCompose(ctx, pr, doc, names); err != nil {
-		return fmt.Errorf("%w%s", err, l.describeFailedPart(ctx, names))
+	err = l.runCompose(ctx, pr, doc, names)
+	if err == nil {
+		return l.restorePolicies(ctx, doc)
 	}
-	return l.restorePolicies(ctx, doc)
+
+	err = fmt.Errorf("%w%s", err, l.describeFailedPart(ctx, names))
+	if mayStillRun := network.WasLost(ctx) || errors.Is(err, errMayStillRun); mayStillRun || l.withJobs {
+		return err
+	}
+	return l.startWithoutCompose(ctx, pr, release, names, err)
 }
 
 // hasRun reports whether a job has started since the site was closed. It must not start again, so its

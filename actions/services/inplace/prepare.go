@@ -102,7 +102,7 @@ func (p *preparer) storeRelease(ctx context.Context, pr actions.Progress) error 
 	if err != nil {
 		return err
 	}
-	if err := p.validate(ctx, &storedRelease{release, d.Document}); err != nil {
+	if err := p.validate(ctx, p.plan, &storedRelease{release, d.Document}); err != nil {
 		return err
 	}
 
@@ -118,7 +118,7 @@ func (p *preparer) storeRelease(ctx context.Context, pr actions.Progress) error 
 		return tools.add(ctx, p.plan.Run, d)
 	})
 	if err != nil {
-		return err
+		return p.adviseOnFullDisk(err, path.Dir(p.plan.Directory))
 	}
 
 	if !p.plan.movesUsers() {
@@ -157,12 +157,12 @@ func (p *preparer) completeRelease(ctx context.Context, now state, d *definition
 }
 
 // validate asks the server's Compose, which may be older than the file.
-func (p *preparer) validate(ctx context.Context, release *storedRelease) error {
-	script, err := p.uploadDocument(ctx, p.renderForCompose(release, p.plan.To, record.History{}, p.plan.Layout.Port), p.plan.Directory, "config", "--quiet")
+func (srv server) validate(ctx context.Context, plan *params, release *storedRelease) error {
+	script, err := srv.uploadDocument(ctx, srv.renderForCompose(release, plan.To, record.History{}, plan.Layout.Port), plan.Directory, "config", "--quiet")
 	if err != nil {
 		return err
 	}
-	if _, err = p.ask(ctx, script, nil); err != nil {
+	if _, err = srv.ask(ctx, script, nil); err != nil {
 		return fmt.Errorf("the server's Compose refuses the file: %s", redact.Text(fleet.Reason(err)))
 	}
 	return nil

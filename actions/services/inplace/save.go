@@ -65,7 +65,7 @@ copy_sqlite() {
 const copyScript = sqliteFunctions + `name=$1 part=${1%/*}/.part
 if [ ! -e "$name" ]; then
 	trap 'rm -rf "$part"' EXIT
-	rm -rf "$part"; mkdir -p "$part"; printf %s "$2" >"$part/index.json"; shift 2
+	rm -rf "$part"; mkdir -p "$part"; printf %s "$2" | cat >"$part/index.json"; shift 2
 	while [ $# -gt 0 ]; do
 		if $2 && [ -d "/ringside-data/$1" ]; then mkdir "$part/$1"; copy_sqlite "/ringside-data/$1" "$part/$1"
 		else cp -a "/ringside-data/$1" "$part/$1"; fi

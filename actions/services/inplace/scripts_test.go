@@ -12,7 +12,7 @@ func TestScriptsAreValidShell(t *testing.T) {
 		t.Skip("needs sh")
 	}
 
-	for _, script := range []string{FindCompose, asideScript, copyScript, measureScript, measureSQLiteScript, moveScript, pruneScript, restoreScript, shipScript, sumScript} {
+	for _, script := range []string{FindCompose, asideScript, copyScript, growScript, measureScript, measureSQLiteScript, moveScript, pruneScript, restoreScript, shipScript, sizeScript, spendScript, sumScript, uploadScript} {
 		if out, err := exec.Command("sh", "-n", "-c", script).CombinedOutput(); err != nil {
 			t.Errorf("%v: %s\n%s", err, out, script)
 		}

@@ -181,6 +181,16 @@ func (srv server) findHome(ctx context.Context) (string, error) {
 
 var errNoCompose = errors.New("has no Docker Compose")
 
+// uploadScript writes a document, and the variables $2, into a directory named $1, and prints its path. Like a
+// detached job, it falls back to memory if the disk is full.
+const uploadScript = `umask 077; document=$(cat)
+for base in "$HOME/.ringside/compose" "/dev/shm/ringside-compose-$USER"; do
+	mkdir -p "$base" && [ -O "$base" ] && [ ! -h "$base" ] && mkdir -p "$base/$1" || continue
+	if printf '%s\n' "$2" >"$base/$1/variables" && printf %s "$document" >"$base/$1/compose.json"; then printf %s "$base/$1"; exit; fi
+	rm -rf "$base/$1"
+done 2>/dev/null
+echo "cannot write to $HOME/.ringside/compose or /dev/shm: free some space there" >&2; exit 1`
+
 // uploadDocument writes a document where only the SSH user can read it. It returns a script that runs Compose
 // on it, and then removes it.
 func (srv server) uploadDocument(ctx context.Context, doc compose.Document, dir string, args ...string) (string, error) {
@@ -194,8 +204,9 @@ func (srv server) uploadDocument(ctx context.Context, doc compose.Document, dir 
 		return "", err
 	}
 
-	place := `d=$HOME/.ringside/compose/` + shellquote.Join(srv.service.Name) + "\n"
-	_, err = srv.ask(ctx, place+`umask 077; mkdir -p "$d" && printf %s "$1" >"$d/variables" && cat >"$d/compose.json"`, bytes.NewReader(text), variables)
+	name := srv.service.Name + "." + args[0] // a rollback's check must not replace the file of a deploy that is still starting
+	written, err := srv.ask(ctx, uploadScript, bytes.NewReader(text), name, variables)
+	place := "d=" + shellquote.Join(string(written)) + "\n"
 
 	command := `compose -f "$d/compose.json" --env-file /dev/null`
 	for _, arg := range append([]string{"--project-name", doc.Name, "--project-directory", dir}, args...) {
@@ -209,6 +220,8 @@ const (
 	jobPace    = 100 * time.Millisecond
 	jobSilence = time.Minute
 )
+
+var errMayStillRun = errors.New("docker compose may still be running")
 
 // awaitJob follows a detached Compose, also over a lost connection.
 func (srv server) awaitJob(ctx context.Context, id string) (ssh.JobState, error) {
@@ -225,7 +238,7 @@ func (srv server) awaitJob(ctx context.Context, id string) (ssh.JobState, error)
 		case err == nil:
 			lastAnswer = time.Now()
 		case time.Since(lastAnswer) > jobSilence:
-			return now, fmt.Errorf("docker compose may still be running: %w", err)
+			return now, fmt.Errorf("%w: %w", errMayStillRun, err)
 		default:
 			actions.ReportWait(ctx, "lost the connection to "+srv.service.Engines[0]+", where Compose continues")
 		}

@@ -18,6 +18,9 @@ type shipper struct {
 
 // placeFiles gives the project's directory a release's files, and empties its disposable volumes.
 func (sh shipper) placeFiles(ctx context.Context, pr actions.Progress, now state, to *storedRelease) error {
+	if now.isGoingBack() {
+		sh.spendEngineReserve(ctx, pr) // the disk may have filled up since the way back began
+	}
 	missing, err := sh.engine.LacksVolumes(ctx, to.Layout.Emptied...)
 	if err != nil {
 		return err
@@ -26,6 +29,11 @@ func (sh shipper) placeFiles(ctx context.Context, pr actions.Progress, now state
 	copies := sh.findCopies(now, to)
 
 	return sh.store.open(ctx, slices.AppendSeq(slices.Clone(emptied), maps.Keys(copies)), func(tools toolContainer) error {
+		if now.isGoingBack() {
+			if err := tools.spendReserve(ctx); err != nil {
+				return err
+			}
+		}
 		for _, volume := range emptied {
 			if _, err := tools.run(ctx, `rm -rf "$1"/* "$1"/.[!.]* "$1"/..?*`, "", mountOf(volume)); err != nil {
 				return err

@@ -24,7 +24,7 @@ import (
 )
 
 // requiredTools are the programs that the scripts of a store call.
-const requiredTools = "cp df du find sha256sum stat sync timeout xargs"
+const requiredTools = "cp dd df du find head sha256sum stat sync timeout xargs"
 
 // documentLimit bounds a Compose file, and a list of shipped files.
 const documentLimit = 32 << 20
@@ -35,6 +35,7 @@ const documentLimit = 32 << 20
 //	RELEASE/compose.json, manifest.json, files/
 //	saved/NAME/
 //	shipped.json    the manifest of what is in the project's directory
+//	reserve         space for the way back
 type store struct {
 	server
 	directory string // the project's
@@ -102,7 +103,16 @@ func (st *store) open(ctx context.Context, sources []string, use func(toolContai
 	for _, source := range slices.Compact(slices.Sorted(slices.Values(sources))) {
 		spec.Host.Binds = append(spec.Host.Binds, source+":"+mountOf(source))
 	}
-	return st.start(ctx, spec, use)
+
+	hasStarted := false
+	err := st.start(ctx, spec, func(tools toolContainer) error {
+		hasStarted = true
+		return use(tools)
+	})
+	if !hasStarted {
+		return st.adviseOnFullDisk(err, engineDirectory)
+	}
+	return err
 }
 
 // heldContainer outlasts a step, so that users need not wait for its start and its removal.
@@ -143,8 +153,10 @@ func (st *store) release() {
 	}
 }
 
+func (srv server) toolContainerName() string { return srv.service.Name + "-files" }
+
 func (st *store) start(ctx context.Context, spec docker.Spec, use func(toolContainer) error) error {
-	return st.engine.WithScratch(ctx, st.service.Name+"-files", spec, func(id string) error {
+	return st.engine.WithScratch(ctx, st.toolContainerName(), spec, func(id string) error {
 		if err := st.engine.StartScratch(ctx, id); err != nil {
 			return err
 		}

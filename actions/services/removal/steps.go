@@ -171,6 +171,7 @@ func (p params) tidyEngine(ctx context.Context, e *docker.Engine) error {
 			err = errors.Join(err, e.RemoveNetwork(ctx, network.ID))
 		}
 	}
+	err = errors.Join(err, inplace.DeleteReserve(ctx, e, p.Service))
 	if !p.DeleteData {
 		err = errors.Join(err, services.Amend(ctx, e, p.Service, func(h *record.History) { h.Left = p.Kept }))
 		return errors.Join(err, services.Forget(ctx, e, p.Service, func(r record.Release) bool { return r.Run < p.Run }))
