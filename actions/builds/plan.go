@@ -68,7 +68,7 @@ func (x Set) plan(env *actions.Env, p params) (*actions.Plan, error) {
 		plan.Steps = append(plan.Steps, locks.claim(p.Run, plan.Steps[len(plan.Steps)-1]))
 	}
 	for _, d := range p.Deploys {
-		part, err := x.deploy(env, p, d)
+		part, err := x.deploy(env, p, d, plan.Steps)
 		if err != nil {
 			return nil, err
 		}
@@ -85,6 +85,7 @@ func (x Set) plan(env *actions.Env, p params) (*actions.Plan, error) {
 		plan.Outcome = strings.TrimSpace(plan.Outcome + " " + part.Outcome)
 		plan.Moves = append(plan.Moves, part.Moves...)
 		plan.AddAfterFailure(part.AfterFailure)
+		plan.Tidy = joinTidying(plan.Tidy, part.Tidy)
 		plan.Targets, locks = append(plan.Targets, part.Targets...), append(locks, part.Mutex.(lock.Lock))
 		plan.Parallel, plan.Restored, plan.Mutex = max(plan.Parallel, part.Parallel), part.Restored, locks
 	}
@@ -97,11 +98,25 @@ func (x Set) plan(env *actions.Env, p params) (*actions.Plan, error) {
 	return plan, nil
 }
 
-func (x Set) deploy(env *actions.Env, p params, d plannedDeploy) (*actions.Plan, error) {
-	return x.Plan(env, d.Params, func() (string, error) {
+func (x Set) deploy(env *actions.Env, p params, d plannedDeploy, earlier []actions.Step) (*actions.Plan, error) {
+	return x.Plan(env, d.Params, earlier, func() (string, error) {
 		r, err := x.Store().Record(d.Build, p.Run)
 		return r.Digest, err
 	})
+}
+
+// joinTidying returns a function that calls both. Either may be nil.
+func joinTidying(first, second func()) func() {
+	if first == nil {
+		return second
+	}
+	if second == nil {
+		return first
+	}
+	return func() {
+		first()
+		second()
+	}
 }
 
 // title names what the run deploys, or else what it builds.

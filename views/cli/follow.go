@@ -37,6 +37,7 @@ type follower struct {
 	// What has been printed.
 	stepEnds   map[int]time.Time
 	buildLines map[int]string
+	siteLines  map[string]bool
 	comparing  string
 	rival      string
 	nextWave   time.Time
@@ -47,6 +48,10 @@ type follower struct {
 // newFollower returns a follower that leaves out the steps of an earlier execution.
 func newFollower(out *Output, r *runner.Runner, run string, earlier []actions.StepRecord) *follower {
 	f := &follower{out: out, runner: r, run: run, progress: progressLine{out: out}, stepEnds: map[int]time.Time{}, buildLines: map[int]string{}}
+	f.siteLines = map[string]bool{}
+	for _, line := range verdict.AllClears(&actions.RunRecord{Steps: earlier}) {
+		f.siteLines[line] = true
+	}
 	f.waits.isCut = out.IsBrief()
 	for _, s := range earlier {
 		f.stepEnds[s.Index] = s.Ended
@@ -113,6 +118,8 @@ func (f *follower) printProgress(rec actions.RunRecord, line string) {
 }
 
 func (f *follower) printNews(rec actions.RunRecord) {
+	f.printSiteLines(f.out.Glyphs().Bad, verdict.Alarms(&rec))
+	f.printSiteLines(f.out.Glyphs().Good, verdict.AllClears(&rec))
 	f.printSteps(rec)
 	f.printBuilds(rec)
 
@@ -130,6 +137,17 @@ func (f *follower) printNews(rec actions.RunRecord) {
 	if rec.Resting.After(f.nextWave) {
 		f.nextWave = rec.Resting
 		f.printProgress(rec, fmt.Sprintf("%s the next wave starts at %s", f.out.Glyphs().Paused, f.nextWave.Local().Format(time.TimeOnly)))
+	}
+}
+
+// printSiteLines prints those that are new.
+func (f *follower) printSiteLines(sign string, lines []string) {
+	for _, line := range lines {
+		if !f.siteLines[line] {
+			f.siteLines[line] = true
+			f.progress.erase()
+			f.out.tell(sign + " " + line)
+		}
 	}
 }
 
@@ -236,6 +254,9 @@ func (f *follower) printBuilds(rec actions.RunRecord) {
 // halt cancels a run, or interrupts it and lets its running steps finish.
 func (f *follower) halt(cause error) {
 	f.progress.erase()
+	for _, line := range verdict.DescribeJobsLeft(new(f.record())) { // a second signal leaves no time for the verdict
+		defer f.out.tell(line)
+	}
 	if errors.Is(cause, errCancelled) {
 		f.runner.Cancel(f.run)
 		f.out.Complain("cancelling run %s; press ctrl-c again to quit now", f.run)

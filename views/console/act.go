@@ -27,7 +27,7 @@ import (
 
 // planner turns what the user asks for into plan dialogs, and announces how their runs end.
 type planner struct {
-	announced map[string]bool // this process's runs that have ended
+	announced map[string]bool // this process's runs that have ended, and the alarms of its deploys
 
 	o        *Options
 	files    *shownFiles

@@ -129,6 +129,11 @@ func (d *planDialog) content(w, h int) (scrolled []string, fixed []fixedLine, no
 	if d.phase == running && d.record.Comparing != "" {
 		fixed = append(fixed, fixedLine{text: t.Dim.Paint(t.Glyph.Busy + " comparing " + d.record.Comparing + " with before")})
 	}
+	for _, alarm := range verdict.Alarms(&d.record) {
+		for _, l := range kit.Wrap(alarm, w) {
+			fixed = append(fixed, fixedLine{text: t.Bad.Paint(l)})
+		}
+	}
 	if rival := d.record.WaitsFor(); rival != "" {
 		for _, l := range kit.Wrap(t.Glyph.Paused+" waiting for "+rival, w) {
 			fixed = append(fixed, fixedLine{text: t.Warn.Paint(l)})

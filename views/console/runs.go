@@ -133,6 +133,7 @@ func (pl *planner) announceEnds() tea.Cmd {
 		switch {
 		case r.Actor.Session != pl.o.Env.Actor.Session || pl.announced[r.ID]:
 		case r.Alive && !r.Status.Final() && r.Status != actions.Interrupted:
+			cmds = append(cmds, pl.announceAlarms(r))
 		case pl.overview.snap.Now.Sub(r.Ended) > time.Minute, pl.dialogs.showsRun(r.ID), pl.nav.showsRun(r), pl.o.Tour != nil && pl.o.Tour.Owns(r.ID):
 			pl.noteEnd(r)
 		default:
@@ -144,6 +145,10 @@ func (pl *planner) announceEnds() tea.Cmd {
 			} else if bad && r.Error != "" {
 				text += ", " + r.Error
 			}
+			if outages := verdict.DescribeOutages(&r); outages != nil {
+				bad = true
+				text += ". " + outages[0]
+			}
 			cmds = append(cmds, pl.toasts.show(screen.Toast{Bad: bad, Text: pl.o.Fleet.NameParts(text)}))
 			if next, ok := pl.o.Registry.Next(r); ok && !pl.o.ReadOnly {
 				cmds = append(cmds, pl.suggest(r, next))
@@ -151,6 +156,16 @@ func (pl *planner) announceEnds() tea.Cmd {
 		}
 	}
 	return tea.Batch(cmds...)
+}
+
+// announceAlarms shows a toast when the live site of a deploy in the background begins to fail.
+func (pl *planner) announceAlarms(r actions.RunRecord) tea.Cmd {
+	text := strings.Join(verdict.Alarms(&r), " ")
+	if text == "" || pl.announced[text] || pl.dialogs.showsRun(r.ID) || pl.nav.showsRun(r) {
+		return nil
+	}
+	pl.announced[text] = true
+	return pl.toasts.show(screen.Toast{Bad: true, Text: text})
 }
 
 // noteEnd reads the hosts again after a run on some of them. Otherwise a cured problem would stay

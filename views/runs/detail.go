@@ -137,6 +137,9 @@ func answerFor(t *kit.Theme, r *actions.RunRecord, how Ways) (lines []string) {
 		return verdict.Lines(r)
 	}
 
+	for _, alarm := range verdict.Alarms(r) {
+		lines = append(lines, t.Bad.Paint(alarm))
+	}
 	if i := slices.IndexFunc(r.Steps, func(s actions.StepRecord) bool { return s.Status == actions.Running }); i >= 0 {
 		lines = append(lines, t.Busy.Paint(t.Glyph.Busy)+" Now: "+r.Steps[i].Name)
 	}

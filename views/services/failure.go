@@ -1,6 +1,7 @@
 package services
 
 import (
+	"slices"
 	"strings"
 
 	"ringside/actions"
@@ -39,6 +40,19 @@ func (d *detail) failureStage(r *actions.RunRecord, f *verdict.Failure, colours 
 		out = append(out, " "+line)
 	}
 	return kit.Lines(strings.Join(append(out, foot...), "\n"), w, h)
+}
+
+// describeOutage says how the live site fails during the recent run, or has failed during one that has no other fault.
+func (d *detail) describeOutage() []string {
+	switch r, _ := d.run(); {
+	case r == nil:
+		return nil
+	case r.Alive:
+		return verdict.Alarms(r)
+	case findCause(r) == "":
+		return slices.Concat(verdict.DescribeOutages(r), verdict.DescribeJobsLeft(r))
+	}
+	return nil
 }
 
 // describeWait returns the last answer that a slow step has got, or "".

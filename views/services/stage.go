@@ -38,6 +38,9 @@ func (d *detail) stage(w, h int) []string {
 	if wait := d.describeWait(); wait != "" {
 		cause, style = []string{kit.Cut(wait, w-2, t.Glyph.Ellipsis)}, t.Dim
 	}
+	if lines := d.describeOutage(); lines != nil {
+		cause, style = kit.Wrap(strings.Join(lines, " "), w-2), t.Bad
+	}
 	cause = cause[:min(len(cause), h-stageRest)]
 	out = append(out, d.drawGraph(w, max(1, h-stageRest-max(0, len(cause)-1)))...)
 	left, right := d.counted()

@@ -93,6 +93,9 @@ func describeDowntime(p *actions.Plan, m actions.Move) string {
 	case actions.HasFinding(p.Findings, "gate/failed-before"):
 		return " That release has failed before."
 	}
+	if m.Jobs != nil && !p.Undo { // a job may lock what the live release needs
+		return " The switch has no downtime."
+	}
 	return " No downtime."
 }
 

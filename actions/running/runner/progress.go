@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/running/verdict"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/base/secrets"
 )
@@ -55,13 +56,27 @@ func appendLines(lines []string, text string) []string {
 func (p *progress) Note(n actions.Notes) {
 	p.change(func(s *actions.StepRecord) {
 		earlier := s.Notes
-		s.Notes = n.WithComparisonOf(earlier).WithDrainsOf(earlier)
+		s.Notes = verdict.KeepOutages(n.WithComparisonOf(earlier).WithDrainsOf(earlier), earlier)
 		for _, lasting := range []string{actions.NoteDeadline, actions.NoteRemarked} {
 			if earlier[lasting] != nil && n[lasting] == nil {
 				s.Notes = s.Notes.With(lasting, earlier[lasting]...)
 			}
 		}
 	})
+}
+
+// AmendNotes changes a running step's notes, and records them at once, so that they outlast a kill. It must
+// return before the step's Do does. Outside a run it does nothing.
+func AmendNotes(pr actions.Progress, amend func(actions.Notes) actions.Notes) {
+	p, isOfRun := pr.(*progress)
+	if !isOfRun {
+		return
+	}
+
+	p.run.mu.Lock()
+	p.written = time.Time{}
+	p.run.mu.Unlock()
+	p.change(func(s *actions.StepRecord) { s.Notes = amend(s.Notes) })
 }
 
 // Amount implements Progress.

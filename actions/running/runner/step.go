@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/running/verdict"
 	"ringside/backends/base/redact"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet/advice"
@@ -46,7 +47,8 @@ func (x *run) step(i int) bool {
 	}
 	x.change(i, func(r *actions.StepRecord) {
 		r.Status, r.Error, r.Started, r.Ended, r.Undoing = actions.Running, "", began, time.Time{}, x.undo
-		r.Done, r.Total, r.Unit, r.Saw, r.Notes = 0, 0, "", "", actions.Notes(nil).WithComparisonOf(r.Notes).WithDrainsOf(r.Notes)
+		r.Done, r.Total, r.Unit, r.Saw = 0, 0, "", ""
+		r.Notes = verdict.KeepOutages(actions.Notes(nil).WithComparisonOf(r.Notes).WithDrainsOf(r.Notes), r.Notes)
 		if n := len(r.Output); n > 0 && r.Output[n-1] == nothingToUndo { // it would pass for this attempt's progress
 			r.Output = r.Output[: n-1 : n-1]
 		}

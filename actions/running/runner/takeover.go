@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/running/verdict"
 	"ringside/actions/reading/identity"
 	"ringside/backends/base/network"
 	"ringside/backends/base/retry"
@@ -154,7 +155,7 @@ func (x *run) cedeTakenSteps() (ceded []actions.StepRecord) {
 		if why := context.Cause(x.ownershipOf(i).ctx); why != nil {
 			s := &x.rec.Steps[i]
 			s.Status, s.Saw, s.Error = actions.Skipped, "", sanitize.Line(why.Error())
-			s.Notes = actions.Notes{actions.NoteTakenOver: {s.Error}}
+			s.Notes = verdict.KeepOutages(actions.Notes{actions.NoteTakenOver: {s.Error}}, s.Notes)
 			ceded = append(ceded, *s)
 		}
 	}

@@ -88,6 +88,7 @@ func FailureOf(r *actions.RunRecord) *Failure {
 	} else {
 		targets = slices.DeleteFunc(targets, namesGap) // those stay in the rest
 	}
+	f.State = append(f.State, DescribeOutages(r)...)
 	if jobs := listStartedJobs(r); jobs != nil {
 		f.State = append(f.State, "What "+human.Few(jobs, 3)+" changed in the data stays.")
 	}
@@ -95,7 +96,8 @@ func FailureOf(r *actions.RunRecord) *Failure {
 		f.State = append(f.State, "Fix the cause and deploy again.")
 	}
 
-	f.Rest = slices.DeleteFunc(Brief(r), func(line string) bool { return slices.Contains(users, line) || slices.Contains(targets, line) })
+	said := slices.Concat(users, targets, DescribeOutages(r))
+	f.Rest = slices.DeleteFunc(Brief(r), func(line string) bool { return slices.Contains(said, line) })
 	return f
 }
 

@@ -14,7 +14,7 @@ import (
 )
 
 // Lines returns the last lines about a run: how it left things, what was checked and what was not.
-// It is nil until the run has ended.
+// It is nil until the run has ended. Of a run that was killed, it has only the outages and the jobs that go on.
 func Lines(r *actions.RunRecord) []string { return describe(r, true) }
 
 // Brief is Lines without the lists of what was checked, and with one line for what this set-up can never check.
@@ -22,6 +22,9 @@ func Lines(r *actions.RunRecord) []string { return describe(r, true) }
 func Brief(r *actions.RunRecord) []string { return describe(r, false) }
 
 func describe(r *actions.RunRecord, listChecks bool) []string {
+	if r.Ended.IsZero() && r.Unfinished() {
+		return describeLiveSites(r)
+	}
 	if r.Ended.IsZero() || r.Request != nil {
 		return nil
 	}
@@ -32,7 +35,7 @@ func describe(r *actions.RunRecord, listChecks bool) []string {
 	if speaksOfUsers {
 		targets = slices.DeleteFunc(targets, func(line string) bool { return !namesGap(line) })
 	}
-	lines := slices.Concat(targets, describeDrained(r), describeCut(r), users, DescribeNotRestored(r), describeNotUndone(r), DescribeUndoneInUse(r), linesFromSteps(r), compared)
+	lines := slices.Concat(targets, describeDrained(r), describeCut(r), users, describeLiveSites(r), DescribeNotRestored(r), describeNotUndone(r), DescribeUndoneInUse(r), linesFromSteps(r), compared)
 	if listChecks && r.Consent.Checked != nil {
 		lines = append(lines, "Checked: "+strings.Join(r.Consent.Checked, ", ")+".")
 	}

@@ -30,6 +30,7 @@ type results struct {
 	origin    record.Origin
 	unapplied []string
 
+	live     *liveSite
 	swap     *swap.Params
 	ending   *swap.Ending
 	ways     []gate.Way
@@ -100,6 +101,7 @@ func (r *results) checkRollout(ctx context.Context, f *facts) (err error) {
 	}
 
 	front := gate.VisitFrontPage(ctx, &r.Findings, f.env, f.World, f.present)
+	r.live = findLiveSite(f, front)
 	noteUnsharedAssets(&r.Findings, f.service, front)
 	if r.swap, findings, err = checkSwap(ctx, f, r.servers, front); err != nil {
 		return err

@@ -64,8 +64,16 @@ func (d *deployment) rebuild(_ context.Context, env *actions.Env, p params) (*ac
 // plan builds the plan from its parameters alone. It syncs the registries, then pulls the
 // image and creates a container on every engine, so that nothing running is touched until
 // all engines are ready. It then replaces the old container, runs the gate, and switches
-// users.
+// users. Until then, it watches the live site.
 func (d *deployment) plan(env *actions.Env, s fleet.Service, p params) (*actions.Plan, error) {
+	plan, err := d.planUnwatched(env, s, p)
+	if err == nil {
+		d.watchLiveSite(env, s, p, plan, nil)
+	}
+	return plan, err
+}
+
+func (d *deployment) planUnwatched(env *actions.Env, s fleet.Service, p params) (*actions.Plan, error) {
 	raw, err := json.Marshal(p)
 	if err != nil {
 		return nil, err

@@ -11,12 +11,15 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/reading/deployed"
+	"ringside/actions/running/runner"
+	"ringside/actions/running/verdict"
 	"ringside/actions/services"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/human"
 	"ringside/backends/base/retry"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 )
 
 // jobContainer is the container of a job, such as a migration.
@@ -80,7 +83,11 @@ func (o jobContainer) runStep() actions.Step {
 		Do: func(ctx context.Context, pr actions.Progress) error {
 			waiting, cancel := context.WithTimeout(ctx, limit)
 			defer cancel()
+			o.noteRunning(pr)
 			c, err := o.startAndAwait(waiting, pr)
+			if !errors.Is(err, errMayRun) && waiting.Err() == nil {
+				runner.AmendNotes(pr, func(n actions.Notes) actions.Notes { return n.Without(verdict.NoteJobRuns) })
+			}
 			if c != nil {
 				o.logOutput(ctx, pr)
 			}
@@ -104,6 +111,16 @@ func (o jobContainer) runStep() actions.Step {
 		return nil
 	}
 	return st
+}
+
+var errMayRun = errors.New("the job may still be running; resume the run to follow it")
+
+// noteRunning records the command that stops the job. Only a person may decide to.
+func (o jobContainer) noteRunning(pr actions.Progress) {
+	stop := advice.Command("containers stop", o.place.Engine+"/"+o.name())
+	runner.AmendNotes(pr, func(n actions.Notes) actions.Notes {
+		return n.With(verdict.NoteJobRuns, o.place.Role.Name, stop.String())
+	})
 }
 
 // checkNoOtherJob fails if the job has yet to start, and runs for another release. A run may be resumed
@@ -143,7 +160,7 @@ func (o jobContainer) startAndAwait(ctx context.Context, pr actions.Progress) (l
 		case err != nil && isUnstarted:
 			return nil, err
 		case err != nil && time.Since(lastAnswer) > jobSilent:
-			return nil, fmt.Errorf("the job may still be running; resume the run to follow it: %w", err)
+			return nil, fmt.Errorf("%w: %w", errMayRun, err)
 		case err != nil: // ask again
 			if !isSilent && ctx.Err() == nil {
 				pr.Log("%s does not answer; waiting for it, since the job may still be running", o.place.Engine)
@@ -159,7 +176,7 @@ func (o jobContainer) startAndAwait(ctx context.Context, pr actions.Progress) (l
 			lastAnswer = time.Now()
 		}
 		if !pause.Wait(ctx) {
-			return last, fmt.Errorf("the job may still be running; resume the run to follow it: %w", ctx.Err())
+			return last, fmt.Errorf("%w: %w", errMayRun, ctx.Err())
 		}
 	}
 }

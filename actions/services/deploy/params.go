@@ -35,7 +35,8 @@ type params struct {
 	Needs    []dependency     `json:"needs,omitempty"`    // long-lived parts to start, in order
 	Stores   []fleet.Target   `json:"stores,omitempty"`   // the long-lived containers and the volumes that it may migrate
 	Hooks    []fleet.Hook     `json:"hooks,omitempty"`
-	Was      deployed.Release `json:"was,omitzero"` // the live release
+	Was      deployed.Release `json:"was,omitzero"`   // the live release
+	Live     *liveSite        `json:"live,omitempty"` // nil if it is not watched
 	Origin   record.Origin    `json:"origin,omitzero"`
 	Enlist   []enlistment     `json:"enlist,omitempty"`
 
@@ -106,6 +107,7 @@ func newParams(f *facts, r results) params {
 		Colour:    f.colour,
 		Release:   f.release,
 		Was:       f.live,
+		Live:      r.live,
 		Origin:    origin,
 		Migration: f.hasFlag("contract-migration"),
 		Hooks:     services.Hooks(f.service, fleet.BeforeDeploy, fleet.AfterDeploy),

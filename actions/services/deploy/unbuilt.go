@@ -37,8 +37,8 @@ func (a Ahead) Prepare(ctx context.Context, env *actions.Env, s fleet.Service, i
 }
 
 // Plan returns the plan for the parameters produced by Prepare. Its steps call digest
-// whenever they run.
-func (a Ahead) Plan(env *actions.Env, raw json.RawMessage, digest func() (string, error)) (*actions.Plan, error) {
+// whenever they run. It changes the earlier steps of the run, so that they watch the live site too.
+func (a Ahead) Plan(env *actions.Env, raw json.RawMessage, earlier []actions.Step, digest func() (string, error)) (*actions.Plan, error) {
 	var p params
 	if err := json.Unmarshal(raw, &p); err != nil {
 		return nil, err
@@ -49,7 +49,7 @@ func (a Ahead) Plan(env *actions.Env, raw json.RawMessage, digest func() (string
 		return nil, err
 	}
 	d := &deployment{a.World, a.Registries}
-	plan, err := d.plan(env, s, p)
+	plan, err := d.planUnwatched(env, s, p)
 	if err != nil {
 		return nil, err
 	}
@@ -65,7 +65,7 @@ func (a Ahead) Plan(env *actions.Env, raw json.RawMessage, digest func() (string
 		}
 		if pinned == nil || now != p.Release.Digest {
 			p = p.withDigest(now)
-			whole, err := d.plan(env, s, p)
+			whole, err := d.planUnwatched(env, s, p)
 			if err != nil {
 				return actions.Step{}, err
 			}
@@ -77,6 +77,7 @@ func (a Ahead) Plan(env *actions.Env, raw json.RawMessage, digest func() (string
 	for i := range plan.Steps {
 		delegateStep(&plan.Steps[i], func() (actions.Step, error) { return step(i) })
 	}
+	d.watchLiveSite(env, s, p, plan, earlier)
 	return plan, nil
 }
 

@@ -1,0 +1,278 @@
+package deploy
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"ringside/actions"
+	"ringside/actions/running/runner"
+	"ringside/actions/running/verdict"
+	"ringside/actions/services"
+	"ringside/actions/services/gate"
+	"ringside/backends/base/bound"
+	"ringside/backends/base/network"
+	"ringside/backends/base/retry"
+	"ringside/backends/base/safe"
+	"ringside/backends/fleet"
+	"ringside/backends/sitecheck"
+	"ringside/backends/traffic"
+)
+
+// liveSite is how the live release did when the deploy was planned.
+type liveSite struct {
+	Proxy     string `json:"proxy"`                // the one through which it is watched
+	FrontPage int    `json:"front_page,omitempty"` // the status of "/"; 0 if unknown
+	Responses int64  `json:"responses"`            // the proxy's counters
+	Errors    int64  `json:"errors"`
+}
+
+// findLiveSite returns nil if there is none, or no proxy shows it.
+func findLiveSite(f *facts, front gate.FrontPage) (site *liveSite) {
+	if f.service.Headless() || f.liveColour().Empty() {
+		return nil
+	}
+
+	for _, x := range f.state.Proxies {
+		hasFrontPage := front.Proxy != nil && front.Proxy.Spec().Name == x.Name
+		if x.View == nil || (site != nil && !hasFrontPage) {
+			continue
+		}
+		side := x.View.Side(f.state.Live)
+		site = &liveSite{Proxy: x.Name, Responses: side.Requests, Errors: side.Errors}
+		if hasFrontPage && !f.ending.MovesUsers() { // otherwise that page was another release's
+			site.FrontPage = front.Status
+		}
+	}
+	return site
+}
+
+// liveWatch follows the live site from a deploy's first step until users move. It only reports, and never
+// stops or fails a step.
+type liveWatch struct {
+	env    *actions.Env
+	params params
+	proxy  *traffic.Proxy
+
+	// Only the loop uses these, until it has ended.
+	pages     pageRotation
+	meter     outageMeter
+	usage     *traffic.Usage // the last reading
+	restartAt *traffic.Side  // the first reading of a resumed run
+
+	start, handOver sync.Once
+	loop            safe.Group
+
+	mu      sync.Mutex
+	cancel  context.CancelFunc
+	running []*watchedStep
+}
+
+// watchedStep is a step during which the live site is watched, or one that ends the watch.
+type watchedStep struct {
+	watch    *liveWatch
+	do       stepAction
+	job      string // its name, if the step runs one
+	progress actions.Progress
+}
+
+// watchLiveSite adds the watch to a plan. earlier has the steps of the run that come before the plan's own.
+func (d *deployment) watchLiveSite(env *actions.Env, s fleet.Service, p params, plan *actions.Plan, earlier []actions.Step) {
+	proxies := d.Proxies(s.Name)
+	at := slices.IndexFunc(proxies, func(x *traffic.Proxy) bool { return p.Live != nil && x.Spec().Name == p.Live.Proxy })
+	if at < 0 {
+		return
+	}
+
+	w := &liveWatch{env: env, params: p, proxy: proxies[at]}
+	w.meter.outage = verdict.Outage{Service: s.Name, Session: env.Actor.Session}
+	if w.proxy.Asks() && !env.Fleet.NoProbes {
+		w.pages = newPageRotation(w.proxy, s.Gate.Path, p.Live.FrontPage)
+	}
+	plan.Tidy = w.stop
+
+	for i := range earlier {
+		earlier[i].Do = w.newStep(earlier[i]).doWatched
+	}
+
+	hasPassedGate, movesUsers := false, false
+	for i, step := range plan.Steps {
+		hasPassedGate = hasPassedGate || step.Key == services.StepGate
+		switches := step.Key == services.StepSwitch || services.IsShare(step.Key)
+		movesUsers = movesUsers || (hasPassedGate && switches)
+
+		switch endsOtherSwap := p.Ending != nil && i == 0; {
+		case endsOtherSwap: // it has a watch of its own
+		case movesUsers:
+			plan.Steps[i].Do = w.newStep(step).doAfterWatch
+		default:
+			plan.Steps[i].Do = w.newStep(step).doWatched
+		}
+	}
+}
+
+func (w *liveWatch) newStep(step actions.Step) *watchedStep {
+	watched := &watchedStep{watch: w, do: step.Do}
+	if name, isJob := strings.CutPrefix(step.Key, services.StepJob+"/"); isJob {
+		watched.job = name
+	}
+	return watched
+}
+
+func (s *watchedStep) doWatched(ctx context.Context, pr actions.Progress) error {
+	s.watch.enter(ctx, s, pr)
+	defer s.watch.leave(s)
+	return s.do(ctx, pr)
+}
+
+func (s *watchedStep) doAfterWatch(ctx context.Context, pr actions.Progress) error {
+	s.watch.handOver.Do(s.watch.correctBaseline)
+	return s.do(ctx, pr)
+}
+
+// enter begins the watch, unless an earlier step has. It outlasts the step, since a request that hangs may take
+// longer than several steps.
+func (w *liveWatch) enter(ctx context.Context, s *watchedStep, pr actions.Progress) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	s.progress = pr
+	w.running = append(w.running, s)
+
+	w.start.Do(func() {
+		ctx, cancel := context.WithCancel(network.Untracked(context.WithoutCancel(ctx)))
+		w.cancel = cancel
+		w.loop.Go("watch the live site of "+w.params.Service, func() { w.run(ctx) })
+	})
+}
+
+func (w *liveWatch) leave(s *watchedStep) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.running = slices.DeleteFunc(w.running, func(other *watchedStep) bool { return other == s })
+}
+
+// stop returns once the watch has ended.
+func (w *liveWatch) stop() {
+	w.mu.Lock()
+	if w.cancel != nil {
+		w.cancel()
+	}
+	w.mu.Unlock()
+	w.loop.Wait()
+}
+
+// correctBaseline ends the watch, and keeps two things out of what the new release is compared with: the
+// watch's own requests, and the errors of an outage that is over.
+func (w *liveWatch) correctBaseline() {
+	w.stop()
+	swap, proxy := w.params.Swap, w.params.Live.Proxy
+	if w.restartAt != nil {
+		swap.RestartBaseline(proxy, *w.restartAt)
+	}
+	if w.proxy.CountsProbes() {
+		swap.LeaveOutOfBaseline(proxy, w.pages.own, w.pages.refused)
+	}
+	swap.LeaveOutOfBaseline(proxy, sitecheck.Counts{Responses: w.meter.recovered, Errors: w.meter.recovered}, 0)
+}
+
+func (w *liveWatch) run(ctx context.Context) {
+	facts := w.readProxy(ctx)
+	w.countUsers(ctx, facts)
+	w.pages.checkDomain(ctx)
+
+	isUnreported := false
+	for {
+		pause := liveInterval
+		if !w.haveUsersMoved(facts) {
+			pause = w.pages.visit(ctx, &w.meter.page, facts != nil)
+		}
+		facts = w.readProxy(ctx)
+		if ctx.Err() != nil {
+			return
+		}
+
+		users := w.countUsers(ctx, facts)
+		isUnreported = w.meter.update(time.Now(), users, w.findJob()) || isUnreported
+		if isUnreported {
+			isUnreported = !w.report()
+		}
+		if retry.Sleep(ctx, pause) != nil {
+			return
+		}
+	}
+}
+
+// readProxy returns nil if the proxy cannot be read.
+func (w *liveWatch) readProxy(ctx context.Context) *traffic.Facts {
+	facts, _ := w.proxy.Read(ctx).Facts.(*traffic.Facts)
+	return facts
+}
+
+// haveUsersMoved is true in a run that is resumed after its switch.
+func (w *liveWatch) haveUsersMoved(facts *traffic.Facts) bool {
+	return facts != nil && facts.Live == w.params.Colour
+}
+
+// countUsers returns what users have got from the live release since the last reading.
+func (w *liveWatch) countUsers(ctx context.Context, facts *traffic.Facts) (added sitecheck.Counts) {
+	if facts == nil || w.haveUsersMoved(facts) {
+		return added
+	}
+
+	switch {
+	case w.usage == nil:
+		side := facts.Side(w.params.Colour.Other())
+		w.meter.users.usual = w.params.Live.findUsualErrorRate(side)
+		if w.pages.proxy != nil && w.isResumed(ctx) { // nobody knows how many requests the earlier watch has sent
+			w.restartAt = &side
+		}
+	case w.usage.Since.Equal(facts.Users.Since):
+		added = facts.Users.Minus(w.usage.Counts)
+	}
+	w.usage = &facts.Users
+	return added
+}
+
+// findUsualErrorRate returns the highest rate, in percent, that the site is known to have had before the deploy.
+func (site liveSite) findUsualErrorRate(now traffic.Side) float64 {
+	if sitecheck.Release.Fails(sitecheck.Response{Status: site.FrontPage}, nil) {
+		return 100
+	}
+	total := sitecheck.Counts{Responses: now.Requests, Errors: now.Errors}
+	sincePlan := total.Minus(sitecheck.Counts{Responses: site.Responses, Errors: site.Errors})
+	return max(0, total.ErrorPercent(), sincePlan.ErrorPercent())
+}
+
+func (w *liveWatch) isResumed(ctx context.Context) bool {
+	ctx, cancel := bound.Silence(ctx, askLimit)
+	defer cancel()
+	run, err := w.env.Ledger.Run(ctx, w.params.Run)
+	return err == nil && run.Earlier != nil
+}
+
+func (w *liveWatch) findJob() string {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, s := range w.running {
+		if s.job != "" {
+			return s.job
+		}
+	}
+	return ""
+}
+
+// report notes the outage in a running step. It returns false between two steps.
+func (w *liveWatch) report() (isNoted bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if len(w.running) == 0 {
+		return false
+	}
+
+	outage := w.meter.outage
+	outage.Updated = w.env.Now()
+	runner.AmendNotes(w.running[0].progress, outage.AddTo)
+	return true
+}
