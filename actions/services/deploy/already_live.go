@@ -143,7 +143,7 @@ func (ck liveCheck) listDueJobs(ctx context.Context) ([]string, error) {
 	built := *ck.facts
 	built.want = imageRequest{tag: ck.live.Version}
 	built.release = ck.live
-	roles, _, err := checkRoles(ctx, &built)
+	roles, _, err := checkRoles(ctx, &built, ck.checked.needs)
 	return roles.jobs, err
 }
 

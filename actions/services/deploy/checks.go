@@ -50,15 +50,15 @@ func (r *results) checkRelease(ctx context.Context, f *facts) error {
 	}
 	r.merge(findings)
 
-	if r.roles, findings, err = checkRoles(ctx, f); err != nil {
+	var ofNeeds services.Findings
+	if r.needs, ofNeeds, err = checkNeeds(ctx, f); err != nil {
+		return err
+	}
+	if r.roles, findings, err = checkRoles(ctx, f, r.needs); err != nil {
 		return err
 	}
 	r.merge(findings)
-
-	if r.needs, findings, err = checkNeeds(ctx, f); err != nil {
-		return err
-	}
-	r.merge(findings)
+	r.merge(ofNeeds)
 
 	f.setups.Judge(ctx, &r.Findings, f.World, f.service, f.run, f.hasFlag("start-missing"))
 	r.setups = f.setups.PlanRouting(ctx, &r.Findings, f.World, f.service, nil)

@@ -104,7 +104,7 @@ func TestWhetherAJobRuns(t *testing.T) {
 	} {
 		c.last.Labels = map[string]string{fleet.LabelService: "shop", fleet.LabelRun: "3", fleet.LabelRole: "migrate", fleet.LabelRoleKind: string(fleet.Job), fleet.LabelRoleColour: "green"}
 		ck := roleCheck{facts: newFacts(c.flags, &c.last)}
-		if runs := ck.judgeJob(t.Context(), migrate, 0, ""); runs != c.runs {
+		if runs := ck.judgeJob(t.Context(), part{role: migrate}, 0, ""); runs != c.runs {
 			t.Errorf("%s: got runs %v, want %v", name, runs, c.runs)
 		}
 		expectFindings(t, name, ck.Findings, c.want)

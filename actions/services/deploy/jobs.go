@@ -17,8 +17,10 @@ import (
 	"ringside/backends/fleet/advice"
 )
 
-// judgeJob reports whether the deploy runs a job on the ith engine. A job runs once for each image and definition.
-func (ck *roleCheck) judgeJob(ctx context.Context, role fleet.Role, i int, filesSum string) (runs bool) {
+// judgeJob reports whether the deploy runs a job on the ith engine. A job runs once for each image and
+// definition, and again for new data.
+func (ck *roleCheck) judgeJob(ctx context.Context, job part, i int, filesSum string) (runs bool) {
+	role := job.role
 	ck.Include(checkRunningJob(ck.facts, role))
 	if ck.hasFlag("skip-jobs") {
 		ck.Add("job/skipped", actions.Warn, ck.service.Name, "the release starts without its job %s", role.Name)
@@ -28,8 +30,7 @@ func (ck *roleCheck) judgeJob(ctx context.Context, role fleet.Role, i int, files
 	last := findLastAttempt(ck.state, role)
 	restore := ck.state.History.Restore.Run
 	if ck.isOnRestoredData(role.Name) && !last.hadImage(ck.release.Digest) && last.isBefore(restore) {
-		ck.Add("job/done", actions.Note, ck.service.Name, "%s does not run again: it already succeeded with this image, on the data that run %s restored", role.Name, restore)
-		return false
+		return ck.judgeDoneJob(ctx, job, i, "it already succeeded with this image, on the data that run "+restore+" restored")
 	}
 
 	startedBy := ck.findStartInLedger(role)
@@ -38,7 +39,7 @@ func (ck *roleCheck) judgeJob(ctx context.Context, role fleet.Role, i int, files
 	}
 	hadSameCode := last.hadImage(ck.release.Digest) || ck.retriesBuildOf(ctx, last)
 	if hadSameCode && !last.Active() {
-		return ck.judgeRepeatedJob(ctx, role, last, ck.onEngines[i].engine, filesSum)
+		return ck.judgeRepeatedJob(ctx, job, last, i, filesSum)
 	}
 
 	if startedBy != "" && last.isBefore(startedBy) {
@@ -72,7 +73,8 @@ func (ck *roleCheck) retriesBuildOf(ctx context.Context, job jobAttempt) bool {
 }
 
 // judgeRepeatedJob reports whether a job runs again, although its last attempt had the same image.
-func (ck *roleCheck) judgeRepeatedJob(ctx context.Context, role fleet.Role, last jobAttempt, e *docker.Engine, filesSum string) (runs bool) {
+func (ck *roleCheck) judgeRepeatedJob(ctx context.Context, job part, last jobAttempt, i int, filesSum string) (runs bool) {
+	role := job.role
 	if last.State != docker.Exited || last.ExitCode != 0 {
 		ck.Add("job/again", actions.Warn, ck.service.Name, "%s runs again: for this image it %s before, and may be partly done", role.Name, last.Trouble())
 		return true
@@ -82,7 +84,7 @@ func (ck *roleCheck) judgeRepeatedJob(ctx context.Context, role fleet.Role, last
 		return true
 	}
 
-	then, err := composeQuery{service: ck.service, engine: last.engine, remote: services.Remote(e), colour: last.Colour(), role: role, tag: ck.want.tag}.read(ctx)
+	then, err := composeQuery{service: ck.service, engine: last.engine, remote: services.Remote(ck.onEngines[i].engine), colour: last.Colour(), role: role, tag: ck.want.tag}.read(ctx)
 	if err != nil || then.Sum(last.Run()) != last.Labels[fleet.LabelRoleSum] {
 		ck.Add("job/again", actions.Note, ck.service.Name, "%s runs again for this image, because its definition has changed", role.Name)
 		return true
@@ -93,7 +95,16 @@ func (ck *roleCheck) judgeRepeatedJob(ctx context.Context, role fleet.Role, last
 		ck.Add("job/again", actions.Note, ck.service.Name, "%s runs again for this release, because its files or its own image have changed", role.Name)
 		return true
 	}
-	ck.Add("job/done", actions.Note, ck.service.Name, "%s does not run again: it succeeded with this image and definition before", role.Name)
+	return ck.judgeDoneJob(ctx, job, i, "it succeeded with this image and definition before")
+}
+
+// judgeDoneJob reports whether a job runs again, although it has succeeded as proof says.
+func (ck *roleCheck) judgeDoneJob(ctx context.Context, job part, i int, proof string) (runs bool) {
+	if why := ck.findNewData(ctx, job, ck.onEngines[i].engine); why != "" {
+		ck.Lead("job/again", ck.service.Name, "%s runs again for this image, because %s; to skip it, deploy with %s", job.role.Name, why, advice.Flag("skip-jobs"))
+		return true
+	}
+	ck.Add("job/done", actions.Note, ck.service.Name, "%s does not run again: %s", job.role.Name, proof)
 	return false
 }
 

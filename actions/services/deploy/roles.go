@@ -25,6 +25,7 @@ type roleCheck struct {
 	*facts
 	services.Findings
 	rolePlan
+	needs needPlan
 }
 
 // rolePlan has the containers of the roles.
@@ -89,8 +90,8 @@ func (f *facts) isOwnImage(image string, at engineFacts) bool {
 }
 
 // checkRoles plans the containers of the jobs, workers and singletons.
-func checkRoles(ctx context.Context, f *facts) (rolePlan, services.Findings, error) {
-	ck := roleCheck{facts: f}
+func checkRoles(ctx context.Context, f *facts, needs needPlan) (rolePlan, services.Findings, error) {
+	ck := roleCheck{facts: f, needs: needs}
 	if f.ending == nil {
 		ck.Findings = workers.CheckIdleRoles(f.state, f.idleColour(), f.worksInstead)
 	}
@@ -129,7 +130,7 @@ func (ck *roleCheck) planRole(ctx context.Context, in part, i int) error {
 		if ownImage {
 			filesSum += " " + in.Image
 		}
-		if !ck.judgeJob(ctx, in.role, i, filesSum) {
+		if !ck.judgeJob(ctx, in, i, filesSum) {
 			return nil
 		}
 		ck.addJob(in, engine)

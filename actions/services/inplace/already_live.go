@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"ringside/actions"
 	"ringside/actions/reading/record"
@@ -109,7 +110,20 @@ func (ck liveCheck) hasSucceeded(ctx context.Context, job record.Member) bool {
 	}
 	attempt, isDeclared := c.Labels[labelAttempt] // any other part becomes a job by exiting with 0
 	ranForRelease := !isDeclared || strings.HasPrefix(attempt, ck.live.Run+"-")
-	return ranForRelease && c.State == docker.Exited && c.ExitCode == 0
+	return ranForRelease && c.State == docker.Exited && c.ExitCode == 0 && !ck.mayHaveNewData(ctx, c.Finished)
+}
+
+// mayHaveNewData reports whether a database may have started empty since the given time.
+func (ck liveCheck) mayHaveNewData(ctx context.Context, since time.Time) bool {
+	for _, c := range ck.now.members {
+		if !ck.live.Layout.Member(c.Service).Database {
+			continue
+		}
+		if isNew, err := deploy.HasNewData(ctx, ck.engine, c, since); isNew || err != nil {
+			return true
+		}
+	}
+	return false
 }
 
 // getsLiveImages reports whether imageFetcher.fetch is known to end with the images of the live release.
