@@ -52,7 +52,7 @@ func (d *deployment) needStep(s fleet.Service, p params, n dependency) (actions.
 			if n.Condition == isCompleted {
 				return n.awaitExit(ctx, e, list[0].ID)
 			}
-			if err := services.AwaitHealthy(ctx, e, list[0].Name, s.Gate.Within); err != nil {
+			if err := awaitFirstStart(ctx, e, list[0].Name, s.Gate.Within); err != nil {
 				c, _ := e.Get(ctx, list[0].ID)
 				hasFailed = c != nil && c.Restarts > 0
 				return err

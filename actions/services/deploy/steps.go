@@ -456,14 +456,28 @@ func (o newContainer) checkUnused(ctx context.Context) error {
 
 // healthStep waits until the container is healthy.
 func (o newContainer) healthStep() actions.Step {
-	return services.Check(actions.Step{Key: services.StepHealthy, Name: "wait until " + o.target().String() + " is healthy", Timeout: o.service.Gate.Within + 10*time.Second},
+	return services.Check(actions.Step{Key: services.StepHealthy, Name: "wait until " + o.target().String() + " is healthy", Timeout: o.service.Gate.Within + longestStartPeriod + 2*askLimit},
 		func(ctx context.Context, pr actions.Progress) error {
-			err := services.AwaitHealthy(ctx, o.Engine, o.name(), o.service.Gate.Within)
+			err := awaitFirstStart(ctx, o.Engine, o.name(), o.service.Gate.Within)
 			if err != nil {
+				ctx, cancel := context.WithTimeout(ctx, askLimit)
+				defer cancel()
 				o.endCrashLoops(ctx, pr)
 			}
 			return err
 		})
+}
+
+// longestStartPeriod caps a start_period. A step needs its timeout before the image, which may set one, is there.
+const longestStartPeriod = 2 * time.Hour
+
+// awaitFirstStart waits until a container works. Its time begins after the start_period of its health check.
+func awaitFirstStart(ctx context.Context, e *docker.Engine, name string, within time.Duration) error {
+	c, err := services.FindContainer(ctx, e, fleet.Target{Name: name})
+	if err == nil && c != nil { // otherwise the wait says what is wrong
+		within += min(c.StartPeriod, longestStartPeriod)
+	}
+	return services.AwaitHealthy(ctx, e, name, within)
 }
 
 // endCrashLoops stops the web containers of a failed release that keep crashing. They stay for their
