@@ -39,10 +39,11 @@ func checkCommit(ctx context.Context, f *facts) (own record.Origin, findings ser
 	text := fmt.Sprintf("commit %.7s becomes %.7s", live.Commit, own.Commit)
 	isOlder := own.Committed.Before(live.Committed)
 	if fromCheckout && checkout.IsWhole(ctx) {
+		// Outside production, a newer commit that replaces the live one is usually its rebase.
+		mayLoseWork := !own.Committed.After(cmp.Or(live.Committed, f.live.At)) || fleet.IsProduction(f.service.Environment)
 		switch dropped, added, err := checkout.Distance(ctx, live.Commit, own.Commit); {
 		case err != nil:
-			mayBeOlder := !own.Committed.After(cmp.Or(live.Committed, f.live.At)) || fleet.IsProduction(f.service.Environment)
-			if mayBeOlder {
+			if mayLoseWork {
 				findings.Add("differs/older-commit", actions.Warn, f.service.Name,
 					"the live commit %.7s is not in this repository, so %.7s may lack its changes; fetch and merge it, or, if it was squashed or rebased, deploy once with --accept differs/older-commit", live.Commit, own.Commit)
 				return own, findings
@@ -52,6 +53,11 @@ func checkCommit(ctx context.Context, f *facts) (own record.Origin, findings ser
 		case dropped > 0:
 			text += fmt.Sprintf(", which lacks %s and adds %d", human.Count(dropped, "live commit"), added)
 			isOlder = isOlder || added == 0
+			if mayLoseWork && !isOlder {
+				findings.Add("differs/older-commit", actions.Warn, f.service.Name,
+					"would undo live work: %s; merge %.7s, or, if it was squashed or rebased, deploy once with --accept differs/older-commit", text, live.Commit)
+				return own, findings
+			}
 		default:
 			text = text + ", which adds " + human.Count(added, "commit")
 			isOlder = false
