@@ -237,7 +237,9 @@ func RunVerdict(rec actions.RunRecord) error {
 func describeWaysOn(rec actions.RunRecord) string {
 	undidItself := slices.ContainsFunc(rec.Steps, func(s actions.StepRecord) bool { return s.Status == actions.RolledBack })
 	purpose := "to continue once that is fixed"
-	if undidItself && !rec.Back {
+	if verdict.NeedsNewRelease(&rec) {
+		purpose = "fix the cause and deploy again; if the release was not at fault"
+	} else if undidItself && !rec.Back {
 		purpose = "to retry the run"
 	}
 
