@@ -7,8 +7,10 @@ import (
 	"strings"
 
 	"ringside/actions/reading/deployed"
+	"ringside/actions/reading/record"
 	"ringside/backends/base/imagename"
 	"ringside/backends/docker"
+	"ringside/backends/docker/sharing"
 	"ringside/backends/fleet"
 	"ringside/views/kit"
 	"ringside/views/screen"
@@ -45,10 +47,28 @@ func memberParts(s *deployed.Service) (out []Part) {
 		if c.Known && c.State == docker.Exited {
 			p.ExitCode = &c.ExitCode
 		}
+		if run := sharing.ReleaseOfJob(c); run != "" && run != live.Run {
+			p.assignTo(s.History.Release(run), c)
+			p.Run = run
+		}
 		out = append(out, p)
 	}
 	slices.SortStableFunc(out, func(a, b Part) int { return strings.Compare(a.Name, b.Name) })
 	return out
+}
+
+// assignTo marks a job as that of another release than the live one. release is nil if it is not recorded.
+func (p *Part) assignTo(release *record.Release, job *docker.Container) {
+	p.Live = false
+	p.Replaced = true
+	p.Kind = string(fleet.Job)
+	p.Image, p.Version = job.Image, job.Tag
+	if release != nil {
+		p.Colour = string(release.Colour)
+		p.Release = deployed.Recorded(*release).Name()
+		p.Image = release.Layout.Member(job.Service).Named
+		p.Version = imagename.Parse(p.Image).Tag
+	}
 }
 
 // DescribeStrategy says what the table of a service's containers does not show, or returns "".
@@ -88,6 +108,8 @@ func (d *detail) inPlace(sheet *kit.Sheet, w int) {
 	for _, p := range memberParts(it.svc) {
 		state := healthText(t, cmp.Or(p.Health, "running"))
 		switch {
+		case p.Replaced && p.State != string(docker.Running): // a job of another release
+			continue
 		case it.Health == "unknown":
 			state = healthText(t, it.Health)
 		case p.Kind == string(fleet.Job) && p.ExitCode != nil && *p.ExitCode == 0:

@@ -257,6 +257,14 @@ type Part struct {
 	Error      string `json:"error"`
 }
 
+// IsLeftover reports a stopped container of a replaced release. A job that has failed since the run of the
+// live release is none, since it shows why a deploy has ended.
+func (p Part) IsLeftover(liveRun string) bool {
+	isStopped := p.State == string(docker.Exited) || p.State == string(docker.Created)
+	hasFailed := p.Kind == string(fleet.Job) && p.ExitCode != nil && *p.ExitCode != 0
+	return p.Replaced && isStopped && !(hasFailed && p.Run > liveRun)
+}
+
 // Parts lists the containers and proxies of a service.
 func Parts(s deployed.Service, holds []actions.Hold, now time.Time) (out []Part) {
 	for _, c := range []*deployed.ColourState{&s.Blue, &s.Green} {

@@ -22,6 +22,7 @@ import (
 	"ringside/backends/base/sanitize"
 	"ringside/backends/docker"
 	"ringside/backends/docker/compose"
+	"ringside/backends/docker/sharing"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh"
 	"ringside/backends/traffic"
@@ -94,8 +95,7 @@ func (srv server) renderForCompose(release *storedRelease, colour fleet.Colour, 
 // LabelIdlePort is on the web container. It names the port that the next release needs.
 const LabelIdlePort = "ringside.idle-port"
 
-// labelAttempt is on the containers that each change needs new ones of.
-const labelAttempt = "ringside.attempt"
+const labelAttempt = sharing.LabelAttempt
 
 func attemptOf(c record.Change, release string) string { return fmt.Sprint(release, "-", c.Attempt) }
 

@@ -1,6 +1,9 @@
 package sharing
 
 import (
+	"slices"
+	"strings"
+
 	"time"
 
 	"ringside/backends/docker"
@@ -10,6 +13,28 @@ import (
 // IsDeclaredJob reports whether a container was made to do one thing: by a release, or by "compose run".
 func IsDeclaredJob(c *docker.Container) bool {
 	return c.IsOneOff() || c.Labels[fleet.LabelRoleKind] == string(fleet.Job)
+}
+
+// LabelAttempt is on the containers that each change in place needs new ones of. Its value is the run of the
+// release and a number, as in "1mbwk27ykajvd-2".
+const LabelAttempt = "ringside.attempt"
+
+// ReleaseOfJob returns the run of the release in place that has created a job. It is "" for any other container.
+func ReleaseOfJob(c *docker.Container) string {
+	if c.Labels[fleet.LabelRoleKind] != string(fleet.Job) {
+		return ""
+	}
+	run, _, _ := strings.Cut(c.Labels[LabelAttempt], "-")
+	return run
+}
+
+// IsJobOfOtherRelease reports whether the project of a job in place runs another release now, as after a rollback.
+func IsJobOfOtherRelease(job *docker.Container, all []*docker.Container) bool {
+	run := ReleaseOfJob(job)
+	return run != "" && slices.ContainsFunc(all, func(c *docker.Container) bool {
+		isItsWeb := c.Project == job.Project && c.Labels[fleet.LabelColour] != ""
+		return isItsWeb && c.State == docker.Running && c.Labels[fleet.LabelRun] != run
+	})
 }
 
 // MayBeJob reports whether nothing shows that a container is meant to keep running. Its exit code

@@ -21,6 +21,7 @@ import (
 	"ringside/actions/services/backup"
 	"ringside/actions/services/deploy"
 	"ringside/actions/services/removal"
+	"ringside/backends/base/human"
 	"ringside/backends/base/safe"
 	"ringside/backends/endpoint"
 	"ringside/backends/fleet"
@@ -390,14 +391,22 @@ func servicesShow(a *cli.App) *cobra.Command {
 // printService prints containers and proxies as two tables.
 func printService(a *cli.App, s deployed.Service, holds []actions.Hold, now time.Time) {
 	var containers, proxies []view.Part
+	leftovers := 0
+	live, _ := s.Colour(s.Live).Release()
 	for _, p := range view.Parts(s, holds, now) {
-		if p.Type == "proxy" {
+		switch {
+		case p.Type == "proxy":
 			proxies = append(proxies, p)
-		} else {
+		case p.IsLeftover(live.Run) && !a.Flags.Verbose:
+			leftovers++
+		default:
 			containers = append(containers, p)
 		}
 	}
 	_ = cli.Emit(a.Output, containers, partColumns(a, now)) // the next write detects a closed pipe
+	if leftovers > 0 {
+		a.Sayf("Not listed: %s of replaced releases; --verbose lists all.\n", human.Count(leftovers, "stopped container"))
+	}
 	if proxies != nil {
 		a.Printf("\n")
 		_ = cli.Emit(a.Output, proxies, proxyColumns(a))

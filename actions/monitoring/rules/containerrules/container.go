@@ -156,6 +156,11 @@ func isFalseStart(c *docker.Container) bool {
 	return isUnsupervised && c.Finished.Sub(c.Created) < atOnce
 }
 
+// isRolledBackJob reports a job in place whose release is gone. Its deploy has reported how it ended.
+func isRolledBackJob(c *docker.Container, engine *docker.Facts) bool {
+	return c.State == docker.Exited && sharing.IsJobOfOtherRelease(c, engine.Containers)
+}
+
 func cannotStart(c *docker.Container) bool {
 	isDown := c.State == docker.Exited || c.State == docker.Created
 	hasFailedToStart := isDown && c.StartError != ""
@@ -210,7 +215,7 @@ func StillDead(s *watch.State, t fleet.Target) (problem.Problem, bool) {
 	facts, _ := docker.Latest(s, t.Scope)
 	if facts != nil {
 		for _, c := range facts.Containers {
-			if c.ID == t.ID && c.State == docker.Exited && !isFalseStart(c) {
+			if c.ID == t.ID && c.State == docker.Exited && !isFalseStart(c) && !isRolledBackJob(c, facts) {
 				return ProblemOf(c, c.Finished)
 			}
 		}

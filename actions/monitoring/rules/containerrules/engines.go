@@ -66,7 +66,7 @@ func (m *Memo) Problems(f *fleet.Fleet, s *watch.State, now time.Time) []problem
 			continue
 		}
 		for _, c := range m.FindUnsteady(facts) {
-			if p, bad := ProblemOf(c, now); bad {
+			if p, bad := ProblemOf(c, now); bad && !isRolledBackJob(c, facts) {
 				out = append(out, p)
 			}
 		}
