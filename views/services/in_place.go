@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"ringside/actions/reading/deployed"
-	"ringside/actions/reading/record"
+	stored "ringside/actions/reading/record"
 	"ringside/backends/base/imagename"
 	"ringside/backends/docker"
 	"ringside/backends/docker/sharing"
@@ -58,7 +58,7 @@ func memberParts(s *deployed.Service) (out []Part) {
 }
 
 // assignTo marks a job as that of another release than the live one. release is nil if it is not recorded.
-func (p *Part) assignTo(release *record.Release, job *docker.Container) {
+func (p *Part) assignTo(release *stored.Release, job *docker.Container) {
 	p.Live = false
 	p.Replaced = true
 	p.Kind = string(fleet.Job)

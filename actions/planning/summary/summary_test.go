@@ -72,6 +72,7 @@ func TestOf(t *testing.T) {
 		"Users stay on 1.":                        release(actions.Move{From: "1"}, actions.Changes),
 		"Users move from 1 to 2. No downtime.":    release(actions.Move{From: "1"}, actions.SendsUsers),
 		"to 2. The site is down in between.":      release(actions.Move{From: "1", InPlace: true}, actions.SendsUsers),
+		"migrate. The switch has no downtime.":    release(actions.Move{From: "1", Jobs: []string{"migrate"}}, actions.SendsUsers),
 		"to 2. Cannot be undone: 1 may not work":  release(actions.Move{From: "1", OneWay: true}, actions.SendsUsers),
 		"Users get 2. There is no earlier":        release(actions.Move{}, actions.SendsUsers),
 		"to 2. That release has failed before.":   withFinding(release(actions.Move{From: "1"}, actions.SendsUsers), "gate/failed-before", actions.Warn),

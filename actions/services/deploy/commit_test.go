@@ -70,3 +70,25 @@ func TestOnlyARebuildInProductionWarnsOfOtherCommits(t *testing.T) {
 		}
 	}
 }
+
+func TestDroppingALiveCommitWarnsWhetherOrNotItWasFetched(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	base := commitIn(t, dir)
+	hotfix := commitIn(t, dir)
+	for _, line := range []string{"checkout -q --detach " + base, "-c user.name=test -c user.email=test@example.org -c commit.gpgsign=false commit -q --allow-empty -m other"} {
+		if out, err := exec.Command("git", append([]string{"-C", dir}, strings.Fields(line)...)...).CombinedOutput(); err != nil {
+			t.Fatalf("git %s: %v: %s", line, err, out)
+		}
+	}
+
+	for environment, want := range map[string]string{"production": "warn differs/older-commit", "staging": "note differs/commit"} {
+		for name, live := range map[string]string{"fetched": hotfix, "not fetched": strings.Repeat("a", 40)} {
+			st := deployed.Service{Service: fleet.Service{Name: "shop", Environment: environment, Compose: fleet.Compose{File: dir}}, Live: fleet.Blue}
+			st.Blue.Engines = []deployed.EngineColour{{Record: &record.Release{Run: "1", Origin: record.Origin{Commit: live}}}}
+			var found services.Findings
+			JudgeCheckout(t.Context(), &found, st, deployed.Release{}, nil)
+			expectFindings(t, environment+", "+name, found, want)
+		}
+	}
+}

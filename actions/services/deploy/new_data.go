@@ -32,7 +32,7 @@ func (ck *roleCheck) findNewData(ctx context.Context, job part, e *docker.Engine
 		if err != nil {
 			ck.Unseen("volume/unread", actions.Warn, n.Engine, "cannot tell whether the data of %s is new, and needs the job %s: %v", n.Service, job.role.Name, err)
 		} else if isNew {
-			return "the data of " + n.Service + " is new, and may be empty"
+			return "the data of " + n.Service + " may be new and empty"
 		}
 	}
 
@@ -40,7 +40,7 @@ func (ck *roleCheck) findNewData(ctx context.Context, job part, e *docker.Engine
 		if isNew, err := isNewVolume(ctx, e, m.Volume, migrated); err != nil {
 			ck.Unseen("volume/unread", actions.Warn, e.Spec().Name, "cannot tell whether the volume %s is new, and needs the job %s: %v", m.Volume, job.role.Name, err)
 		} else if isNew {
-			return "the volume " + m.Volume + " is new, and may be empty"
+			return "the volume " + m.Volume + " may be new and empty"
 		}
 	}
 	return ""
@@ -114,8 +114,8 @@ func HasNewData(ctx context.Context, e *docker.Engine, c *docker.Container, sinc
 
 	for _, m := range stores {
 		// PostgreSQL writes this file only when it initialises a directory, which may have been emptied by hand.
-		if _, written, err := e.Stat(ctx, c.ID, path.Join(m.Path, "PG_VERSION")); err == nil && isAfter(written, since) {
-			return true, nil
+		if _, written, err := e.Stat(ctx, c.ID, path.Join(m.Path, "PG_VERSION")); err == nil {
+			return isAfter(written, since), nil
 		}
 		if isNew, err := isNewVolume(ctx, e, m.Volume, since); isNew || err != nil {
 			return isNew, err
