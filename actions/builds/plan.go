@@ -11,6 +11,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/reading/deployed"
 	"ringside/actions/services"
+	"ringside/actions/services/deploy"
 	"ringside/actions/services/lock"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
@@ -85,7 +86,7 @@ func (x Set) plan(env *actions.Env, p params) (*actions.Plan, error) {
 		plan.Outcome = strings.TrimSpace(plan.Outcome + " " + part.Outcome)
 		plan.Moves = append(plan.Moves, part.Moves...)
 		plan.AddAfterFailure(part.AfterFailure)
-		plan.Tidy = joinTidying(plan.Tidy, part.Tidy)
+		deploy.AddTidy(plan, part.Tidy)
 		plan.Targets, locks = append(plan.Targets, part.Targets...), append(locks, part.Mutex.(lock.Lock))
 		plan.Parallel, plan.Restored, plan.Mutex = max(plan.Parallel, part.Parallel), part.Restored, locks
 	}
@@ -103,20 +104,6 @@ func (x Set) deploy(env *actions.Env, p params, d plannedDeploy, earlier []actio
 		r, err := x.Store().Record(d.Build, p.Run)
 		return r.Digest, err
 	})
-}
-
-// joinTidying returns a function that calls both. Either may be nil.
-func joinTidying(first, second func()) func() {
-	if first == nil {
-		return second
-	}
-	if second == nil {
-		return first
-	}
-	return func() {
-		first()
-		second()
-	}
 }
 
 // title names what the run deploys, or else what it builds.

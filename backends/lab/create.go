@@ -112,7 +112,7 @@ func specOf(name string, req container.CreateRequest) *ContainerSpec {
 		s.Mounts = append(s.Mounts, MountSpec{Name: digestOf("volume", name, target)[7:], Target: target})
 	}
 	if h := req.Healthcheck; h != nil && len(h.Test) > 0 && h.Test[0] != "NONE" {
-		s.Health = &HealthSpec{Test: h.Test, Interval: h.Interval}
+		s.Health = &HealthSpec{Test: h.Test, Interval: h.Interval, StartPeriod: h.StartPeriod}
 	}
 	return s
 }

@@ -158,7 +158,7 @@ func (e *Engine) inspection(c *instance) container.InspectResponse {
 		}
 	}
 	if h := spec.Health; h != nil {
-		v.Config.Healthcheck = &container.HealthConfig{Test: h.Test, Interval: h.interval(), Retries: 3}
+		v.Config.Healthcheck = &container.HealthConfig{Test: h.Test, Interval: h.interval(), StartPeriod: h.StartPeriod, Retries: 3}
 		if c.health != "" {
 			v.State.Health = e.healthLog(c)
 		}

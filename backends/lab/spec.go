@@ -86,6 +86,8 @@ type HealthSpec struct {
 	Test     []string
 	Interval time.Duration // default 10 s
 	Status   string        // initial status; default healthy
+
+	StartPeriod time.Duration // only reported
 }
 
 // Load is a container's resource usage. Zero fields get modest defaults.

@@ -42,7 +42,7 @@ func newPageRotation(proxy *traffic.Proxy, gatePath string, frontPage int) pageR
 	if gatePath != "/" {
 		r.pages = append(r.pages, livePage{path: gatePath})
 	}
-	if before := (sitecheck.Response{Status: frontPage}); before.IsSuccess() || gatePath == "/" {
+	if before := (sitecheck.Response{Status: frontPage}); before.IsSuccess() || frontPage == 0 || gatePath == "/" {
 		r.pages = append(r.pages, livePage{path: "/", hasWorked: before.IsSuccess()})
 	}
 	return r
@@ -110,7 +110,7 @@ func (r *pageRotation) request(ctx context.Context, page livePage) liveResponse 
 
 	var wasSent atomic.Bool
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
-		GetConn:      func(string) { wasSent.Store(false) }, // a redirect begins anew
+		GetConn:      func(string) { wasSent.Store(false) }, // a redirect begins again
 		WroteHeaders: func() { wasSent.Store(true) },
 	})
 

@@ -12,6 +12,7 @@ import (
 	"ringside/actions/running/verdict"
 	"ringside/actions/services"
 	"ringside/actions/services/gate"
+	"ringside/actions/services/swap"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/network"
 	"ringside/backends/base/retry"
@@ -52,9 +53,11 @@ func findLiveSite(f *facts, front gate.FrontPage) (site *liveSite) {
 // liveWatch follows the live site from a deploy's first step until users move. It only reports, and never
 // stops or fails a step.
 type liveWatch struct {
-	env    *actions.Env
-	params params
-	proxy  *traffic.Proxy
+	env   *actions.Env
+	proxy *traffic.Proxy
+	live  fleet.Colour
+	site  liveSite
+	swap  *swap.Params // nil unless a new release will be compared with the live one
 
 	// Only the loop uses these, until it has ended.
 	pages     pageRotation
@@ -78,6 +81,50 @@ type watchedStep struct {
 	progress actions.Progress
 }
 
+func newLiveWatch(env *actions.Env, s fleet.Service, proxy *traffic.Proxy, live fleet.Colour, site liveSite) *liveWatch {
+	w := &liveWatch{env: env, proxy: proxy, live: live, site: site}
+	w.meter.outage = verdict.Outage{Service: s.Name, Session: env.Actor.Session}
+	if proxy.Asks() && !env.Fleet.NoProbes {
+		w.pages = newPageRotation(proxy, s.Gate.Path, site.FrontPage)
+	}
+	return w
+}
+
+// WatchUntil has a deploy in place watch the live site, until the step with the given key closes it.
+func WatchUntil(key string, env *actions.Env, world services.World, s fleet.Service, live fleet.Colour, plan *actions.Plan) {
+	proxies := world.Proxies(s.Name)
+	if len(proxies) == 0 {
+		return
+	}
+	at := max(0, slices.IndexFunc(proxies, (*traffic.Proxy).Asks))
+	w := newLiveWatch(env, s, proxies[at], live, liveSite{})
+	AddTidy(plan, w.stop)
+
+	isClosed := false
+	for i, step := range plan.Steps {
+		isClosed = isClosed || step.Key == key
+		if isClosed {
+			plan.Steps[i].Do = w.newStep(step).doAfterWatch
+		} else {
+			plan.Steps[i].Do = w.newStep(step).doWatched
+		}
+	}
+}
+
+// AddTidy has one more function called as a plan's Tidy. next may be nil.
+func AddTidy(plan *actions.Plan, next func()) {
+	first := plan.Tidy
+	switch {
+	case first == nil:
+		plan.Tidy = next
+	case next != nil:
+		plan.Tidy = func() {
+			first()
+			next()
+		}
+	}
+}
+
 // watchLiveSite adds the watch to a plan. earlier has the steps of the run that come before the plan's own.
 func (d *deployment) watchLiveSite(env *actions.Env, s fleet.Service, p params, plan *actions.Plan, earlier []actions.Step) {
 	proxies := d.Proxies(s.Name)
@@ -86,12 +133,9 @@ func (d *deployment) watchLiveSite(env *actions.Env, s fleet.Service, p params, 
 		return
 	}
 
-	w := &liveWatch{env: env, params: p, proxy: proxies[at]}
-	w.meter.outage = verdict.Outage{Service: s.Name, Session: env.Actor.Session}
-	if w.proxy.Asks() && !env.Fleet.NoProbes {
-		w.pages = newPageRotation(w.proxy, s.Gate.Path, p.Live.FrontPage)
-	}
-	plan.Tidy = w.stop
+	w := newLiveWatch(env, s, proxies[at], p.Colour.Other(), *p.Live)
+	w.swap = p.Swap
+	AddTidy(plan, w.stop)
 
 	for i := range earlier {
 		earlier[i].Do = w.newStep(earlier[i]).doWatched
@@ -143,7 +187,7 @@ func (w *liveWatch) enter(ctx context.Context, s *watchedStep, pr actions.Progre
 	w.start.Do(func() {
 		ctx, cancel := context.WithCancel(network.Untracked(context.WithoutCancel(ctx)))
 		w.cancel = cancel
-		w.loop.Go("watch the live site of "+w.params.Service, func() { w.run(ctx) })
+		w.loop.Go("watch the live site of "+w.meter.outage.Service, func() { w.run(ctx) })
 	})
 }
 
@@ -167,14 +211,18 @@ func (w *liveWatch) stop() {
 // watch's own requests, and the errors of an outage that is over.
 func (w *liveWatch) correctBaseline() {
 	w.stop()
-	swap, proxy := w.params.Swap, w.params.Live.Proxy
+	if w.swap == nil {
+		return
+	}
+
+	proxy := w.proxy.Spec().Name
 	if w.restartAt != nil {
-		swap.RestartBaseline(proxy, *w.restartAt)
+		w.swap.RestartBaseline(proxy, *w.restartAt)
 	}
 	if w.proxy.CountsProbes() {
-		swap.LeaveOutOfBaseline(proxy, w.pages.own, w.pages.refused)
+		w.swap.LeaveOutOfBaseline(proxy, w.pages.own, w.pages.refused)
 	}
-	swap.LeaveOutOfBaseline(proxy, sitecheck.Counts{Responses: w.meter.recovered, Errors: w.meter.recovered}, 0)
+	w.swap.LeaveOutOfBaseline(proxy, sitecheck.Counts{Responses: w.meter.recovered, Errors: w.meter.recovered}, 0)
 }
 
 func (w *liveWatch) run(ctx context.Context) {
@@ -212,7 +260,7 @@ func (w *liveWatch) readProxy(ctx context.Context) *traffic.Facts {
 
 // haveUsersMoved is true in a run that is resumed after its switch.
 func (w *liveWatch) haveUsersMoved(facts *traffic.Facts) bool {
-	return facts != nil && facts.Live == w.params.Colour
+	return facts != nil && facts.Live == w.live.Other()
 }
 
 // countUsers returns what users have got from the live release since the last reading.
@@ -223,9 +271,9 @@ func (w *liveWatch) countUsers(ctx context.Context, facts *traffic.Facts) (added
 
 	switch {
 	case w.usage == nil:
-		side := facts.Side(w.params.Colour.Other())
-		w.meter.users.usual = w.params.Live.findUsualErrorRate(side)
-		if w.pages.proxy != nil && w.isResumed(ctx) { // nobody knows how many requests the earlier watch has sent
+		side := facts.Side(w.live)
+		w.meter.users.usual = w.site.findUsualErrorRate(side)
+		if w.swap != nil && w.pages.proxy != nil && w.isResumed(ctx) { // the number of requests of the earlier watch is unknown
 			w.restartAt = &side
 		}
 	case w.usage.Since.Equal(facts.Users.Since):
@@ -248,7 +296,7 @@ func (site liveSite) findUsualErrorRate(now traffic.Side) float64 {
 func (w *liveWatch) isResumed(ctx context.Context) bool {
 	ctx, cancel := bound.Silence(ctx, askLimit)
 	defer cancel()
-	run, err := w.env.Ledger.Run(ctx, w.params.Run)
+	run, err := w.env.Ledger.Run(ctx, w.swap.Run)
 	return err == nil && run.Earlier != nil
 }
 
