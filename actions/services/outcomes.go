@@ -142,3 +142,8 @@ func EndAfterGoingBack(pr actions.Progress, what, to string, wasRequested bool) 
 	pr.Note(notes)
 	return actions.Stale(fmt.Errorf("%s. Rolled back automatically. %s", what, next))
 }
+
+// NotRolledBack returns the error of a way back that leaves users on a release, because only that one serves them.
+func NotRolledBack(live, old, why string) error {
+	return fmt.Errorf("NOT ROLLED BACK: users stay on %s, because %s cannot serve them: %s", live, old, why)
+}

@@ -2,6 +2,7 @@ package sitecheck
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -45,6 +46,12 @@ func FindCause(err error) (why string, cause error) {
 func IsTimeout(err error) bool {
 	timed, ok := errors.AsType[net.Error](err)
 	return errors.Is(err, context.DeadlineExceeded) || (ok && timed.Timeout())
+}
+
+// MayBeOwnTrouble reports whether a request has failed over what this machine believes: its DNS, its
+// certificate authorities or its clock.
+func MayBeOwnTrouble(err error) bool {
+	return errors.As(err, new(*net.DNSError)) || errors.As(err, new(*tls.CertificateVerificationError))
 }
 
 // explained is an error in plain words.

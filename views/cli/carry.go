@@ -225,6 +225,8 @@ func RunVerdict(rec actions.RunRecord) error {
 		return Exitf(ExitCancelled, "run %s was cancelled; to undo its finished steps: %s", rec.ID, advice.Command("runs rollback", rec.ID))
 	case rec.Status == actions.Failed:
 		return Exitf(ExitFailed, "run %s failed: %s%s", rec.ID, rec.Error, describeWaysOn(rec))
+	case verdict.FindUsersFault(&rec) != "":
+		return Exitf(ExitFailed, "run %s is rolled back, but the site does not work: %s", rec.ID, verdict.FindUsersFault(&rec))
 	case verdict.DescribeNotRestored(&rec) != nil:
 		return Exitf(ExitFailed, "run %s is rolled back, except for the files without a backup; restore those by hand if you need to", rec.ID)
 	case verdict.DescribeUndoneInUse(&rec) != nil:

@@ -75,6 +75,8 @@ func (p *Part) assignTo(release *stored.Release, job *docker.Container) {
 func DescribeStrategy(s *deployed.Service) string {
 	layout := s.Colour(s.Live).Record().Layout
 	switch {
+	case s.InPlace && s.History.Change.Fault != "":
+		return "It went back to a release that does not work: " + s.History.Change.Fault + "."
 	case s.InPlace && s.History.Change.IsUnfinished():
 		return "Between two releases: a run has not finished."
 	case s.InPlace && layout != nil:

@@ -83,6 +83,9 @@ type Change struct {
 
 	FrontPageAt string `json:"front_page_at,omitempty"` // a proxy through which "/" worked before, and must work in the watch
 
+	// Fault is how the release fails to which users have gone back. Such a Change stays unfinished.
+	Fault string `json:"fault,omitempty"`
+
 	Saved     string   `json:"saved,omitempty"`     // the copy of the data as From left it
 	Unsaved   []string `json:"unsaved,omitempty"`   // what that lacks
 	Private   bool     `json:"private,omitempty"`   // no user can have written since; cleared before one could
@@ -121,7 +124,7 @@ func (h History) HalfRestoredBy() string {
 
 func (h History) textsInPlace() []string {
 	texts := append([]string{h.Change.Run, h.Change.From, h.Change.To, h.Change.Saved, string(h.Change.Colour)}, h.Change.Unsaved...)
-	texts = append(append(texts, h.Change.Unmigrated, h.Change.Withheld), h.Change.Migrated...)
+	texts = append(append(texts, h.Change.Unmigrated, h.Change.Withheld, h.Change.Fault), h.Change.Migrated...)
 	for _, r := range h.Releases {
 		if l := r.Layout; l != nil {
 			texts = append(texts, l.Directory, l.Saved, l.Previous)

@@ -96,6 +96,8 @@ type Release struct {
 	SwappedBy string `json:"swapped_by,omitempty"`
 	WatchedBy string `json:"watched_by,omitempty"`
 
+	HomeWorked bool `json:"home_worked,omitempty"` // "/" gave no server error at the end of a watch
+
 	Without  []string `json:"without,omitempty"`   // engines that it was not deployed to
 	LeftOut  []string `json:"left_out,omitempty"`  // roles that run only on those
 	TakenOut []Server `json:"taken_out,omitempty"` // their servers

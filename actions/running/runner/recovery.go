@@ -184,7 +184,16 @@ func (x *run) callAfterFailure() {
 	ctx, cancel := context.WithTimeout(x.ownershipOf(last).ctx, afterFailureLimit)
 	defer cancel()
 	p := &progress{run: x, index: last, unrecorded: true}
+	own := x.picture().Steps[last].Notes
 	x.afterFailure = sanitize.Line(x.plan.AfterFailure(ctx, p))
 	p.close()
+
+	x.change(last, func(s *actions.StepRecord) { // a note replaces those before it
+		for key, values := range own {
+			if s.Notes[key] == nil {
+				s.Notes = s.Notes.With(key, values...)
+			}
+		}
+	})
 	x.recordLater(last)
 }

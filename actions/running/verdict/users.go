@@ -12,6 +12,24 @@ import (
 // NoteReturnedTo is on a step that has taken users back from another run's release. It names the one that they have now.
 const NoteReturnedTo = "returned-to"
 
+// NoteMeasuredUsers holds a service, the release that its users have after the last step, and how that fails, if it does.
+const NoteMeasuredUsers = "users"
+
+// NoteUsers returns the notes with which a run that has ended early says what it has measured. fault may be "".
+func NoteUsers(service, release, fault string) actions.Notes {
+	return actions.Notes{NoteMeasuredUsers: {service, release, fault}}
+}
+
+// FindUsersFault returns how the release fails on which a run has left users, or "".
+func FindUsersFault(r *actions.RunRecord) string {
+	for _, j := range traceJourneys(r) {
+		if j.fault != "" {
+			return j.fault
+		}
+	}
+	return ""
+}
+
 // journey is how far a run has taken the users of a service.
 type journey struct {
 	planned      actions.Move // zero if the plan has not said
@@ -20,6 +38,8 @@ type journey struct {
 	incomplete   bool   // a switch has not taken effect
 	mayHaveMoved bool   // a switch or a share may be in effect
 	undone       bool   // one was rolled back automatically
+
+	measured, fault string // see NoteMeasuredUsers
 }
 
 // describeUsers says where the users of each service are, as far as its switches agree.
@@ -32,6 +52,10 @@ func describeUsers(r *actions.RunRecord) (lines []string) {
 		hasFailedToPrepare := r.Status == actions.Failed && !r.Back && j.planned.To != ""
 
 		switch {
+		case j.fault != "":
+			where = fmt.Sprintf("are on %s, which does not work: %s", cmp.Or(j.measured, "a release"), j.fault)
+		case j.measured != "":
+			where = "are on " + j.measured
 		case j.planned.Headless, j.to == "" && !hasFailedToPrepare:
 			continue
 		case r.WasOvertaken():
@@ -76,6 +100,12 @@ func traceJourneys(r *actions.RunRecord) map[string]journey {
 			j := journeys[s.Target.Name]
 			j.returnedTo = to[0]
 			journeys[s.Target.Name] = j
+		}
+		if users := s.Notes[NoteMeasuredUsers]; len(users) == 3 {
+			j := journeys[users[0]]
+			j.measured = users[1]
+			j.fault = users[2]
+			journeys[users[0]] = j
 		}
 	}
 

@@ -25,15 +25,25 @@ type FrontPage struct {
 func VisitFrontPage(ctx context.Context, t *services.Findings, env *actions.Env, w services.World, st services.Present) FrontPage {
 	proxies := w.Proxies(st.Name)
 	at := slices.IndexFunc(proxies, func(x *traffic.Proxy) bool { return x.Asks() && !slices.Contains(st.Silent, x.Spec().Name) })
-	mayProbe := !env.Fleet.NoProbes && !actions.WantsOnlyBlocks(ctx)
-	if at < 0 || !mayProbe || st.Colour(st.Live).Empty() {
+	if at < 0 || actions.WantsOnlyBlocks(ctx) || st.Colour(st.Live).Empty() {
 		return FrontPage{}
 	}
 
+	path := "/"
+	if env.Fleet.NoProbes { // only to see whether requests from here arrive
+		path = st.Gate.Path
+	}
 	ctx, cancel := context.WithTimeout(ctx, frontPageLimit)
 	defer cancel()
-	answer, err := proxies[at].Visit(ctx, "", "/")
-	if err != nil {
+	answer, err := proxies[at].Visit(ctx, "", path)
+
+	switch {
+	case sitecheck.MayBeOwnTrouble(err):
+		t.Lead("gate/front-page", st.Name, "this machine cannot request the live site's pages (%s), so the watch goes by the proxy's counts and the containers", fleet.Reason(err))
+		return FrontPage{}
+	case env.Fleet.NoProbes:
+		return FrontPage{}
+	case err != nil:
 		t.Lead("gate/front-page", st.Name, "the watch will not compare the home page before and after the swap: %s", fleet.Reason(err))
 		return FrontPage{}
 	}

@@ -11,6 +11,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/containers/remains"
 	"ringside/actions/reading/record"
+	"ringside/actions/running/verdict"
 	"ringside/actions/services"
 	"ringside/backends/base/human"
 	"ringside/backends/base/network"
@@ -35,9 +36,12 @@ type wayBack struct {
 	hasFailed   bool   // a step has failed, and not because the run was stopped
 	hasGoneBack bool   // or has tried to
 	restored    string // where users are after that
+	fault       string // how the old release fails them
+	hasStayed   bool   // they have the new release again, since only that one serves them
 
 	// What an attempt has found or done before it lost its connection.
 	hadUsers, hasRestored bool
+	newServes             bool // see mayStay
 	lacksRoom             bool // so the data has stayed as it is
 }
 
@@ -46,7 +50,7 @@ func (b *wayBack) hasReturned(now state) bool {
 	c := now.Change
 	switch c.Run {
 	case b.plan.Run:
-		return c.Phase == record.Returned
+		return c.Phase == record.Returned || (c.Phase == record.Returning && c.Fault != "")
 	case "":
 		return !b.plan.isLive(now)
 	default:
@@ -67,7 +71,7 @@ func (b *wayBack) checkReturned(ctx context.Context) error {
 }
 
 func (srv server) adviseWithData(err error) error {
-	return advice.Errorf("%w; if it cannot start on the newer data, run: %s", err, advice.Action(rollbackID, srv.service.Target()).WithFlag(withDataArg.Name))
+	return advice.Errorf("%w; if it cannot run on the newer data, run: %s", err, advice.Action(rollbackID, srv.service.Target()).WithFlag(withDataArg.Name))
 }
 
 // goBack undoes a change from any phase. The data goes back only if no user can have written to it.
@@ -108,6 +112,9 @@ func (b *wayBack) goBack(ctx context.Context, pr actions.Progress) error {
 	if err := b.requireOldImages(ctx, now); err != nil {
 		return actions.NothingDone(err)
 	}
+	if saved == "" && !b.hasRestored && !b.newServes {
+		b.newServes = b.mayStay(ctx, now)
+	}
 	if err := b.stopNewRelease(ctx, pr, now, saved); err != nil {
 		return err
 	}
@@ -123,14 +130,16 @@ func (b *wayBack) goBack(ctx context.Context, pr actions.Progress) error {
 	b.hasRestored = b.hasRestored || restores
 	restores = b.hasRestored
 
-	err = b.reopenOldRelease(ctx, pr, now.layoutOf(b.plan.Was.Run))
+	err = b.reopenAndTest(ctx, pr, now)
 	if err != nil && network.WasLost(ctx) { // which says nothing about that release
 		return err
 	}
-	if err != nil && b.hadUsers { // a release that has had users is better than none
+	if oldFails := err != nil || b.fault != ""; oldFails && b.newServes {
 		if b.bringUp(ctx, pr, launch{launcher: b.launcher, release: b.plan.Will.Run, colour: b.plan.To}) == nil {
-			err = fmt.Errorf("users have %s again, since %s does not work: %w", b.plan.newName(), b.plan.oldName(), err)
-			return errors.Join(b.adviseWithData(err), b.finisher.finish(ctx, pr))
+			return b.stay(ctx, pr, cmp.Or(err, errors.New(b.fault)), change)
+		}
+		if err == nil { // the old one has at least started
+			err = b.reopenAndTest(ctx, pr, now)
 		}
 	}
 	if err != nil {
@@ -146,7 +155,70 @@ func (b *wayBack) goBack(ctx context.Context, pr actions.Progress) error {
 		b.restored = "Ringside stopped " + human.Few(running, 3) + " before it finished, so the data may be partly changed. " + b.restored
 	}
 	pr.Detail("%s", b.restored)
+	if b.fault != "" {
+		return b.recordFault(ctx)
+	}
 	return b.finisher.conclude(ctx, pr, b.plan.Was.Run, record.Returned)
+}
+
+// reopenAndTest sets fault if the old release starts, but does not serve users.
+func (b *wayBack) reopenAndTest(ctx context.Context, pr actions.Progress, now state) error {
+	b.fault = ""
+	if err := b.reopenOldRelease(ctx, pr, now.layoutOf(b.plan.Was.Run)); err != nil || b.plan.Was.Run == "" {
+		return err
+	}
+	b.fault = launch{launcher: b.launcher, release: b.plan.Was.Run, colour: b.plan.From}.findFault(ctx, now)
+	return nil
+}
+
+// recordFault tells every machine that the site does not work.
+func (b *wayBack) recordFault(ctx context.Context) error {
+	return b.journal.amend(ctx, func(c *record.Change) { c.Fault = b.fault })
+}
+
+// stay ends a way back that has given users the new release again. why is how the old one has failed.
+func (b *wayBack) stay(ctx context.Context, pr actions.Progress, why error, change record.Change) error {
+	b.hasStayed = true
+	b.fault = ""
+
+	err := services.NotRolledBack(b.plan.newName(), b.plan.oldName(), why.Error())
+	if change.Saved != "" {
+		err = b.adviseWithData(err)
+	}
+	finisher := *b.finisher
+	finisher.isStandIn = true // no watch has passed, so a part that has exited is no job
+	return errors.Join(err, finisher.conclude(ctx, pr, b.plan.Will.Run, record.Finished))
+}
+
+// reportUsers tells the verdict of a run that has ended early what its users get.
+func (b *wayBack) reportUsers(ctx context.Context, pr actions.Progress) string {
+	switch {
+	case b.hasStayed:
+		pr.Note(verdict.NoteUsers(b.service.Name, b.plan.newName(), ""))
+	case b.fault != "":
+		pr.Note(verdict.NoteUsers(b.service.Name, b.plan.oldName(), b.fault))
+	case b.plan.isRollback() && !b.hasGoneBack:
+		b.reportFailedRollback(ctx, pr)
+	}
+	return ""
+}
+
+// reportFailedRollback is for a person's rollback that has failed after it opened its release.
+func (b *wayBack) reportFailedRollback(ctx context.Context, pr actions.Progress) {
+	now, err := b.read(ctx)
+	if err != nil || now.Change.Run != b.plan.Run || now.Change.Phase != record.Opened {
+		return
+	}
+
+	release := b.asUsersGetIt(b.plan.To)
+	release.HomeWorked = b.plan.homeWorkedIn(now, b.plan.Will.Run)
+	if b.fault = b.plan.servingTest(b.service).Test(ctx, release).Fault(); b.fault == "" {
+		return
+	}
+	pr.Note(verdict.NoteUsers(b.service.Name, b.plan.newName(), b.fault))
+	if err := b.recordFault(ctx); err != nil {
+		pr.Log("warning: cannot record that the site does not work: %v", err)
+	}
 }
 
 // describeDeadEnd is for a failed rollback from a release that users have never had, and must not get now.
@@ -183,6 +255,7 @@ func (b *wayBack) stopNewRelease(ctx context.Context, pr actions.Progress, now s
 		}
 		c.Phase = record.Returning
 		c.Attempt = c.Serial
+		c.Fault = ""
 		c.Private = saved != "" && now.Change.Private
 		c.Withheld = now.Change.Withheld
 	}
@@ -216,6 +289,7 @@ func (b *wayBack) reopenOldRelease(ctx context.Context, pr actions.Progress, old
 }
 
 func (b *wayBack) bringUp(ctx context.Context, pr actions.Progress, l launch) error {
+	l.visitor.needsOnlyPages = true
 	now, release, err := b.store.loadRelease(ctx, l.release)
 	if err != nil {
 		return err
@@ -261,6 +335,7 @@ func (b *wayBack) restartColour(ctx context.Context, pr actions.Progress) error 
 	}
 
 	old := launch{launcher: b.launcher, release: b.plan.Was.Run, colour: b.plan.From}
+	old.visitor.needsOnlyPages = true
 	if err = errors.Join(err, old.restorePolicies(ctx, release.doc)); err == nil {
 		err = old.test(ctx, pr)
 	}
@@ -273,6 +348,9 @@ func (b *wayBack) describeReturn(change record.Change, hasStarted, restored bool
 	}
 
 	text := fmt.Sprintf("Users are on %s, after %s of downtime.", b.plan.oldName(), human.Span(b.earlierDowntime+time.Since(change.Since)))
+	if b.fault != "" {
+		text = fmt.Sprintf("Users are on %s, but the site does not work: %s.", b.plan.oldName(), b.fault)
+	}
 	switch {
 	case restored:
 		return text + " Its data is back in its previous state, without anything that `docker exec` has written meanwhile."
@@ -305,7 +383,7 @@ func (b *wayBack) abandon(ctx context.Context, pr actions.Progress, now state) (
 	if b.plan.Migration && keepsNewData {
 		err = errors.New("the previous release cannot run after the contract migration")
 	} else {
-		err = errors.Join(err, b.reopenOldRelease(ctx, pr, now.layoutOf(b.plan.Was.Run))) // without its images, it still gets its files back
+		err = errors.Join(err, b.reopenAndTest(ctx, pr, now)) // without its images, it still gets its files back
 	}
 	if err != nil && network.WasLost(ctx) {
 		return downSince, err
@@ -313,6 +391,12 @@ func (b *wayBack) abandon(ctx context.Context, pr actions.Progress, now state) (
 	if err != nil && ctx.Err() == nil {
 		downSince = now.Change.Since
 		pr.Log("warning: the site stays down until the new release serves users, since %s does not work: %v", b.plan.oldName(), err)
+	}
+	if b.fault != "" { // the further release may yet be refused
+		pr.Log("warning: the site does not work on %s: %s", b.plan.oldName(), b.fault)
+		if err := b.recordFault(ctx); err != nil {
+			return downSince, err
+		}
 	}
 	return downSince, b.finisher.conclude(ctx, pr, b.plan.Was.Run, record.Returned)
 }
@@ -326,6 +410,9 @@ func (b *wayBack) recoverFromFailure(_ context.Context, m actions.Mover) actions
 	err := m.Back(func(actions.Step) bool { return true })
 	if err != nil || b.restored == "" {
 		return actions.Recovered{}
+	}
+	if b.plan.isRollback() {
+		return actions.Recovered{Text: "NOT ROLLED BACK. " + b.restored}
 	}
 	return actions.Recovered{Text: "Rolled back automatically. " + b.restored}
 }

@@ -245,6 +245,9 @@ func (r *run) testNew(ctx context.Context, pr actions.Progress) error {
 	}
 
 	err := r.launchOfNew().test(ctx, pr)
+	if r.plan.isRollback() {
+		err = r.launchOfNew().judgeReturn(ctx, pr, err)
+	}
 	if err != nil && r.plan.isUrgent() && ctx.Err() == nil {
 		return actions.Stale(r.adviseWithData(err))
 	}

@@ -231,6 +231,9 @@ func leaveHTTPSToProxy(s fleet.Service, web compose.Object) {
 // isReachable reports whether users may get to a part by its own ports, or through a proxy on a shared network.
 // A database's port on loopback is for its administrator.
 func (d *definition) isReachable(service compose.Object, m record.Member) bool {
+	if d.isBareCache(m) {
+		return false
+	}
 	for network := range maps.Clone(service).Child("networks") {
 		if d.Document.Networks[network]["external"] == true && !m.Database {
 			return true

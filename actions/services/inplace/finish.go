@@ -31,10 +31,17 @@ type finisher struct {
 	visitor *siteVisitor
 
 	isStandIn bool // it only ends the change of a run that has died
+	homeWorks bool // see describeFrontPage
 }
 
 func (f *finisher) finish(ctx context.Context, pr actions.Progress) error {
 	now, _ := f.read(ctx) // conclude reports a failure
+	if f.plan.isRollback() && !f.isStandIn {
+		if err := f.checkReturnServes(ctx, now); err != nil {
+			return err
+		}
+	}
+
 	verdict := describeRestarting(f.service, now.members)
 	verdict = append(verdict, f.describeFrontPage(ctx)...)
 	verdict = append(verdict, f.describeBrokenRoutes(ctx)...)
@@ -48,6 +55,23 @@ func (f *finisher) finish(ctx context.Context, pr actions.Progress) error {
 		pr.Note(actions.Notes{actions.NoteVerdict: verdict})
 	}
 	return f.conclude(ctx, pr, f.plan.Will.Run, record.Finished)
+}
+
+// checkReturnServes keeps a rollback unfinished if its release fails, so that the copy for --with-data stays.
+func (f *finisher) checkReturnServes(ctx context.Context, now state) error {
+	release := f.asUsersGetIt(f.plan.To)
+	release.HomeWorked = f.plan.homeWorkedIn(now, f.plan.Will.Run)
+	release.Proxies = nil // the watch has had their counts
+
+	fault := f.plan.servingTest(f.service).Test(ctx, release).Fault()
+	if fault == "" {
+		return nil
+	}
+	err := fmt.Errorf("users are back on %s, but it fails: %s", f.plan.newName(), fault)
+	if f.plan.Restore == "" {
+		err = f.adviseWithData(err)
+	}
+	return actions.Stale(err)
 }
 
 // describeRestarting names the parts that the engine keeps starting again. One that exits with 0
@@ -72,6 +96,9 @@ func (f *finisher) conclude(ctx context.Context, pr actions.Progress, live strin
 
 	err = f.journal.amendHistory(ctx, func(h *record.History) {
 		h.Change.Phase = end
+		if end == record.Finished {
+			h.Change.Fault = ""
+		}
 		if now.layoutOf(live) != nil {
 			f.markLive(h, now, live)
 			f.forgetOld(h, live)
@@ -105,6 +132,7 @@ func (f *finisher) markLive(h *record.History, now state, live string) {
 	release.Colour = f.plan.From
 	if h.Change.Phase == record.Finished {
 		release.Colour = f.plan.To
+		release.HomeWorked = release.HomeWorked || f.homeWorks
 	}
 	if !f.plan.isRollback() {
 		f.setWayBack(&layout, &h.Change, now)

@@ -136,6 +136,9 @@ type params struct {
 	AsksFront  bool        `json:"asks_front,omitempty"` // "/" must not fail before the site opens
 	Logins     logins      `json:"logins,omitzero"`
 
+	Live      gate.Result `json:"live,omitzero"`        // what the release that it leaves has answered
+	SkipsHome bool        `json:"skips_home,omitempty"` // no way back requests "/"
+
 	Routes []fleet.FurtherRoute `json:"routes,omitempty"` // those that must answer
 
 	Hooks     []fleet.Hook       `json:"hooks,omitempty"`

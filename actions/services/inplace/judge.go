@@ -46,7 +46,7 @@ func (l launch) test(ctx context.Context, pr actions.Progress) error {
 	}
 	release := describeRecord(now.Release(l.release))
 	test := gate.Gate{World: l.world, Service: l.service, Colour: l.colour, Digest: release.Digest, Times: l.service.Gate.Times, Ways: l.plan.Ways, Fresh: true, Brief: true}
-	isWayBack := l.plan.isRollback() || l.release != l.plan.Will.Run
+	isWayBack := l.plan.isRollback() || l.visitor.needsOnlyPages
 	if isWayBack {
 		test.World = services.WithoutProxies(l.world)
 		test.Service.Gate.Command = nil
@@ -113,7 +113,9 @@ func (l launch) readParts(ctx context.Context) (parts []part, _ error) {
 		m := now.layoutOf(l.release).Member(brief.Service)
 		isHeldBack := m.Late && now.Change.Phase != record.Opened && !services.IsActive(brief)
 		isSkippedJob := m.Job && !l.withJobs
-		if m.Name == "" || isHeldBack || isSkippedJob {
+		servesPages := m.Database || m.Name == l.service.Compose.Service || m.Name == l.service.OwnProxy.Part
+		isDispensable := l.visitor.needsOnlyPages && !servesPages
+		if m.Name == "" || isHeldBack || isSkippedJob || isDispensable {
 			continue
 		}
 		c, err := l.engine.Get(ctx, brief.ID)
@@ -196,7 +198,7 @@ func (l launch) watch(ctx context.Context, pr actions.Progress) (err error) {
 	}
 
 	if l.service.Traffic != nil {
-		watched := swap.Params{From: l.plan.From, To: l.plan.To, Will: l.plan.Will, Verify: l.service.Verify, Back: l.plan.isRollback()}
+		watched := swap.Params{From: l.plan.From, To: l.plan.To, Was: l.plan.Was, Will: l.plan.Will, Verify: l.service.Verify, Back: l.plan.isRollback()}
 		if !actions.IsOverridden(ctx) { // failing now would leave the old release on migrated data
 			watched.FrontPageAt = l.plan.FrontAt
 		}

@@ -4,11 +4,9 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/reading/record"
 	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
 	"ringside/backends/sitecheck"
@@ -25,6 +23,7 @@ const rollbackAskLimit = 2 * time.Second
 
 // noteLiveAnswers records what the live release answers, so that the next is blamed only for what gets worse.
 func (p *planner) noteLiveAnswers(ctx context.Context) {
+	p.plan.SkipsHome = p.env.Fleet.NoProbes
 	if p.plan.Was.Run == "" || actions.WantsOnlyBlocks(ctx) {
 		return
 	}
@@ -35,26 +34,29 @@ func (p *planner) noteLiveAnswers(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 
+	test := p.plan.servingTest(p.service)
+	live := p.atItsPort(p.plan.From)
+	live.HomeWorked = p.plan.homeWorkedIn(p.now, p.plan.Was.Run) || p.plan.homeWorkedIn(p.now, p.plan.Will.Run)
+
 	var asking safe.Group
-	defer asking.Wait()
 	if p.service.OwnProxy.Part != "" {
 		asking.Go("ask the live proxy", func() {
 			seen, _ := p.visitOwnProxy(ctx, p.service.Gate.Path)
 			p.plan.Logins.AtOwnProxy = wantsLogin(seen)
 		})
 	}
-	if p.service.Ports.Blue == 0 {
-		return
+	if p.service.Ports.Blue != 0 {
+		asking.Go("ask the live release", func() {
+			seen, _ := p.visitWeb(ctx, p.plan.From, p.service.Gate.Path)
+			p.plan.Logins.AtWeb = wantsLogin(seen)
+		})
 	}
 
-	asking.Go("ask the live release", func() {
-		seen, _ := p.visitWeb(ctx, p.plan.From, p.service.Gate.Path)
-		p.plan.Logins.AtWeb = wantsLogin(seen)
-	})
-	if p.canTestFrontPage() {
-		seen, _ := p.visitWeb(ctx, p.plan.From, "/")
-		p.plan.AsksFront = mustFrontPageWork(seen.Status, p.Back)
+	if !p.plan.WasNeverLive {
+		p.plan.Live = test.Test(ctx, live)
 	}
+	asking.Wait()
+	p.plan.AsksFront = p.canTestFrontPage() && !p.plan.Live.HomeFails()
 }
 
 // inheritFrontPage compares "/" with the last release that has passed its watch. A page that an unfinished
@@ -68,21 +70,10 @@ func (p *planner) inheritFrontPage() {
 	p.plan.AsksFront = p.canTestFrontPage()
 }
 
-// canTestFrontPage reports whether a server error at "/" would be the release's own, before the site is open.
+// canTestFrontPage reports whether a server error at "/" would be a new release's own, before the site is open.
 func (p *planner) canTestFrontPage() bool {
-	if p.service.Gate.Path == "/" || p.env.Fleet.NoProbes || p.plan.Ends {
-		return false
-	}
-	mayBeNeeded := func(m record.Member) bool { return m.Late && m.Name != p.service.OwnProxy.Part }
-	return !slices.ContainsFunc(p.plan.Layout.Members, mayBeNeeded)
-}
-
-// mustFrontPageWork takes the live status of "/", or 0 for none. Only a page that works can hold up a rollback.
-func mustFrontPageWork(live int, isRollback bool) bool {
-	if live == 0 {
-		return !isRollback
-	}
-	return !sitecheck.Release.Fails(sitecheck.Response{Status: live}, nil)
+	hasOwnHome := p.service.Ports.Blue != 0 && p.service.Gate.Path != "/"
+	return hasOwnHome && !p.Back && !p.env.Fleet.NoProbes && !p.plan.hasLateApplication(p.service)
 }
 
 func wantsLogin(seen sitecheck.Response) bool {
@@ -104,6 +95,7 @@ func (f *finisher) describeFrontPage(ctx context.Context) []string {
 		seen, _ = f.visitWeb(ctx, f.plan.To, "/")
 	}
 	if !sitecheck.Release.Fails(seen, nil) {
+		f.homeWorks = seen.Status != 0
 		return nil
 	}
 	return []string{fmt.Sprintf("The home page fails: GET / returns %d.", seen.Status)}

@@ -9,14 +9,6 @@ import (
 	"ringside/backends/sitecheck"
 )
 
-func TestWhenTheHomePageMustWork(t *testing.T) {
-	for live, want := range map[int][2]bool{200: {true, true}, 401: {true, true}, 500: {false, false}, 0: {true, false}} {
-		if got := [2]bool{mustFrontPageWork(live, false), mustFrontPageWork(live, true)}; got != want {
-			t.Errorf("live %d: got %v for a deploy and a rollback, want %v", live, got, want)
-		}
-	}
-}
-
 func TestWhichLoginsFailARelease(t *testing.T) {
 	tested := []gate.Way{{Engine: "e"}}
 	for name, c := range map[string]struct {

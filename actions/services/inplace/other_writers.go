@@ -12,6 +12,7 @@ import (
 	"ringside/actions/services"
 	"ringside/actions/services/data"
 	"ringside/backends/base/human"
+	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/network"
 	"ringside/backends/docker"
 	"ringside/backends/docker/compose"
@@ -26,22 +27,48 @@ func (now state) isDatabase(c *docker.Container) bool {
 	return sharing.ServerIn(c) != "" || slices.ContainsFunc(now.Releases, isSo)
 }
 
-// findOtherWriter says how another program can reach the service's data, or returns "".
-func (now state) findOtherWriter() string {
-	var networks []string
+// cacheImage matches the servers whose data nobody expects to last, unless it was given a volume.
+var cacheImage = lazyregexp.New(`(^|/)(redis|valkey|keydb|dragonfly|memcached)([:@]|$)`)
+
+// holdsData reports whether a container mounts data that a change saves.
+func (now state) holdsData(c *docker.Container) bool {
+	isCache := sharing.ServerIn(c) == "Redis" || cacheImage.MatchString(now.layoutOf(now.Change.To).Member(c.Service).Named)
+	return slices.ContainsFunc(c.Storage, func(m docker.Storage) bool { return data.IsIn(m) && (!m.Unnamed || !isCache) })
+}
+
+// hasOpenPort reports whether a container can be reached while the site is closed. The colours' own ports do not count.
+func (now state) hasOpenPort(s fleet.Service, c *docker.Container) bool {
+	isLate := func(r record.Release) bool { return r.Layout.Member(c.Service).Late }
+	runsBeforeTest := c.Labels[labelPart] != "" && !slices.ContainsFunc(now.Releases, isLate)
+	if !now.isDatabase(c) && !runsBeforeTest {
+		return false
+	}
+
+	isOpen := func(p docker.Port) bool {
+		isOfColour := c.Service == s.Compose.Service && slices.ContainsFunc(s.Engines, func(engine string) bool {
+			ports := s.Ports.On(engine)
+			return int(p.Public) == ports.Port(fleet.Blue) || int(p.Public) == ports.Port(fleet.Green)
+		})
+		return p.Public != 0 && !isOfColour
+	}
+	return slices.ContainsFunc(c.Ports, isOpen) || slices.Contains(c.Networks, "host")
+}
+
+// findOtherWriter says how another program can reach the saved data, or returns "".
+func (now state) findOtherWriter(s fleet.Service) string {
+	var networks []string // of databases
 	for _, c := range now.members {
-		isDatabase := now.isDatabase(c)
-		isPublished := slices.ContainsFunc(c.Ports, func(p docker.Port) bool { return p.Public != 0 })
-		if isDatabase && (isPublished || slices.Contains(c.Networks, "host")) {
-			return describePublished(c.Service)
+		if !now.holdsData(c) {
+			continue
 		}
-		for _, name := range c.Networks {
-			isOfAllContainers := name == "none" || name == "host" || (name == "bridge" && !isDatabase)
-			if !isOfAllContainers {
-				networks = append(networks, name)
-			}
+		if now.hasOpenPort(s, c) {
+			return describePublished(c.Service, now.isDatabase(c))
+		}
+		if now.isDatabase(c) {
+			networks = append(networks, c.Networks...)
 		}
 	}
+	networks = slices.DeleteFunc(networks, func(name string) bool { return name == "none" })
 
 	for _, c := range now.listNeighbours() {
 		hasRunMeanwhile := now.Change.IsUnfinished() && c.Created.After(now.Change.Since)
@@ -53,8 +80,11 @@ func (now state) findOtherWriter() string {
 	return ""
 }
 
-func describePublished(database string) string {
-	return "the database " + database + " has a published port"
+func describePublished(part string, isDatabase bool) string {
+	if isDatabase {
+		return "the database " + part + " has a published port"
+	}
+	return part + " has data and a published port"
 }
 
 // whyWithheld returns why the data is not restored unasked, even if no user has reached the release, or "".
@@ -69,7 +99,7 @@ func (now state) whyWithheld(s fleet.Service, known string) string {
 	if known != "" {
 		return known
 	}
-	return now.findOtherWriter()
+	return now.findOtherWriter(s)
 }
 
 // reviewCopy corrects the record of an unfinished change by what the server and its proxies show. Somebody may
@@ -117,11 +147,16 @@ func (p *planner) routes() (views []*traffic.View) {
 // findPublishedDatabase is findOtherWriter for a release that has yet to start.
 func (d *definition) findPublishedDatabase() string {
 	for _, m := range d.layout.Members {
-		if m.Database && len(d.Document.Services[m.Name].List("ports")) > 0 {
-			return describePublished(m.Name)
+		if m.Database && !d.isBareCache(m) && len(d.Document.Services[m.Name].List("ports")) > 0 {
+			return describePublished(m.Name, true)
 		}
 	}
 	return ""
+}
+
+// isBareCache reports whether a member is a cache without a volume, through which nobody reaches the saved data.
+func (d *definition) isBareCache(m record.Member) bool {
+	return cacheImage.MatchString(m.Named) && !slices.ContainsFunc(d.Document.Storage(m.Name), data.IsIn)
 }
 
 // noteRestore says what becomes of the data if the release fails its test. open names the parts that users reach before.

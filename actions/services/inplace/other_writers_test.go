@@ -35,6 +35,7 @@ func TestDataIsRestoredOnlyIfNobodyElseCanHaveWritten(t *testing.T) {
 	} {
 		now := killedIn(record.Started, docker.Exited)
 		db := &docker.Container{Service: "db", Command: "postgres", State: docker.Running, Networks: []string{"shop_default"}, Ports: []docker.Port{{Private: 5432, Public: c.port}}}
+		db.Storage = []docker.Storage{{Path: "/var/lib/postgresql/data", Volume: "db", Written: true}}
 		now.members = append(now.members, db)
 		if c.neighbour != nil {
 			now.picture.Containers = []*docker.Container{c.neighbour}
@@ -46,6 +47,45 @@ func TestDataIsRestoredOnlyIfNobodyElseCanHaveWritten(t *testing.T) {
 		now.reviewCopy(s, []*traffic.View{{Live: routed, Kept: routed}})
 		if got := now.findCopyToRestore(s) != ""; got != c.want {
 			t.Errorf("%s: got a restore %t, want %t", name, got, c.want)
+		}
+	}
+}
+
+func TestOnlyAWayToSavedDataIsAnotherWriter(t *testing.T) {
+	t.Parallel()
+	named := []docker.Storage{{Path: "/data", Volume: "data", Written: true}}
+	unnamed := []docker.Storage{{Path: "/data", Volume: "0f3a", Unnamed: true, Written: true}}
+	s := shop
+	s.Engines = []string{"server"}
+	s.Ports.Blue = 7001
+	s.Ports.Green = 7002
+
+	for name, c := range map[string]struct {
+		part, command string
+		storage       []docker.Storage
+		port          uint16
+		hasNeighbour  bool
+		want          bool
+	}{
+		"a cache without a volume":       {part: "cache", command: "redis-server", port: 6379, hasNeighbour: true},
+		"a cache with its image's own":   {part: "cache", command: "redis-server", storage: unnamed, port: 6379, hasNeighbour: true},
+		"a queue with a volume":          {part: "cache", command: "redis-server", storage: named, port: 6379, want: true},
+		"a database with an unnamed one": {part: "db", command: "postgres", storage: unnamed, port: 5432, want: true},
+		"files, and a neighbour":         {part: s.Compose.Service, storage: named, hasNeighbour: true},
+		"files, and the colour's port":   {part: s.Compose.Service, storage: named, port: 7002},
+		"files, and a further port":      {part: s.Compose.Service, storage: named, port: 2222, want: true},
+		"a port without data":            {part: "mail", port: 8025},
+	} {
+		var now state
+		now.members = []*docker.Container{{
+			Service: c.part, Command: c.command, State: docker.Running, Storage: c.storage,
+			Labels: map[string]string{labelPart: "1"}, Networks: []string{"shop_default"}, Ports: []docker.Port{{Private: 1, Public: c.port}},
+		}}
+		if c.hasNeighbour {
+			now.picture.Containers = []*docker.Container{{Name: "monitor", State: docker.Running, Networks: []string{"shop_default"}}}
+		}
+		if got := now.findOtherWriter(s); (got != "") != c.want {
+			t.Errorf("%s: got %q, want another writer: %t", name, got, c.want)
 		}
 	}
 }

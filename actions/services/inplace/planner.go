@@ -168,7 +168,7 @@ func (p *planner) planRollback(ctx context.Context) error {
 	change := p.now.Change
 	withData := p.args[withDataArg.Name] == "true"
 	wasRollback := p.now.Change.IsRollingBack()
-	wasLive := p.now.hasOpened(p.service, p.present.Live)
+	wasLive := p.now.hasOpened(p.service, p.present.Live) && change.Fault == ""
 	if wasRollback && change.IsUnfinished() && !wasLive { // it may have been ending a deploy
 		change = p.now.findUnfinished()
 		wasRollback = change.To == p.now.Change.To
@@ -217,7 +217,7 @@ func (p *planner) planRollback(ctx context.Context) error {
 		p.Lead("job/stays", p.service.Name, "the data is not restored; if %s cannot start on it, the site stays down", p.plan.newName())
 		swap.Migrations(&p.Findings, p.present.Service, false, false)
 	default:
-		p.Lead("job/stays", p.service.Name, "the data is not restored; if %s cannot start on it, users get %s again", p.plan.newName(), p.plan.oldName())
+		p.Lead("job/stays", p.service.Name, "the data is not restored; if %s does not work on it, users get %s again", p.plan.newName(), p.plan.oldName())
 		swap.Migrations(&p.Findings, p.present.Service, false, false)
 	}
 

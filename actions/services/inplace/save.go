@@ -183,7 +183,7 @@ var errNoRoomToKeep = errors.New("the server has no room for a copy of the data 
 // must have written to that, and it must be a copy itself, or given up by "restore_data: always".
 func (k *dataKeeper) mayDiscard(now state, saved string) bool {
 	c := now.Change
-	hasNoOtherWriter := c.MayRestore() && c.Saved == saved && now.findOtherWriter() == ""
+	hasNoOtherWriter := c.MayRestore() && c.Saved == saved && now.findOtherWriter(k.service) == ""
 	isCopy := c.Restoring != "" || (k.plan.Restore != "" && c.Phase == record.Returning)
 	return hasNoOtherWriter && (isCopy || k.service.RestoreData == fleet.RestoreAlways)
 }

@@ -74,6 +74,7 @@ func (r *run) buildPlan(env *actions.Env) (*actions.Plan, error) {
 		WhyUncompared: "the deploy itself watches the site and every part",
 	}
 	plan.Recoveries = map[string]actions.Recovery{together: r.wayBack.recoverFromFailure}
+	plan.AddAfterFailure(r.wayBack.reportUsers)
 
 	m := services.NewMove(r.plan.Service, r.plan.Was, r.plan.Will)
 	m.InPlace = true

@@ -99,6 +99,9 @@ func (r *run) leaveFailed(ctx context.Context, pr actions.Progress, before state
 
 	if whyStays == nil {
 		what := fmt.Sprintf("%s failed its watch: %v", earlier.plan.newName(), fault)
+		if fault := earlier.wayBack.fault; fault != "" {
+			what += fmt.Sprintf(". The site does not work on %s either: %s", earlier.plan.oldName(), fault)
+		}
 		return services.EndAfterGoingBack(pr, what, earlier.plan.oldName(), r.requests(ctx, pr, before, before.Change.To))
 	}
 

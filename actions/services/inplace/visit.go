@@ -109,6 +109,8 @@ type siteVisitor struct {
 
 	isWayBack   bool   // the run has begun to return to an earlier release
 	loginAdvice string // see tolerateLogin
+
+	needsOnlyPages bool // a way back opens a release even if its workers fail
 }
 
 // tolerateLogin keeps a release running whose page wants a login, if there is no better one: in a first deploy,

@@ -47,6 +47,15 @@ func (p *Params) NoteFrontPage(env *actions.Env, s fleet.Service, front gate.Fro
 	}
 }
 
+func listWorkingHomes(st deployed.Service) (colours []fleet.Colour) {
+	for _, c := range []fleet.Colour{fleet.Blue, fleet.Green} {
+		if st.Colour(c).Record().HomeWorked {
+			colours = append(colours, c)
+		}
+	}
+	return colours
+}
+
 // AfterGate returns what a swap adds to the gate of its new colour.
 func (p Params) AfterGate(w services.World, s fleet.Service) func(context.Context, actions.Progress) error {
 	return func(ctx context.Context, pr actions.Progress) error {
@@ -114,10 +123,15 @@ func (v *verifying) describeFailingFrontPage(ctx context.Context) []string {
 	for range patience {
 		answer, _ = v.proxies[at].Visit(ctx, "", "/") // silence is left to the watch's own requests
 		if !sitecheck.Release.Fails(answer, nil) {
+			v.homeWorks = hasStatus(answer)
 			return nil
 		}
 	}
-	return []string{fmt.Sprintf("The home page of %s fails: GET / returns %d.", v.s.Name, answer.Status)}
+	return []string{describeHomeFailure(v.s, answer.Status)}
+}
+
+func describeHomeFailure(s fleet.Service, status int) string {
+	return fmt.Sprintf("The home page of %s fails: GET / returns %d.", s.Name, status)
 }
 
 // judgeFrontPage fails if that page is lost, and users have not shown that the release works.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"ringside/actions"
@@ -31,8 +32,13 @@ type moving struct {
 	mu   sync.Mutex
 	away map[string]bool
 
+	hasGoneForward atomic.Bool // so an undo is automatic, and no person has asked for it
+
 	engines sync.Once // populates the seen field before the first switch is undone
 	seen    deployed.Service
+
+	tested  sync.Once // so that the users of all proxies go the same way
+	whyStay string
 }
 
 // there returns the proxies that were not skipped.
@@ -93,6 +99,9 @@ func (m *moving) switchStep(x *traffic.Proxy) actions.Step {
 	}
 	move := func(from, to fleet.Colour, free bool) func(context.Context, actions.Progress) error {
 		return func(ctx context.Context, pr actions.Progress) error {
+			ctx, cancel := context.WithTimeout(ctx, x.Allow(switchLimit))
+			defer cancel()
+
 			err := silent
 			if err == nil {
 				err = x.Switch(ctx, from, to)
@@ -124,8 +133,9 @@ func (m *moving) switchStep(x *traffic.Proxy) actions.Step {
 		}
 	}
 	return actions.Step{
-		Target: x.Target(m.s.Environment), Key: services.StepSwitch, Name: fmt.Sprintf("switch %s to %s", name, m.p.To), Timeout: x.Allow(switchLimit), Together: together,
-		Done: at(m.p.To, free), Do: move(m.p.From, m.p.To, free),
+		Target: x.Target(m.s.Environment), Key: services.StepSwitch, Name: fmt.Sprintf("switch %s to %s", name, m.p.To), Together: together,
+		Timeout: x.Allow(switchLimit) + m.testLimit(),
+		Done:    at(m.p.To, free), Do: move(m.p.From, m.p.To, free),
 		Undone: at(m.p.From, true),
 		Undo: func(ctx context.Context, pr actions.Progress) error {
 			if silent == nil {
@@ -233,12 +243,15 @@ func isOnlyStoppedColour(st *deployed.Service, c fleet.Colour) bool {
 // upLimit is how long a rollback waits for the previous colour to be up.
 const upLimit = 10 * time.Second
 
+// testLimit is the time for comparing the colours, of which the old one may be starting.
+func (m *moving) testLimit() time.Duration { return m.s.Gate.Within + 6*pageLimit }
+
 // upStep is the gate for a rollback: at least one proxy must report a server of the colour
 // as up. That is enough for a release that was live before, and unreachable proxies cannot
 // block it.
 func (m *moving) upStep() actions.Step {
-	return services.Check(actions.Step{Target: m.s.Target(), Key: services.StepUp, Name: fmt.Sprintf("check that %s is up", m.p.To), Timeout: upLimit + 5*time.Second}, func(ctx context.Context, pr actions.Progress) error {
-		ctx, cancel := context.WithTimeout(ctx, upLimit)
+	return services.Check(actions.Step{Target: m.s.Target(), Key: services.StepUp, Name: fmt.Sprintf("check that %s is up", m.p.To), Timeout: upLimit + m.testLimit()}, func(unlimited context.Context, pr actions.Progress) error {
+		ctx, cancel := context.WithTimeout(unlimited, upLimit)
 		defer cancel()
 		sure := services.Without{World: m.World, Silent: m.p.Silent}.Proxies(m.s.Name)
 		if len(sure) == 0 {
@@ -256,7 +269,7 @@ func (m *moving) upStep() actions.Step {
 				ready, reason := side.Ready()
 				if ready || side.Serves() {
 					countInBackground(ctx, sure, views)
-					return m.checkWorthReturning(ctx, sure[i], v)
+					return m.checkWorthReturning(unlimited, sure[i], v)
 				}
 				why = reason
 			}

@@ -87,9 +87,12 @@ func (p Params) findProxyToOldColour(ctx context.Context, w services.World, s fl
 // StopFailedColour makes a plan with stop_old end with one running colour, also if its users never move or go back.
 // Without stop_old, it is StopFailedRelease.
 func (p Params) StopFailedColour(plan *actions.Plan, env *actions.Env, w services.World, s fleet.Service) {
-	if s.StopOld {
+	switch {
+	case s.StopOld:
 		p.stopNewColourIf(plan, w, s, func(context.Context) bool { return true })
-	} else if !p.Back {
+	case p.Back:
+		p.reportUsersAfterFailure(plan, w, s)
+	default:
 		p.StopFailedRelease(plan, env, w, s)
 	}
 }
@@ -102,17 +105,27 @@ func (p Params) StopFailedRelease(plan *actions.Plan, env *actions.Env, w servic
 	})
 }
 
-// stopNewColourIf asks isUnwanted once the plan has ended early.
+// hasTwoReleases is false for a first release, and for a service without users.
+func (p Params) hasTwoReleases() bool { return !p.Headless && p.Was != (deployed.Release{}) }
+
+func (p Params) reportUsersAfterFailure(plan *actions.Plan, w services.World, s fleet.Service) {
+	if p.hasTwoReleases() {
+		plan.AddAfterFailure(func(ctx context.Context, pr actions.Progress) string { return p.reportUsers(ctx, pr, w, s) })
+	}
+}
+
+// stopNewColourIf asks isUnwanted once the plan has ended early. The users' colour is tested after that.
 func (p Params) stopNewColourIf(plan *actions.Plan, w services.World, s fleet.Service, isUnwanted func(context.Context) bool) {
-	if p.Headless || p.Was == (deployed.Release{}) {
+	if !p.hasTwoReleases() {
 		return
 	}
-	plan.AfterFailure = func(ctx context.Context, pr actions.Progress) string {
+	plan.AddAfterFailure(func(ctx context.Context, pr actions.Progress) string {
 		if !isUnwanted(ctx) {
 			return ""
 		}
 		return p.stopNewColour(ctx, pr, w, s)
-	}
+	})
+	p.reportUsersAfterFailure(plan, w, s)
 
 	gateAt := slices.IndexFunc(plan.Steps, func(st actions.Step) bool { return st.Key == services.StepGate || st.Key == services.StepUp })
 	if gateAt < 0 || p.Wakes {
@@ -175,8 +188,10 @@ func (p Params) stopNewColour(ctx context.Context, pr actions.Progress, w servic
 	if back.Stop == nil {
 		return ""
 	}
-	if !slices.ContainsFunc(newPageReader(ctx, w, s).read(ctx, p.From, s.Gate.Path), isWorking) {
-		return fmt.Sprintf("Ringside left %s running, since %s does not answer.", p.To, p.From)
+	left := newPageReader(ctx, w, s).release(p.From)
+	left.HomeWorked = p.homeWorkedIn(p.From)
+	if !p.servingTest(s).Test(ctx, left).Serves() {
+		return fmt.Sprintf("Ringside left %s running, since %s does not serve users.", p.To, p.From)
 	}
 
 	err := services.Drain(ctx, pr, w.Proxies(s.Name), p.To, p.Drain)

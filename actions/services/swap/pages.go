@@ -9,13 +9,15 @@ import (
 	"ringside/actions/planning/livestate"
 	"ringside/actions/services"
 	"ringside/actions/services/gate"
+	"ringside/backends/base/bound"
+	"ringside/backends/base/safe"
+	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/sitecheck"
 	"ringside/backends/traffic"
 )
 
-// pageLimit is how long a page may take, unless users are waiting for a rollback.
-const pageLimit = 5 * time.Second
+const pageLimit = gate.PageLimit
 
 func hasStatus(r sitecheck.Response) bool  { return r.Status != 0 }
 func isWorking(r sitecheck.Response) bool  { return !sitecheck.Serving.Fails(r, nil) }
@@ -71,4 +73,36 @@ func (r pageReader) read(ctx context.Context, c fleet.Colour, path string) []sit
 		}
 	}
 	return []sitecheck.Response{{Status: gate.AskDirectly(ctx, r.world, r.service, c, path)}}
+}
+
+// visitServers returns the response of each. One that has given none has no status.
+func visitServers(ctx context.Context, x *traffic.Proxy, addresses []string, path string) []sitecheck.Response {
+	responses := make([]sitecheck.Response, len(addresses))
+	safe.Each("ask a server of "+x.Name(), addresses, safe.AllAtOnce, func(i int, address string) {
+		responses[i], _ = x.ServerAt(address).Visit(ctx, path)
+	})
+	return responses
+}
+
+// release returns a colour for the test of serving.
+func (r pageReader) release(c fleet.Colour) gate.Release {
+	return gate.Release{
+		Read:       func(ctx context.Context, path string) []sitecheck.Response { return r.read(ctx, c, path) },
+		IsStarting: func(ctx context.Context) bool { return r.isStarting(ctx, c) },
+		Colour:     c,
+	}
+}
+
+// isStarting reports whether a web container of a colour has started within the time that the gate allows.
+func (r pageReader) isStarting(ctx context.Context, c fleet.Colour) bool {
+	ctx, cancel := bound.Silence(ctx, livestate.AnswerLimit)
+	defer cancel()
+
+	isYoung := func(web *docker.Container) bool {
+		return web.State == docker.Running && (web.Health == docker.Starting || time.Since(web.Started) < r.service.Gate.Within)
+	}
+	return slices.ContainsFunc(r.service.EnginesOf(c), func(engine string) bool {
+		webs, _ := services.WebContainers(ctx, r.world, engine, r.service.Name, c) // an unread engine gets no time
+		return slices.ContainsFunc(webs, isYoung)
+	})
 }

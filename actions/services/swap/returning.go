@@ -1,67 +1,127 @@
 package swap
 
 import (
-	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/planning/livestate"
+	"ringside/actions/running/verdict"
 	"ringside/actions/services"
-	"ringside/backends/base/safe"
+	"ringside/actions/services/gate"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
 	"ringside/backends/sitecheck"
 	"ringside/backends/traffic"
 )
 
-// returnLimit is how long a person's rollback spends on asking the old colour.
+// returnLimit is how long a person's rollback waits for the first answer of the old colour.
 const returnLimit = 2 * time.Second
 
-// checkWorthReturning stops a rollback that would give users a server error where they now get a page.
+// servingTest returns the test that a plan's ways back go by.
+func (p Params) servingTest(s fleet.Service) gate.Serving {
+	return gate.Serving{Gate: s.Gate, SkipsHome: p.SkipsHome}
+}
+
+// homeWorkedIn reports whether "/" is known to have worked in a colour's release.
+func (p Params) homeWorkedIn(c fleet.Colour) bool {
+	return p.FrontPageAt != "" || slices.Contains(p.HomeWorked, c)
+}
+
+// whyStay returns how a colour fails, if the other one, which has the users, passes.
+func (p Params) whyStay(ctx context.Context, test gate.Serving, pages pageReader, old fleet.Colour) string {
+	target := pages.release(old)
+	target.HomeWorked = p.homeWorkedIn(old)
+
+	live := pages.release(old.Other())
+	live.HomeWorked = p.homeWorkedIn(old.Other())
+	live.Proxies = pages.world.Proxies(pages.service.Name)
+	return test.Compare(ctx, target, live)
+}
+
+// reachable returns the world without what did not answer at planning time.
+func (p Params) reachable(w services.World) services.World {
+	return services.Without{World: w, Silent: p.Silent, Deaf: p.Deaf}
+}
+
+// checkWorthReturning stops a person's rollback that would take users from a release that serves them to one that does not.
 func (m *moving) checkWorthReturning(ctx context.Context, x *traffic.Proxy, v *traffic.View) error {
 	if actions.IsOverridden(ctx) || v.Live == m.p.To {
 		return nil
 	}
-	if loss := findLossOnReturn(ctx, x, v, m.s.Gate.Path, m.p.To); loss != "" {
+
+	test := m.p.servingTest(m.s)
+	test.Limit = returnLimit
+	if why := m.p.whyStay(ctx, test, pageReader{m.p.reachable(m.World), m.s, x, v}, m.p.To); why != "" {
 		anyway := advice.Action("service.rollback", m.s.Target())
-		return actions.Stale(advice.Errorf("%s, so users are not moved. To go back anyway, run: %s --override REASON", loss, anyway))
+		return actions.Stale(advice.Errorf("%w. To go back anyway, run: %s --override REASON", services.NotRolledBack(labelled(m.p.From, m.p.Was), labelled(m.p.To, m.p.Will), why), anyway))
 	}
 	return nil
 }
 
-// findLossOnReturn describes a page that every server of the old colour fails, and the live one does not. Silence proves nothing.
-func findLossOnReturn(ctx context.Context, x *traffic.Proxy, v *traffic.View, gatePath string, old fleet.Colour) string {
-	ctx, cancel := context.WithTimeout(ctx, returnLimit)
-	defer cancel()
-
-	paths := slices.Compact([]string{"/", gatePath})
-	losses := make([]string, len(paths))
-	safe.Each("ask "+string(old), paths, safe.AllAtOnce, func(i int, path string) {
-		losses[i] = findLoss(old, path, func(c fleet.Colour) []sitecheck.Response { return visitServers(ctx, x, x.Addresses(v, c), path) })
-	})
-	return cmp.Or(losses...)
-}
-
-// visitServers returns the response of each. One that has given none has no status.
-func visitServers(ctx context.Context, x *traffic.Proxy, addresses []string, path string) []sitecheck.Response {
-	responses := make([]sitecheck.Response, len(addresses))
-	safe.Each("ask a server of "+x.Name(), addresses, safe.AllAtOnce, func(i int, address string) {
-		responses[i], _ = x.ServerAt(address).Visit(ctx, path)
-	})
-	return responses
-}
-
-// judgeReturn asks the same for the rollback of a run.
+// judgeReturn asks the same for the rollback of a run. Its plan does not wait for a starting release; its steps do.
 func (m move) judgeReturn(ctx context.Context, t *services.Findings, st services.Present) {
 	proxies := m.world.Proxies(m.Service)
 	for i, p := range st.Proxies {
 		if p.View == nil || p.View.Live != m.To {
 			continue
 		}
-		if loss := findLossOnReturn(ctx, proxies[i], p.View, st.Gate.Path, m.From); loss != "" {
-			t.Add("back/failing", actions.Block, m.Service, "%s", loss)
+
+		pages := pageReader{m.world, m.service, proxies[i], p.View}
+		if stopped(st.Colour(m.From)) || pages.isStarting(ctx, m.From) {
+			return
+		}
+		test := m.servingTest(m.service)
+		test.Limit = returnLimit
+		if why := m.whyStay(ctx, test, pages, m.From); why != "" {
+			t.Add("back/failing", actions.Block, m.Service, "%s fails (%s), and %s does not", m.From, why, m.To)
 		}
 		return
 	}
+}
+
+// testAsUser tests a colour that has users, through the proxies as far as they take requests.
+func (p Params) testAsUser(ctx context.Context, w services.World, s fleet.Service, c fleet.Colour, counting []*traffic.Proxy) gate.Result {
+	w = p.reachable(w)
+	read := func(ctx context.Context, path string) []sitecheck.Response {
+		if responses := gate.VisitAsUser(ctx, w.Proxies(s.Name), path); len(responses) > 0 {
+			return responses
+		}
+		return newPageReader(ctx, w, s).read(ctx, c, path)
+	}
+	return p.servingTest(s).Test(ctx, gate.Release{Read: read, Proxies: counting, Colour: c, HomeWorked: p.homeWorkedIn(c)})
+}
+
+// reportUsers tests the colour on which a run that has ended early leaves its users, and tells the verdict.
+func (p Params) reportUsers(ctx context.Context, pr actions.Progress, w services.World, s fleet.Service) string {
+	proxies := p.reachable(w).Proxies(s.Name)
+	var live []fleet.Colour
+	for _, v := range livestate.ReadRoutes(ctx, proxies) {
+		if v != nil && !slices.Contains(live, v.Live) {
+			live = append(live, v.Live)
+		}
+	}
+	if len(live) != 1 || live[0] == "" { // the steps say where each proxy was left
+		return ""
+	}
+
+	release := p.Was
+	if live[0] == p.To {
+		release = p.Will
+	}
+	result := p.testAsUser(ctx, w, s, live[0], proxies)
+	fault := result.Fault()
+	if fault != "" || live[0] == p.To {
+		pr.Note(verdict.NoteUsers(s.Name, release.Name(), fault))
+	}
+
+	switch {
+	case fault != "":
+		return fmt.Sprintf("The site does not work on %s: %s.", labelled(live[0], release), fault)
+	case !result.Serves():
+		return fmt.Sprintf("Not checked whether %s serves users: no request from here gets an answer.", live[0])
+	}
+	return ""
 }

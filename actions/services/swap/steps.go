@@ -35,6 +35,7 @@ func Steps(env *actions.Env, w services.World, s fleet.Service, p Params, stage 
 		// Once users move, the run must get to its end: workers, drain and hold follow them.
 		if moved = moved || st.Together != ""; moved {
 			st.Unbroken = together
+			st.Do = m.notingForward(st.Do)
 		}
 		p.declareMove(s, &st)
 		if delaysWayBack(st) && !p.Contract {

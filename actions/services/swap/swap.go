@@ -107,6 +107,10 @@ type Params struct {
 	FrontPageTest string `json:"front_page_test,omitempty"`
 	// ReportsFrontPage makes the verdict say if "/" fails after the watch.
 	ReportsFrontPage bool `json:"reports_front_page,omitempty"`
+	// HomeWorked holds the colours whose releases had a working "/" when they passed their watch.
+	HomeWorked []fleet.Colour `json:"home_worked,omitempty"`
+	// SkipsHome keeps the ways back from requesting "/".
+	SkipsHome bool `json:"skips_home,omitempty"`
 	// Login is the 401 or 403 that the live site gave at planning time, or 0.
 	Login int `json:"login,omitempty"`
 	// Legs holds the responses that users were getting at planning time, by endpoint. See
@@ -204,6 +208,7 @@ func (a *way) build(ctx context.Context, env *actions.Env, targets []fleet.Targe
 	p.Planned = deployedIn(st.Colour(to))
 	if !a.hold {
 		p.Hold, p.Keep, p.Back = 0, nil, true
+		p.SkipsHome = false // a person has asked for this one request
 	}
 	awaitDiscarded := p.checkDiscarded(ctx, services.Without{World: a.World, Deaf: p.Deaf}, st, seen)
 	defer awaitDiscarded()
@@ -289,6 +294,8 @@ func Prepare(env *actions.Env, st services.Present, run string) Params {
 	p := Params{Run: run, Service: st.Name, From: st.Live, To: st.Live.Other(), Times: st.Gate.Times,
 		Verify: st.Verify, Drain: st.Drain, Hold: st.Hold, By: env.Actor.User, Silent: st.Silent, Deaf: st.Deaf, Before: map[string]counted{}}
 	p.Was, _ = st.Colour(p.From).Release()
+	p.SkipsHome = env.Fleet.NoProbes
+	p.HomeWorked = listWorkingHomes(st.Service)
 	p.Asked, p.Open, p.Adopted = map[string]asked{}, map[string]int{}, adoptedRoles(st.Service)
 	p.Roles, p.Hooks, p.Headless = lasting(st.Service), services.Hooks(st.Service.Service, fleet.BeforeSwap, fleet.AfterSwap, fleet.AfterRollback), st.Headless()
 	for _, x := range st.Proxies {

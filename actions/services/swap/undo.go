@@ -11,10 +11,7 @@ import (
 	"ringside/actions/reading/deployed"
 	"ringside/actions/services"
 	"ringside/backends/base/bound"
-	"ringside/backends/base/safe"
 	"ringside/backends/docker"
-	"ringside/backends/fleet"
-	"ringside/backends/sitecheck"
 	"ringside/backends/traffic"
 )
 
@@ -39,7 +36,7 @@ func stopped(c *deployed.ColourState) bool {
 }
 
 // worseOff returns an error if undoing a switch would move a proxy's users from a colour
-// that still responds to one that is known to be dead. Anything that cannot be read counts
+// that serves them to one that does not. Anything that cannot be read counts
 // as alive, so an unreachable engine or proxy never blocks a rollback.
 func (m *moving) worseOff(ctx context.Context, x *traffic.Proxy) error {
 	if m.p.Was == (deployed.Release{}) {
@@ -51,7 +48,7 @@ func (m *moving) worseOff(ctx context.Context, x *traffic.Proxy) error {
 		m.seen = services.Look(ctx, services.Without{World: m.World, Silent: m.p.Proxies, Deaf: m.p.Deaf}, m.s)
 	})
 	stay := func(why string) error {
-		return fmt.Errorf("users stay on %s, because %s cannot serve them: %s. Start %[2]s again or deploy a good release", m.p.To, m.p.From, why)
+		return fmt.Errorf("%w. Deploy a good release", services.NotRolledBack(labelled(m.p.To, m.p.Will), labelled(m.p.From, m.p.Was), why))
 	}
 	if stopped(m.seen.Colour(m.p.To)) {
 		return nil
@@ -67,8 +64,13 @@ func (m *moving) worseOff(ctx context.Context, x *traffic.Proxy) error {
 		}
 		ready, why := v.Side(m.p.From).Ready()
 		if ready || v.Side(m.p.From).Serves() {
-			if why := m.whyOnlyNewAnswers(ctx, x, v); why != "" {
-				return stay(why)
+			m.tested.Do(func() {
+				if isForced := actions.IsOverridden(ctx) && !m.hasGoneForward.Load(); !isForced {
+					m.whyStay = m.p.whyStay(ctx, m.p.servingTest(m.s), pageReader{m.p.reachable(m.World), m.s, x, v}, m.p.From)
+				}
+			})
+			if m.whyStay != "" {
+				return stay(m.whyStay)
 			}
 			return nil
 		}
@@ -83,33 +85,10 @@ func (m *moving) worseOff(ctx context.Context, x *traffic.Proxy) error {
 	}
 }
 
-// whyOnlyNewAnswers returns how the old colour fails, if it does so twice where the new one answers. A
-// proxy without health checks cannot tell that a release hangs.
-func (m *moving) whyOnlyNewAnswers(ctx context.Context, x *traffic.Proxy, v *traffic.View) string {
-	failure := func(c fleet.Colour) string {
-		ctx, cancel := bound.Silence(ctx, x.Allow(livestate.AnswerLimit))
-		defer cancel()
-
-		addresses := x.Addresses(v, c)
-		whys := make([]string, len(addresses))
-		safe.Each("ask a colour", addresses, safe.AllAtOnce, func(i int, address string) {
-			switch a, err := x.Direct(address)(ctx, m.s.Gate.Path); {
-			case err != nil:
-				whys[i] = "GET " + m.s.Gate.Path + " gets no answer"
-			case sitecheck.Serving.Fails(a, nil):
-				whys[i] = fmt.Sprintf("GET %s returns %d", m.s.Gate.Path, a.Status)
-			default:
-				cancel()
-			}
-		})
-		if len(whys) == 0 {
-			return ""
-		}
-		return slices.Min(whys) // "" if any server answers
+// notingForward returns a step's Do, which now sets hasGoneForward. The override of a deploy is none for its way back.
+func (m *moving) notingForward(do func(context.Context, actions.Progress) error) func(context.Context, actions.Progress) error {
+	return func(ctx context.Context, pr actions.Progress) error {
+		m.hasGoneForward.Store(true)
+		return do(ctx, pr)
 	}
-
-	if failure(m.p.From) == "" || failure(m.p.To) != "" {
-		return ""
-	}
-	return failure(m.p.From)
 }

@@ -152,7 +152,11 @@ func (e *ender) goBack(ctx context.Context, pr actions.Progress) error {
 		return err
 	}
 
-	return services.EndAfterGoingBack(pr, back.Fault, labelled(back.Move.To, back.Move.Will), e.IsAll)
+	what := back.Fault
+	if fault := back.Move.testAsUser(ctx, e.world, e.service, back.Move.To, nil).Fault(); fault != "" {
+		what += fmt.Sprintf(". The site does not work on %s either: %s", labelled(back.Move.To, back.Move.Will), fault)
+	}
+	return services.EndAfterGoingBack(pr, what, labelled(back.Move.To, back.Move.Will), e.IsAll)
 }
 
 // vouches reports whether the deploy succeeds only if the release that stays works.

@@ -17,11 +17,13 @@ import (
 type colourTest struct {
 	state deployed.Service
 	pages pageReader
+	known Params   // about "/"
 	paths []string // the gate's comes first; none without a proxy
 }
 
 func newColourTest(ctx context.Context, env *actions.Env, w services.World, st deployed.Service) colourTest {
 	t := colourTest{state: st, pages: newPageReader(ctx, w, st.Service)}
+	t.known = Params{SkipsHome: env.Fleet.NoProbes, HomeWorked: listWorkingHomes(st)}
 	if st.Headless() {
 		return t
 	}
@@ -97,19 +99,7 @@ func (t colourTest) findFailedContainer(c fleet.Colour) string {
 	return ""
 }
 
-// canTakeUsers reports whether the old colour works. As in any rollback, one working server is enough.
+// canTakeUsers is false if the old colour fails, and the other one serves.
 func (t colourTest) canTakeUsers(ctx context.Context, old fleet.Colour) bool {
-	for _, path := range t.paths {
-		fault := confirmFault(ctx, func() string {
-			own := t.pages.read(ctx, old, path)
-			if slices.ContainsFunc(own, isWorking) {
-				return ""
-			}
-			return comparePage(path, own, func() []sitecheck.Response { return t.pages.read(ctx, old.Other(), path) })
-		})
-		if fault != "" {
-			return false
-		}
-	}
-	return true
+	return t.state.Headless() || t.known.whyStay(ctx, t.known.servingTest(t.state.Service), t.pages, old) == ""
 }

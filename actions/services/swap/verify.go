@@ -40,7 +40,7 @@ var errUnchecked = errors.New(unchecked)
 // step watches the new colour under live traffic. It is grouped with the switches, so they
 // are undone if it fails.
 func (v *verifying) step() actions.Step {
-	st := services.Check(actions.Step{Target: v.s.Target(), Key: services.StepWatch, Name: fmt.Sprintf("watch %s for %s", v.p.To, human.Span(v.p.Verify)), Timeout: v.p.Verify + time.Minute}, v.watch)
+	st := services.Check(actions.Step{Target: v.s.Target(), Key: services.StepWatch, Name: fmt.Sprintf("watch %s for %s", v.p.To, human.Span(v.p.Verify)), Timeout: v.p.Verify + time.Minute + v.gate().Step(0).Timeout}, v.watch)
 	if st.Together = together; len(v.p.Blind) > 0 {
 		st.Name += " (" + unchecked + ")"
 		st.Unchecked = "users' errors at " + strings.Join(v.p.Blind, " and ")
@@ -54,19 +54,34 @@ func (v *verifying) step() actions.Step {
 // unknown. Users are not moved again.
 func (v *verifying) verdict() actions.Step {
 	return services.Check(actions.Step{Target: v.s.Target(), Key: services.StepVerdict, Name: fmt.Sprintf("check the error rate of %s", v.p.To)},
-		func(ctx context.Context, _ actions.Progress) error {
+		func(ctx context.Context, pr actions.Progress) error {
 			if errors.Is(v.ill, errUnchecked) { // the proxy may be back
 				v.ill = nil
 				v.summary(ctx)
+			}
+			if v.ill == nil {
+				v.ill = v.testReturn(ctx, pr)
 			}
 			return v.ill
 		})
 }
 
+// testReturn tests the release that a rollback has given to users.
+func (v *verifying) testReturn(ctx context.Context, pr actions.Progress) error {
+	result := v.p.testAsUser(ctx, v.World, v.s, v.p.To, nil) // the watch has had the counts
+	if fault := result.Fault(); fault != "" {
+		return fmt.Errorf("users are back on %s, but it fails too: %s", labelled(v.p.To, v.p.Will), fault)
+	}
+	if result.HomeFails() {
+		pr.Note(actions.Notes{actions.NoteVerdict: {describeHomeFailure(v.s, result.Home)}})
+	}
+	return nil
+}
+
 // requireNoFault leaves the colour that users have left running, if a rollback has found the other one unwell.
 func (v *verifying) requireNoFault() actions.Precondition {
-	return actions.Precondition{Text: string(v.p.To) + " works", Holds: func(context.Context) error {
-		if v.p.Back && v.ill != nil {
+	return actions.Precondition{Text: string(v.p.To) + " works", Holds: func(ctx context.Context) error {
+		if v.p.Back && (v.ill != nil || v.p.testAsUser(ctx, v.World, v.s, v.p.To, nil).Fault() != "") {
 			return actions.LeftOut(fmt.Errorf("%s may be failing", v.p.To))
 		}
 		return nil
@@ -90,11 +105,22 @@ type verifying struct {
 	down     int                          // consecutive checks that found some servers down
 	ill      error                        // problem found at the end; users are not moved back
 
-	verdictLines []string // of a watch that has passed
+	unreached map[string]error // why this machine's probes get no answer, by proxy; see excuseOwnTrouble
+
+	// Of a watch that has passed.
+	verdictLines []string
+	homeWorks    bool
 }
 
 func (v *verifying) watch(ctx context.Context, pr actions.Progress) error {
+	if hasReconnected := v.meters != nil; hasReconnected {
+		if err := v.awaitRelease(ctx, pr); err != nil {
+			return v.blame(ctx, err)
+		}
+	}
+
 	v.meters, v.restarts = map[string]*meter{}, map[string]int{}
+	v.unreached = map[string]error{}
 	v.roles = map[string]*docker.Container{}
 	if v.proxies = v.there(); len(v.proxies) == 0 && !v.p.Headless {
 		return services.Inconclusive(advice.Errorf("no proxy could be switched. Once a proxy is back, a running console will send its users to %s, or run: %s", v.p.To, advice.Action("service.settle", v.s.Target())))
@@ -143,6 +169,7 @@ func (v *verifying) watch(ctx context.Context, pr actions.Progress) error {
 			}
 			pr.Detail("%s", summary)
 			v.verdictLines = append(v.describeFailingFrontPage(ctx), "Watch: "+summary+".")
+			v.verdictLines = append(v.verdictLines, v.describeUnreached()...)
 			pr.Note(actions.Notes{actions.NoteVerdict: v.verdictLines})
 			v.recordPass(ctx, pr)
 			return nil
@@ -308,6 +335,9 @@ func (v *verifying) probe(ctx context.Context, x *traffic.Proxy) error {
 		return nil
 	}
 	a, err := x.Probe(ctx, v.s.Gate.Path)
+	if v.excuseOwnTrouble(x, err) {
+		return nil
+	}
 	if err == nil && v.excuseLogin(ctx, x, a) {
 		v.bad = 0
 		return nil
@@ -325,7 +355,9 @@ func (v *verifying) probe(ctx context.Context, x *traffic.Proxy) error {
 	if v.bad++; v.bad < patience {
 		return nil
 	}
-	if err != nil {
+	if sitecheck.MayBeOwnTrouble(err) && !v.p.hasReached(x) {
+		return services.Inconclusive(err)
+	} else if err != nil {
 		return err
 	}
 	hint := ""

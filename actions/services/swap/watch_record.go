@@ -20,7 +20,10 @@ func (p Params) recordSwap(ctx context.Context, pr actions.Progress, w services.
 // recordPass does not wait for the end of the run, since the old workers may take hours to stop.
 func (v *verifying) recordPass(ctx context.Context, pr actions.Progress) {
 	if !v.p.Back && !v.s.InPlace {
-		v.p.amendRelease(ctx, pr, v.World, v.s, v.p.Will.Run, func(_ *record.History, r *record.Release) { r.PassWatch() })
+		v.p.amendRelease(ctx, pr, v.World, v.s, v.p.Will.Run, func(_ *record.History, r *record.Release) {
+			r.PassWatch()
+			r.HomeWorked = r.HomeWorked || v.homeWorks
+		})
 	}
 }
 

@@ -12,6 +12,27 @@ import (
 // usualClosure is how long a release from another machine may keep a site closed without a problem.
 const usualClosure = 3 * time.Minute
 
+// failingReturnProblems reports a site that has gone back to a release which did not serve its users then.
+func failingReturnProblems(s *deployed.Service) []problem.Problem {
+	change := s.History.Change
+	if s.Running {
+		return nil
+	}
+
+	p := newProblem(s, problem.ReleaseUnfinished.Of(s.Name), problem.Critical)
+	p.Since = change.Since
+	p.Text = "went back to a release that does not work"
+	p.Why = change.Fault
+
+	rollback := advice.Action("service.rollback", s.Target())
+	if change.Saved != "" {
+		p.Advise("if it cannot run on the current data, run %s; otherwise deploy a fix", rollback.WithFlag("with-data"))
+	} else {
+		p.Advise("deploy a fix; if you have mended the site, run %s", rollback)
+	}
+	return []problem.Problem{p}
+}
+
 // unfinishedChangeProblems reports a service that a run has left between two releases.
 func unfinishedChangeProblems(s *deployed.Service) []problem.Problem {
 	change := s.History.Change

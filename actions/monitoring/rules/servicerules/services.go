@@ -29,6 +29,10 @@ func Problems(list []deployed.Service) (out []problem.Problem) {
 			out = append(out, p)
 		}
 
+		if s.InPlace && s.History.Change.Fault != "" {
+			out = append(out, failingReturnProblems(s)...)
+			continue
+		}
 		if s.InPlace && s.History.Change.IsUnfinished() {
 			out = append(out, unfinishedChangeProblems(s)...)
 			continue

@@ -1,0 +1,234 @@
+package gate
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+	"time"
+
+	"ringside/actions"
+	"ringside/actions/planning/livestate"
+	"ringside/backends/base/retry"
+	"ringside/backends/base/safe"
+	"ringside/backends/fleet"
+	"ringside/backends/sitecheck"
+	"ringside/backends/traffic"
+)
+
+const (
+	// PageLimit is how long a page may take, unless users are waiting for a rollback.
+	PageLimit = 5 * time.Second
+
+	servingTries = 3 // so that a page which fails now and then does not count
+	servingPace  = 100 * time.Millisecond
+	homeWarmUp   = 10 * time.Second // for a release that has started, but gives 500 at "/"
+)
+
+// Serving is the test of whether a release serves users: the gate's page, "/" if that has worked before,
+// and the proxies' counts. Every way back goes by it, under both strategies.
+type Serving struct {
+	Gate      fleet.Gate
+	SkipsHome bool
+	Limit     time.Duration // for the first request to a release; PageLimit if zero
+}
+
+// Release is how that test reaches one release.
+type Release struct {
+	// Read returns the response of each of its servers. One that has given none has no status.
+	Read func(ctx context.Context, path string) []sitecheck.Response
+	// IsStarting reports whether it has started only lately. It may be nil.
+	IsStarting func(context.Context) bool
+
+	Proxies []*traffic.Proxy // those that send users to it
+	Colour  fleet.Colour
+
+	HomeWorked bool
+}
+
+// Result is what the test has found. Plans store it.
+type Result struct {
+	Path       string `json:"path,omitempty"` // the gate's
+	Gate       int    `json:"gate,omitempty"` // the best status among the servers, or 0 for no answer
+	Home       int    `json:"home,omitempty"`
+	HomeWorked bool   `json:"home_worked,omitempty"`
+
+	requests, errors int64 // of users, during the test
+}
+
+func works(status int) bool { return status != 0 && !fails(status) }
+func fails(status int) bool { return status >= http.StatusInternalServerError }
+
+// HomeWorks reports whether "/" has answered without a server error.
+func (r Result) HomeWorks() bool { return works(r.Home) }
+
+// HomeFails is also true of a page that has never worked, which is no Fault.
+func (r Result) HomeFails() bool { return fails(r.Home) }
+
+// Serves reports whether the release has passed. Without a Fault, false means that no request has reached it.
+func (r Result) Serves() bool { return r.Gate != 0 && r.Fault() == "" }
+
+// Fault says how the release fails its users, or returns "". No answer proves nothing by itself: the way there may be at fault.
+func (r Result) Fault() string {
+	const strayErrors = 2
+
+	// A lower rate may well fail a watch. But such a release is still better than one whose home page is gone.
+	mostUsersFail := r.errors > strayErrors && 2*r.errors >= r.requests
+	switch {
+	case fails(r.Gate):
+		return fmt.Sprintf("GET %s returns %d", r.Path, r.Gate)
+	case r.HomeFails() && r.HomeWorked:
+		return fmt.Sprintf("GET / returns %d", r.Home)
+	case mostUsersFail:
+		return fmt.Sprintf("%d of %d requests of users got a server error", r.errors, r.requests)
+	}
+	return ""
+}
+
+// WhyStay returns how the old release fails, if the live one passes. In any other case users go back, and it returns "".
+func WhyStay(old, live Result) string {
+	old.HomeWorked = old.HomeWorked || live.HomeWorks()
+	live.HomeWorked = live.HomeWorked || old.HomeWorks()
+	switch {
+	case !live.Serves():
+		return ""
+	case old.Gate == 0:
+		return fmt.Sprintf("GET %s gets no answer", old.Path)
+	}
+	return old.Fault()
+}
+
+// Test tests a release as it is now.
+func (t Serving) Test(ctx context.Context, r Release) Result {
+	var counting safe.Group
+	var requests, errors int64
+	counting.Go("count the users of "+string(r.Colour), func() { requests, errors = countUsers(ctx, r.Proxies, r.Colour) })
+
+	result := t.ask(ctx, r)
+	for tries := 1; tries < servingTries && (fails(result.Gate) || result.HomeFails()); tries++ {
+		if retry.Sleep(ctx, servingPace) != nil {
+			break
+		}
+		again := t.ask(ctx, r)
+		result.Gate = bestStatus(result.Gate, again.Gate)
+		result.Home = bestStatus(result.Home, again.Home)
+	}
+
+	counting.Wait()
+	result.requests = requests
+	result.errors = errors
+	return result
+}
+
+// Await is Test, but gives a starting release its time.
+func (t Serving) Await(ctx context.Context, r Release) Result {
+	for began := time.Now(); ; {
+		result := t.Test(ctx, r)
+		if result.Serves() || !t.waitsFor(ctx, r, result, began) {
+			return result
+		}
+	}
+}
+
+// Compare is WhyStay for two releases that run at once. It waits for a starting old one only while the live one serves.
+func (t Serving) Compare(ctx context.Context, old, live Release) (whyStay string) {
+	began := time.Now()
+	for isConfirming := false; ; isConfirming = true {
+		found := t.Test(ctx, old)
+		if works(found.Gate) && !found.HomeFails() {
+			return ""
+		}
+		if found.Gate != 0 { // the way there works, so a slow page is the release's own
+			t.Limit = 0
+		}
+
+		why := WhyStay(found, t.Test(ctx, live))
+		if why == "" || ctx.Err() != nil {
+			return ""
+		}
+		t.Limit = 0
+		isProven := found.Gate != 0 || isConfirming
+		if isProven && !t.waitsFor(ctx, old, found, began) {
+			return why
+		}
+	}
+}
+
+// waitsFor pauses, and returns true, if a release that has failed may still be starting.
+func (t Serving) waitsFor(ctx context.Context, r Release, found Result, began time.Time) bool {
+	limit := t.Gate.Within
+	if works(found.Gate) && found.Home <= http.StatusInternalServerError {
+		limit = min(limit, homeWarmUp)
+	}
+	if time.Since(began) >= limit || r.IsStarting == nil || !r.IsStarting(ctx) {
+		return false
+	}
+	actions.ReportWait(ctx, "the release may still be starting: "+cmp.Or(found.Fault(), "it does not serve yet"))
+	return retry.Sleep(ctx, gatePace) == nil
+}
+
+// ask requests both pages at once. As in any rollback, one working server is enough.
+func (t Serving) ask(ctx context.Context, r Release) Result {
+	ctx, cancel := context.WithTimeout(ctx, cmp.Or(t.Limit, PageLimit))
+	defer cancel()
+
+	paths := []string{t.Gate.Path}
+	if !t.SkipsHome && t.Gate.Path != "/" {
+		paths = append(paths, "/")
+	}
+	var statuses [2]int
+	safe.Each("test a release", paths, safe.AllAtOnce, func(i int, path string) {
+		for _, response := range r.Read(ctx, path) {
+			statuses[i] = bestStatus(statuses[i], response.Status)
+		}
+	})
+	return Result{Path: t.Gate.Path, Gate: statuses[0], Home: statuses[1], HomeWorked: r.HomeWorked}
+}
+
+func bestStatus(a, b int) int {
+	if a == 0 || b == 0 {
+		return max(a, b)
+	}
+	return min(a, b)
+}
+
+// countUsers returns the responses that a colour's users get within a moment. It counts for longer if some are errors.
+func countUsers(ctx context.Context, proxies []*traffic.Proxy, c fleet.Colour) (requests, errors int64) {
+	if len(proxies) == 0 {
+		return 0, 0
+	}
+
+	first := livestate.ReadProxies(ctx, proxies)
+	isCounted := func(v *traffic.View) bool { return v != nil && v.Uncounted() == "" }
+	if !slices.ContainsFunc(first, isCounted) {
+		return 0, 0
+	}
+	for _, pause := range []time.Duration{300 * time.Millisecond, 2 * time.Second} {
+		if retry.Sleep(ctx, pause) != nil {
+			break
+		}
+		requests, errors = 0, 0
+		for i, now := range livestate.ReadProxies(ctx, proxies) {
+			if isCounted(first[i]) && isCounted(now) {
+				requests += max(0, now.Side(c).Requests-first[i].Side(c).Requests)
+				errors += max(0, now.Side(c).Errors-first[i].Side(c).Errors)
+			}
+		}
+		if errors == 0 {
+			break
+		}
+	}
+	return requests, errors
+}
+
+// VisitAsUser returns the response of each proxy that takes test requests, and has given one.
+func VisitAsUser(ctx context.Context, proxies []*traffic.Proxy, path string) []sitecheck.Response {
+	responses := make([]sitecheck.Response, len(proxies))
+	safe.Each("visit a site", proxies, safe.AllAtOnce, func(i int, x *traffic.Proxy) {
+		if x.Asks() {
+			responses[i], _ = x.Visit(ctx, "", path)
+		}
+	})
+	return slices.DeleteFunc(responses, func(r sitecheck.Response) bool { return r.Status == 0 })
+}

@@ -1,0 +1,152 @@
+package inplace
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"ringside/actions"
+	"ringside/actions/reading/record"
+	"ringside/actions/services"
+	"ringside/actions/services/gate"
+	"ringside/backends/docker"
+	"ringside/backends/fleet"
+	"ringside/backends/sitecheck"
+)
+
+func (p params) servingTest(s fleet.Service) gate.Serving {
+	return gate.Serving{Gate: s.Gate, SkipsHome: p.SkipsHome}
+}
+
+// homeWorkedIn reports whether "/" has worked in a release, or just before the change.
+func (p params) homeWorkedIn(now state, release string) bool {
+	recorded := now.Release(release)
+	return p.Live.HomeWorks() || now.Change.FrontPageAt != "" || (recorded != nil && recorded.HomeWorked)
+}
+
+// atItsPort returns a release for the test of serving, whether or not it is open. One without a port needs its own proxy.
+func (srv server) atItsPort(colour fleet.Colour) gate.Release {
+	read := func(ctx context.Context, path string) []sitecheck.Response {
+		var seen sitecheck.Response // no answer is a result too
+		if srv.service.Ports.Blue != 0 {
+			seen, _ = srv.visitWeb(ctx, colour, path)
+		} else {
+			seen, _ = srv.visitOwnProxy(ctx, path)
+		}
+		return []sitecheck.Response{seen}
+	}
+	return gate.Release{Read: read, Colour: colour}
+}
+
+// asUsersGetIt is atItsPort for an open release, which is asked through its proxies as far as they answer.
+func (srv server) asUsersGetIt(colour fleet.Colour) gate.Release {
+	atPort := srv.atItsPort(colour)
+	proxies := srv.world.Proxies(srv.service.Name)
+
+	read := func(ctx context.Context, path string) []sitecheck.Response {
+		if responses := gate.VisitAsUser(ctx, proxies, path); len(responses) > 0 {
+			return responses
+		}
+		if srv.service.OwnProxy.Part != "" {
+			if seen, _ := srv.visitOwnProxy(ctx, path); seen.Status != 0 {
+				return []sitecheck.Response{seen}
+			}
+		}
+		return atPort.Read(ctx, path)
+	}
+	return gate.Release{Read: read, Proxies: proxies, Colour: colour}
+}
+
+func hasJustStarted(context.Context) bool { return true }
+
+// findFault says how a release fails the users to whom it has just been opened, or returns "".
+func (l launch) findFault(ctx context.Context, now state) string {
+	release := l.asUsersGetIt(l.colour)
+	release.HomeWorked = l.plan.homeWorkedIn(now, l.release)
+	release.IsStarting = func(ctx context.Context) bool { return l.atItsPortAnswers(ctx) }
+	return l.plan.servingTest(l.service).Await(ctx, release).Fault()
+}
+
+// atItsPortAnswers is false if no request arrives, which more time will not change: the release has passed its gate.
+func (l launch) atItsPortAnswers(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, gate.PageLimit)
+	defer cancel()
+	return l.atItsPort(l.colour).Read(ctx, l.service.Gate.Path)[0].Status != 0
+}
+
+// judgeReturn decides whether a person's rollback opens the older release. failure is that of its gate, or nil.
+func (l launch) judgeReturn(ctx context.Context, pr actions.Progress, failure error) error {
+	live := l.plan.Live
+	if failure != nil {
+		if live.Fault() == "" || provesNothing(ctx, failure) || !l.atItsPortAnswers(ctx) {
+			return failure
+		}
+		pr.Log("warning: %v; users go back all the same, since %s fails too: %s", failure, l.plan.oldName(), live.Fault())
+		return nil
+	}
+	if !live.Serves() || actions.IsOverridden(ctx) {
+		return nil
+	}
+
+	why, err := l.whyStay(ctx, pr)
+	if err != nil || why == "" {
+		return err
+	}
+	return fmt.Errorf("%s cannot serve users: %s; to go back anyway, add --override", l.plan.newName(), why)
+}
+
+// whyStay compares the older release with what the plan has seen of the live one. Its pages may need the parts that let
+// users in. Those start early only if the data stays as it is, since a failed restore must be undone.
+func (l launch) whyStay(ctx context.Context, pr actions.Progress) (string, error) {
+	test := l.plan.servingTest(l.service)
+	older := l.atItsPort(l.colour)
+	older.HomeWorked = l.plan.Live.HomeWorks()
+	hasPort := l.service.Ports.Blue != 0
+	if hasPort && test.Test(ctx, older).Serves() {
+		return "", nil
+	}
+
+	if mayNeedLateParts := !hasPort || l.plan.hasLateApplication(l.service); mayNeedLateParts {
+		if l.plan.Restore != "" {
+			return "", nil
+		}
+		if err := l.journal.admitUsers(ctx, ""); err != nil {
+			return "", err
+		}
+		if err := l.composeUp(ctx, pr, func(m record.Member) bool { return m.Late }); err != nil {
+			return "", err
+		}
+	}
+	older.IsStarting = hasJustStarted
+	return gate.WhyStay(test.Await(ctx, older), l.plan.Live), ctx.Err()
+}
+
+// hasLateApplication reports whether a part other than the proxy starts only after the test.
+func (p params) hasLateApplication(s fleet.Service) bool {
+	return slices.ContainsFunc(p.Layout.Members, func(m record.Member) bool { return m.Late && m.Name != s.OwnProxy.Part })
+}
+
+// mayStay reports whether users can have the new release again, should the old one fail. It is asked before that
+// release stops. One that users have not had must have got past its jobs, and have no gate that says no.
+func (b *wayBack) mayStay(ctx context.Context, now state) bool {
+	isForcedBack := !b.hasFailed && actions.IsOverridden(ctx)
+	isReady := b.hasFailed && !b.plan.isRollback() && now.Change.Phase == record.Started && now.haveJobsSucceeded() && b.service.Gate.Command == nil
+	if isForcedBack || b.plan.Was.Run == "" || (!b.hadUsers && !isReady) {
+		return false
+	}
+
+	release := b.atItsPort(b.plan.To)
+	release.HomeWorked = b.plan.homeWorkedIn(now, b.plan.Will.Run)
+	release.Proxies = b.world.Proxies(b.service.Name)
+	found := b.plan.servingTest(b.service).Test(ctx, release)
+	return found.Serves() && (b.hadUsers || b.service.Gate.Accepts(found.Gate))
+}
+
+func (now state) haveJobsSucceeded() bool {
+	isUnfinished := func(c *docker.Container) bool {
+		return services.IsActive(c) || c.State != docker.Exited || c.ExitCode != 0
+	}
+	return !slices.ContainsFunc(now.membersOf(now.Change.To), func(m record.Member) bool {
+		return m.Job && !m.Late && slices.ContainsFunc(now.containersOf(m.Name), isUnfinished)
+	})
+}

@@ -1,0 +1,135 @@
+package command
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+// wayBackCompose is a site whose releases each fail on demand: "/" with /data/home-N, the worker with /data/worker-N.
+const wayBackCompose = `cat >compose.yaml <<'END'
+services:
+  web:
+    image: busybox
+    restart: always
+    stop_signal: SIGKILL
+    ports: ["8000:8000"]
+    volumes: ["data:/data"]
+    environment:
+      RELEASE: $RELEASE
+      PAGE: |
+        #!/bin/sh
+        if [ -e /data/home-$$RELEASE ]; then printf 'HTTP/1.0 500 Error\r\n\r\n'; else echo; echo "release $$RELEASE"; fi
+    command: sh -c 'mkdir -p /www/cgi-bin; cd /www; echo up >up; echo "$$PAGE" >cgi-bin/index.cgi; chmod +x cgi-bin/*; exec httpd -f -p 8000'
+  worker:
+    image: busybox
+    restart: "no"
+    stop_signal: SIGKILL
+    volumes: ["data:/data"]
+    command: sh -c 'until [ -e /data/worker-$RELEASE ]; do sleep 0.2; done; exit 1'
+volumes:
+  data:
+END`
+
+// wayBackSite is one server, on which each row of the table deploys two further releases.
+type wayBackSite struct {
+	bareServers
+	release *int
+}
+
+func (s wayBackSite) nextRelease(watch string) int {
+	*s.release++
+	s.shell(fmt.Sprintf("echo RELEASE=%d >.env; sed -i 's/verify: .*/verify: %s/' ringside.yaml", *s.release, watch))
+	return *s.release
+}
+
+// Promise (way back): Users end on a release that works whenever one does, and the verdict says what they get.
+func TestRealSiteOnEveryWayBack(t *testing.T) {
+	needsAllTests(t)
+	const deploy = "ringside deploy shop --swap --start-missing --yes --reason test"
+	const ended = "; echo exit $?"
+
+	for _, strategy := range []string{"blue-green", "in-place"} {
+		t.Run(strategy, func(t *testing.T) {
+			b := startShape(t, "ghost")
+			b.shell("rm -r ./*; echo RELEASE=0 >.env; " + wayBackCompose)
+			b.initShape("--strategy " + strategy)
+			b.shell(`sed -i 's|path: /[a-z]*|path: /up|' ringside.yaml; grep -q 'path: /up' ringside.yaml || echo '    gate: {path: /up}' >>ringside.yaml`)
+			release := 0
+
+			for _, way := range []string{"automatic", "by a person", "after a kill", "its run, after a kill"} {
+				for _, row := range []struct {
+					name               string
+					oldHome, newHome   bool // they fail
+					worker             bool
+					staysOnNew, isDown bool
+				}{
+					{name: "the old home page fails", oldHome: true, worker: way == "automatic", staysOnNew: true},
+					{name: "the new worker fails", worker: true},
+					{name: "both fail", oldHome: true, newHome: true, worker: true, isDown: true},
+					{name: "neither fails", staysOnNew: way == "automatic"},
+				} {
+					t.Run(way+"/"+row.name, func(t *testing.T) {
+						s := wayBackSite{b, &release}
+						s.TB = t
+						old := s.nextRelease("1s")
+						s.shell(deploy) // whatever the last row has left
+
+						watch := "8s"
+						if way == "by a person" {
+							watch = "1s"
+						}
+						next := s.nextRelease(watch)
+						faults := "none"
+						for file, isWanted := range map[string]bool{fmt.Sprint("home-", old): row.oldHome, fmt.Sprint("home-", next): row.newHome} {
+							if isWanted {
+								faults += " " + file
+							}
+						}
+						if row.worker {
+							faults += fmt.Sprint(" worker-", next)
+						}
+						breakIt := "ssh ops@server 'docker run --rm -v shop_data:/data -w /data busybox touch " + faults + "'"
+						inWatch := fmt.Sprintf(`%s >../log 2>&1 & pid=$!
+until curl -ks https://shop.example/ | grep -qx 'release %d'; do kill -0 $pid || { cat ../log; exit 1; }; sleep 0.2; done; sleep 3; `, deploy, next)
+						const kill = "exec 2>/dev/null; kill -9 $pid; wait; exec 2>&1; sed -i 's/verify: .*/verify: 1s/' ringside.yaml; "
+						const killedRun = `$(ringside runs list -o json | grep -om1 '"id": *"[^"]*' | head -n 1 | cut -d'"' -f4)`
+
+						said := s.shell(map[string]string{
+							"automatic":             inWatch + breakIt + "; wait $pid" + ended + " >>../log; cat ../log",
+							"by a person":           deploy + " >../log && " + breakIt + " && ringside rollback shop --yes --reason test" + ended,
+							"after a kill":          inWatch + kill + breakIt + "; ringside rollback shop --yes --reason test" + ended,
+							"its run, after a kill": inWatch + kill + breakIt + "; ringside runs rollback " + killedRun + " --yes --reason test" + ended,
+						}[way])
+						t.Log(said)
+
+						want := fmt.Sprintf("release %d\n200", old)
+						if row.staysOnNew {
+							want = fmt.Sprintf("release %d\n200", next)
+						} else if row.isDown {
+							want = "500"
+						}
+						if got := s.shell("curl -ks -w '%{http_code}' https://shop.example/"); got != want {
+							t.Errorf("a visitor gets %q, want %q", got, want)
+						}
+
+						isFine := !row.oldHome && (way != "automatic" || !row.worker)
+						if got := strings.HasSuffix(said, "exit 0"); got != isFine {
+							t.Errorf("exit 0 is %t, want %t", got, isFine)
+						}
+						if got := strings.Contains(said, "GET / returns 500"); got != row.oldHome {
+							t.Errorf("the verdict names the home page: %t, want %t", got, row.oldHome)
+						}
+						isBlocked := strings.HasSuffix(said, "exit 4")
+						if got, want := strings.Contains(said, "NOT ROLLED BACK") || isBlocked, row.oldHome && row.staysOnNew; got != want {
+							t.Errorf("the verdict says that users stay: %t, want %t", got, want)
+						}
+						if strategy == "in-place" && row.isDown {
+							s.expect("ringside status || true", "--with-data")
+						}
+					})
+				}
+			}
+		})
+	}
+}
