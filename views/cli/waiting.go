@@ -53,11 +53,16 @@ func (w *WaitLines) Next(rec actions.RunRecord, now time.Time) string {
 		return ""
 	}
 	w.told = now
+	verb, name := string(actions.Running), oldest.Name
+	if oldest.Undoing {
+		verb = "undoing"
+		name = "undoing: " + name
+	}
 	if w.isCut && oldest.Saw != "" && oldest.Unit != "bytes" {
-		return fmt.Sprintf("waiting %s: %s (%s)", kit.Age(now.Sub(oldest.Started)), oldest.Saw, oldest.Name)
+		return fmt.Sprintf("waiting %s: %s (%s)", kit.Age(now.Sub(oldest.Started)), oldest.Saw, name)
 	}
 
-	line := fmt.Sprintf("%-9s %s  %s", actions.Running, oldest.Name, kit.Age(now.Sub(oldest.Started)))
+	line := fmt.Sprintf("%-9s %s  %s", verb, oldest.Name, kit.Age(now.Sub(oldest.Started)))
 	if running > 1 {
 		line += fmt.Sprintf(" (and %d more)", running-1)
 	}

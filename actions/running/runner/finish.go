@@ -93,6 +93,8 @@ func (x *run) outcome(todo int) ending {
 	switch {
 	case x.undo:
 		end.status = actions.RolledBack
+	case verdict.HasKeptUsers(&x.rec):
+		so = "NOT ROLLED BACK: the previous release cannot serve users, so they stay. Deploy a fix."
 	case len(x.standing) > 0:
 		so = "Could not roll back automatically: " + named(x.standing) + ". " + so
 	case x.returned:

@@ -12,12 +12,24 @@ import (
 // NoteReturnedTo is on a step that has taken users back from another run's release. It names the one that they have now.
 const NoteReturnedTo = "returned-to"
 
-// NoteMeasuredUsers holds a service, the release that its users have after the last step, and how that fails, if it does.
+// NoteMeasuredUsers holds a service, the release that its users have after the last step, and how that fails.
+// Without a fault, they have stayed there because the release before it fails.
 const NoteMeasuredUsers = "users"
 
-// NoteUsers returns the notes with which a run that has ended early says what it has measured. fault may be "".
-func NoteUsers(service, release, fault string) actions.Notes {
+// NoteUsersFail returns the notes of a run that leaves users on a release that does not serve them.
+func NoteUsersFail(service, release, fault string) actions.Notes {
 	return actions.Notes{NoteMeasuredUsers: {service, release, fault}}
+}
+
+// NoteUsersStay returns the notes of a way back that leaves users where they are, since only that release serves them.
+func NoteUsersStay(service, release string) actions.Notes { return NoteUsersFail(service, release, "") }
+
+// HasKeptUsers reports whether a run has not gone back, for the sake of its users.
+func HasKeptUsers(r *actions.RunRecord) bool {
+	return slices.ContainsFunc(r.Steps, func(s actions.StepRecord) bool {
+		users := s.Notes[NoteMeasuredUsers]
+		return len(users) == 3 && users[2] == ""
+	})
 }
 
 // FindUsersFault returns how the release fails on which a run has left users, or "".
@@ -55,7 +67,7 @@ func describeUsers(r *actions.RunRecord) (lines []string) {
 		case j.fault != "":
 			where = fmt.Sprintf("are on %s, which does not work: %s", cmp.Or(j.measured, "a release"), j.fault)
 		case j.measured != "":
-			where = "are on " + j.measured
+			where = "stay on " + j.measured + ", since the release before it cannot serve them"
 		case j.planned.Headless, j.to == "" && !hasFailedToPrepare:
 			continue
 		case r.WasOvertaken():
@@ -104,7 +116,7 @@ func traceJourneys(r *actions.RunRecord) map[string]journey {
 		if users := s.Notes[NoteMeasuredUsers]; len(users) == 3 {
 			j := journeys[users[0]]
 			j.measured = users[1]
-			j.fault = users[2]
+			j.fault = cmp.Or(j.fault, users[2])
 			journeys[users[0]] = j
 		}
 	}

@@ -11,7 +11,7 @@ import (
 // ContinuingHelps reports whether a stopped run may get further in its direction, once the cause is fixed.
 func ContinuingHelps(r *actions.RunRecord) bool {
 	cannotResume := r.HasOtherVersion() && !r.Back
-	if cannotResume || hasLostItsService(r) {
+	if cannotResume || hasLostItsService(r) || HasKeptUsers(r) {
 		return false
 	}
 
@@ -47,7 +47,7 @@ func UndoingHelps(r *actions.RunRecord) bool {
 	if r.Back || !slices.ContainsFunc(r.Steps, isRestorable) || hasMovedForGood(r) || hasLostItsService(r) {
 		return false
 	}
-	if HasChangedNothing(r) {
+	if HasChangedNothing(r) || HasKeptUsers(r) {
 		return false
 	}
 

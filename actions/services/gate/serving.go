@@ -88,8 +88,10 @@ func (r Result) Fault() string {
 
 // WhyStay returns how the old release fails, if the live one passes. In any other case users go back, and it returns "".
 func WhyStay(old, live Result) string {
-	old.HomeWorked = old.HomeWorked || live.HomeWorks()
-	live.HomeWorked = live.HomeWorked || old.HomeWorks()
+	homeWorked := old.HomeWorked || live.HomeWorked || old.HomeWorks() || live.HomeWorks()
+	old.HomeWorked = homeWorked
+	live.HomeWorked = homeWorked
+
 	switch {
 	case !live.Serves():
 		return ""
@@ -101,9 +103,7 @@ func WhyStay(old, live Result) string {
 
 // Test tests a release as it is now.
 func (t Serving) Test(ctx context.Context, r Release) Result {
-	var counting safe.Group
-	var requests, errors int64
-	counting.Go("count the users of "+string(r.Colour), func() { requests, errors = countUsers(ctx, r.Proxies, r.Colour) })
+	requests, errors := countUsers(ctx, r.Proxies, r.Colour) // first, since a proxy counts the test's own requests too
 
 	result := t.ask(ctx, r)
 	for tries := 1; tries < servingTries && (fails(result.Gate) || result.HomeFails()); tries++ {
@@ -115,7 +115,6 @@ func (t Serving) Test(ctx context.Context, r Release) Result {
 		result.Home = bestStatus(result.Home, again.Home)
 	}
 
-	counting.Wait()
 	result.requests = requests
 	result.errors = errors
 	return result

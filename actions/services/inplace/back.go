@@ -37,7 +37,6 @@ type wayBack struct {
 	hasGoneBack bool   // or has tried to
 	restored    string // where users are after that
 	fault       string // how the old release fails them
-	hasStayed   bool   // they have the new release again, since only that one serves them
 
 	// What an attempt has found or done before it lost its connection.
 	hadUsers, hasRestored bool
@@ -76,6 +75,7 @@ func (srv server) adviseWithData(err error) error {
 
 // goBack undoes a change from any phase. The data goes back only if no user can have written to it.
 func (b *wayBack) goBack(ctx context.Context, pr actions.Progress) error {
+	b.spendEngineReserve(ctx, pr)
 	b.hasGoneBack = true
 	b.launcher.visitor.isWayBack = true
 	now, err := b.read(ctx)
@@ -178,8 +178,8 @@ func (b *wayBack) recordFault(ctx context.Context) error {
 
 // stay ends a way back that has given users the new release again. why is how the old one has failed.
 func (b *wayBack) stay(ctx context.Context, pr actions.Progress, why error, change record.Change) error {
-	b.hasStayed = true
 	b.fault = ""
+	pr.Note(verdict.NoteUsersStay(b.service.Name, b.plan.newName()))
 
 	err := services.NotRolledBack(b.plan.newName(), b.plan.oldName(), why.Error())
 	if change.Saved != "" {
@@ -193,10 +193,8 @@ func (b *wayBack) stay(ctx context.Context, pr actions.Progress, why error, chan
 // reportUsers tells the verdict of a run that has ended early what its users get.
 func (b *wayBack) reportUsers(ctx context.Context, pr actions.Progress) string {
 	switch {
-	case b.hasStayed:
-		pr.Note(verdict.NoteUsers(b.service.Name, b.plan.newName(), ""))
 	case b.fault != "":
-		pr.Note(verdict.NoteUsers(b.service.Name, b.plan.oldName(), b.fault))
+		pr.Note(verdict.NoteUsersFail(b.service.Name, b.plan.oldName(), b.fault))
 	case b.plan.isRollback() && !b.hasGoneBack:
 		b.reportFailedRollback(ctx, pr)
 	}
@@ -215,7 +213,7 @@ func (b *wayBack) reportFailedRollback(ctx context.Context, pr actions.Progress)
 	if b.fault = b.plan.servingTest(b.service).Test(ctx, release).Fault(); b.fault == "" {
 		return
 	}
-	pr.Note(verdict.NoteUsers(b.service.Name, b.plan.newName(), b.fault))
+	pr.Note(verdict.NoteUsersFail(b.service.Name, b.plan.newName(), b.fault))
 	if err := b.recordFault(ctx); err != nil {
 		pr.Log("warning: cannot record that the site does not work: %v", err)
 	}
@@ -373,6 +371,7 @@ func (b *wayBack) describeReturn(change record.Change, hasStarted, restored bool
 // abandon is goBack before a further release, which an old one that does not start must not hold up.
 // downSince is zero if the site is open again.
 func (b *wayBack) abandon(ctx context.Context, pr actions.Progress, now state) (downSince time.Time, _ error) {
+	b.spendEngineReserve(ctx, pr)
 	saved := now.findCopyToRestore(b.service)
 	if err := b.stopNewRelease(ctx, pr, now, saved); err != nil {
 		return downSince, err

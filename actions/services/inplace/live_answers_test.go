@@ -55,6 +55,7 @@ func TestAnUnwatchedReleaseExcusesNoBrokenHomePage(t *testing.T) {
 		p.env.Fleet.NoProbes = c.noProbes
 		p.now.Change.FrontPageAt = c.workedAt
 		p.plan.Unfinished = c.ends
+		p.service.Ports.Blue = 7001
 
 		p.inheritFrontPage()
 		if isWatched := p.plan.FrontAt != ""; isWatched != c.mustWork || p.plan.AsksFront != c.mustWork {

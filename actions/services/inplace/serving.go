@@ -7,7 +7,6 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/reading/record"
-	"ringside/actions/services"
 	"ringside/actions/services/gate"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -63,12 +62,12 @@ func hasJustStarted(context.Context) bool { return true }
 func (l launch) findFault(ctx context.Context, now state) string {
 	release := l.asUsersGetIt(l.colour)
 	release.HomeWorked = l.plan.homeWorkedIn(now, l.release)
-	release.IsStarting = func(ctx context.Context) bool { return l.atItsPortAnswers(ctx) }
+	release.IsStarting = l.answers
 	return l.plan.servingTest(l.service).Await(ctx, release).Fault()
 }
 
-// atItsPortAnswers is false if no request arrives, which more time will not change: the release has passed its gate.
-func (l launch) atItsPortAnswers(ctx context.Context) bool {
+// answers is false if no request arrives, which more time will not change: the release has passed its gate.
+func (l launch) answers(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, gate.PageLimit)
 	defer cancel()
 	return l.atItsPort(l.colour).Read(ctx, l.service.Gate.Path)[0].Status != 0
@@ -78,7 +77,7 @@ func (l launch) atItsPortAnswers(ctx context.Context) bool {
 func (l launch) judgeReturn(ctx context.Context, pr actions.Progress, failure error) error {
 	live := l.plan.Live
 	if failure != nil {
-		if live.Fault() == "" || provesNothing(ctx, failure) || !l.atItsPortAnswers(ctx) {
+		if live.Fault() == "" || provesNothing(ctx, failure) || !l.answers(ctx) {
 			return failure
 		}
 		pr.Log("warning: %v; users go back all the same, since %s fails too: %s", failure, l.plan.oldName(), live.Fault())
@@ -144,7 +143,7 @@ func (b *wayBack) mayStay(ctx context.Context, now state) bool {
 
 func (now state) haveJobsSucceeded() bool {
 	isUnfinished := func(c *docker.Container) bool {
-		return services.IsActive(c) || c.State != docker.Exited || c.ExitCode != 0
+		return c.State != docker.Exited || c.ExitCode != 0
 	}
 	return !slices.ContainsFunc(now.membersOf(now.Change.To), func(m record.Member) bool {
 		return m.Job && !m.Late && slices.ContainsFunc(now.containersOf(m.Name), isUnfinished)

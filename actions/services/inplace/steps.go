@@ -14,6 +14,7 @@ import (
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
 	"ringside/actions/services/backup"
+	"ringside/actions/services/deploy"
 	"ringside/actions/services/lock"
 	"ringside/actions/services/swap"
 	"ringside/backends/base/human"
@@ -83,6 +84,9 @@ func (r *run) buildPlan(env *actions.Env) (*actions.Plan, error) {
 	services.Outline(plan, m)
 	if r.plan.onlyAccepts() {
 		plan.Moves = nil
+	}
+	if r.plan.Kind == deployID && r.plan.Was.Run != "" && r.plan.Unfinished == nil {
+		deploy.WatchUntil(stepClose, env, r.world, r.service, r.plan.From, plan)
 	}
 	runsJobs := r.plan.movesUsers() && !r.plan.isRollback() && !r.plan.SkipJobs
 	if runsJobs {

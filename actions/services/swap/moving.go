@@ -12,6 +12,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/planning/livestate"
 	"ringside/actions/reading/deployed"
+	"ringside/actions/running/verdict"
 	"ringside/actions/services"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/safe"
@@ -140,6 +141,7 @@ func (m *moving) switchStep(x *traffic.Proxy) actions.Step {
 		Undo: func(ctx context.Context, pr actions.Progress) error {
 			if silent == nil {
 				if err := m.worseOff(ctx, x); err != nil {
+					pr.Note(verdict.NoteUsersStay(m.s.Name, m.p.Will.Name()))
 					return actions.NothingDone(err)
 				}
 			}

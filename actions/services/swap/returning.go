@@ -113,13 +113,12 @@ func (p Params) reportUsers(ctx context.Context, pr actions.Progress, w services
 	}
 	result := p.testAsUser(ctx, w, s, live[0], proxies)
 	fault := result.Fault()
-	if fault != "" || live[0] == p.To {
-		pr.Note(verdict.NoteUsers(s.Name, release.Name(), fault))
-	}
-
 	switch {
 	case fault != "":
+		pr.Note(verdict.NoteUsersFail(s.Name, release.Name(), fault))
 		return fmt.Sprintf("The site does not work on %s: %s.", labelled(live[0], release), fault)
+	case result.HomeFails():
+		return describeHomeFailure(s, result.Home)
 	case !result.Serves():
 		return fmt.Sprintf("Not checked whether %s serves users: no request from here gets an answer.", live[0])
 	}

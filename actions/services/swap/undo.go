@@ -2,7 +2,6 @@ package swap
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
@@ -48,7 +47,7 @@ func (m *moving) worseOff(ctx context.Context, x *traffic.Proxy) error {
 		m.seen = services.Look(ctx, services.Without{World: m.World, Silent: m.p.Proxies, Deaf: m.p.Deaf}, m.s)
 	})
 	stay := func(why string) error {
-		return fmt.Errorf("%w. Deploy a good release", services.NotRolledBack(labelled(m.p.To, m.p.Will), labelled(m.p.From, m.p.Was), why))
+		return services.NotRolledBack(labelled(m.p.To, m.p.Will), labelled(m.p.From, m.p.Was), why)
 	}
 	if stopped(m.seen.Colour(m.p.To)) {
 		return nil

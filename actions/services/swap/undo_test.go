@@ -84,7 +84,7 @@ func TestFailedWatchWithDeadOldColour(t *testing.T) {
 		}
 	})
 	rec := r.act(t, "service.deploy", argsOf("service.deploy"))
-	if rec.Status != actions.Failed || on(l) != "green green" || !strings.Contains(rec.Error, "Could not roll back automatically") ||
+	if rec.Status != actions.Failed || on(l) != "green green" || !strings.Contains(rec.Error, "NOT ROLLED BACK") ||
 		!strings.Contains(steps(rec), "users stay on green") {
 		t.Errorf("%s: %s; users are on %s\n%s", rec.Status, rec.Error, on(l), steps(rec))
 	}
