@@ -23,7 +23,7 @@ const (
 
 	servingTries = 3 // so that a page which fails now and then does not count
 	servingPace  = 100 * time.Millisecond
-	homeWarmUp   = 10 * time.Second // for a release that has started, but gives 500 at "/"
+	homeWarmUp   = 5 * time.Second // for a release that has started, but gives 500 at "/"
 )
 
 // Serving is the test of whether a release serves users: the gate's page, "/" if that has worked before,

@@ -60,7 +60,7 @@ func TestAStartingReleaseGetsItsTime(t *testing.T) {
 	}{
 		"it starts":                   {takes: 40 * time.Second},
 		"it takes too long":           {takes: 2 * time.Minute, stays: true},
-		"its home page warms up":      {meanwhile: [2]int{200, 500}, takes: 5 * time.Second},
+		"its home page warms up":      {meanwhile: [2]int{200, 500}, takes: 3 * time.Second},
 		"its home page keeps failing": {meanwhile: [2]int{200, 500}, takes: 40 * time.Second, stays: true},
 	} {
 		synctest.Test(t, func(t *testing.T) {
