@@ -212,7 +212,7 @@ func TestRealSiteInPlaceWithoutRoom(t *testing.T) {
 	before := b.onServer(leaveFree("/srv/ringside", 20) + "; " + starts)
 	b.setVersion(1)
 	b.expect("! ringside deploy shop --swap --yes --accept compose/older", "add --without-saving")
-	b.expect("! ringside rollback shop --with-data --yes --reason test", "add data/no-room to --accept")
+	b.expect("! ringside rollback shop --with-data --yes --reason test --accept data/restored", "add data/no-room to --accept")
 	b.expectOnServer(starts, before)
 
 	b.addRow()
