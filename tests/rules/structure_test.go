@@ -54,6 +54,7 @@ var readsWords = map[string]string{
 	"actions/containers/proxies/examine.go":  "those of a proxy's test",
 	"actions/containers/update_listeners.go": "the kernel's",
 	"actions/problem/failed_parts.go":        "that of a stored problem, which has its parts nowhere else",
+	"actions/services/inplace/reserve.go":    "the kernel's",
 	"views/command/command.go":               "cobra's",
 	"views/console/evidence.go":              "those of a program on a host",
 	"views/console/find.go":                  "any: it is a search for people",

@@ -2,6 +2,7 @@ package command
 
 import "testing"
 
+// Promise (way back): A deploy in place stops nothing until the disk space for its way back is set aside.
 func TestRealSiteInPlaceGoesBackWithoutFreeSpace(t *testing.T) {
 	needsAllTests(t)
 	b := startBareServers(t, 1)

@@ -11,6 +11,8 @@ import (
 )
 
 // Each of seven earlier backups, and the new one, takes 10 of a disk of 200.
+//
+// Promise (data): The newest three backups are never deleted to make room, nor is one that a rule under `keep` keeps.
 func TestOnlyWhatItsAgeHasKeptGivesWay(t *testing.T) {
 	const earlier = 7
 	week := fleet.Keep{Days: 7}
