@@ -162,22 +162,43 @@ func shrank(before, after int) bool {
 	return before > 0 && after == 0 || before-after > max(2, before/10)
 }
 
+// maxOutput is the most that an inventory program may print. Tests lower it.
+var maxOutput = 256 << 20
+
+// stoppingOutput ends a program that prints too much. The failed write also closes the pipe for its children.
+type stoppingOutput struct {
+	*bound.Output
+	stop context.CancelFunc
+}
+
+func (o stoppingOutput) Write(p []byte) (int, error) {
+	n, _ := o.Output.Write(p) // it never fails
+	_, overflow := o.All()
+	if overflow != nil {
+		o.stop()
+	}
+	return n, overflow
+}
+
 func (s *source) run(ctx context.Context) (*List, error) {
 	ctx, cancel := bound.Within(ctx, Limit)
 	defer cancel()
-	out, stderr := bound.NewOutput(256<<20), bound.NewOutput(16<<10)
-	cmd := proc.Command(ctx, s.from.Command[0], s.from.Command[1:]...)
+	running, stop := context.WithCancel(ctx)
+	defer stop()
+	out, stderr := stoppingOutput{bound.NewOutput(maxOutput), stop}, bound.NewOutput(16<<10)
+	cmd := proc.Command(running, s.from.Command[0], s.from.Command[1:]...)
 	cmd.Dir, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = s.dir, out, stderr, 15*time.Second
 	l := &List{At: time.Now()}
-	if err := cmd.Run(); ctx.Err() != nil {
+	err := cmd.Run()
+	text, overflow := out.All()
+	switch {
+	case overflow != nil:
+		return nil, overflow
+	case ctx.Err() != nil:
 		return nil, errors.New("it did not finish in time")
-	} else if err != nil {
+	case err != nil:
 		said := strings.TrimSpace(sanitize.Lines(stderr.String()))
 		return nil, errors.New(cmp.Or(said[strings.LastIndexByte(said, '\n')+1:], sanitize.Line(err.Error())))
-	}
-	text, err := out.All()
-	if err != nil {
-		return nil, err
 	}
 	members, err := parse(text)
 	if err != nil {

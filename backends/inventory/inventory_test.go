@@ -183,3 +183,13 @@ d ansible_host="{{ undefined_address | lower }}"
 		t.Errorf("got\n%swant\n%s", got, want)
 	}
 }
+
+func TestAnEndlessProgramIsEndedAtTheLimit(t *testing.T) {
+	defer func(was int) { maxOutput = was }(maxOutput)
+	maxOutput = 1 << 20
+
+	s := source{from: fleet.HostsFrom{Command: []string{"sh", "-c", "yes; yes"}}}
+	if _, err := s.run(t.Context()); err == nil || !strings.Contains(err.Error(), "prints") {
+		t.Errorf("got %v, want that it prints too much", err)
+	}
+}
