@@ -20,8 +20,8 @@ func describeClock(c survey.Clock) survey.Finding {
 		Kind:   survey.KindClock,
 		Key:    "off",
 		Level:  survey.Warning,
-		Text:   "its clock is " + describeOffset(c.Ahead),
-		Detail: "compared with this machine's; certificates, logins and timers may fail",
+		Text:   "its clock and this machine's differ by " + human.About(c.Ahead.Abs()),
+		Detail: "the host is " + describeOffset(c.Ahead) + "; certificates, logins and timers may fail",
 		Do:     "check the time sync on both, with timedatectl",
 	}
 }

@@ -68,8 +68,8 @@ func TestClocksKillsAndDroppedServers(t *testing.T) {
 	var well survey.Carried
 
 	for name, c := range map[string]struct{ got, want string }{
-		"one clock":                 {findProblems(nil, nil, ahead(0), ahead(-10*time.Minute)), "warning web2: its clock is 10 min behind"},
-		"the only clock":            {findProblems(nil, nil, ahead(time.Hour)), "warning web1: its clock is 1 h ahead"},
+		"one clock":                 {findProblems(nil, nil, ahead(0), ahead(-10*time.Minute)), "warning web2: its clock and this machine's differ by 10 min"},
+		"the only clock":            {findProblems(nil, nil, ahead(time.Hour)), "warning web1: its clock and this machine's differ by 1 h"},
 		"all clocks":                {findProblems(nil, nil, ahead(time.Hour), ahead(time.Hour)), "warning " + machine + ": this machine's clock is 1 h behind"},
 		"a daemon":                  {findProblems(engine, nil, killed("java", "")), "warning web1: out of memory: the kernel killed java"},
 		"a container that says so":  {findProblems(engine, nil, killed("node", "dead")), ""},
