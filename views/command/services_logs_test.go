@@ -3,9 +3,12 @@ package command
 import (
 	"os"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
+	"ringside/backends/fleet"
+	"ringside/backends/lab"
 	"ringside/views/cli"
 )
 
@@ -46,5 +49,27 @@ func TestServiceLogFollowsASwap(t *testing.T) {
 	signals <- os.Interrupt
 	if code := <-done; code != cli.ExitCancelled {
 		t.Errorf("exit %d, want %d", code, cli.ExitCancelled)
+	}
+}
+
+func TestLogsCountFromTheEnginesClock(t *testing.T) {
+	t.Parallel()
+	var behind atomic.Int64
+	behind.Store(int64(3 * time.Hour))
+	b := startBench(t, lab.Options{
+		Now: func() time.Time { return time.Now().Add(-time.Duration(behind.Load())) },
+		Engines: []lab.EngineOptions{{Name: "prod", Containers: []lab.ContainerSpec{
+			{Name: "web-blue", Image: "team/web:1", Labels: map[string]string{fleet.LabelService: "web", fleet.LabelColour: "blue"}}}}},
+		Services: []lab.ServiceOptions{{Name: "web", Engines: []string{"prod"}, Image: "team/web"}},
+	})
+	b.lab.Engine("prod").Log("web-blue", "stdout", "an hour ago")
+	behind.Store(int64(2 * time.Hour))
+	b.lab.Engine("prod").Log("web-blue", "stdout", "just now")
+
+	for _, command := range [][]string{{"services", "logs", "web"}, {"containers", "logs", "prod/web-blue"}} {
+		got := b.run(t, append(command, "--since", "10m")...)
+		if !strings.Contains(got.out, "just now") || strings.Contains(got.out, "an hour ago") {
+			t.Errorf("%v: got %+v, want only the line of the engine's last 10 minutes", command, got)
+		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"ringside/backends/base/bound"
 	"ringside/backends/base/human"
 	"ringside/backends/base/safe"
 	"ringside/backends/docker"
@@ -24,7 +25,7 @@ type Options struct {
 	tail               int
 	since, until       string
 
-	from docker.LogOptions // set by Check
+	began time.Time // set by Check
 }
 
 // logRow is one log line. With --output json each row is an object on its own line, so that
@@ -53,13 +54,42 @@ func (o *Options) Check(a *cli.App) (err error) {
 	if a.Flags.Output == "yaml" {
 		return cli.Usagef("logs cannot be printed as YAML; use text or --output json")
 	}
-	o.from, err = o.window(time.Now())
+	o.began = time.Now()
+	_, err = o.window(o.began)
 	return err
+}
+
+// clockLimit is how long an engine may take to tell its time.
+const clockLimit = 5 * time.Second
+
+// onEngine returns a time of this machine by an engine's clock, which dates the lines of its logs.
+func onEngine(ctx context.Context, a *cli.App, engine string, t time.Time) time.Time {
+	e, isKnown := a.Engine(engine)
+	if !isKnown {
+		return t
+	}
+	if _, isRead := e.KnownClockAhead(); !isRead {
+		ctx, cancel := bound.Silence(ctx, clockLimit)
+		defer cancel()
+		_, _ = e.Now(ctx) // reading the log reports an engine that does not answer
+	}
+	ahead, _ := e.KnownClockAhead()
+	return t.Add(ahead)
+}
+
+// windowOn returns the range to read on one engine. Durations count back from that engine's clock.
+func (o *Options) windowOn(ctx context.Context, a *cli.App, engine string) docker.LogOptions {
+	now := o.began
+	if o.since != "" || o.until != "" || o.tail == 0 {
+		now = onEngine(ctx, a, engine, now)
+	}
+	window, _ := o.window(now) // Check has reported any error
+	return window
 }
 
 // Print prints the logs of some containers.
 func (o *Options) Print(ctx context.Context, a *cli.App, containers []*docker.Container) error {
-	err := printMerged(ctx, a, containers, o.from, o)
+	err := printMerged(ctx, a, containers, o)
 	if ctx.Err() != nil && o.follow { // ctrl-c is the normal way to stop following
 		return cli.ExitQuietly(cli.ExitCancelled)
 	}
@@ -109,23 +139,26 @@ type tail struct {
 	lines chan docker.LogLine
 	err   error // read after lines is closed
 	last  time.Time
+
+	window docker.LogOptions // by its engine's clock
 }
 
 // printMerged prints the existing lines in time order and then, if following, new lines as
 // they arrive.
-func printMerged(ctx context.Context, a *cli.App, picked []*docker.Container, o docker.LogOptions, flags *Options) error {
+func printMerged(ctx context.Context, a *cli.App, picked []*docker.Container, flags *Options) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	names := cli.Titles(picked)
 	var tails []*tail
 	for i, c := range picked {
-		tails = append(tails, &tail{c: c, name: names[i], last: o.Since})
+		window := flags.windowOn(ctx, a, c.Engine)
+		tails = append(tails, &tail{c: c, name: names[i], window: window, last: window.Since})
 	}
 	show := func(t *tail, l docker.LogLine) error { return logLine(a, t, l, len(tails) > 1, flags.timestamps) }
 	if len(tails) == 1 {
-		o.Follow = flags.follow
 		t := tails[0]
-		readLog(ctx, a, t, o)
+		t.window.Follow = flags.follow
+		readLog(ctx, a, t, t.window)
 		for l := range t.lines {
 			if err := show(t, l); err != nil {
 				return err
@@ -134,7 +167,7 @@ func printMerged(ctx context.Context, a *cli.App, picked []*docker.Container, o 
 		return t.err
 	}
 	for _, t := range tails {
-		readLog(ctx, a, t, o)
+		readLog(ctx, a, t, t.window)
 	}
 	err := merge(tails, show)
 	if err != nil || !flags.follow {
@@ -145,7 +178,7 @@ func printMerged(ctx context.Context, a *cli.App, picked []*docker.Container, o 
 		if !from.IsZero() {
 			from = from.Add(time.Nanosecond) // since is inclusive
 		}
-		readLog(ctx, a, t, docker.LogOptions{Since: from, Until: o.Until, Follow: true})
+		readLog(ctx, a, t, docker.LogOptions{Since: from, Until: t.window.Until, Follow: true})
 	}
 	return live(ctx, a, tails, show)
 }

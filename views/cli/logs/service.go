@@ -52,8 +52,9 @@ func (o *Options) PrintService(ctx context.Context, a *cli.App, s fleet.Service,
 	f := &following{a: a, options: o, fail: cancel, tails: map[string]*tail{}}
 	var tails []*tail
 	for _, c := range containers {
-		tails = append(tails, f.tailOf(c, o.from.Since))
-		readLog(ctx, a, f.tails[c.ID], o.from)
+		t := f.addTail(ctx, c)
+		tails = append(tails, t)
+		readLog(ctx, a, t, t.window)
 	}
 	if err := merge(tails, f.show); err != nil || !o.follow {
 		return cmp.Or(err, cli.ExitQuietly(code))
@@ -71,10 +72,16 @@ type following struct {
 	printing sync.Mutex
 }
 
-// tailOf returns a container's stream. One that is new starts at the given time.
-func (f *following) tailOf(c *docker.Container, since time.Time) *tail {
+func (f *following) addTail(ctx context.Context, c *docker.Container) *tail {
+	window := f.options.windowOn(ctx, f.a, c.Engine)
+	f.tails[c.ID] = &tail{c: c, name: c.Engine + "/" + fleet.Spoken(c.Name), window: window, last: window.Since}
+	return f.tails[c.ID]
+}
+
+// tailOf returns a container's stream. One that is new starts at the given time of this machine.
+func (f *following) tailOf(ctx context.Context, c *docker.Container, since time.Time) *tail {
 	if f.tails[c.ID] == nil {
-		f.tails[c.ID] = &tail{c: c, name: c.Engine + "/" + fleet.Spoken(c.Name), last: since}
+		f.addTail(ctx, c).last = onEngine(ctx, f.a, c.Engine, since)
 	}
 	return f.tails[c.ID]
 }
@@ -105,11 +112,12 @@ func (f *following) follow(ctx context.Context, st deployed.Service, roles []str
 	defer stopAll()
 
 	readers, live, began := map[string]*reader{}, st.LiveWhereRead(), time.Now()
-	for until := f.options.from.Until; until.IsZero() || time.Now().Before(until); {
+	window, _ := f.options.window(f.options.began) // Check has reported any error
+	for until := window.Until; until.IsZero() || time.Now().Before(until); {
 		containers, _ := findContainers(ctx, f.a, st, roles) // a part may be missing while it is replaced
 		for _, c := range containers {
 			if r := readers[c.ID]; r == nil || r.ended.Load() && c.State == docker.Running {
-				readers[c.ID] = f.read(reading, &all, f.tailOf(c, began))
+				readers[c.ID] = f.read(reading, &all, f.tailOf(ctx, c, began))
 			}
 			readers[c.ID].wanted = time.Now()
 		}
@@ -141,7 +149,7 @@ type writeError struct{ error }
 // read follows a container's log from where its last reader ended.
 func (f *following) read(ctx context.Context, all *safe.Group, t *tail) *reader {
 	ctx, stop := context.WithCancel(ctx)
-	r, o := &reader{stop: stop}, docker.LogOptions{Follow: true, Until: f.options.from.Until}
+	r, o := &reader{stop: stop}, docker.LogOptions{Follow: true, Until: t.window.Until}
 	if !t.last.IsZero() {
 		o.Since = t.last.Add(time.Nanosecond)
 	}
