@@ -9,6 +9,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/custom"
+	"ringside/actions/planning/guards"
 	"ringside/actions/running/schedule"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
@@ -139,7 +140,7 @@ func (a *App) Act(ctx context.Context, x actions.Action, targets []fleet.Target,
 	if a.HandsOver() {
 		return a.handOver(screen.Act{Action: x.ID, Targets: targets, Args: values})
 	}
-	if err := a.Stores.NeedLedger(ctx); err != nil && !x.Urgent {
+	if err := a.Stores.NeedLedger(ctx); err != nil && !x.Urgent && !guards.NeedsNoLedger(x.ID) {
 		return err
 	}
 

@@ -56,7 +56,7 @@ func checkHolds(ctx context.Context, env *actions.Env, p *actions.Plan) actions.
 		if p.Hurries() { // an unreadable ledger must not block a rollback
 			f.Level = actions.Warn
 		}
-		return actions.Found(f)
+		return answerUnreadLedger(p, f, err)
 	}
 
 	if p.Continues() && p.HoldPurpose != "" {

@@ -25,7 +25,7 @@ func checkLocks(ctx context.Context, env *actions.Env, p *actions.Plan) actions.
 	case errors.As(err, &alone):
 		found = append(found, actions.NewFinding("lock/alone", actions.Note, "", alone.Error()))
 	case err != nil:
-		return actions.Found(actions.NotChecked("lock/unread", "", fmt.Sprintf("cannot read locks: %v", err)))
+		return answerUnreadLedger(p, actions.NotChecked("lock/unread", "", fmt.Sprintf("cannot read locks: %v", err)), err)
 	}
 
 	targets := p.Targets

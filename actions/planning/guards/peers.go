@@ -28,7 +28,7 @@ func checkPeers(ctx context.Context, env *actions.Env, p *actions.Plan) actions.
 
 	left, err := readLeftHosts(ctx, env, p)
 	if err != nil {
-		return actions.Found(actions.NotChecked("left/unread", "", fmt.Sprintf("cannot read what earlier runs left unfinished: %v", err)))
+		return answerUnreadLedger(p, actions.NotChecked("left/unread", "", fmt.Sprintf("cannot read what earlier runs left unfinished: %v", err)), err)
 	}
 	waves := listWavesToCheck(p)
 	groups := readGroups(ctx, env, p, waves, left)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/planning/guards"
 )
 
 // scribe writes the steps of one run. Steps that arrive during a write are batched into the
@@ -67,7 +68,7 @@ func (x *run) record(steps ...actions.StepRecord) error {
 	if x.outlivesLease(err) {
 		return nil
 	}
-	if x.plan.Hurries() && errors.Is(err, actions.ErrBrokenLedger) {
+	if guards.MayRunUnrecorded(x.plan) && errors.Is(err, actions.ErrBrokenLedger) {
 		x.mu.Lock()
 		defer x.mu.Unlock()
 		x.lost = err

@@ -10,6 +10,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/planning/approval"
+	"ringside/actions/planning/guards"
 	"ringside/actions/planning/summary"
 	"ringside/backends/base/safe"
 )
@@ -145,7 +146,7 @@ func (r *Runner) launch(ctx context.Context, a actions.Approval, record func() (
 
 	r.settle()
 	rec, err := record()
-	runsUnrecorded := a.Plan.Hurries() && errors.Is(err, actions.ErrBrokenLedger)
+	runsUnrecorded := guards.MayRunUnrecorded(a.Plan) && errors.Is(err, actions.ErrBrokenLedger)
 	if err != nil && !runsUnrecorded {
 		return "", err
 	}

@@ -22,7 +22,6 @@ func (v newerError) Error() string {
 // fixes.
 var remedies = map[int]string{
 	sqlite3.SQLITE_BUSY:     "locked by another console; retry",
-	sqlite3.SQLITE_FULL:     "the disk is full: free some space and try again",
 	sqlite3.SQLITE_IOERR:    "disk error: check free space and the kernel log",
 	sqlite3.SQLITE_READONLY: "not writable: check its owner and mode",
 	sqlite3.SQLITE_CANTOPEN: "cannot open it: check the directory's owner, mode and free space",
@@ -38,11 +37,28 @@ func (l *Ledger) wrap(doing string, err error) error {
 	if code == sqlite3.SQLITE_CORRUPT || code == sqlite3.SQLITE_NOTADB {
 		return broken{fmt.Errorf("ledger %s is damaged (%w): quit every ringside, move the file away with its -wal and -shm files (mv %[1]s %[1]s.damaged), and start again; its history stays in the moved file", l.path, err)}
 	}
+	if isDiskFull(err) {
+		return broken{fmt.Errorf("ledger %s: %s: %w", l.path, doing, diskFull{err})}
+	}
 	if a, ok := remedies[code]; ok {
 		return broken{fmt.Errorf("ledger %s: %s: %w; %s", l.path, doing, err, a)}
 	}
 	return fmt.Errorf("ledger %s: %s: %w", l.path, doing, err)
 }
+
+// isDiskFull includes a failure to enlarge the -shm file, which is how opening a ledger fails on a full disk.
+func isDiskFull(err error) bool {
+	e, isSQLite := errors.AsType[*sqlite.Error](err)
+	return isSQLite && (code(err) == sqlite3.SQLITE_FULL || e.Code() == sqlite3.SQLITE_IOERR_SHMSIZE)
+}
+
+// diskFull replaces SQLite's words, such as "disk I/O error (4874)".
+type diskFull struct{ cause error }
+
+func (d diskFull) Error() string {
+	return "the disk is full on this machine: free some space there and try again"
+}
+func (d diskFull) Unwrap() error { return d.cause }
 
 // broken marks an error caused by the ledger file, its disk, or a lock that another process
 // holds on the file.
