@@ -16,11 +16,13 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/containers/remains"
+	"ringside/actions/services/replicas"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 )
 
-// Engines looks up engines by name. It is implemented by docker.Set.
+// Engines looks up engines by name. It is implemented by docker.Set. A restart of a service takes its replicas
+// out of their proxies if the value is a services.World too.
 type Engines interface {
 	Engine(name string) (*docker.Engine, bool)
 }
@@ -97,6 +99,9 @@ type seen struct {
 	MemLimit  int64         `json:"was_memory,omitempty"`     // bytes
 	AllCPUs   int64         `json:"host_nano_cpus,omitempty"` // host capacity; 0 if unknown
 	AllMemory int64         `json:"host_memory,omitempty"`
+
+	Servers []replicas.Server `json:"servers,omitempty"`  // that a replica's turn takes out of their proxies
+	MayFail bool              `json:"may_fail,omitempty"` // it has users while it restarts
 }
 
 func (a act) action(engines Engines) actions.Action {
@@ -117,15 +122,15 @@ func (a act) action(engines Engines) actions.Action {
 			if err != nil {
 				return nil, err
 			}
-			plan, err := a.plan(engines, p)
+			plan, err := a.plan(env, engines, p)
 			if err != nil {
 				return nil, err
 			}
 			plan.Findings = findings
 			return plan, nil
 		},
-		Rebuild: actions.Rebuilding(func(_ context.Context, _ *actions.Env, p params) (*actions.Plan, error) {
-			return a.plan(engines, p)
+		Rebuild: actions.Rebuilding(func(_ context.Context, env *actions.Env, p params) (*actions.Plan, error) {
+			return a.plan(env, engines, p)
 		}),
 	}
 }
@@ -135,7 +140,7 @@ func (a act) action(engines Engines) actions.Action {
 const parallel = 8
 
 // plan builds the plan from its parameters alone.
-func (a act) plan(engines Engines, p params) (*actions.Plan, error) {
+func (a act) plan(env *actions.Env, engines Engines, p params) (*actions.Plan, error) {
 	raw, err := json.Marshal(p)
 	if err != nil {
 		return nil, err
@@ -147,7 +152,15 @@ func (a act) plan(engines Engines, p params) (*actions.Plan, error) {
 			return nil, fmt.Errorf("engine %s of container %s is not in the fleet any more", s.Scope, s.Name)
 		}
 		plan.Targets = append(plan.Targets, s.Target)
-		plan.Steps = append(plan.Steps, a.stagedSteps(plan, e, s, p)...)
+		steps := a.stagedSteps(plan, e, s, p)
+		if s.leavesProxies() {
+			turn, err := a.newProxyTurn(env, engines, e, s, p)
+			if err != nil {
+				return nil, err
+			}
+			steps = turn.surround(plan, steps)
+		}
+		plan.Steps = append(plan.Steps, steps...)
 	}
 	sortStages(plan.Steps)
 	plan.Waves = p.takesTurns()

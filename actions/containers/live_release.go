@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/services/replicas"
 	"ringside/backends/base/retry"
 	"ringside/backends/base/safe"
 	"ringside/backends/docker"
@@ -29,12 +30,12 @@ func splitService(targets []fleet.Target) (containers []fleet.Target, service st
 
 // assignTurns gives each replica of a part its own turn. Turns take the place of the order of dependencies,
 // which would stop all replicas of a dependent at once.
-func (p *params) assignTurns(ctx context.Context, engines Engines, planned []*docker.Container) {
-	replicas := map[string]int{}
-	for i, c := range planned {
+func (p *params) assignTurns(ctx context.Context, engines Engines, planned []*docker.Container, rotation replicas.Rotation) {
+	turns := map[string]int{}
+	for _, c := range slices.SortedStableFunc(slices.Values(planned), rotation.Compare) {
 		part := cmp.Or(c.Labels[fleet.LabelRole], c.Service)
-		p.Targets[i].Turn = replicas[part]
-		replicas[part]++
+		p.Targets[slices.Index(planned, c)].Turn = turns[part]
+		turns[part]++
 	}
 
 	if !p.takesTurns() {
@@ -50,7 +51,7 @@ func (p *params) assignTurns(ctx context.Context, engines Engines, planned []*do
 }
 
 func (p params) takesTurns() bool {
-	return slices.ContainsFunc(p.Targets, func(s seen) bool { return s.Turn > 0 })
+	return slices.ContainsFunc(p.Targets, func(s seen) bool { return s.Turn > 0 || s.leavesProxies() })
 }
 
 // stepsInTurn restarts a replica, and waits for it. The runner then compares it with before.
@@ -106,8 +107,17 @@ func awaitListeners(ctx context.Context, pr actions.Progress, e *docker.Engine, 
 // describeLiveRelease says what a service's name stands for.
 func (p params) describeLiveRelease() string {
 	text := "This is only its live release: no job, database, proxy or idle colour."
-	if p.takesTurns() {
-		text += " Replicas restart in turn, and a request to one may fail meanwhile."
+	mayFail := slices.ContainsFunc(p.Targets, func(s seen) bool { return s.MayFail })
+	switch {
+	case mayFail && !p.takesTurns():
+		text += " Users' requests may fail meanwhile."
+	case !p.takesTurns():
+	case mayFail:
+		text += " Replicas restart in turn, and users' requests may fail meanwhile."
+	case slices.ContainsFunc(p.Targets, seen.leavesProxies):
+		text += " Replicas restart in turn: each leaves the proxy first, and returns once it answers."
+	default:
+		text += " Replicas restart in turn."
 	}
 	return text
 }

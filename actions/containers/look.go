@@ -127,7 +127,9 @@ func (a act) look(ctx context.Context, env *actions.Env, engines Engines, target
 		return nil, err
 	}
 	if a.verb == "restart" && p.Service != "" {
-		p.assignTurns(ctx, engines, planned)
+		rotation := p.planRotation(ctx, env, engines, planned)
+		findings = append(findings, rotation.Findings...)
+		p.assignTurns(ctx, engines, planned, rotation)
 	}
 	return findings, nil
 }

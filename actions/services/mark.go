@@ -7,6 +7,7 @@ import (
 	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/record"
 	"ringside/actions/store/ledger"
+	"ringside/backends/fleet"
 )
 
 // Mark annotates services with information from the ledger: releases that failed a
@@ -18,6 +19,7 @@ func Mark(list []deployed.Service, late []actions.MissedSwitch, runs []actions.R
 		s.History = record.Merge(s.History, HistoryIn(runs, s.Service))
 		s.MarkFailures()
 		markOpenRuns(s, runs)
+		s.IsRestarting = slices.ContainsFunc(runs, func(r actions.RunRecord) bool { return isRestarting(r, s) })
 		markLateProxies(s, late)
 		if !s.Running && !s.Moving {
 			s.Unproven = Unproven(*s)
@@ -46,6 +48,19 @@ func markOpenRuns(s *deployed.Service, runs []actions.RunRecord) {
 			s.IsResumable = !r.HasOtherVersion()
 		}
 	}
+}
+
+// isRestarting goes by the containers, since a restart does not have the service among its targets.
+func isRestarting(r actions.RunRecord, s *deployed.Service) bool {
+	if r.Kind != "container.restart" || !r.Alive || r.Status.Final() {
+		return false
+	}
+	for _, c := range s.LiveContainers("") {
+		if slices.ContainsFunc(r.Targets, func(t fleet.Target) bool { return t.ID == c.ID }) {
+			return true
+		}
+	}
+	return false
 }
 
 func markLateProxies(s *deployed.Service, late []actions.MissedSwitch) {

@@ -408,6 +408,12 @@ func (p *Proxy) command(f []string) string {
 			p.colours[f[3]] = f[4]
 		}
 		return ""
+	case word(0) == "add" && word(1) == "map" && len(f) == 5:
+		p.colours[f[3]] = f[4]
+		return ""
+	case word(0) == "del" && word(1) == "map" && len(f) == 4:
+		delete(p.colours, f[3])
+		return ""
 	case word(0) == "set" && word(1) == "server":
 		return p.setServer(word(2), word(3), word(4))
 	case word(0) == "show" && word(1) == "stat":

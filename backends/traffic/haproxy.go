@@ -28,9 +28,9 @@ func (h *haproxy) look(ctx context.Context) (*View, error) {
 		v.Insecure = "the runtime socket is plain TCP: neither encrypted nor authenticated"
 	}
 
-	var info string
+	var info, entries string
 	err := readAll(h.on,
-		func() error { return h.readLive(ctx, v) },
+		func() (err error) { entries, err = h.readLive(ctx, v); return err },
 		func() error { return h.readKept(ctx, v) },
 		func() error { return h.stat(ctx, &v.Blue) },
 		func() error { return h.stat(ctx, &v.Green) },
@@ -40,28 +40,30 @@ func (h *haproxy) look(ctx context.Context) (*View, error) {
 		return nil, err
 	}
 
+	h.markRestarts(v, entries)
 	h.addEarlierSessions(ctx, v, info)
 	return v, nil
 }
 
-func (h *haproxy) readLive(ctx context.Context, v *View) error {
+// readLive also returns the entries of the running map.
+func (h *haproxy) readLive(ctx context.Context, v *View) (showMap string, _ error) {
 	if err := h.share(ctx, v); err != nil { // before the live colour; see switchAll
-		return err
+		return "", err
 	}
 	out, err := h.command(ctx, "show map "+h.Map)
 	if err != nil {
-		return err
+		return "", err
 	}
 	value, err := h.liveValue(out)
 	if err != nil {
-		return err
+		return "", err
 	}
 
 	v.LiveName, v.Live = sanitize.Line(value), h.colour(value)
 	if v.Live == "" {
 		v.Why = fmt.Sprintf("the map sends %s to %s, which matches neither colour", h.Key, v.LiveName)
 	}
-	return nil
+	return out, nil
 }
 
 // addEarlierSessions adds the sessions still held by processes from before a reload, since the current
@@ -323,7 +325,8 @@ func readStat(text string, side *Side) error {
 				side.Waiting += count(get("stot")) - (all - failed)
 			}
 			side.Servers = append(side.Servers, Server{Name: sanitize.Line(name), Address: sanitize.Line(get("addr")),
-				State: serverState(get("status")), Why: sanitize.Line(lastCheck(get)), Open: int(count(get("scur"))), Idle: get("weight") == "0"})
+				State: serverState(get("status")), Why: sanitize.Line(lastCheck(get)), Open: int(count(get("scur"))), Idle: get("weight") == "0",
+				picks: count(get("lbtot")), sessions: count(get("stot"))})
 		}
 	}
 	return nil

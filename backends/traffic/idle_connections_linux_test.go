@@ -33,7 +33,7 @@ func TestIdleConnections(t *testing.T) {
 
 	// A proxy that cannot be seen proves nothing, and neither does one with a connection.
 	self, _ := os.ReadFile("/proc/self/comm")
-	name, used := strings.TrimSpace(string(self)), fmt.Sprintf("%04X", green.Addr().(*net.TCPAddr).Port)
+	name, used := strings.TrimSpace(string(self)), fmt.Sprintf(":%04X", green.Addr().(*net.TCPAddr).Port)
 	for args, want := range map[[2]string]bool{{"0001", name}: true, {used, name}: false, {"0001", "no-such-proxy"}: false} {
 		out, err := p.on.run(t.Context(), []string{"sh", "-c", connectionsScript, "sh", args[0], args[1]})
 		if proven := err == nil && out == "0\n"; proven != want {

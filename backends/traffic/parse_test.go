@@ -86,7 +86,11 @@ be_green,BACKEND,0,1,UP,,,,0,0,0,0,0,0,,
 		t.Fatal(err)
 	}
 	want := Side{Name: "be_blue", Sessions: 7, Requests: 101, Errors: 2, Refused: 3, Servers: []Server{
-		{"s1", "127.0.0.1:1", Up, `L7OK 200 (OK, said "ok")`, 3, true}, {"s2", "127.0.0.1:2", Down, "cannot connect: L4CON (refused)", 0, false}, {"s3", "127.0.0.1:3", Off, "", 0, false}, {"s4", "", Unchecked, "", 0, false}}}
+		{Name: "s1", Address: "127.0.0.1:1", State: Up, Why: `L7OK 200 (OK, said "ok")`, Open: 3, Idle: true, picks: -1, sessions: -1},
+		{Name: "s2", Address: "127.0.0.1:2", State: Down, Why: "cannot connect: L4CON (refused)", picks: -1, sessions: -1},
+		{Name: "s3", Address: "127.0.0.1:3", State: Off, picks: -1, sessions: -1},
+		{Name: "s4", State: Unchecked, picks: -1, sessions: -1},
+	}}
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("got  %+v\nwant %+v", got, want)
 	}

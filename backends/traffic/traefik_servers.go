@@ -16,7 +16,8 @@ import (
 // from any machine, and without the engines. So the file keeps the idle colour's servers in a comment,
 // whenever they are not on the same engines as the live colour's.
 type routes struct {
-	text       string
+	text       string // as it would be without restarts
+	restarts   map[string]Restart
 	colour     fleet.Colour
 	live, idle []string
 	begin, end int // of the lines that list the live servers; 0 if they have another form
@@ -33,6 +34,7 @@ var (
 const serverPattern = `(?m:^[ \t]*- +\{? *url: *["']?([\w.:/@\[\]-]+)["']? *\}?[ \t]*(?:#.*)?\r?(?:\n|\z))`
 
 func (t *traefik) parseRoutes(text string) (r routes, _ error) {
+	text, r.restarts = withoutRestarts(text)
 	r.text = text
 	for _, server := range slices.Concat(t.Blue, t.Green) {
 		r.live = append(r.live, slices.Repeat([]string{server}, len(named(text, server)))...)
@@ -136,6 +138,7 @@ func (t *traefik) describe(r routes, v *View) {
 	}
 
 	v.Fixed = r.end == 0
+	r.markRestarts(v.side(r.colour))
 	for c, listed := range map[fleet.Colour][]string{r.colour: r.live, r.colour.Other(): r.idle} {
 		side := v.side(c)
 		side.Listed = listed
@@ -184,5 +187,5 @@ func (p *Proxy) Enlist(ctx context.Context, idle fleet.Colour, servers []string)
 	if !strings.Contains(after, "healthCheck") {
 		after = strings.Replace(after, serversLine, healthCheck(t.Traefik, p.Domain(), p.gate)+serversLine, 1)
 	}
-	return p.fail(op, t.file.write([]byte(r.text), []byte(after)))
+	return p.fail(op, t.file.write([]byte(withRestarts(r.text, r.restarts)), []byte(withRestarts(after, r.restarts))))
 }

@@ -154,6 +154,10 @@ type Server struct {
 	Why     string // result of its last health check
 	Open    int    // its sessions, if the proxy Pools; -1 if unknown
 	Idle    bool   // its weight is 0, so it gets no new users although it may be up
+
+	Restart *Restart // set while a restart has it out of the proxy
+
+	picks, sessions int64 // how often HAProxy has chosen it, and all its sessions so far
 }
 
 // State is a server's health according to the proxy.
@@ -167,10 +171,12 @@ const (
 	Unchecked State = "unchecked"
 )
 
-// Ready reports whether every server can take traffic and, if not, why.
+// Ready reports whether every server can take traffic and, if not, why. One that is out for a restart
+// says nothing about its release, so it does not count while others serve.
 func (s Side) Ready() (bool, string) {
 	for _, srv := range s.Servers {
-		if srv.State == Up || srv.State == Unchecked {
+		isCovered := srv.Restart != nil && s.Serves()
+		if srv.State == Up || srv.State == Unchecked || isCovered {
 			continue
 		}
 		why := fmt.Sprintf("%s (%s) is %s in the proxy", srv.Name, srv.Address, srv.State)

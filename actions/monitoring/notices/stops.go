@@ -139,7 +139,8 @@ func findServersTakenOut(s *deployed.Service) (stops []Stop) {
 		}
 
 		for _, server := range servers {
-			if server.State == traffic.Off || server.State == traffic.Down {
+			isOut := server.State == traffic.Off || server.State == traffic.Down
+			if isOut && server.Restart == nil { // that of a restart is a problem
 				stops = append(stops, Stop{
 					Target:  s.Target(),
 					State:   "server " + server.Name + " is " + string(server.State) + " in proxy " + proxy.Name,

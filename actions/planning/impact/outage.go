@@ -21,10 +21,22 @@ type Outage struct {
 	EngineHosts []string // hosts whose Docker daemon is down
 	Instances   []fleet.Target
 	Containers  []fleet.Target
+
+	drained map[string]bool // the containers that leave their proxies first, by ID
 }
+
+// Drained is the Detail of an effect on a container whose users move to other replicas before it goes down.
+type Drained struct{}
 
 // OutageOf returns what is down while all the effects are in place.
 func OutageOf(effects []actions.Effect) (o Outage) {
+	o.drained = map[string]bool{}
+	for _, e := range effects {
+		if _, isDrained := e.Detail.(Drained); isDrained {
+			o.drained[e.Target.ID] = true
+		}
+	}
+
 	for _, t := range actions.TargetsOf(effects, actions.Effect.Interrupts) {
 		switch t.Kind {
 		case fleet.KindHost:
@@ -104,7 +116,7 @@ func (o Outage) ServiceLoss(f *fleet.Fleet, s *watch.State, effect string) []Los
 			}
 		}
 	}
-	return LiveLoss(deployed.Services(f, s), containers, effect)
+	return liveLoss(deployed.Services(f, s), containers, o.drained, effect)
 }
 
 // Harms returns the losses that users would notice.

@@ -82,12 +82,17 @@ func (l *Loss) savedLoss(svc *deployed.Service, c fleet.Colour, what string) {
 
 // LiveLoss returns one Loss for each service affected by losing the given containers, keyed
 // by ID. effect describes what happens to them, such as "goes away".
-func LiveLoss(list []deployed.Service, containers map[string]bool, effect string) (out []Loss) {
+func LiveLoss(list []deployed.Service, containers map[string]bool, effect string) []Loss {
+	return liveLoss(list, containers, nil, effect)
+}
+
+func liveLoss(list []deployed.Service, containers, drained map[string]bool, effect string) (out []Loss) {
 	losesAllWeb := func(p deployed.EngineColour) bool {
 		losesFirst := p.Container != nil && containers[p.Container.ID] && p.Container.State == docker.Running
 		staysUp := func(c *docker.Container) bool { return !containers[c.ID] && c.State == docker.Running }
 		return losesFirst && !slices.ContainsFunc(p.More, staysUp)
 	}
+	losesUndrained := func(p deployed.EngineColour) bool { return losesAllWeb(p) && !drained[p.Container.ID] }
 
 	for i := range list {
 		svc := &list[i]
@@ -111,8 +116,10 @@ func LiveLoss(list []deployed.Service, containers map[string]bool, effect string
 			case svc.Live != c.Colour:
 				l.ID, l.Level, l.Text = "services/idle", "note", fmt.Sprintf("idle %s %s: no swap or rollback to it afterwards", name, effect)
 				l = l.advise(". To remove it cleanly: ", advice.Action("service.retire", svc.Target()))
+			case !slices.ContainsFunc(c.Engines, losesUndrained):
+				l.ID, l.Level, l.Text = "services/reduced", "note", fmt.Sprintf("live %s %s here, after its users have moved to other replicas", name, effect)
 			case len(left) > 0:
-				l.ID, l.Text = "services/reduced", fmt.Sprintf("live %s %s here; all users move to %s", name, effect, human.Some(left))
+				l.ID, l.Text = "services/reduced", fmt.Sprintf("live %s %s here; requests may fail until all users move to %s", name, effect, human.Some(left))
 			default:
 				if fleet.IsProduction(svc.Environment) {
 					l.Level = "block"

@@ -58,7 +58,7 @@ func TestContainersOfServicesAreLost(t *testing.T) {
 		ids  map[string]bool
 		want string
 	}{
-		"one of two":     {ids("tokyo-1blue"), "warn web: live blue 1.9.4 goes away here; all users move to tokyo-2"},
+		"one of two":     {ids("tokyo-1blue"), "warn web: live blue 1.9.4 goes away here; requests may fail until all users move to tokyo-2"},
 		"both":           {ids("tokyo-1blue", "tokyo-2blue"), "block web: outage: live blue 1.9.4 goes away and has no other copy; swap to the idle colour first"},
 		"idle":           {ids("tokyo-1green"), "note web: idle green 1.9.5 goes away: no swap or rollback to it afterwards. To remove it cleanly: ringside retire web"},
 		"something else": {ids("db"), ""},

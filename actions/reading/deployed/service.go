@@ -37,6 +37,7 @@ type Service struct {
 
 	IsResumable   bool // this version can resume the Unfinished run
 	InFirstDeploy bool // according to the ledger, its very first deploy is running, and was never interrupted
+	IsRestarting  bool // according to the ledger, a run is restarting its live containers
 }
 
 // Colour returns the state of colour c.

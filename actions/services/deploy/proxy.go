@@ -15,6 +15,7 @@ import (
 	"ringside/actions/planning/livestate"
 	"ringside/actions/reading/deployed"
 	"ringside/actions/services"
+	"ringside/actions/services/replicas"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/human"
 	"ringside/backends/base/retry"
@@ -44,6 +45,8 @@ type proxySetup struct {
 
 	Routing *routingSetup `json:"routing,omitempty"`
 
+	PutBack []replicas.Server `json:"put_back,omitempty"` // what restarts have left out
+
 	client  *traffic.Proxy
 	defined compose.Container // set with Start
 	exists  bool              // it has a stopped container
@@ -51,6 +54,12 @@ type proxySetup struct {
 
 // isPending reports whether the proxy cannot answer for the service yet.
 func (x proxySetup) isPending() bool { return x.Routes || x.Start != nil }
+
+// onlyPutBack reports whether all the work is to put back what restarts have left out. That needs no release.
+func (setups ProxySetups) onlyPutBack() bool {
+	hasOtherWork := func(x proxySetup) bool { return x.PutBack == nil || x.Routing != nil }
+	return len(setups) > 0 && !slices.ContainsFunc(setups, hasOtherWork)
+}
 
 // CheckProxies adds findings for what is in the way of a deploy. For a service that was never deployed, it
 // changes now as the first deploy will change the proxies.
@@ -78,6 +87,10 @@ func PresumeProxies(ctx context.Context, w services.World, now *services.Present
 		state := &now.Proxies[i]
 		canSetUp := spec.Traefik != nil && (spec.Traefik.Create || spec.Traefik.Compose != "")
 		mayLackCertificate := now.FromCompose && state.View != nil
+		if out := replicas.FindOut(*state); out != nil { // so the site is set up
+			setups = append(setups, proxySetup{Proxy: spec.Name, PutBack: out, client: client})
+			continue
+		}
 		if !canSetUp && !mayLackCertificate {
 			continue
 		}
@@ -185,6 +198,11 @@ func (setups ProxySetups) Judge(ctx context.Context, t *services.Findings, w ser
 	}
 
 	for _, x := range setups {
+		if x.PutBack != nil {
+			replicas.Describe(t, s.Name, x.PutBack)
+			continue
+		}
+
 		x.findObstacles(ctx, t)
 		if x.Start == nil {
 			continue
@@ -217,6 +235,9 @@ func (setups ProxySetups) Steps(w services.World, s fleet.Service, run string) (
 			return nil, fmt.Errorf("proxy %s is no longer in the configuration", x.Proxy)
 		}
 		x.client = proxies[i]
+		if x.PutBack != nil {
+			steps = append(steps, replicas.PutBackBeforeDeploy(w, s, x.PutBack))
+		}
 
 		// The directory comes first, or the engine would create it as root. The site's router follows the user's
 		// certificates, or Traefik would order one of its own.

@@ -11,6 +11,7 @@ import (
 	"ringside/actions/reading/deployed"
 	"ringside/actions/services"
 	"ringside/actions/services/lock"
+	"ringside/actions/services/replicas"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
 )
@@ -28,12 +29,14 @@ type settled struct {
 	Live     fleet.Colour `json:"live,omitempty"`    // the colour their users should be on
 	Takeover []string     `json:"takeover,omitempty"`
 	Roles    *Params      `json:"roles,omitempty"` // set if the work is settled too
+
+	PutBack [][]replicas.Server `json:"put_back,omitempty"` // what restarts have left out, for each proxy
 }
 
 // settle switches late proxies to the live colour and updates each proxy's saved config to
 // match the running proxy, which is the source of truth. Otherwise the next reload would
 // switch users unexpectedly. A proxy whose live colour is unknown is reloaded, which makes it
-// known.
+// known. It also puts back the replicas that an interrupted restart has left out.
 func settle(w services.World) actions.Action {
 	return actions.Action{
 		ID: "service.settle", Completes: true, Verb: "settle", Title: "Save the live colour", Takes: fleet.KindService,
@@ -54,6 +57,10 @@ func settle(w services.World) actions.Action {
 
 			var t services.Findings
 			for _, x := range st.Proxies {
+				if out := replicas.FindOut(x); out != nil {
+					p.PutBack = append(p.PutBack, out)
+					replicas.Describe(&t, s.Name, out)
+				}
 				switch {
 				case x.View == nil:
 					t.Unseen("proxy/unread", actions.Warn, s.Name+"/"+x.Name, "cannot be read; skipped: %v", x.Err)
@@ -79,7 +86,7 @@ func settle(w services.World) actions.Action {
 				p.Roles = rolesToSettle(st)
 			}
 
-			idle := len(p.Proxies)+len(p.Behind)+len(p.Unknown) == 0 && p.Roles == nil
+			idle := len(p.Proxies)+len(p.Behind)+len(p.Unknown)+len(p.PutBack) == 0 && p.Roles == nil
 			if idle && !servicerules.RolesInOrder(&st.Service) {
 				return nil, advice.Errorf("settle: %w for the proxies; to fix the workers of %s, run: %s", actions.ErrNothingToDo, s.Name, deployed.SettleRoles(s))
 			}
@@ -100,6 +107,11 @@ func settle(w services.World) actions.Action {
 	}
 }
 
+// PlanSettle returns the plan of `services settle`, for a deploy that has nothing else to do.
+func PlanSettle(ctx context.Context, env *actions.Env, w services.World, s fleet.Service) (*actions.Plan, error) {
+	return settle(w).Build(ctx, env, []fleet.Target{s.Target()}, nil)
+}
+
 func (p settled) plan(env *actions.Env, w services.World, s fleet.Service) (*actions.Plan, error) {
 	raw, err := json.Marshal(p)
 	if err != nil {
@@ -116,9 +128,16 @@ func (p settled) plan(env *actions.Env, w services.World, s fleet.Service) (*act
 		Mutex: lock.Lock{World: w, Service: s, Takeover: p.Takeover, Back: true}}
 	plan.Outcome = fmt.Sprintf("All users and workers of %s will be on its live colour, also after a restart.", s.Name)
 	var last []actions.Step
+	for _, servers := range p.PutBack {
+		last = append(last, replicas.PutBackStep(w, s, servers))
+	}
+	if len(steps)+len(p.Proxies) == 0 && p.PutBack != nil {
+		plan.Title = "put back the replicas of " + s.Name
+		plan.Outcome = "Each replica that a restart has left out gets users again, once it answers."
+	}
 	if p.Roles != nil {
 		plan.Title = fmt.Sprintf("give the work of %s to %s", s.Name, labelled(p.Roles.To, p.Roles.Will))
-		last = roleSettling(env, w, s, *p.Roles)
+		last = append(last, roleSettling(env, w, s, *p.Roles)...)
 	}
 	if len(p.Proxies) == 0 {
 		plan.Steps = append(plan.Steps, last...)

@@ -25,6 +25,7 @@ func Problems(list []deployed.Service) (out []problem.Problem) {
 		}
 
 		out = append(out, proxyProblems(s)...)
+		out = append(out, restartProblems(s)...)
 		if p, ok := canaryProblem(s); ok {
 			out = append(out, p)
 		}
