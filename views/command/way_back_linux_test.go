@@ -133,3 +133,19 @@ until curl -ks https://shop.example/ | grep -qx 'release %d'; do kill -0 $pid ||
 		})
 	}
 }
+
+func TestRealSiteWatchWaitsForARestartedRelease(t *testing.T) {
+	needsAllTests(t)
+	b := startShape(t, "ghost")
+	b.shell("rm -r ./*; echo RELEASE=1 >.env; " + wayBackCompose)
+	b.initShape("--strategy blue-green")
+	b.shell(deployInPlace)
+
+	b.shell(`echo RELEASE=2 >.env; sed -i 's/exec httpd/sleep 10; &/' compose.yaml; sed -i 's/verify: .*/verify: 20s/' ringside.yaml
+sed -i 's/restart: "no"/restart: always/' compose.yaml; (` + deployInPlace + `; echo "exit $?") >../log 2>&1 &`)
+	b.shell("timeout 180 sh -c 'until curl -ks https://shop.example/ | grep -qx \"release 2\"; do sleep 0.2; done; sleep 3'")
+	b.run("restart", "server")
+
+	b.expect("timeout 300 sh -c 'until grep -q ^exit ../log; do sleep 0.2; done'; cat ../log", "exit 0")
+	b.expect(visitSite, "release 2")
+}

@@ -84,7 +84,8 @@ type Change struct {
 	FrontPageAt string `json:"front_page_at,omitempty"` // a proxy through which "/" worked before, and must work in the watch
 
 	// Fault is how the release fails to which users have gone back. Such a Change stays unfinished.
-	Fault string `json:"fault,omitempty"`
+	Fault      string `json:"fault,omitempty"`
+	HasOldData bool   `json:"has_old_data,omitempty"` // it fails although its data was restored
 
 	Saved     string   `json:"saved,omitempty"`     // the copy of the data as From left it
 	Unsaved   []string `json:"unsaved,omitempty"`   // what that lacks

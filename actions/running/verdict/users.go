@@ -67,7 +67,7 @@ func describeUsers(r *actions.RunRecord) (lines []string) {
 		case j.fault != "":
 			where = fmt.Sprintf("are on %s, which does not work: %s", cmp.Or(j.measured, "a release"), j.fault)
 		case j.measured != "":
-			where = "stay on " + j.measured + ", since the release before it cannot serve them"
+			where = "stay on " + j.measured + ", since the previous release cannot serve them"
 		case j.planned.Headless, j.to == "" && !hasFailedToPrepare:
 			continue
 		case r.WasOvertaken():

@@ -173,7 +173,10 @@ func (b *wayBack) reopenAndTest(ctx context.Context, pr actions.Progress, now st
 
 // recordFault tells every machine that the site does not work.
 func (b *wayBack) recordFault(ctx context.Context) error {
-	return b.journal.amend(ctx, func(c *record.Change) { c.Fault = b.fault })
+	return b.journal.amend(ctx, func(c *record.Change) {
+		c.Fault = b.fault
+		c.HasOldData = b.hasRestored || (b.plan.Restore != "" && !b.hasGoneBack)
+	})
 }
 
 // stay ends a way back that has given users the new release again. why is how the old one has failed.
@@ -376,7 +379,8 @@ func (b *wayBack) abandon(ctx context.Context, pr actions.Progress, now state) (
 	if err := b.stopNewRelease(ctx, pr, now, saved); err != nil {
 		return downSince, err
 	}
-	keepsNewData := (saved == "" || b.lacksRoom) && now.Change.Phase >= record.Shipped
+	b.hasRestored = saved != "" && !b.lacksRoom
+	keepsNewData := !b.hasRestored && now.Change.Phase >= record.Shipped
 
 	err := b.requireOldImages(ctx, now)
 	if b.plan.Migration && keepsNewData {

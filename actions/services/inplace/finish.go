@@ -71,7 +71,7 @@ func (f *finisher) checkReturnServes(ctx context.Context, now state) error {
 	if f.plan.Restore == "" {
 		err = f.adviseWithData(err)
 	}
-	return actions.Stale(err)
+	return actions.NothingDone(actions.Stale(err))
 }
 
 // describeRestarting names the parts that the engine keeps starting again. One that exits with 0

@@ -80,7 +80,7 @@ func (l launch) judgeReturn(ctx context.Context, pr actions.Progress, failure er
 		if live.Fault() == "" || provesNothing(ctx, failure) || !l.answers(ctx) {
 			return failure
 		}
-		pr.Log("warning: %v; users go back all the same, since %s fails too: %s", failure, l.plan.oldName(), live.Fault())
+		pr.Log("warning: %v; users go back anyway, since %s fails too: %s", failure, l.plan.oldName(), live.Fault())
 		return nil
 	}
 	if !live.Serves() || actions.IsOverridden(ctx) {

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"ringside/actions"
+	"ringside/actions/running/verdict"
 	"ringside/backends/lab"
 	"ringside/backends/lab/labtest"
 )
@@ -87,5 +88,30 @@ func TestFailedWatchWithDeadOldColour(t *testing.T) {
 	if rec.Status != actions.Failed || on(l) != "green green" || !strings.Contains(rec.Error, "NOT ROLLED BACK") ||
 		!strings.Contains(steps(rec), "users stay on green") {
 		t.Errorf("%s: %s; users are on %s\n%s", rec.Status, rec.Error, on(l), steps(rec))
+	}
+}
+
+// Promise (way back): An automatic rollback leaves users on a release that serves them, if the old one fails its home page.
+func TestFailedWatchWithBrokenOldHomePage(t *testing.T) {
+	t.Parallel()
+	releases := map[string]lab.Release{"team/web:1": {Errors: 100}}
+	l, r := hooked(t, shape{proxies: 2, releases: releases}, func(_ *lab.Lab, r *rig, point string, i int) {
+		if point == "before" && stepNamed(r, i, "watch") {
+			e, _ := r.world.Engine("tokyo-2")
+			if err := e.Stop(soon(t), "web-green-"+r.Live()[0].ID, nil); err != nil {
+				t.Error(err)
+			}
+		}
+	})
+
+	rec := r.act(t, "service.deploy", argsOf("service.deploy"))
+	if on(l) != "green green" || !strings.Contains(rec.Error, "NOT ROLLED BACK") || !strings.Contains(steps(rec), "GET / returns 500") {
+		t.Errorf("users are on %s, want green; the run says: %s\n%s", on(l), rec.Error, steps(rec))
+	}
+	if st := r.look(t); len(st.Green.Serving()) != 1 {
+		t.Errorf("got %s, want that green still runs on one engine", r.picture(t))
+	}
+	if verdict.UndoingHelps(&rec) || verdict.ContinuingHelps(&rec) {
+		t.Error("the verdict advises a rollback or a resume, want neither")
 	}
 }

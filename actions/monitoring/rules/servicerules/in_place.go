@@ -25,10 +25,11 @@ func failingReturnProblems(s *deployed.Service) []problem.Problem {
 	p.Why = change.Fault
 
 	rollback := advice.Action("service.rollback", s.Target())
-	if change.Saved != "" {
-		p.Advise("if it cannot run on the current data, run %s; otherwise deploy a fix", rollback.WithFlag("with-data"))
+	if withData := rollback.WithFlag("with-data"); change.Saved != "" && !change.HasOldData {
+		p.Text = "the previous release fails on the current data: " + withData.String()
+		p.Advise("deploy a fix, or restore the data from before the release with %s", withData)
 	} else {
-		p.Advise("deploy a fix; if you have mended the site, run %s", rollback)
+		p.Advise("deploy a fix; if you have fixed the site by hand, run %s", rollback)
 	}
 	return []problem.Problem{p}
 }
