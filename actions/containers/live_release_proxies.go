@@ -15,7 +15,7 @@ import (
 	"ringside/backends/traffic"
 )
 
-// defaultGrace is how long Docker lets a container stop, unless it is told otherwise.
+// defaultGrace is how long Docker lets a container stop by default.
 const defaultGrace = 10 * time.Second
 
 // planRotation finds the replicas that leave their proxies for the restart.

@@ -119,7 +119,7 @@ func awaitAnswer(ctx context.Context, w services.World, s fleet.Service, proxy *
 	return nil
 }
 
-// awaitRestart returns the container once no restart of it can be under way. The engine goes on with the
+// awaitRestart returns the container once no restart of it can be under way. The engine completes the
 // request of a run that was killed, and the old process may answer until its grace period ends.
 func awaitRestart(ctx context.Context, w services.World, c *docker.Container, mark traffic.Restart) (*docker.Container, error) {
 	deadline := time.Now().Add(min(mark.Grace, maxGrace) + startMargin)
@@ -157,7 +157,7 @@ func PutBackStep(w services.World, s fleet.Service, servers []Server) actions.St
 // deployPatience is how long a deploy waits for such a replica to answer.
 const deployPatience = 5 * time.Second
 
-// PutBackBeforeDeploy is like PutBackStep, but goes on without a replica that is broken: the deploy may be its fix.
+// PutBackBeforeDeploy is like PutBackStep, but continues without a replica that is broken: the deploy may be its fix.
 func PutBackBeforeDeploy(w services.World, s fleet.Service, servers []Server) actions.Step {
 	s.Gate.Within = min(s.Gate.Within, deployPatience)
 	step := PutBackStep(w, s, servers)
