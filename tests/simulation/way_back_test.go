@@ -24,7 +24,7 @@ func TestARollbackAsksTheOldColour(t *testing.T) {
 		live := func() string { return c.proxy(proxies[0]).Live("web.example") }
 		before := live()
 
-		for _, event := range []string{"aoi$ ringside rollback web", "it says are rolled back too: TOKEN", "it says returns 500 for GET /"} {
+		for _, event := range []string{"aoi$ ringside rollback web", "it says are rolled back too: TOKEN", "it says GET / returns 500"} {
 			c.happen(event)
 		}
 		if live() != before {

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/running/verdict"
 	"ringside/actions/reading/identity"
+	"ringside/actions/running/verdict"
 	"ringside/backends/base/network"
 	"ringside/backends/base/retry"
 	"ringside/backends/base/safe"

@@ -121,7 +121,11 @@ func (ck liveCheck) findOtherWork(ctx context.Context) string {
 			return "another part may have changed"
 		}
 	}
-	if reason := FindProxyWork(ctx, ck.World, ck.state, ck.checked.setups); reason != "" {
+	setups := ck.checked.setups
+	if setups.onlyPutBack() {
+		setups = nil
+	}
+	if reason := FindProxyWork(ctx, ck.World, ck.state, setups); reason != "" {
 		return reason
 	}
 

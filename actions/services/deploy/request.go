@@ -102,6 +102,8 @@ func (d *deployment) prepare(ctx context.Context, env *actions.Env, s fleet.Serv
 	case isLive && checked.ending != nil:
 		checked.ending.IsAll = true
 		return d.prepareEnding(ctx, f, checked.ending)
+	case isLive && checked.setups.onlyPutBack():
+		return swap.PlanSettle(ctx, env, d.World, s)
 	case isLive:
 		return nil, fmt.Errorf("deploy: %w", AlreadyLive(s, f.live, checked.unapplied))
 	}
