@@ -110,3 +110,14 @@ const SlowStartHint = "; if it needs longer to start, raise gate.within"
 
 // healthPace is the interval for polling a health check.
 const healthPace = 200 * time.Millisecond
+
+// LongestStartPeriod caps a start_period. A step needs its timeout before the image, which may set one, is there.
+const LongestStartPeriod = 2 * time.Hour
+
+// StartPeriodOf returns what a release gets beyond gate.within: the longest start_period of its health checks.
+func StartPeriodOf(containers ...*docker.Container) (period time.Duration) {
+	for _, c := range containers {
+		period = max(period, c.StartPeriod)
+	}
+	return min(period, LongestStartPeriod)
+}

@@ -63,6 +63,7 @@ type liveWatch struct {
 	pages     pageRotation
 	meter     outageMeter
 	usage     *traffic.Usage // the last reading
+	abandoned int64          // the proxy's count at that reading
 	restartAt *traffic.Side  // the first reading of a resumed run
 
 	start, handOver sync.Once
@@ -269,17 +270,19 @@ func (w *liveWatch) countUsers(ctx context.Context, facts *traffic.Facts) (added
 		return added
 	}
 
+	side := facts.Side(w.live)
 	switch {
 	case w.usage == nil:
-		side := facts.Side(w.live)
 		w.meter.users.usual = w.site.findUsualErrorRate(side)
 		if w.swap != nil && w.pages.proxy != nil && w.isResumed(ctx) { // the number of requests of the earlier watch is unknown
 			w.restartAt = &side
 		}
 	case w.usage.Since.Equal(facts.Users.Since):
 		added = facts.Users.Minus(w.usage.Counts)
+		w.meter.abandoned += max(0, side.Abandoned-w.abandoned)
 	}
 	w.usage = &facts.Users
+	w.abandoned = side.Abandoned
 	return added
 }
 
@@ -290,6 +293,7 @@ func (site liveSite) findUsualErrorRate(now traffic.Side) float64 {
 	}
 	total := sitecheck.Counts{Responses: now.Requests, Errors: now.Errors}
 	sincePlan := total.Minus(sitecheck.Counts{Responses: site.Responses, Errors: site.Errors})
+	total = total.Plus(sitecheck.Counts{Responses: now.Abandoned, Errors: now.Abandoned})
 	return max(0, total.ErrorPercent(), sincePlan.ErrorPercent())
 }
 

@@ -26,6 +26,8 @@ type outageMeter struct {
 	outage verdict.Outage // its Began is zero until there is one
 	ended  time.Duration  // the length of the outages that are over
 
+	abandoned int64 // requests whose users have given up since the last update
+
 	// Users' errors.
 	unconfirmed int64 // since a streak began that is no outage yet
 	recovered   int64 // in the outages that are over
@@ -84,7 +86,8 @@ func (m *outageMeter) isFailing() bool { return !m.outage.Began.IsZero() && !m.o
 // update takes what users have got since the last call, and the job that runs or "". It reports whether
 // there is news of an outage.
 func (m *outageMeter) update(now time.Time, users sitecheck.Counts, job string) (hasNews bool) {
-	m.users.add(now, users)
+	m.users.add(now, users.Plus(sitecheck.Counts{Responses: m.abandoned, Errors: m.abandoned}))
+	m.abandoned = 0
 	m.unconfirmed += users.Errors
 	if m.hadPageFailed && !m.page.isOutage() { // the page explains the errors so far
 		m.users = errorStreak{usual: m.users.usual}

@@ -120,3 +120,14 @@ func TestTheWatchCountsItsRequestsAndLeavesALoginAlone(t *testing.T) {
 		t.Errorf("got %d requests for the login, %+v and %d refused; want 1, 5 responses and 1", logins.Load(), pages.own, pages.refused)
 	}
 }
+
+func TestRequestsThatUsersGiveUpAreAnOutage(t *testing.T) {
+	var m outageMeter
+	for second := range int64(4) {
+		m.abandoned = 10
+		m.update(time.Unix(1000+second, 0), sitecheck.Counts{Responses: 1}, "migrate")
+	}
+	if !m.isFailing() || m.outage.Errors != 0 {
+		t.Errorf("got %+v, want an outage without server errors", m.outage)
+	}
+}

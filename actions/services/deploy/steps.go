@@ -456,7 +456,7 @@ func (o newContainer) checkUnused(ctx context.Context) error {
 
 // healthStep waits until the container is healthy.
 func (o newContainer) healthStep() actions.Step {
-	return services.Check(actions.Step{Key: services.StepHealthy, Name: "wait until " + o.target().String() + " is healthy", Timeout: o.service.Gate.Within + longestStartPeriod + 2*askLimit},
+	return services.Check(actions.Step{Key: services.StepHealthy, Name: "wait until " + o.target().String() + " is healthy", Timeout: o.service.Gate.Within + services.LongestStartPeriod + 2*askLimit},
 		func(ctx context.Context, pr actions.Progress) error {
 			err := awaitFirstStart(ctx, o.Engine, o.name(), o.service.Gate.Within)
 			if err != nil {
@@ -468,14 +468,11 @@ func (o newContainer) healthStep() actions.Step {
 		})
 }
 
-// longestStartPeriod caps a start_period. A step needs its timeout before the image, which may set one, is there.
-const longestStartPeriod = 2 * time.Hour
-
 // awaitFirstStart waits until a container works. Its time begins after the start_period of its health check.
 func awaitFirstStart(ctx context.Context, e *docker.Engine, name string, within time.Duration) error {
 	c, err := services.FindContainer(ctx, e, fleet.Target{Name: name})
 	if err == nil && c != nil { // otherwise the wait says what is wrong
-		within += min(c.StartPeriod, longestStartPeriod)
+		within += services.StartPeriodOf(c)
 	}
 	return services.AwaitHealthy(ctx, e, name, within)
 }

@@ -45,6 +45,7 @@ type Release struct {
 	Colour  fleet.Colour
 
 	HomeWorked bool
+	LastUsers  sitecheck.Counts // what its users got just before they left it, if it has none now
 }
 
 // Result is what the test has found. Plans store it.
@@ -54,7 +55,8 @@ type Result struct {
 	Home       int    `json:"home,omitempty"`
 	HomeWorked bool   `json:"home_worked,omitempty"`
 
-	requests, errors int64 // of users, during the test
+	homeHangs        bool  // twice, while the gate's page answered
+	requests, errors int64 // of users
 }
 
 func works(status int) bool { return status != 0 && !fails(status) }
@@ -80,6 +82,8 @@ func (r Result) Fault() string {
 		return fmt.Sprintf("GET %s returns %d", r.Path, r.Gate)
 	case r.HomeFails() && r.HomeWorked:
 		return fmt.Sprintf("GET / returns %d", r.Home)
+	case r.homeHangs && r.HomeWorked:
+		return "GET / gets no answer"
 	case mostUsersFail:
 		return fmt.Sprintf("%d of %d requests of users got a server error", r.errors, r.requests)
 	}
@@ -104,8 +108,16 @@ func WhyStay(old, live Result) string {
 // Test tests a release as it is now.
 func (t Serving) Test(ctx context.Context, r Release) Result {
 	requests, errors := countUsers(ctx, r.Proxies, r.Colour) // first, since a proxy counts the test's own requests too
+	if r.Proxies == nil {
+		requests, errors = r.LastUsers.Responses, r.LastUsers.Errors
+	}
 
 	result := t.ask(ctx, r)
+	if result.Gate != 0 && result.Home == 0 && t.asksHome() {
+		t.Limit = 0 // the first request to a release may be slow
+		result.Home = t.ask(ctx, r).Home
+		result.homeHangs = result.Home == 0 && ctx.Err() == nil
+	}
 	for tries := 1; tries < servingTries && (fails(result.Gate) || result.HomeFails()); tries++ {
 		if retry.Sleep(ctx, servingPace) != nil {
 			break
@@ -135,7 +147,7 @@ func (t Serving) Compare(ctx context.Context, old, live Release) (whyStay string
 	began := time.Now()
 	for isConfirming := false; ; isConfirming = true {
 		found := t.Test(ctx, old)
-		if works(found.Gate) && !found.HomeFails() {
+		if found.Serves() && !found.HomeFails() && !found.homeHangs {
 			return ""
 		}
 		if found.Gate != 0 { // the way there works, so a slow page is the release's own
@@ -167,13 +179,15 @@ func (t Serving) waitsFor(ctx context.Context, r Release, found Result, began ti
 	return retry.Sleep(ctx, gatePace) == nil
 }
 
+func (t Serving) asksHome() bool { return !t.SkipsHome && t.Gate.Path != "/" }
+
 // ask requests both pages at once. As in any rollback, one working server is enough.
 func (t Serving) ask(ctx context.Context, r Release) Result {
 	ctx, cancel := context.WithTimeout(ctx, cmp.Or(t.Limit, PageLimit))
 	defer cancel()
 
 	paths := []string{t.Gate.Path}
-	if !t.SkipsHome && t.Gate.Path != "/" {
+	if t.asksHome() {
 		paths = append(paths, "/")
 	}
 	var statuses [2]int

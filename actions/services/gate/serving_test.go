@@ -28,6 +28,9 @@ var testedAtUp = Serving{Gate: fleet.Gate{Path: "/up", Within: time.Minute}}
 
 func TestUsersStayOnlyOnAReleaseThatServesThem(t *testing.T) {
 	good, noHome, broken, silent := [2]int{200, 200}, [2]int{200, 500}, [2]int{503, 503}, [2]int{}
+	failedUsers := answering(good)
+	failedUsers.LastUsers = sitecheck.Counts{Responses: 10, Errors: 9}
+
 	for name, c := range map[string]struct {
 		old, live Release
 		want      string
@@ -40,7 +43,9 @@ func TestUsersStayOnlyOnAReleaseThatServesThem(t *testing.T) {
 		"both home pages fail":       {answering(noHome), answering(noHome), ""},
 		"both fail in their own way": {answering(noHome), answering([2]int{500, 200}), ""},
 		"no request arrives":         {answering(silent), answering(silent), ""},
-		"the old home page is slow":  {answering([2]int{200, 0}), answering(good), ""},
+		"the old home page hangs":    {answering([2]int{200, 0}), answering(good), "GET / gets no answer"},
+		"both home pages hang":       {answering([2]int{200, 0}), answering([2]int{200, 0}), ""},
+		"the old one failed users":   {failedUsers, answering(good), "9 of 10 requests of users got a server error"},
 		"the old one wants a login":  {answering([2]int{401, 404}), answering(good), ""},
 		"no home page ever worked":   {answering(broken), answering(noHome), "GET /up returns 503"},
 	} {

@@ -132,7 +132,7 @@ func (p Params) stopNewColourIf(plan *actions.Plan, w services.World, s fleet.Se
 		return
 	}
 	test := plan.Steps[gateAt].Do
-	plan.Steps[gateAt].Timeout += wakeLimit(s)
+	plan.Steps[gateAt].Timeout += wakeLimit(s) + services.LongestStartPeriod
 	plan.Steps[gateAt].Do = func(ctx context.Context, pr actions.Progress) error {
 		if plan.Continues() { // an earlier execution may have stopped it
 			if err := p.wakeIfAsleep(ctx, pr, w, s); err != nil {
@@ -188,9 +188,7 @@ func (p Params) stopNewColour(ctx context.Context, pr actions.Progress, w servic
 	if back.Stop == nil {
 		return ""
 	}
-	left := newPageReader(ctx, w, s).release(p.From)
-	left.HomeWorked = p.homeWorkedIn(p.From)
-	if !p.servingTest(s).Test(ctx, left).Serves() {
+	if !p.servesAgain(ctx, w, s, p.From) {
 		return fmt.Sprintf("Ringside left %s running, since %s does not serve users.", p.To, p.From)
 	}
 

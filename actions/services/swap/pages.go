@@ -95,14 +95,20 @@ func (r pageReader) release(c fleet.Colour) gate.Release {
 
 // isStarting reports whether a web container of a colour has started within the time that the gate allows.
 func (r pageReader) isStarting(ctx context.Context, c fleet.Colour) bool {
-	ctx, cancel := bound.Silence(ctx, livestate.AnswerLimit)
-	defer cancel()
-
 	isYoung := func(web *docker.Container) bool {
 		return web.State == docker.Running && (web.Health == docker.Starting || time.Since(web.Started) < r.service.Gate.Within)
 	}
-	return slices.ContainsFunc(r.service.EnginesOf(c), func(engine string) bool {
-		webs, _ := services.WebContainers(ctx, r.world, engine, r.service.Name, c) // an unread engine gets no time
-		return slices.ContainsFunc(webs, isYoung)
-	})
+	return slices.ContainsFunc(r.listWeb(ctx, c), isYoung)
+}
+
+// listWeb returns a colour's web containers on the engines that answer.
+func (r pageReader) listWeb(ctx context.Context, c fleet.Colour) (all []*docker.Container) {
+	ctx, cancel := bound.Silence(ctx, livestate.AnswerLimit)
+	defer cancel()
+
+	for _, engine := range r.service.EnginesOf(c) {
+		webs, _ := services.WebContainers(ctx, r.world, engine, r.service.Name, c)
+		all = append(all, webs...)
+	}
+	return all
 }

@@ -34,11 +34,32 @@ func (p Params) homeWorkedIn(c fleet.Colour) bool {
 func (p Params) whyStay(ctx context.Context, test gate.Serving, pages pageReader, old fleet.Colour) string {
 	target := pages.release(old)
 	target.HomeWorked = p.homeWorkedIn(old)
+	if old == p.From && pages.proxy != nil {
+		target.LastUsers = p.countBeforeSwitch(pages.proxy.Spec().Name, pages.view)
+	}
 
 	live := pages.release(old.Other())
 	live.HomeWorked = p.homeWorkedIn(old.Other())
 	live.Proxies = pages.world.Proxies(pages.service.Name)
 	return test.Compare(ctx, target, live)
+}
+
+// countBeforeSwitch returns what the old colour's users got between the plan and the switch, as far as a proxy shows it.
+func (p Params) countBeforeSwitch(proxy string, now *traffic.View) sitecheck.Counts {
+	before, isKnown := p.Before[proxy]
+	gone, isWhole := countedBy(now.Side(p.From)).since(before)
+	if !isKnown || !isWhole {
+		return sitecheck.Counts{}
+	}
+	return sitecheck.Counts{Responses: gone.Requests, Errors: gone.Errors}
+}
+
+// servesAgain reports whether a colour serves the users who have returned to it. Until then, the other one must not stop.
+func (p Params) servesAgain(ctx context.Context, w services.World, s fleet.Service, c fleet.Colour) bool {
+	release := newPageReader(ctx, w, s).release(c)
+	release.HomeWorked = p.homeWorkedIn(c)
+	release.Proxies = w.Proxies(s.Name)
+	return p.servingTest(s).Test(ctx, release).Serves()
 }
 
 // reachable returns the world without what did not answer at planning time.

@@ -153,7 +153,7 @@ func (e *ender) goBack(ctx context.Context, pr actions.Progress) error {
 	}
 
 	what := back.Fault
-	if fault := back.Move.testAsUser(ctx, e.world, e.service, back.Move.To, nil).Fault(); fault != "" {
+	if fault := back.Move.testAsUser(ctx, e.world, e.service, back.Move.To, e.world.Proxies(e.service.Name)).Fault(); fault != "" {
 		what += fmt.Sprintf(". The site does not work on %s either: %s", labelled(back.Move.To, back.Move.Will), fault)
 	}
 	return services.EndAfterGoingBack(pr, what, labelled(back.Move.To, back.Move.Will), e.IsAll)
@@ -285,6 +285,10 @@ func (e *ender) stopOtherColour(ctx context.Context, pr actions.Progress) error 
 	}
 
 	reachable := services.Without{World: e.world, Silent: p.Silent}
+	if e.Kind == GoesBack && !p.Headless && !p.servesAgain(ctx, reachable, e.service, p.To) {
+		pr.Log("%s keeps running, since %s does not serve users", p.From, p.To)
+		return nil
+	}
 	m := &moving{World: e.world, s: e.service, p: p, proxies: reachable.Proxies(p.Service)}
 	err := runner.RunNested(ctx, pr, append([]actions.Step{m.drainStep()}, p.stopSteps(e.world, e.service)...))
 	if errors.Is(err, actions.ErrLeftOut) {

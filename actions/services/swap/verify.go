@@ -40,7 +40,7 @@ var errUnchecked = errors.New(unchecked)
 // step watches the new colour under live traffic. It is grouped with the switches, so they
 // are undone if it fails.
 func (v *verifying) step() actions.Step {
-	st := services.Check(actions.Step{Target: v.s.Target(), Key: services.StepWatch, Name: fmt.Sprintf("watch %s for %s", v.p.To, human.Span(v.p.Verify)), Timeout: v.p.Verify + time.Minute + v.gate().Step(0).Timeout}, v.watch)
+	st := services.Check(actions.Step{Target: v.s.Target(), Key: services.StepWatch, Name: fmt.Sprintf("watch %s for %s", v.p.To, human.Span(v.p.Verify)), Timeout: v.p.Verify + time.Minute + v.restartLimit()}, v.watch)
 	if st.Together = together; len(v.p.Blind) > 0 {
 		st.Name += " (" + unchecked + ")"
 		st.Unchecked = "users' errors at " + strings.Join(v.p.Blind, " and ")

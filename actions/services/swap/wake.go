@@ -142,7 +142,11 @@ func (p Params) awaitAnswers(ctx context.Context, pr actions.Progress, w service
 // startContainers starts all containers before it waits for any, since a rollback asks the colour as a whole.
 // It returns those that work, and why the others do not.
 func (p Params) startContainers(ctx context.Context, w services.World, s fleet.Service, colour *deployed.ColourState) (working []*sleeper, failures error) {
-	ctx, cancel := context.WithTimeout(ctx, wakeLimit(s))
+	var startPeriod time.Duration
+	for _, place := range colour.Engines {
+		startPeriod = max(startPeriod, services.StartPeriodOf(place.Web()...))
+	}
+	ctx, cancel := context.WithTimeout(ctx, wakeLimit(s)+startPeriod)
 	defer cancel()
 
 	var all []*sleeper
@@ -161,7 +165,7 @@ func (p Params) startContainers(ctx context.Context, w services.World, s fleet.S
 	}
 	safe.Each("wait for "+string(p.To), all, safe.AllAtOnce, func(_ int, x *sleeper) {
 		if x.err == nil {
-			x.err = services.AwaitServing(ctx, x.engine, x.container.Name, s.Gate.Within, serves)
+			x.err = services.AwaitServing(ctx, x.engine, x.container.Name, s.Gate.Within+startPeriod, serves)
 		}
 	})
 
