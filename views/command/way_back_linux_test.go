@@ -149,3 +149,23 @@ sed -i 's/restart: "no"/restart: always/' compose.yaml; (` + deployInPlace + `; 
 	b.expect("timeout 300 sh -c 'until grep -q ^exit ../log; do sleep 0.2; done'; cat ../log", "exit 0")
 	b.expect(visitSite, "release 2")
 }
+
+// The migration of each attempt breaks the home page of release 1, and the data is not restored.
+func TestRealSiteKeepsTheCopyFromBeforeItsFirstFailure(t *testing.T) {
+	needsAllTests(t)
+	b := startShape(t, "ghost")
+	b.shell("rm -r ./*; echo RELEASE=1 >.env; " + wayBackCompose)
+	b.initShape("--strategy in-place")
+	b.shell(`sed -i 's|path: /[a-z]*|path: /up|' ringside.yaml; grep -q 'path: /up' ringside.yaml || echo '    gate: {path: /up, within: 5s}' >>ringside.yaml
+echo '    restore_data: never' >>ringside.yaml; ` + deployInPlace)
+
+	b.shell(`sed -i 's|exec httpd.*|touch /data/home-1; exit 1'"'"'|' compose.yaml`)
+	for release := 2; release <= 4; release++ {
+		b.expect(fmt.Sprintf("echo RELEASE=%d >.env; ! ringside deploy shop --swap --yes --reason test", release), "does not work: GET / returns 500")
+		b.expect("ringside status || true", "rollback shop --with-data")
+	}
+
+	b.shell("ringside rollback shop --with-data --yes --accept data/restored")
+	b.expect(visitSite, "release 1")
+	b.shell("ringside status")
+}

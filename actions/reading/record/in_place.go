@@ -86,6 +86,7 @@ type Change struct {
 	// Fault is how the release fails to which users have gone back. Such a Change stays unfinished.
 	Fault      string `json:"fault,omitempty"`
 	HasOldData bool   `json:"has_old_data,omitempty"` // it fails although its data was restored
+	LastGood   string `json:"last_good,omitempty"`    // the copy from before the first such failure; later changes inherit it
 
 	Saved     string   `json:"saved,omitempty"`     // the copy of the data as From left it
 	Unsaved   []string `json:"unsaved,omitempty"`   // what that lacks
@@ -125,7 +126,7 @@ func (h History) HalfRestoredBy() string {
 
 func (h History) textsInPlace() []string {
 	texts := append([]string{h.Change.Run, h.Change.From, h.Change.To, h.Change.Saved, string(h.Change.Colour)}, h.Change.Unsaved...)
-	texts = append(append(texts, h.Change.Unmigrated, h.Change.Withheld, h.Change.Fault), h.Change.Migrated...)
+	texts = append(append(texts, h.Change.Unmigrated, h.Change.Withheld, h.Change.Fault, h.Change.LastGood), h.Change.Migrated...)
 	for _, r := range h.Releases {
 		if l := r.Layout; l != nil {
 			texts = append(texts, l.Directory, l.Saved, l.Previous)

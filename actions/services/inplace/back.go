@@ -171,11 +171,18 @@ func (b *wayBack) reopenAndTest(ctx context.Context, pr actions.Progress, now st
 	return nil
 }
 
-// recordFault tells every machine that the site does not work.
+// recordFault tells every machine that the site does not work, and which copy of the data may cure that.
 func (b *wayBack) recordFault(ctx context.Context) error {
-	return b.journal.amend(ctx, func(c *record.Change) {
+	return b.journal.amendHistory(ctx, func(h *record.History) {
+		c := &h.Change
 		c.Fault = b.fault
-		c.HasOldData = b.hasRestored || (b.plan.Restore != "" && !b.hasGoneBack)
+
+		hasRestoredLastGood := b.plan.Restore != "" && !b.hasGoneBack
+		c.HasOldData = hasRestoredLastGood || (b.hasRestored && c.LastGood == "")
+		if left := h.Release(c.From); c.Back && left != nil && left.Layout != nil {
+			c.LastGood = cmp.Or(c.LastGood, left.Layout.Saved)
+		}
+		c.LastGood = cmp.Or(c.LastGood, c.Saved)
 	})
 }
 
@@ -393,10 +400,13 @@ func (b *wayBack) abandon(ctx context.Context, pr actions.Progress, now state) (
 	}
 	if err != nil && ctx.Err() == nil {
 		downSince = now.Change.Since
+		b.fault = "it does not start"
 		pr.Log("warning: the site stays down until the new release serves users, since %s does not work: %v", b.plan.oldName(), err)
 	}
-	if b.fault != "" { // the further release may yet be refused
+	if err == nil && b.fault != "" {
 		pr.Log("warning: the site does not work on %s: %s", b.plan.oldName(), b.fault)
+	}
+	if b.fault != "" { // the further release may yet be refused
 		if err := b.recordFault(ctx); err != nil {
 			return downSince, err
 		}

@@ -166,6 +166,10 @@ func (r *run) beginChange(now state) record.Change {
 		Restoring: before.Restoring,
 		Withheld:  now.whyWithheld(r.service, ""), // a database that stops no longer shows its ports
 	}
+	if !r.plan.Live.Serves() { // otherwise somebody has fixed the site
+		c.LastGood = before.LastGood
+	}
+
 	isResumedByHand := now.isReopened(r.service) && before.Phase < record.Started // its users have written since that copy
 	if !before.IsUnfinished() || isResumedByHand {
 		return c
@@ -192,7 +196,7 @@ func (r *run) shipNew(ctx context.Context, pr actions.Progress) error {
 	}
 
 	saved := cmp.Or(r.plan.Restore, now.Change.Restoring)
-	if r.plan.Ends && now.Change.MayRestore() {
+	if r.plan.Ends && r.plan.Restore == "" && now.Change.MayRestore() {
 		saved = now.Change.Saved
 	}
 	if saved != "" {

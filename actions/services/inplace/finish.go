@@ -42,7 +42,10 @@ func (f *finisher) finish(ctx context.Context, pr actions.Progress) error {
 		}
 	}
 
-	verdict := describeRestarting(f.service, now.members)
+	var verdict []string
+	if !f.isStandIn { // a further release may replace those parts
+		verdict = describeRestarting(f.service, now.members)
+	}
 	verdict = append(verdict, f.describeFrontPage(ctx)...)
 	verdict = append(verdict, f.describeBrokenRoutes(ctx)...)
 	if f.visitor.loginAdvice != "" {
@@ -96,12 +99,15 @@ func (f *finisher) conclude(ctx context.Context, pr actions.Progress, live strin
 
 	err = f.journal.amendHistory(ctx, func(h *record.History) {
 		h.Change.Phase = end
-		if end == record.Finished {
-			h.Change.Fault = ""
-		}
 		if now.layoutOf(live) != nil {
 			f.markLive(h, now, live)
 			f.forgetOld(h, live)
+		}
+		if h.Change.Fault == "" {
+			h.Change.LastGood = ""
+		}
+		if end == record.Finished {
+			h.Change.Fault = ""
 		}
 		now.History = *h
 	})
@@ -168,7 +174,7 @@ func (f *finisher) setWayBack(live *record.Layout, change *record.Change, now st
 		live.Saved = cmp.Or(live.Saved, now.layoutOf(f.plan.Will.Run).Saved)
 	case hasSucceeded:
 		live.Previous = f.plan.Was.Run
-		live.Saved = change.Saved
+		live.Saved = cmp.Or(change.LastGood, change.Saved)
 	}
 }
 
@@ -211,7 +217,7 @@ func (f *finisher) removeLeftovers(ctx context.Context, pr actions.Progress, now
 }
 
 func (f *finisher) prune(ctx context.Context, now state, live string) error {
-	kept := []string{now.Change.Saved, now.layoutOf(live).Saved}
+	kept := []string{now.Change.Saved, now.Change.LastGood, now.layoutOf(live).Saved}
 	var images []string
 	for _, release := range now.Releases {
 		if release.Layout != nil {

@@ -238,6 +238,10 @@ func (l launch) watchOwnProxy(ctx context.Context, pr actions.Progress) error {
 		}
 	}
 
+	if err := l.checkHomeStillWorks(ctx); err != nil {
+		return err
+	}
+
 	text := fmt.Sprintf("Watch: the site answered for %s. Not checked: users' errors and the certificate, which %s handles.", human.Span(l.service.Verify), l.service.OwnProxy.Part)
 	pr.Note(actions.Notes{actions.NoteVerdict: {text}})
 	return nil

@@ -191,6 +191,8 @@ func (p *planner) planRollback(ctx context.Context) error {
 		saved = left.Saved
 	}
 
+	saved = cmp.Or(change.LastGood, saved)
+
 	r := p.now.Release(target)
 	switch {
 	case r == nil:

@@ -66,6 +66,21 @@ func (l launch) findFault(ctx context.Context, now state) string {
 	return l.plan.servingTest(l.service).Await(ctx, release).Fault()
 }
 
+// checkHomeStillWorks is for a new release behind its own proxy, whose watch has no counts of users.
+func (l launch) checkHomeStillWorks(ctx context.Context) error {
+	if l.plan.isRollback() || actions.IsOverridden(ctx) || !l.plan.Live.HomeWorks() {
+		return nil
+	}
+
+	release := l.asUsersGetIt(l.colour)
+	release.HomeWorked = true
+	release.IsStarting = l.answers
+	if fault := l.plan.servingTest(l.service).Await(ctx, release).Fault(); fault != "" {
+		return fmt.Errorf("%s, but worked before; if that is intended, add --override", fault)
+	}
+	return nil
+}
+
 // answers is false if no request arrives, which more time will not change: the release has passed its gate.
 func (l launch) answers(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, gate.PageLimit)

@@ -26,8 +26,8 @@ func failingReturnProblems(s *deployed.Service) []problem.Problem {
 
 	rollback := advice.Action("service.rollback", s.Target())
 	if withData := rollback.WithFlag("with-data"); change.Saved != "" && !change.HasOldData {
-		p.Text = "the previous release fails on the current data: " + withData.String()
-		p.Advise("deploy a fix, or restore the data from before the release with %s", withData)
+		p.Text = "the previous release failed on the current data: " + withData.String() + " (without that flag, if the site works again)"
+		p.Advise("deploy a fix, or restore the data from before the release with %s; if you have fixed the site by hand, run %s", withData, rollback)
 	} else {
 		p.Advise("deploy a fix; if you have fixed the site by hand, run %s", rollback)
 	}
