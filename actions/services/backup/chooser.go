@@ -37,8 +37,7 @@ const newestKept = 3
 // chooseEvictable returns the earlier backups that the last retention has kept only because they were recent.
 // written has the new backup once it counts, and is empty until then.
 func chooseEvictable(written, earlier []Entry, keep fleet.Keep) []Entry {
-	lastGood := slices.IndexFunc(earlier, Entry.isGood)
-	if lastGood < 0 {
+	if len(earlier) == 0 {
 		return nil
 	}
 
@@ -49,10 +48,35 @@ func chooseEvictable(written, earlier []Entry, keep fleet.Keep) []Entry {
 		protected = append(protected, earlier[i])
 	}
 
-	unneeded := chooseUnneeded(all[slices.IndexFunc(all, Entry.isGood):], keep)
-	return slices.DeleteFunc(unneeded, func(e Entry) bool {
-		return hasEntry(protected, e) || !isKeptAsRecent(e, keep, earlier[lastGood].Began)
-	})
+	newestGood := slices.IndexFunc(all, Entry.isGood)
+	if newestGood < 0 {
+		newestGood = len(all)
+	}
+	lastRetention := earlier[max(slices.IndexFunc(earlier, Entry.isGood), 0)].Began
+
+	sinceGood := keepRecent(chooseUnneededFlawed(all[:newestGood], keep), keep, earlier[0].Began)
+	untilGood := keepRecent(chooseUnneeded(all[newestGood:], keep), keep, lastRetention)
+	return slices.DeleteFunc(slices.Concat(sinceGood, untilGood), func(e Entry) bool { return hasEntry(protected, e) })
+}
+
+func keepRecent(entries []Entry, keep fleet.Keep, now time.Time) []Entry {
+	return slices.DeleteFunc(entries, func(e Entry) bool { return !isKeptAsRecent(e, keep, now) })
+}
+
+// chooseUnneededFlawed is for the backups since the last good one. Nothing else has their data, so the
+// rules apply to them as if they were good. One replaces another only if both have the same flaw and sources.
+func chooseUnneededFlawed(flawed []Entry, keep fleet.Keep) (unneeded []Entry) {
+	alike := map[string][]Entry{}
+	for _, e := range flawed {
+		kind := fmt.Sprint(e.Flaw, slices.Sorted(maps.Keys(e.sizes)))
+		e.Flaw = ""
+		alike[kind] = append(alike[kind], e)
+	}
+
+	for _, series := range alike {
+		unneeded = append(unneeded, chooseUnneeded(series, keep)...)
+	}
+	return slices.DeleteFunc(slices.Clone(flawed), func(e Entry) bool { return !hasEntry(unneeded, e) })
 }
 
 func isKeptAsRecent(e Entry, keep fleet.Keep, now time.Time) bool {

@@ -3,6 +3,7 @@ package backup
 import (
 	"path/filepath"
 	"slices"
+	"strconv"
 	"testing"
 	"time"
 
@@ -45,6 +46,20 @@ func TestOnlyWhatItsAgeHasKeptGivesWay(t *testing.T) {
 			if i >= 6 {
 				b.Missing = []Gap{{Name: "db"}}
 			}
+		}},
+		"incomplete ones since the last good one": {keep: week, others: 120, whileWriting: []int{3}, afterwards: []int{3, 4}, change: func(i int, b *drawnBackup) {
+			if i >= 2 {
+				b.Missing = []Gap{{Name: "db"}}
+			}
+		}},
+		"never a complete one": {keep: week, others: 120, whileWriting: []int{1, 3}, afterwards: []int{1, 3, 4}, change: func(i int, b *drawnBackup) {
+			b.Missing = []Gap{{Name: "db"}}
+			if i == 2 {
+				b.result = record.Verified
+			}
+		}},
+		"incomplete, without the rule of 48 hours": {keep: fleet.Keep{Last: 2}, others: 120, change: func(_ int, b *drawnBackup) {
+			b.Missing = []Gap{{Name: "db"}}
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -91,5 +106,16 @@ func TestOnlyWhatItsAgeHasKeptGivesWay(t *testing.T) {
 			f.countNewBackup()
 			expectDeleted("afterwards", c.afterwards)
 		})
+	}
+}
+
+func TestAnIncompleteBackupStaysIfLaterOnesLackItsData(t *testing.T) {
+	var series []Entry
+	for i, source := range []string{"files", "files", "files", "files", "db", "files"} {
+		began := firstNight.Add(time.Duration(10-i) * time.Minute)
+		series = append(series, Entry{Name: strconv.Itoa(i), Began: began, Flaw: "incomplete", sizes: map[string]int64{source: 1}})
+	}
+	if got := listNames(chooseEvictable(nil, series, fleet.Keep{Days: 7})); !slices.Equal(got, []string{"3"}) {
+		t.Errorf("%v may give way, want only 3", got)
 	}
 }
