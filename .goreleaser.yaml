@@ -22,7 +22,7 @@ before:
   hooks:
     - mkdir -p build/release/completions
     - >-
-      go build -buildvcs=false -o build/release/ringside -ldflags "-s -w -funcalign=8 -X main.version={{ .Version }}
+      go build -buildvcs=false -o build/release/ringside -ldflags "-s -w -X main.version={{ .Version }}
       -X main.date={{ if eq .FullCommit "none" }}2000-01-01T00:00:00Z{{ else }}{{ .CommitDate }}{{ end }}" .
     - sh -ec "cd build/release; ./ringside man >ringside.1; gzip -n9 <ringside.1 >ringside.1.gz"
     - sh -c "build/release/ringside completion bash >build/release/completions/ringside.bash"
@@ -30,7 +30,6 @@ before:
     - sh -c "build/release/ringside completion fish >build/release/completions/ringside.fish"
 
 # RINGSIDE_TARGETS="linux/amd64 darwin/arm64" builds only those.
-# -funcalign=8 cuts the padding between functions, which saves 0.7 MB on amd64.
 builds:
   - &build
     id: linux-amd64
@@ -38,7 +37,7 @@ builds:
     skip: '{{ not (contains (envOrDefault "RINGSIDE_TARGETS" "linux/amd64") "linux/amd64") }}'
     flags: ['-buildvcs={{ if eq .FullCommit "none" }}auto{{ else }}false{{ end }}']
     ldflags:
-      - -s -w -funcalign=8 -X main.version={{ .Version }}
+      - -s -w -X main.version={{ .Version }}
       - '{{ if ne .FullCommit "none" }}-X main.commit={{ .FullCommit }}{{ if .IsGitDirty }}-dirty{{ end }} -X main.date={{ .CommitDate }}{{ end }}'
     mod_timestamp: '{{ if eq .FullCommit "none" }}946684800{{ else }}{{ .CommitTimestamp }}{{ end }}'
     hooks:

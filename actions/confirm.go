@@ -6,7 +6,6 @@ import (
 	"strconv"
 
 	"ringside/backends/base/human"
-	"ringside/backends/base/stable"
 	"ringside/backends/fleet"
 )
 
@@ -75,7 +74,7 @@ func confirmation(p *Plan) Confirm {
 // chosen. The plan may then need a stronger confirmation.
 func (p *Plan) AddFinding(f Finding) {
 	p.Findings = append([]Finding{f}, p.Findings...)
-	stable.Sort(p.Findings, func(a, b Finding) int { return int(b.Level) - int(a.Level) })
+	slices.SortStableFunc(p.Findings, func(a, b Finding) int { return int(b.Level) - int(a.Level) })
 	p.Confirm = confirmation(p)
 }
 

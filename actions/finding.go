@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 
-	"ringside/backends/base/stable"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
 )
@@ -140,7 +139,7 @@ func sortFindings(findings []Finding) {
 		}
 		return 2 * int(f.Level)
 	}
-	stable.Sort(findings, func(a, b Finding) int { return rank(b) - rank(a) })
+	slices.SortStableFunc(findings, func(a, b Finding) int { return rank(b) - rank(a) })
 }
 
 // Fold merges findings that differ only in their subject, so that a finding about 200 hosts

@@ -8,7 +8,6 @@ import (
 	"sync"
 	"time"
 
-	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
 )
@@ -219,12 +218,12 @@ type readingKey struct{}
 // OneReading returns a context under which a team's ledger asks its database only once, however
 // many guards ask the ledger.
 func OneReading(ctx context.Context) context.Context {
-	return context.WithValue(ctx, readingKey{}, new(safe.Map))
+	return context.WithValue(ctx, readingKey{}, new(sync.Map))
 }
 
 // ReadOnce calls read, unless ctx is from OneReading and has its result.
 func ReadOnce[T any](ctx context.Context, key any, read func() T) T {
-	if known, ok := ctx.Value(readingKey{}).(*safe.Map); ok {
+	if known, ok := ctx.Value(readingKey{}).(*sync.Map); ok {
 		once, _ := known.LoadOrStore(key, sync.OnceValue(read))
 		return once.(func() T)()
 	}

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"ringside/backends/base/stable"
 	"ringside/backends/fleet"
 )
 
@@ -233,6 +232,6 @@ func AddLastingRuns(ctx context.Context, l Ledger, runs []RunRecord) ([]RunRecor
 		}
 	}
 
-	stable.Sort(runs, func(a, b RunRecord) int { return b.Created.Compare(a.Created) })
+	slices.SortStableFunc(runs, func(a, b RunRecord) int { return b.Created.Compare(a.Created) })
 	return runs, err
 }

@@ -3,9 +3,9 @@ package actions
 import (
 	"context"
 	"encoding/json"
+	"slices"
 	"strings"
 
-	"ringside/backends/base/stable"
 	"ringside/backends/fleet"
 )
 
@@ -70,7 +70,7 @@ func ReadLosses(ctx context.Context, l Ledger) (map[string][]Loss, error) {
 // begins where the last one did harm.
 func PutBrokenFirst[H any](ctx context.Context, l Ledger, hosts []H, nameOf func(H) string) error {
 	losses, err := ReadLosses(ctx, l)
-	stable.Sort(hosts, func(a, b H) int { return len(losses[nameOf(b)]) - len(losses[nameOf(a)]) })
+	slices.SortStableFunc(hosts, func(a, b H) int { return len(losses[nameOf(b)]) - len(losses[nameOf(a)]) })
 	return err
 }
 

@@ -15,7 +15,6 @@ import (
 	"ringside/actions/running/schedule"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/records"
-	"ringside/backends/base/stable"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 )
@@ -126,7 +125,7 @@ func (n *nightly) plan(ctx context.Context, env *actions.Env, reg *actions.Regis
 		return nil, cmp.Or(silent, actions.ErrNothingToDo)
 	}
 
-	stable.Sort(targets, func(a, b fleet.Target) int { return strings.Compare(a.String(), b.String()) })
+	slices.SortStableFunc(targets, func(a, b fleet.Target) int { return strings.Compare(a.String(), b.String()) })
 	rule := &actions.Unattended{Accepted: map[string][]string{}}
 	for _, e := range due {
 		rule.Accepted[e.Spec().Name] = e.Spec().Updates.Accept

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"ringside/actions"
-	"ringside/backends/base/stable"
 	"ringside/backends/docker"
 	"ringside/backends/docker/sharing"
 	"ringside/backends/fleet"
@@ -148,7 +147,7 @@ func hasSucceeded(plan *actions.Plan, key string, t fleet.Target) bool {
 
 // sortStages puts steps in the order of their stages, and numbers those from 0.
 func sortStages(steps []actions.Step) {
-	stable.Sort(steps, func(a, b actions.Step) int { return a.Stage - b.Stage })
+	slices.SortStableFunc(steps, func(a, b actions.Step) int { return a.Stage - b.Stage })
 	for i := range slices.Backward(steps) {
 		steps[i].Stage -= steps[0].Stage
 	}

@@ -13,7 +13,6 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/containers/updates"
-	"ringside/backends/base/stable"
 	"ringside/backends/docker"
 	"ringside/backends/docker/sharing"
 	"ringside/backends/fleet"
@@ -68,7 +67,7 @@ func (s *sweep) draftGroups(ctx context.Context) (groups [][]member, _ error) {
 
 	var kept []string
 	for _, group := range s.groupApplications(planned) {
-		stable.Sort(group, func(a, b *docker.Container) int { return positions[a].Depth - positions[b].Depth })
+		slices.SortStableFunc(group, func(a, b *docker.Container) int { return positions[a].Depth - positions[b].Depth })
 		turns := s.sortIntoTurns(group)
 
 		var members []member
@@ -130,7 +129,7 @@ func (b *recreateBuilder) readCandidates(ctx context.Context, targets []fleet.Ta
 		}
 		return firstSeen[c.Engine]
 	}
-	stable.Sort(chosen, func(a, b *docker.Container) int { return turn(a) - turn(b) })
+	slices.SortStableFunc(chosen, func(a, b *docker.Container) int { return turn(a) - turn(b) })
 	return chosen
 }
 

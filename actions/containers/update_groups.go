@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 
-	"ringside/backends/base/stable"
 	"ringside/backends/docker"
 	"ringside/backends/docker/sharing"
 )
@@ -101,7 +100,7 @@ func (s *sweep) sortIntoTurns(group []*docker.Container) map[*docker.Container]t
 		}
 	}
 
-	stable.Sort(group, func(a, b *docker.Container) int { return turns[a].Turn - turns[b].Turn })
+	slices.SortStableFunc(group, func(a, b *docker.Container) int { return turns[a].Turn - turns[b].Turn })
 	return turns
 }
 

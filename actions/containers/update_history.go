@@ -13,7 +13,6 @@ import (
 	"ringside/actions"
 	"ringside/actions/problem"
 	"ringside/backends/base/sanitize"
-	"ringside/backends/base/stable"
 	"ringside/backends/docker"
 	"ringside/backends/docker/sharing"
 	"ringside/backends/fleet/advice"
@@ -131,7 +130,7 @@ func historyOf(runs []actions.RunRecord) (h history) {
 			}
 		}
 	}
-	stable.Sort(h, func(a, b attempt) int { return cmp.Or(a.ended.Compare(b.ended), cmp.Compare(a.outcome, b.outcome)) })
+	slices.SortStableFunc(h, func(a, b attempt) int { return cmp.Or(a.ended.Compare(b.ended), cmp.Compare(a.outcome, b.outcome)) })
 	return h
 }
 

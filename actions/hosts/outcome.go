@@ -9,7 +9,6 @@ import (
 
 	"ringside/actions"
 	"ringside/backends/base/sanitize"
-	"ringside/backends/base/stable"
 	"ringside/backends/fleet"
 )
 
@@ -109,7 +108,7 @@ func Fold(outcomes []Outcome) (out []Group) {
 		out[i].Hosts = append(out[i].Hosts, o.Host)
 	}
 	order := []State{Succeeded, Failed, Unknown, NotRun, Waiting}
-	stable.Sort(out, func(a, b Group) int {
+	slices.SortStableFunc(out, func(a, b Group) int {
 		if a.State != b.State {
 			return slices.Index(order, a.State) - slices.Index(order, b.State)
 		}

@@ -10,7 +10,6 @@ import (
 	"ringside/actions"
 	"ringside/actions/problem"
 	"ringside/backends/base/human"
-	"ringside/backends/base/stable"
 	"ringside/backends/fleet"
 	"ringside/backends/install"
 	"ringside/backends/watch"
@@ -81,7 +80,7 @@ func FoldBy(hosts []Host, key func(Host) string) (out []*Group) {
 		}
 		g.Names = fleet.Fold(names)
 	}
-	stable.Sort(out, func(a, b *Group) int {
+	slices.SortStableFunc(out, func(a, b *Group) int {
 		return cmp.Or(slices.Index(install.States, a.State)-slices.Index(install.States, b.State), int(a.Stage-b.Stage))
 	})
 	return out

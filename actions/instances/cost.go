@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 
-	"ringside/backends/base/stable"
 	"ringside/backends/cloud"
 	"ringside/backends/fleet"
 )
@@ -75,7 +75,7 @@ func CostRows(f *fleet.Fleet, uses map[string][]cloud.Use, month, by string) (ro
 			}
 		}
 	}
-	stable.Sort(rows, func(a, b *CostRow) int {
+	slices.SortStableFunc(rows, func(a, b *CostRow) int {
 		none := new(-1.0)
 		return cmp.Or(cmp.Compare(*cmp.Or(b.Cost, none), *cmp.Or(a.Cost, none)), cmp.Compare(a.Name, b.Name))
 	})

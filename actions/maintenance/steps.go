@@ -15,7 +15,6 @@ import (
 	"ringside/actions/planning/unreverted"
 	"ringside/actions/reading/identity"
 	"ringside/backends/base/human"
-	"ringside/backends/base/stable"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
 )
@@ -88,7 +87,7 @@ func (r *round) steps() (*actions.Plan, error) {
 		}
 	}
 	hosts := slices.Clone(r.Hosts)
-	stable.Sort(hosts, func(a, b member) int { return stages[a.Name] - stages[b.Name] })
+	slices.SortStableFunc(hosts, func(a, b member) int { return stages[a.Name] - stages[b.Name] })
 	for _, m := range hosts {
 		for _, s := range (&host{round: r, member: m}).steps() {
 			s.Target, s.Stage = m.Target, stages[m.Name]+len(r.Waves)

@@ -4,11 +4,11 @@ package problem
 
 import (
 	"net/netip"
+	"slices"
 	"strings"
 	"time"
 
 	"ringside/actions"
-	"ringside/backends/base/stable"
 	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
@@ -124,7 +124,7 @@ func (p Problem) Urgency() int {
 
 // Sort orders problems by severity, then newest first, then by subject.
 func Sort(p []Problem) {
-	stable.Sort(p, func(a, b Problem) int {
+	slices.SortStableFunc(p, func(a, b Problem) int {
 		if a.Severity != b.Severity {
 			return int(b.Severity) - int(a.Severity)
 		}

@@ -2,12 +2,12 @@ package sandboxes
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 	"time"
 
 	"ringside/actions/problem"
 	"ringside/backends/base/human"
-	"ringside/backends/base/stable"
 	"ringside/backends/fleet/advice"
 	"ringside/backends/sandbox"
 	"ringside/backends/watch"
@@ -32,7 +32,7 @@ func Rows(state *watch.State, now time.Time) (out []*Row) {
 			out = append(out, &Row{b, uses[b.ID], now, e.Err != nil})
 		}
 	}
-	stable.Sort(out, func(a, b *Row) int { return a.Ends.Compare(b.Ends) })
+	slices.SortStableFunc(out, func(a, b *Row) int { return a.Ends.Compare(b.Ends) })
 	return out
 }
 

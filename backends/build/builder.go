@@ -8,7 +8,6 @@ import (
 	"sync"
 
 	"ringside/backends/base/evidence"
-	"ringside/backends/base/safe"
 	"ringside/backends/docker"
 	"ringside/backends/docker/dockerfile"
 	"ringside/backends/fleet"
@@ -39,9 +38,9 @@ type Builder struct {
 	// SupplySibling returns the image of a part that a build reads. The default is BuildSibling.
 	SupplySibling func(context.Context, docker.Sibling) (image string, _ error)
 
-	builds safe.Map // by part and tag, a func() error that runs once
-	pulls  safe.Map // likewise, by input
-	sums   safe.Map // by command line, what sumLocalInputs has returned
+	builds sync.Map // by part and tag, a func() error that runs once
+	pulls  sync.Map // likewise, by input
+	sums   sync.Map // by command line, what sumLocalInputs has returned
 	kept   []string // see KeepBases
 
 	mu       sync.Mutex

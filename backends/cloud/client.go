@@ -16,7 +16,6 @@ import (
 	"ringside/backends/base/network"
 	"ringside/backends/base/redact"
 	"ringside/backends/base/retry"
-	"ringside/backends/base/safe"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
 )
@@ -45,7 +44,7 @@ type Client struct {
 	book    *usageLog
 	refresh func() // tells the source to fetch a new list
 
-	launched safe.Map // by instance ID: when this process created it
+	launched sync.Map // by instance ID: when this process created it
 
 	mu        sync.Mutex
 	requested map[string]request // by instance ID

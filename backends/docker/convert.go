@@ -15,7 +15,6 @@ import (
 	"ringside/backends/base/imagename"
 	"ringside/backends/base/redact"
 	"ringside/backends/base/sanitize"
-	"ringside/backends/base/stable"
 	"ringside/backends/docker/routes"
 	"ringside/backends/fleet"
 )
@@ -228,7 +227,7 @@ func knownOf(in *container.InspectResponse) known {
 				}
 			}
 		}
-		stable.Sort(k.hostPorts, func(a, b uint16) int { return int(a) - int(b) })
+		slices.SortStableFunc(k.hostPorts, func(a, b uint16) int { return int(a) - int(b) })
 	}
 	if c := in.Config; c != nil {
 		k.tty = c.Tty

@@ -16,7 +16,6 @@ import (
 	"ringside/backends/base/poll"
 	"ringside/backends/base/records"
 	"ringside/backends/base/retry"
-	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
 )
 
@@ -38,7 +37,7 @@ type Store struct {
 	hosts   []fleet.Host
 	once    *poll.Source
 	changed chan struct{}
-	planned safe.Map // by host: the time of a plan that no record shows yet
+	planned sync.Map // by host: the time of a plan that no record shows yet
 
 	mu     sync.Mutex
 	cache  records.Cache[Record]

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"sync"
 
 	"github.com/regclient/regclient/types/descriptor"
 	"github.com/regclient/regclient/types/manifest"
@@ -40,7 +41,7 @@ var errLostPart = errors.New("the target is missing a blob or manifest")
 type partsCheck struct {
 	*Sync
 	repository *Repository
-	whole      safe.Map // by digest
+	whole      sync.Map // by digest
 }
 
 func (c *partsCheck) checkManifest(ctx context.Context, digest string, depth int) error {

@@ -31,7 +31,7 @@ type supplier struct {
 	members  []compose.Member
 	builder  *build.Builder
 	revision *Revision // nil for a new sandbox
-	images   safe.Map  // by compose.Supply, a func() (image, error)
+	images   sync.Map  // by compose.Supply, a func() (image, error)
 }
 
 // supply pulls and builds the images of all members concurrently. A build waits for the images that it reads.

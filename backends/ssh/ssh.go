@@ -16,7 +16,6 @@ import (
 	"time"
 
 	"ringside/backends/base/bound"
-	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
 )
 
@@ -50,8 +49,8 @@ type Pool struct {
 	links   map[linkKey]*link
 	open    map[*conn]bool
 	masters atomic.Int32
-	proxies safe.Map // *proxy by name
-	tunnels safe.Map // the *tunnel that run, as keys
+	proxies sync.Map // *proxy by name
+	tunnels sync.Map // the *tunnel that run, as keys
 
 	config resolver
 	keys   fileCache[identity]

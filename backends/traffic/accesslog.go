@@ -5,10 +5,10 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
-	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
 	"ringside/backends/sitecheck"
 )
@@ -24,7 +24,7 @@ type accessLog struct {
 	path string
 	gate fleet.Gate
 
-	awaited safe.Map                  // the User-Agents of marked requests that it does not show yet
+	awaited sync.Map                  // the User-Agents of marked requests that it does not show yet
 	rotated atomic.Pointer[time.Time] // when a rotation was last noticed
 
 	turn    chan struct{} // a lock that can be given up on; guards the rest

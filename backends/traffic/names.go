@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
-	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
 )
 
@@ -41,7 +41,7 @@ func (s server) mayBe(at netip.AddrPort) bool {
 type names struct {
 	fleet.Traffic
 	on    machine
-	hosts safe.Map // host name to resolved
+	hosts sync.Map // host name to resolved
 }
 
 // resolved holds the addresses of a host name.

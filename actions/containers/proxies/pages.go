@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"ringside/backends/base/lazyregexp"
-	"ringside/backends/base/stable"
 	"ringside/backends/docker"
 	"ringside/backends/docker/routes"
 )
@@ -35,7 +34,7 @@ func PagesOf(c *docker.Container, fronts []Examination) (pages []Page) {
 			all = append(all, x.config.findPages(append(x.namesOf(c), c.Addresses...))...)
 		}
 	}
-	stable.Sort(all, func(a, b Page) int { return len(a.Path) - len(b.Path) })
+	slices.SortStableFunc(all, func(a, b Page) int { return len(a.Path) - len(b.Path) })
 
 	for _, page := range all {
 		if !plainSite.MatchString(page.Site) {

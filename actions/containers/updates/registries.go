@@ -8,7 +8,6 @@ import (
 
 	"github.com/distribution/reference"
 
-	"ringside/backends/base/safe"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/registry"
@@ -21,9 +20,9 @@ type Checker struct {
 	engines Engines
 	fleet   *fleet.Fleet
 
-	clients   safe.Map // *registry.Registry by address
-	described safe.Map // docker.Lineage by digest and platform
-	digests   safe.Map // []string by image ID
+	clients   sync.Map // *registry.Registry by address
+	described sync.Map // docker.Lineage by digest and platform
+	digests   sync.Map // []string by image ID
 }
 
 // NewChecker returns a Checker that uses the registries and credentials of f, which may be nil.
@@ -41,9 +40,9 @@ func (k *Checker) Close() {
 // round is one check, in which nothing is asked twice.
 type round struct {
 	*Checker
-	answers     safe.Map // see once
-	unreachable safe.Map // the addresses that only engines may reach
-	limited     safe.Map // the error of each address that has asked for fewer requests
+	answers     sync.Map // see once
+	unreachable sync.Map // the addresses that only engines may reach
+	limited     sync.Map // the error of each address that has asked for fewer requests
 }
 
 func once[T any](r *round, question string, ask func() (T, error)) (T, error) {

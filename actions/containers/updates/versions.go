@@ -15,7 +15,6 @@ import (
 	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/records"
 	"ringside/backends/base/safe"
-	"ringside/backends/base/stable"
 )
 
 // Versions names the highest tags that have the shape of a container's own, and higher numbers.
@@ -69,7 +68,7 @@ func findVersions(tag string, tags []string) (v Versions) {
 	if peers == nil {
 		return Versions{NotCompared: true}
 	}
-	stable.Sort(peers, func(a, b version) int { return slices.Compare(a.numbers, b.numbers) })
+	slices.SortStableFunc(peers, func(a, b version) int { return slices.Compare(a.numbers, b.numbers) })
 
 	highest := own
 	for _, peer := range peers {

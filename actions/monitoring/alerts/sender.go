@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"ringside/backends/alertmanager"
-	"ringside/backends/base/stable"
 )
 
 // repeat is how often an Alertmanager hears everything again: it forgets alerts when it restarts.
@@ -76,7 +75,7 @@ func (s *Sender) silence(ctx context.Context, wanted map[string]alertmanager.Sil
 	if err != nil {
 		return err
 	}
-	stable.Sort(have, func(a, b alertmanager.Silence) int { return strings.Compare(a.ID, b.ID) })
+	slices.SortStableFunc(have, func(a, b alertmanager.Silence) int { return strings.Compare(a.ID, b.ID) })
 	var errs []error
 	var over []string
 	for _, x := range have {

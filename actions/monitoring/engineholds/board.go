@@ -7,6 +7,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"ringside/actions"
@@ -20,8 +21,8 @@ import (
 type Board struct {
 	engines func() *docker.Set // its result is nil until a fleet is loaded
 
-	failures safe.Map // of the first reading, by the engine's name
-	runs     safe.Map // of *downtime, by the run's ID
+	failures sync.Map // of the first reading, by the engine's name
+	runs     sync.Map // of *downtime, by the run's ID
 }
 
 // NewBoard returns a board that has sent no request yet.

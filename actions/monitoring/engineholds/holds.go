@@ -4,16 +4,15 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"sync"
 	"time"
 
 	"ringside/actions"
 	"ringside/actions/reading/record"
 	"ringside/actions/store/timeline"
 	"ringside/backends/base/redact"
-	"ringside/backends/base/safe"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/base/secrets"
-	"ringside/backends/base/stable"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 )
@@ -31,7 +30,7 @@ type Ledger struct {
 
 	IsReadOnly func() bool // if so, reading the holds changes no engine
 
-	withdrawals safe.Map // when each was last tried, by its volume
+	withdrawals sync.Map // when each was last tried, by its volume
 }
 
 // IsShared reports whether a hold is one that engines keep. Those of runs stay with their runs.
@@ -125,7 +124,7 @@ func (l *Ledger) Holds(ctx context.Context) ([]actions.Hold, error) {
 		}
 	}
 
-	stable.Sort(holds, func(a, b actions.Hold) int { return a.Since.Compare(b.Since) })
+	slices.SortStableFunc(holds, func(a, b actions.Hold) int { return a.Since.Compare(b.Since) })
 	return holds, nil
 }
 

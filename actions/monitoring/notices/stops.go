@@ -8,7 +8,6 @@ import (
 	"ringside/actions/monitoring/rules/containerrules"
 	"ringside/actions/reading/deployed"
 	"ringside/backends/base/shellquote"
-	"ringside/backends/base/stable"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
@@ -54,7 +53,7 @@ func FindStops(m *containerrules.Memo, w deployed.Picture, now time.Time) (stops
 	for i := range w.Services {
 		stops = append(stops, findServersTakenOut(&w.Services[i])...)
 	}
-	stable.Sort(stops, func(a, b Stop) int { return b.Since.Compare(a.Since) })
+	slices.SortStableFunc(stops, func(a, b Stop) int { return b.Since.Compare(a.Since) })
 	return stops
 }
 

@@ -14,7 +14,6 @@ import (
 	"ringside/actions/reading/identity"
 	"ringside/actions/reading/powerlog"
 	"ringside/actions/store/timeline"
-	"ringside/backends/base/stable"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh/survey"
@@ -126,7 +125,7 @@ func (m *Memory) Complete(problems []problem.Problem, state *watch.State, quiet 
 			missing = append(missing, p)
 		}
 	}
-	stable.Sort(missing, func(a, b problem.Problem) int { return cmp.Compare(a.ID, b.ID) })
+	slices.SortStableFunc(missing, func(a, b problem.Problem) int { return cmp.Compare(a.ID, b.ID) })
 	return append(problems, missing...)
 }
 

@@ -15,7 +15,6 @@ import (
 	"ringside/actions/problem"
 	"ringside/actions/store/timeline"
 	"ringside/backends/base/human"
-	"ringside/backends/base/stable"
 	"ringside/backends/fleet"
 )
 
@@ -255,7 +254,7 @@ func (w *Watcher) closeProblems(m alerts.Moment, listed map[string]bool) (events
 		events = append(events, e)
 	}
 
-	stable.Sort(events, func(a, b timeline.Event) int { return cmp.Compare(a.Key, b.Key) })
+	slices.SortStableFunc(events, func(a, b timeline.Event) int { return cmp.Compare(a.Key, b.Key) })
 	return events
 }
 

@@ -9,7 +9,6 @@ import (
 
 	"ringside/actions/reading/ringpush"
 	"ringside/backends/base/human"
-	"ringside/backends/base/stable"
 	"ringside/backends/swift"
 	"ringside/backends/swift/ring"
 )
@@ -38,7 +37,7 @@ func FindSetbacks(before, after ring.Tolerance) (setbacks []Setback) {
 		}
 	}
 
-	stable.Sort(setbacks, func(a, b Setback) int { return cmp.Compare(b.After.Unreadable, a.After.Unreadable) })
+	slices.SortStableFunc(setbacks, func(a, b Setback) int { return cmp.Compare(b.After.Unreadable, a.After.Unreadable) })
 	return setbacks
 }
 

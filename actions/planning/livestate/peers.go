@@ -6,12 +6,12 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"ringside/actions"
 	"ringside/actions/planning/peers"
 	"ringside/backends/base/safe"
-	"ringside/backends/base/stable"
 	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
 	"ringside/backends/sitecheck"
@@ -61,7 +61,7 @@ type PeerReader struct {
 	// AskFromFront repeats a denied request from the host of the load balancer. It is set with AskSites.
 	AskFromFront func(context.Context, peers.Denial) sitecheck.Response
 
-	fronts safe.Map // by host: a datedFront
+	fronts sync.Map // by host: a datedFront
 }
 
 type datedFront struct {
@@ -304,6 +304,6 @@ func MixKinds(hosts []fleet.Host) []fleet.Host {
 		rank[h.Name] = count[kind]
 		count[kind]++
 	}
-	stable.Sort(hosts, func(a, b fleet.Host) int { return rank[a.Name] - rank[b.Name] })
+	slices.SortStableFunc(hosts, func(a, b fleet.Host) int { return rank[a.Name] - rank[b.Name] })
 	return hosts
 }

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"ringside/backends/base/human"
-	"ringside/backends/base/stable"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
 )
@@ -151,7 +150,7 @@ func (v *View) Groups() (groups Groups) {
 	v.gatherDaemons(all)
 
 	// A site or a tag may have all hosts of its daemon. Then only the first of those groups is kept.
-	stable.Sort(all.groups, func(a, b Group) int { return a.rank() - b.rank() })
+	slices.SortStableFunc(all.groups, func(a, b Group) int { return a.rank() - b.rank() })
 	seen := map[string]bool{}
 	for _, g := range slices.Concat(all.groups, v.gatherQuorums()) {
 		slices.Sort(g.Hosts)

@@ -9,7 +9,6 @@ import (
 	"ringside/actions"
 	"ringside/actions/planning/peers"
 	"ringside/backends/base/human"
-	"ringside/backends/base/stable"
 	"ringside/backends/fleet"
 )
 
@@ -149,7 +148,7 @@ func describeEffects(p *actions.Plan, steps []actions.Step) (lines []string) {
 			groups[i] = append(groups[i], o)
 		}
 	}
-	stable.Sort(groups, func(a, b []*object) int { return int(a[0].fate - b[0].fate) })
+	slices.SortStableFunc(groups, func(a, b []*object) int { return int(a[0].fate - b[0].fate) })
 
 	var others []string
 	for _, group := range groups {

@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"ringside/actions"
-	"ringside/backends/base/stable"
 )
 
 // standingNotes has the IDs of the notes that every such plan has, or that the summary already
@@ -60,6 +59,6 @@ func Findings(p *actions.Plan) []actions.Finding {
 	}
 
 	findings := actions.Fold(p.Findings)
-	stable.Sort(findings, func(a, b actions.Finding) int { return rank(b) - rank(a) })
+	slices.SortStableFunc(findings, func(a, b actions.Finding) int { return rank(b) - rank(a) })
 	return findings
 }

@@ -11,7 +11,6 @@ import (
 	"ringside/actions"
 	"ringside/backends/base/human"
 	"ringside/backends/base/sanitize"
-	"ringside/backends/base/stable"
 )
 
 // Of returns the sentences that open a plan: what users meet, what goes down together, and what
@@ -73,7 +72,7 @@ func stepsAhead(p *actions.Plan) (steps []actions.Step) {
 		steps = append(steps, s)
 	}
 
-	stable.Sort(steps, func(a, b actions.Step) int { return a.Stage - b.Stage })
+	slices.SortStableFunc(steps, func(a, b actions.Step) int { return a.Stage - b.Stage })
 	if p.Undo {
 		slices.Reverse(steps)
 	}

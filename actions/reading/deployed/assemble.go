@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"ringside/actions/reading/record"
-	"ringside/backends/base/stable"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/traffic"
@@ -85,7 +84,7 @@ func (p *EngineColour) chooseContainers(s fleet.Service, c fleet.Colour, has rec
 		return s.StopOld && !s.InPlace && x.State == docker.Created && !isKept
 	}
 
-	stable.Sort(found, func(a, b *docker.Container) int {
+	slices.SortStableFunc(found, func(a, b *docker.Container) int {
 		if ra, rb := a.State == docker.Running, b.State == docker.Running; ra != rb {
 			if ra {
 				return -1

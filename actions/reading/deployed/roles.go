@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"ringside/backends/base/stable"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
@@ -61,7 +60,7 @@ func RolesOf(service string, all []*docker.Container) (out []Role) {
 			out = append(out, Role{c})
 		}
 	}
-	stable.Sort(out, func(a, b Role) int { return cmp.Compare(b.Run(), a.Run()) })
+	slices.SortStableFunc(out, func(a, b Role) int { return cmp.Compare(b.Run(), a.Run()) })
 	return out
 }
 

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/backends/base/stable"
 )
 
 // Cache is a caching version of ListRequests for repeated calls. It remembers requests from runs that
@@ -66,7 +65,7 @@ func (b *Cache) rebuildList() {
 		all = append(all, p.asks...)
 	}
 
-	stable.Sort(all, func(x, y Request) int {
+	slices.SortStableFunc(all, func(x, y Request) int {
 		return cmp.Or(y.At.Compare(x.At), strings.Compare(y.Run, x.Run), strings.Compare(x.Host, y.Host))
 	})
 

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/backends/base/stable"
 	"ringside/backends/fleet"
 )
 
@@ -272,5 +271,5 @@ func (h *History) mergeData(other History) {
 			h.Upgrades = append(h.Upgrades, u)
 		}
 	}
-	stable.Sort(h.Upgrades, func(a, b Upgrade) int { return cmp.Compare(a.Run, b.Run) })
+	slices.SortStableFunc(h.Upgrades, func(a, b Upgrade) int { return cmp.Compare(a.Run, b.Run) })
 }

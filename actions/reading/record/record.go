@@ -13,7 +13,6 @@ import (
 	"strings"
 	"time"
 
-	"ringside/backends/base/stable"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 )
@@ -203,8 +202,8 @@ func Merge(histories ...History) (all History) {
 		}
 	}
 
-	stable.Sort(all.Releases, func(a, b Release) int { return cmp.Compare(b.Run, a.Run) })
-	stable.Sort(all.Outcomes, func(a, b Outcome) int { return cmp.Compare(b.At, a.At) })
+	slices.SortStableFunc(all.Releases, func(a, b Release) int { return cmp.Compare(b.Run, a.Run) })
+	slices.SortStableFunc(all.Outcomes, func(a, b Outcome) int { return cmp.Compare(b.At, a.At) })
 	return all
 }
 

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"ringside/backends/base/human"
-	"ringside/backends/base/stable"
 	"ringside/backends/swift"
 )
 
@@ -193,7 +192,7 @@ func (p Push) nameBacklogs(counts func(swift.Backlog) bool) []string {
 		}
 	}
 
-	stable.Sort(receivers, func(a, b *swift.DeviceView) int { return p.Backlogs[b.ID()].Missing - p.Backlogs[a.ID()].Missing })
+	slices.SortStableFunc(receivers, func(a, b *swift.DeviceView) int { return p.Backlogs[b.ID()].Missing - p.Backlogs[a.ID()].Missing })
 	switch {
 	case receivers != nil:
 		return NameDisks(receivers)

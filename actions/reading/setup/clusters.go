@@ -12,7 +12,6 @@ import (
 	"strconv"
 	"time"
 
-	"ringside/backends/base/stable"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh/survey"
 	"ringside/backends/swift/ring"
@@ -74,7 +73,7 @@ func (p *Proposal) proposeClusters(ctx context.Context) {
 func (p *Proposal) findClusters(ctx context.Context) (clusters []*cluster) {
 	holders := slices.DeleteFunc(slices.Clone(p.readings), func(r *Reading) bool { return len(r.Rings) == 0 || r.RingsDenied })
 	versions := fleet.GroupBy(holders, func(r *Reading) string { return fmt.Sprint(slices.Sorted(maps.Values(r.Rings))) })
-	stable.Sort(versions, func(a, b []*Reading) int { return len(b) - len(a) })
+	slices.SortStableFunc(versions, func(a, b []*Reading) int { return len(b) - len(a) })
 
 	for _, hosts := range versions {
 		c := &cluster{source: slices.MaxFunc(hosts, compareAsSource), hosts: hosts, nodes: map[string]bool{}, servers: map[string]bool{}}

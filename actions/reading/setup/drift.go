@@ -12,7 +12,6 @@ import (
 
 	"ringside/backends/base/records"
 	"ringside/backends/base/sanitize"
-	"ringside/backends/base/stable"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 )
@@ -250,6 +249,6 @@ func foldDifferences(all []Difference) (folded []Difference) {
 		folded = append(folded, Difference{Kind: alike[0].Kind, Hosts: fleet.Fold(hosts), What: sanitize.Line(what)})
 	}
 
-	stable.Sort(folded, func(a, b Difference) int { return strings.Compare(a.Kind, b.Kind) })
+	slices.SortStableFunc(folded, func(a, b Difference) int { return strings.Compare(a.Kind, b.Kind) })
 	return folded
 }

@@ -10,7 +10,6 @@ import (
 	"ringside/actions"
 	"ringside/backends/base/retry"
 	"ringside/backends/base/sanitize"
-	"ringside/backends/base/stable"
 )
 
 // How long a finding that may pass by itself gets to do so, and how often it is looked at.
@@ -121,7 +120,7 @@ func refusal(ctx context.Context, news []actions.Finding) error {
 
 // describeNews returns a line for each finding, the worst first.
 func describeNews(news []actions.Finding) (lines []string) {
-	stable.Sort(news, func(a, b actions.Finding) int { return cmp.Compare(b.Level, a.Level) })
+	slices.SortStableFunc(news, func(a, b actions.Finding) int { return cmp.Compare(b.Level, a.Level) })
 	for _, f := range news {
 		lines = append(lines, sanitize.Line(f.Line()))
 	}

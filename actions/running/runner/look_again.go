@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/backends/base/stable"
 	"ringside/backends/fleet"
 )
 
@@ -83,7 +82,7 @@ func (x *run) lookAgainBefore(steps []int) {
 		}
 	}
 
-	stable.Sort(others, func(a, b actions.Place) int { return x.lastLookAt(a).at.Compare(x.lastLookAt(b).at) })
+	slices.SortStableFunc(others, func(a, b actions.Place) int { return x.lastLookAt(a).at.Compare(x.lastLookAt(b).at) })
 	x.lookAgain(append(chosen, others[:min(len(others), sampleSize)]...))
 }
 

@@ -8,7 +8,6 @@ import (
 	"ringside/actions"
 	"ringside/backends/base/human"
 	"ringside/backends/base/lazyregexp"
-	"ringside/backends/base/stable"
 	"ringside/backends/fleet"
 )
 
@@ -133,7 +132,7 @@ func findCauses(r *actions.RunRecord) (causes []Cause) {
 			steps = append(steps, s)
 		}
 	}
-	stable.Sort(steps, func(a, b actions.StepRecord) int { return a.Ended.Compare(b.Ended) })
+	slices.SortStableFunc(steps, func(a, b actions.StepRecord) int { return a.Ended.Compare(b.Ended) })
 
 	alike := map[string][]string{}
 	for _, s := range steps {

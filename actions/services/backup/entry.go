@@ -13,7 +13,6 @@ import (
 
 	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/sanitize"
-	"ringside/backends/base/stable"
 	"ringside/backends/fleet"
 	"ringside/backends/restic"
 )
@@ -160,7 +159,7 @@ func listFolders(home string) (folders []*folder) {
 		}
 	}
 
-	stable.Sort(folders, func(a, b *folder) int { return b.Began.Compare(a.Began) })
+	slices.SortStableFunc(folders, func(a, b *folder) int { return b.Began.Compare(a.Began) })
 	return folders
 }
 
@@ -251,7 +250,7 @@ func dropReplaced(entries []Entry) []Entry {
 }
 
 func sortNewestFirst(entries []Entry) {
-	stable.Sort(entries, func(a, b Entry) int { return cmp.Or(b.Began.Compare(a.Began), cmp.Compare(b.Name, a.Name)) })
+	slices.SortStableFunc(entries, func(a, b Entry) int { return cmp.Or(b.Began.Compare(a.Began), cmp.Compare(b.Name, a.Name)) })
 }
 
 // listEverywhere returns the backups in a service's directory and in its repository, whosever they are.

@@ -20,7 +20,6 @@ import (
 	"ringside/backends/base/human"
 	"ringside/backends/base/network"
 	"ringside/backends/base/sanitize"
-	"ringside/backends/base/stable"
 	"ringside/backends/docker"
 	"ringside/backends/docker/dump"
 	"ringside/backends/fleet"
@@ -132,7 +131,7 @@ func (s *saver) save(ctx context.Context, items []Item, dir string) (m Manifest,
 	s.draft.isBesideLiveData = s.isBesideLiveData
 	s.draft.floor = s.floor
 
-	stable.Sort(items, func(a, b Item) int { return cmp.Or(cmp.Compare(b.Kind, a.Kind), cmp.Compare(a.Directory, b.Directory)) })
+	slices.SortStableFunc(items, func(a, b Item) int { return cmp.Or(cmp.Compare(b.Kind, a.Kind), cmp.Compare(a.Directory, b.Directory)) })
 	checkedGaps := 0
 	for _, phase := range []func(context.Context, *Item){s.saveDatabases, s.saveFiles} {
 		for i := range items {

@@ -8,7 +8,6 @@ import (
 	"ringside/actions/services"
 	"ringside/actions/services/backup"
 	"ringside/actions/services/swap"
-	"ringside/backends/base/stable"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
@@ -103,7 +102,7 @@ func insertStages(plan *actions.Plan, stage int, steps []actions.Step) int {
 		st.Stage = stage + i
 		plan.Steps = append(plan.Steps, st)
 	}
-	stable.Sort(plan.Steps, func(a, b actions.Step) int { return a.Stage - b.Stage })
+	slices.SortStableFunc(plan.Steps, func(a, b actions.Step) int { return a.Stage - b.Stage })
 	return len(steps)
 }
 

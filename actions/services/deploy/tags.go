@@ -13,7 +13,6 @@ import (
 	"ringside/actions/reading/synced"
 	"ringside/actions/services"
 	"ringside/backends/base/match"
-	"ringside/backends/base/stable"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/registry"
@@ -154,7 +153,7 @@ func collectKnownTags(env *actions.Env, s fleet.Service) map[string]*knownTag {
 }
 
 func sortNewestFirst(s fleet.Service, tags []actions.Choice) {
-	stable.Sort(tags, func(a, b actions.Choice) int {
+	slices.SortStableFunc(tags, func(a, b actions.Choice) int {
 		return cmp.Or(rankPrerelease(s.Environment, a.Value)-rankPrerelease(s.Environment, b.Value), match.Tags(b.Value, a.Value))
 	})
 }

@@ -14,7 +14,6 @@ import (
 	"ringside/actions/services"
 	"ringside/actions/services/data"
 	"ringside/backends/base/human"
-	"ringside/backends/base/stable"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
@@ -82,7 +81,7 @@ func (k *dataKeeper) listData(ctx context.Context, now state) (found inventory, 
 }
 
 func dropNested(all []dataItem) (outer []dataItem) {
-	stable.Sort(all, func(a, b dataItem) int { return strings.Compare(a.Source+"/", b.Source+"/") })
+	slices.SortStableFunc(all, func(a, b dataItem) int { return strings.Compare(a.Source+"/", b.Source+"/") })
 	for _, it := range all {
 		if last := len(outer) - 1; last >= 0 && isWithin(it.Source, outer[last].Source) {
 			outer[last].Database = outer[last].Database || it.Database

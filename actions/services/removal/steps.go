@@ -13,7 +13,6 @@ import (
 	"ringside/actions/services/inplace"
 	"ringside/actions/services/lock"
 	"ringside/actions/services/swap"
-	"ringside/backends/base/stable"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/traffic"
@@ -79,7 +78,7 @@ func (p params) plan(env *actions.Env, w services.World, s fleet.Service) (*acti
 	}
 	add(stageRecord, p.closeRecord(env, w, s))
 
-	stable.Sort(plan.Steps, func(a, b actions.Step) int { return a.Stage - b.Stage })
+	slices.SortStableFunc(plan.Steps, func(a, b actions.Step) int { return a.Stage - b.Stage })
 	swap.DeclareWorkOn(env, s, plan.Steps)
 	return plan, nil
 }

@@ -10,7 +10,6 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/reading/identity"
-	"ringside/backends/base/stable"
 )
 
 // People who share an account, but not a state directory, post in one place. Each hold has its
@@ -136,6 +135,6 @@ func (l *Ledger) Holds(ctx context.Context) ([]actions.Hold, error) {
 			}
 		})
 	}
-	stable.Sort(out, func(a, b actions.Hold) int { return a.Since.Compare(b.Since) })
+	slices.SortStableFunc(out, func(a, b actions.Hold) int { return a.Since.Compare(b.Since) })
 	return out, nil
 }

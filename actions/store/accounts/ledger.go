@@ -12,7 +12,6 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/reading/identity"
-	"ringside/backends/base/stable"
 	"ringside/backends/fleet"
 )
 
@@ -258,7 +257,7 @@ func (l *Ledger) Runs(ctx context.Context, q actions.RunQuery) ([]actions.RunRec
 		}
 		out = append(out, r)
 	}
-	stable.Sort(out, func(a, b actions.RunRecord) int { return b.Created.Compare(a.Created) })
+	slices.SortStableFunc(out, func(a, b actions.RunRecord) int { return b.Created.Compare(a.Created) })
 	if q.Limit > 0 && len(out) > q.Limit {
 		out = out[:q.Limit]
 	}

@@ -12,11 +12,11 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"time"
 
 	"ringside/backends/base/ownfile"
 	"ringside/backends/base/retry"
-	"ringside/backends/base/safe"
 )
 
 // Ledger implements actions.Ledger.
@@ -24,7 +24,7 @@ type Ledger struct {
 	path  string
 	write *sql.DB  // a single connection, so writers queue here rather than on the file lock
 	read  *sql.DB  // readers never wait for a writer (WAL)
-	owned safe.Map // run ID → session of the local actor that started or adopted it
+	owned sync.Map // run ID → session of the local actor that started or adopted it
 
 	upgraded string // set while opening
 }

@@ -13,7 +13,6 @@ import (
 	"ringside/actions/reading/identity"
 	"ringside/actions/store/team/database"
 	"ringside/backends/base/sanitize"
-	"ringside/backends/base/stable"
 )
 
 // Kinds of notes. They are stored, so they never change.
@@ -221,7 +220,7 @@ func (l *Ledger) Holds(ctx context.Context) (out []actions.Hold, err error) {
 			_ = l.o.Own.Release(ctx, h, "") // the next reading tries again
 		}
 	}
-	stable.Sort(out, func(a, b actions.Hold) int {
+	slices.SortStableFunc(out, func(a, b actions.Hold) int {
 		return cmp.Or(a.Since.Compare(b.Since), cmp.Compare(a.Key(), b.Key()))
 	})
 	return out, err
@@ -253,7 +252,7 @@ func (l *Ledger) Acks(ctx context.Context) ([]actions.Ack, error) {
 			out = append(out, a)
 		}
 	}
-	stable.Sort(out, func(a, b actions.Ack) int { return cmp.Or(a.Until.Compare(b.Until), cmp.Compare(a.Problem, b.Problem)) })
+	slices.SortStableFunc(out, func(a, b actions.Ack) int { return cmp.Or(a.Until.Compare(b.Until), cmp.Compare(a.Problem, b.Problem)) })
 	return out, nil
 }
 
@@ -278,7 +277,7 @@ func (l *Ledger) MissedSwitches(ctx context.Context) (out []actions.MissedSwitch
 		all[service] = list
 	}
 	out = slices.Concat(slices.Collect(maps.Values(all))...)
-	stable.Sort(out, func(a, b actions.MissedSwitch) int {
+	slices.SortStableFunc(out, func(a, b actions.MissedSwitch) int {
 		return cmp.Or(a.Since.Compare(b.Since), cmp.Compare(a.Proxy.Key(), b.Proxy.Key()))
 	})
 	return out, err

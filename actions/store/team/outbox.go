@@ -14,7 +14,6 @@ import (
 	"ringside/actions/store/ledger"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/records"
-	"ringside/backends/base/stable"
 )
 
 // runEntry says that the database may lack part of an execution of a run. It is written before the
@@ -76,7 +75,7 @@ func (l *Ledger) flush(ctx context.Context) error {
 		return err
 	}
 	_, entries := waiting[runEntry](l, "run-*.json")
-	stable.Sort(entries, func(a, b runEntry) int { return a.Began.Compare(b.Began) })
+	slices.SortStableFunc(entries, func(a, b runEntry) int { return a.Began.Compare(b.Began) })
 	for _, e := range entries {
 		if e.Owner != nil && ledger.Alive(*e.Owner, e.Began) {
 			continue

@@ -8,7 +8,6 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/store/team/database"
-	"ringside/backends/base/stable"
 )
 
 // version is a run as the database had it.
@@ -71,7 +70,7 @@ func (l *Ledger) Runs(ctx context.Context, q actions.RunQuery) ([]actions.RunRec
 	}
 
 	out = slices.DeleteFunc(out, func(r actions.RunRecord) bool { return q.Unfinished && !r.Unfinished() })
-	stable.Sort(out, func(a, b actions.RunRecord) int {
+	slices.SortStableFunc(out, func(a, b actions.RunRecord) int {
 		if c := b.Created.Compare(a.Created); c != 0 {
 			return c
 		}

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"ringside/actions"
-	"ringside/backends/base/stable"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
 	"ringside/backends/swift/ring"
@@ -36,7 +35,7 @@ func readEarlierRuns(ctx context.Context, env *actions.Env, cluster fleet.Target
 			}
 		}
 	}
-	stable.Sort(runs, func(a, b earlierRun) int { return strings.Compare(b.ID, a.ID) })
+	slices.SortStableFunc(runs, func(a, b earlierRun) int { return strings.Compare(b.ID, a.ID) })
 	return runs
 }
 

@@ -3,12 +3,12 @@ package containerrules
 
 import (
 	"fmt"
+	"sync"
 	"time"
 
 	"ringside/actions/problem"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/human"
-	"ringside/backends/base/safe"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
@@ -23,7 +23,7 @@ func Problems(f *fleet.Fleet, s *watch.State, now time.Time) []problem.Problem {
 // Memo remembers which containers may have a problem, so that an unchanged engine costs next
 // to nothing. The zero value is ready for use.
 type Memo struct {
-	engines safe.Map // of unsteadyContainers, by the engine's name
+	engines sync.Map // of unsteadyContainers, by the engine's name
 }
 
 type unsteadyContainers struct {

@@ -3,9 +3,9 @@ package hostrules
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"ringside/actions/problem"
-	"ringside/backends/base/stable"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
 	"ringside/backends/ssh/survey"
@@ -59,7 +59,7 @@ func Groups(reports []*Report) (out []*Group) {
 		}
 	}
 
-	stable.Sort(out, func(a, b *Group) int { return cmp.Compare(b.Level, a.Level) })
+	slices.SortStableFunc(out, func(a, b *Group) int { return cmp.Compare(b.Level, a.Level) })
 	return out
 }
 

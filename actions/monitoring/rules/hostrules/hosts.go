@@ -12,7 +12,6 @@ import (
 	"ringside/actions/problem"
 	"ringside/actions/reading/liveness"
 	"ringside/backends/base/sanitize"
-	"ringside/backends/base/stable"
 	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
@@ -41,7 +40,7 @@ func (r *Report) Level() survey.Level {
 func (r *Report) add(findings ...survey.Finding) {
 	if len(findings) > 0 {
 		r.Findings = slices.Concat(r.Findings, findings)
-		stable.Sort(r.Findings, func(a, b survey.Finding) int { return cmp.Compare(b.Level, a.Level) })
+		slices.SortStableFunc(r.Findings, func(a, b survey.Finding) int { return cmp.Compare(b.Level, a.Level) })
 	}
 }
 
@@ -122,7 +121,7 @@ func excuseHeldUnits(host string, findings []survey.Finding, quiet map[string]st
 			}
 		}
 	}
-	stable.Sort(findings, func(a, b survey.Finding) int { return cmp.Compare(b.Level, a.Level) })
+	slices.SortStableFunc(findings, func(a, b survey.Finding) int { return cmp.Compare(b.Level, a.Level) })
 	return findings
 }
 
@@ -213,7 +212,7 @@ func Problems(reports []*Report, quiet map[string]string) (out []problem.Problem
 		}
 	}
 
-	stable.Sort(out, func(a, b problem.Problem) int { return cmp.Compare(b.Severity, a.Severity) })
+	slices.SortStableFunc(out, func(a, b problem.Problem) int { return cmp.Compare(b.Severity, a.Severity) })
 	problem.DistinguishIDs(out)
 	return out
 }

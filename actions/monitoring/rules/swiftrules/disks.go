@@ -8,7 +8,6 @@ import (
 	"ringside/actions/problem"
 	"ringside/actions/reading/ringpush"
 	"ringside/backends/base/human"
-	"ringside/backends/base/stable"
 	"ringside/backends/swift"
 )
 
@@ -141,7 +140,7 @@ func checkFullDisks(c *cluster) {
 		}
 	}
 
-	stable.Sort(soon, func(a, b *swift.DeviceView) int {
+	slices.SortStableFunc(soon, func(a, b *swift.DeviceView) int {
 		x, _ := a.Full()
 		y, _ := b.Full()
 		return int(x - y)

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"ringside/backends/base/human"
-	"ringside/backends/base/stable"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 )
@@ -251,7 +250,7 @@ func (r *Removal) addImages(list []*Item) {
 	for _, img := range among.List {
 		children[img.Parent]++
 	}
-	stable.Sort(list, func(a, b *Item) int { return cmp.Compare(b.Size, a.Size) })
+	slices.SortStableFunc(list, func(a, b *Item) int { return cmp.Compare(b.Size, a.Size) })
 	var order []*Item
 	var images []*docker.Image
 	for before := -1; len(order) > before; {

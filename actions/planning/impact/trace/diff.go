@@ -10,7 +10,6 @@ import (
 	"github.com/docker/go-units"
 
 	"ringside/actions/reading/deployed"
-	"ringside/backends/base/stable"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 )
@@ -110,7 +109,7 @@ func Diff(sides [2][]Instance) (out []Difference) {
 		}
 		out = append(out, d)
 	}
-	stable.Sort(out, func(a, b Difference) int { return slices.Index(kinds, a.Kind) - slices.Index(kinds, b.Kind) })
+	slices.SortStableFunc(out, func(a, b Difference) int { return slices.Index(kinds, a.Kind) - slices.Index(kinds, b.Kind) })
 	return out
 }
 

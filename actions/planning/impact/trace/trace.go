@@ -11,7 +11,6 @@ import (
 	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/synced"
 	"ringside/backends/base/human"
-	"ringside/backends/base/stable"
 	"ringside/backends/build"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -173,7 +172,7 @@ func (w *World) Trace(ref string) *Trace {
 			t.Builds = append(t.Builds, r)
 		}
 	}
-	stable.Sort(t.Containers, func(a, b Container) int { return b.rank() - a.rank() })
+	slices.SortStableFunc(t.Containers, func(a, b Container) int { return b.rank() - a.rank() })
 	return t
 }
 
