@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/containers/remains"
+	"ringside/actions/containers/carryover"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 )
@@ -104,7 +104,7 @@ var acts = []act{
 		notes: killed,
 		done:  func(c *docker.Container, _ seen, _ params) bool { return c == nil },
 		do: func(ctx context.Context, c call) error {
-			return remains.Remove(ctx, c.Progress, c.Engine, c.ID, c.Force, c.params.Volumes)
+			return carryover.Remove(ctx, c.Progress, c.Engine, c.ID, c.Force, c.params.Volumes)
 		},
 		final: "data written in a removed container is lost",
 	},

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/containers/remains"
+	"ringside/actions/containers/carryover"
 	"ringside/actions/services/replicas"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -202,7 +202,7 @@ func (a act) step(plan *actions.Plan, e *docker.Engine, s seen, p params) action
 		},
 		Do: func(ctx context.Context, pr actions.Progress) error {
 			if goes {
-				remains.SaveLog(ctx, pr, e, s.ID)
+				carryover.SaveLog(ctx, pr, e, s.ID)
 			}
 			err := a.do(ctx, call{e, s, p, pr})
 			sent = err == nil

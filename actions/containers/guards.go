@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"ringside/actions"
-	"ringside/actions/containers/remains"
+	"ringside/actions/containers/carryover"
 	"ringside/actions/planning/guards"
 	"ringside/actions/planning/impact"
 	"ringside/actions/planning/livestate"
@@ -26,7 +26,7 @@ func Guards(engines Engines) []actions.Guard {
 		{Name: "lock", Check: beingRecreated, Asked: actions.BeforeLocks | actions.AfterLocks},
 		storesGuard(engines),
 		proxiesGuard(engines),
-		remains.Guard(engines),
+		carryover.Guard(engines),
 	}
 }
 

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/containers/remains"
+	"ringside/actions/containers/carryover"
 	"ringside/actions/containers/updates"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/docker"
@@ -59,7 +59,7 @@ type recreation struct {
 	Yields    []string `json:"yields,omitempty"`     // those that it gives up for the new image's
 	YieldsAll bool     `json:"yields_all,omitempty"` // or any, since the command has accepted that
 
-	FileRule remains.Rule `json:"start_files,omitzero"`
+	FileRule carryover.Rule `json:"start_files,omitzero"`
 
 	Gated       bool          `json:"gated,omitempty"` // its group has a groupGate
 	WasHealthy  bool          `json:"was_healthy,omitempty"`

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"ringside/actions"
-	"ringside/actions/containers/remains"
+	"ringside/actions/containers/carryover"
 	"ringside/backends/docker"
 	"ringside/backends/docker/sharing"
 	"ringside/backends/fleet"
@@ -38,7 +38,7 @@ func timesCopied(c *docker.Container) int {
 func (d *draft) keepsImageName() bool { return d.Ref == d.c.Image+":"+d.c.Tag && !d.c.Pinned }
 
 // planForCompose decides whether the old container is hidden from Compose.
-func (d *draft) planForCompose(ctx context.Context, behind remains.Legacy, replaced []*docker.Container) error {
+func (d *draft) planForCompose(ctx context.Context, behind carryover.Legacy, replaced []*docker.Container) error {
 	if d.c.Project == "" {
 		return nil
 	}
@@ -196,7 +196,7 @@ func (x recreating) exchangeOld(ctx context.Context, pr actions.Progress, wanted
 		_, left := x.settleCopy(ctx, pr)
 		return cmp.Or(left, actions.NothingDone(err))
 	}
-	if err := remains.Remove(ctx, pr, x.e, old.ID, false, false); err != nil {
+	if err := carryover.Remove(ctx, pr, x.e, old.ID, false, false); err != nil {
 		return err
 	}
 	_, err = x.settleCopy(ctx, pr)
@@ -220,7 +220,7 @@ func (x recreating) settleCopy(ctx context.Context, pr actions.Progress) (*docke
 	case made.ID == old.ID:
 		return old, x.e.Rename(ctx, old.ID, x.aside())
 	default:
-		return old, remains.Remove(ctx, pr, x.e, made.ID, false, false)
+		return old, carryover.Remove(ctx, pr, x.e, made.ID, false, false)
 	}
 }
 
@@ -270,7 +270,7 @@ func (x recreating) copyOld(ctx context.Context, pr actions.Progress, old *docke
 	if err := x.e.Attach(ctx, made, spec); err != nil {
 		return err
 	}
-	return remains.CopyWhole(ctx, x.e, old, id)
+	return carryover.CopyWhole(ctx, x.e, old, id)
 }
 
 // namesID reports whether ref is an image's ID, or the beginning of it.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/containers/remains"
+	"ringside/actions/containers/carryover"
 	"ringside/actions/running/verdict"
 	"ringside/backends/base/human"
 	"ringside/backends/docker"
@@ -19,7 +19,7 @@ import (
 // Notes of the steps that handle files. They are stored.
 const (
 	noteConflicts = "file-conflicts" // the files that both the old container and the new image have changed
-	noteGivenUp   = "files-given-up" // see remains.Handover
+	noteGivenUp   = "files-given-up" // see carryover.Handover
 	noteStaying   = "files-staying"  // the places that only the old container has
 	noteDetails   = "files-details"  // the same, by directory, if those are more
 	noteOnlyCopy  = "only-copy"      // those of them with a database or users' data
@@ -41,7 +41,7 @@ func describeConflicts(files []string) string {
 }
 
 // findDetails returns the note that only --verbose and JSON show, if it says more than the top directories.
-func findDetails(t fleet.Target, files remains.Staying) []actions.Finding {
+func findDetails(t fleet.Target, files carryover.Staying) []actions.Finding {
 	if files.Details == nil {
 		return nil
 	}
@@ -50,7 +50,7 @@ func findDetails(t fleet.Target, files remains.Staying) []actions.Finding {
 
 // planFiles also reports what an earlier run has found, since only a run can look into the new image.
 func (b *recreateBuilder) planFiles(ctx context.Context, d *draft) error {
-	legacy := remains.PlanHandover(ctx, d.e, d.c)
+	legacy := carryover.PlanHandover(ctx, d.e, d.c)
 	b.findings = append(b.findings, legacy.Findings...)
 	d.HandsOver = legacy.CanHandOver
 	d.HasFiles = legacy.HasFiles
@@ -80,7 +80,7 @@ func (b *recreateBuilder) planFiles(ctx context.Context, d *draft) error {
 }
 
 // readHandover returns nil if the new container has run, and so has newer files.
-func (x recreating) readHandover(ctx context.Context) (_ *remains.Handover, old, fresh *docker.Container, _ error) {
+func (x recreating) readHandover(ctx context.Context) (_ *carryover.Handover, old, fresh *docker.Container, _ error) {
 	old, unread := x.old(ctx)
 	fresh, err := x.fresh(ctx)
 	if err := cmp.Or(unread, err); err != nil || fresh == nil || fresh.State != docker.Created {
@@ -204,16 +204,16 @@ func (x *handover) listFiles(ctx context.Context, pr actions.Progress) error {
 	return nil
 }
 
-func (x *handover) readOutcome(ctx context.Context, givenUp []string) (remains.Outcome, error) {
+func (x *handover) readOutcome(ctx context.Context, givenUp []string) (carryover.Outcome, error) {
 	old, unread := x.old(ctx)
 	fresh, err := x.fresh(ctx)
 	if unread != nil || fresh == nil {
-		return remains.Outcome{}, cmp.Or(unread, err, errors.New("the new container has been removed"))
+		return carryover.Outcome{}, cmp.Or(unread, err, errors.New("the new container has been removed"))
 	}
 	return x.FileRule.ReadOutcome(ctx, x.e, old, fresh.ID, givenUp)
 }
 
-func (x *handover) describeOutcome(o remains.Outcome) (lines []string) {
+func (x *handover) describeOutcome(o carryover.Outcome) (lines []string) {
 	if o.OnlyCopy != nil {
 		lines = append(lines, "Data left behind in "+x.Old.String()+": only the old container has "+human.Few(o.OnlyCopy, 3)+", so it does not expire.")
 	}

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/containers/remains"
+	"ringside/actions/containers/carryover"
 	"ringside/actions/planning/summary"
 	"ringside/actions/running/health"
 	"ringside/backends/base/evidence"
@@ -273,7 +273,7 @@ func (x recreating) create() actions.Step {
 				return nil
 			}
 			x.rejectImage(ctx, pr, c)
-			return remains.Remove(ctx, pr, x.e, c.ID, true, false)
+			return carryover.Remove(ctx, pr, x.e, c.ID, true, false)
 		},
 		Undone: is(x.fresh, func(c *docker.Container) bool { return c == nil })}
 }

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"ringside/actions"
-	"ringside/actions/containers/remains"
+	"ringside/actions/containers/carryover"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/lazyregexp"
 	"ringside/backends/docker"
@@ -42,7 +42,7 @@ func Redefine(ctx context.Context, env *actions.Env, engines Engines, t fleet.Ta
 	d.Networks = spec.NetworkNames()
 	d.definition = &with
 
-	behind := remains.Behind(ctx, d.e, d.c)
+	behind := carryover.Behind(ctx, d.e, d.c)
 	b.findings = append(b.findings, behind.Findings...)
 	if err := d.planForCompose(ctx, behind, nil); err != nil {
 		return nil, err

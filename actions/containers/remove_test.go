@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/containers/remains"
+	"ringside/actions/containers/carryover"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 )
@@ -157,7 +157,7 @@ func TestRemovalOfUnknownData(t *testing.T) {
 			t.Errorf("%s: %s", pattern, said(p.Findings))
 		}
 		l.Engine("tokyo-1").Refuse("GET /containers/*/json", 500, "input/output error", -1)
-		if got := said(remains.Guard(r.set).Check(t.Context(), r.env, p).Findings); got != "warn data: loses everything it wrote outside volumes; the size is unknown" {
+		if got := said(carryover.Guard(r.set).Check(t.Context(), r.env, p).Findings); got != "warn data: loses everything it wrote outside volumes; the size is unknown" {
 			t.Error(got)
 		}
 	}

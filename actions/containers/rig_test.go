@@ -15,7 +15,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/containers"
-	"ringside/actions/containers/remains"
+	"ringside/actions/containers/carryover"
 	"ringside/actions/planning/guards"
 	"ringside/actions/running/runner"
 	"ringside/actions/running/runner/runnertest"
@@ -28,7 +28,7 @@ import (
 
 const image = "ringside-test/app:v1"
 
-func init() { remains.ReadLimit = time.Minute }
+func init() { carryover.ReadLimit = time.Minute }
 
 // rig is the full stack from the action registry to an engine.
 type rig struct {

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/containers/remains"
+	"ringside/actions/containers/carryover"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/human"
 	"ringside/backends/docker"
@@ -52,7 +52,7 @@ type expired struct {
 	Files      string `json:"files,omitempty"`       // the places that are deleted with the container, for people
 	Image      string `json:"image,omitempty"`       // the ID of an image
 
-	FileRule remains.Rule `json:"start_files,omitzero"`
+	FileRule carryover.Rule `json:"start_files,omitzero"`
 }
 
 // findExpired returns what can go of the chosen containers' predecessors. Only a run that has stated a
@@ -170,7 +170,7 @@ func (b *recreateBuilder) nameDeletedFiles(ctx context.Context, e *docker.Engine
 		return ""
 	}
 
-	text := "has expired, and is deleted with " + places + "; to fetch them first: " + remains.DescribeFetch(c.Name, layer.Paths(files.Tops))
+	text := "has expired, and is deleted with " + places + "; to fetch them first: " + carryover.DescribeFetch(c.Name, layer.Paths(files.Tops))
 	b.findings = append(b.findings, leadingNote("expired/files", c.Target().String(), text))
 	b.findings = append(b.findings, findDetails(c.Target(), files)...)
 	return places
@@ -252,7 +252,7 @@ func (x expired) removeContainer(e *docker.Engine) actions.Step {
 			if x.Files != "" { // the verdict has it only if the step succeeds
 				pr.Note(actions.Notes{actions.NoteVerdict: {"Deleted with " + x.String() + ": " + x.Files + "."}})
 			}
-			return leftOutIf(remains.Remove(ctx, pr, e, x.ID, false, false))
+			return leftOutIf(carryover.Remove(ctx, pr, e, x.ID, false, false))
 		},
 	}
 }

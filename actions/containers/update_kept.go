@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/containers/remains"
+	"ringside/actions/containers/carryover"
 	"ringside/actions/monitoring/notices"
 	"ringside/actions/monitoring/rules/containerrules"
 	"ringside/actions/problem"
@@ -96,7 +96,7 @@ func OnlyCopies(runs []actions.RunRecord, state *watch.State, now time.Time) (pr
 			Text:     sanitize.Line("has the only copy of " + human.Few(kept.places, 2)),
 			Why:      kept.successor + " runs without that data, so this old container does not expire",
 		}
-		p.Advise("copy it out with %s; then run %s", remains.DescribeFetch(kept.Name, kept.places), advice.Command("containers remove", t.String()))
+		p.Advise("copy it out with %s; then run %s", carryover.DescribeFetch(kept.Name, kept.places), advice.Command("containers remove", t.String()))
 		problems = append(problems, p)
 	}
 	return problems
@@ -118,7 +118,7 @@ func DescribeKeptFiles(runs []actions.RunRecord, state *watch.State, now time.Ti
 			Subject: kept.Target().String(),
 			Targets: []fleet.Target{kept.Target()},
 			Text:    sanitize.Line("keeps " + human.Few(kept.places, mostListed) + fromBeforeUpdate),
-			Do:      "while it is kept, you can copy them out: " + remains.DescribeFetch(kept.Name, kept.places),
+			Do:      "while it is kept, you can copy them out: " + carryover.DescribeFetch(kept.Name, kept.places),
 			Since:   kept.since,
 			Count:   1,
 		})

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"ringside/actions"
+	"ringside/actions/containers/carryover"
 	"ringside/actions/containers/proxies"
-	"ringside/actions/containers/remains"
 	"ringside/actions/services"
 	"ringside/backends/base/human"
 	"ringside/backends/base/sanitize"
@@ -97,7 +97,7 @@ func (b *planner) warnOfDataOutsideVolumes(s *sandbox.Sandbox, v sandbox.Revisio
 		var places []string
 		c, err := e.Get(b.ctx, r.Name)
 		if err == nil {
-			places, err = remains.FindData(b.ctx, e, c)
+			places, err = carryover.FindData(b.ctx, e, c)
 		}
 
 		if places != nil {

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/containers/remains"
+	"ringside/actions/containers/carryover"
 	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/record"
 	"ringside/backends/base/bound"
@@ -189,7 +189,7 @@ func Remove(e *docker.Engine, t fleet.Target, name string) actions.Step {
 			return false, actions.Observed(fmt.Sprintf("it is %s", c.State))
 		},
 		Do: func(ctx context.Context, pr actions.Progress) error {
-			err := remains.Remove(ctx, pr, e, t.ID, true, false)
+			err := carryover.Remove(ctx, pr, e, t.ID, true, false)
 			if docker.IsNotFound(err) {
 				return nil
 			}

@@ -12,7 +12,7 @@ import (
 	"github.com/moby/moby/client"
 
 	"ringside/backends/base/bound"
-	"ringside/backends/base/exits"
+	"ringside/backends/base/crashloop"
 	"ringside/backends/base/safe"
 )
 
@@ -80,7 +80,7 @@ func (e *Engine) findCleanExits(ctx context.Context, knowns map[string]known) {
 // Recycles reports whether it has ended cleanly after some work, and is about to be restarted.
 func (c *Container) Recycles() bool {
 	endedCleanly := c.ExitCode == 0 && !c.OOM
-	return c.State == Restarting && endedCleanly && c.Finished.Sub(c.Started) >= exits.ShortestLife
+	return c.State == Restarting && endedCleanly && c.Finished.Sub(c.Started) >= crashloop.ShortestLife
 }
 
 // Failures returns how many failing exits in a row have led to a restart.
@@ -91,12 +91,12 @@ func (c *Container) Failures() int {
 	return c.Restarts - c.Recycled
 }
 
-// IsInCrashLoop applies exits.IsLoop.
+// IsInCrashLoop applies crashloop.IsLoop.
 func (c *Container) IsInCrashLoop(now time.Time) bool {
 	if c.State == Restarting {
-		return exits.IsLoop(c.Failures(), 0)
+		return crashloop.IsLoop(c.Failures(), 0)
 	}
-	return c.State == Running && exits.IsLoop(c.Failures(), now.Sub(c.Started))
+	return c.State == Running && crashloop.IsLoop(c.Failures(), now.Sub(c.Started))
 }
 
 // IsExiting reports whether an engine refused to update a container because that has just exited.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/moby/moby/api/types/container"
 
-	"ringside/actions/containers/remains"
+	"ringside/actions/containers/carryover"
 	"ringside/backends/base/human"
 	"ringside/backends/base/lazyregexp"
 	"ringside/backends/docker"
@@ -112,7 +112,7 @@ func (p Proxy) testInTwin(ctx context.Context) error {
 		_ = p.e.RemoveScratch(ctx, name) // the engine keeps the volumes that the proxy uses
 	}()
 
-	if err := remains.CopyWhole(ctx, p.e, p.Container, id); err != nil {
+	if err := carryover.CopyWhole(ctx, p.e, p.Container, id); err != nil {
 		return err
 	}
 	if err := p.e.Start(ctx, id); err != nil {

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/backends/base/exits"
+	"ringside/backends/base/crashloop"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh/survey"
@@ -172,7 +172,7 @@ func unitComponent(s survey.Service, uptime time.Duration) component {
 	switch {
 	case s.Nature == survey.Job:
 		part.Lifetime = oneShot
-	case exits.IsLoop(s.Failures, s.Age):
+	case crashloop.IsLoop(s.Failures, s.Age):
 		part.Lifetime = crashLooping
 	case s.Nature == survey.OnDemand && s.Listed == "", s.Sub == "exited":
 		part.Lifetime = onDemand

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/backends/base/exits"
+	"ringside/backends/base/crashloop"
 )
 
 // life is a start or reload that the watch has seen.
@@ -72,7 +72,7 @@ func (j *readingJudge) followLife(current component) *life {
 // component's database, so one crash is no loss. But it must now outlive the life that it had in this run.
 func (j *readingJudge) ruleOnLateCrash(was component, current *component, latest *life) ruling {
 	lived := latest.since.Sub(cmp.Or(j.want.before.Since, j.want.before.At))
-	proof := max(j.want.Settle, min(lived*3/2, exits.Recovery))
+	proof := max(j.want.Settle, min(lived*3/2, crashloop.Recovery))
 	hasRecovered := j.now.At.Sub(latest.since) >= proof
 	crashedAgain := current.Restarts > latest.restarts
 	crashedAtEarlierLook := was.Relapsed && j.want.hasEffect(was, actions.Effect.BringsUp)
@@ -108,7 +108,7 @@ func (j *readingJudge) keepsCrashing(current *component) bool {
 	}
 
 	crashes := max(current.Restarts-latest.restarts, latest.changes-1)
-	if !exits.IsLoop(crashes, 0) {
+	if !crashloop.IsLoop(crashes, 0) {
 		return false
 	}
 	current.Symptom = "keeps restarting"

@@ -12,7 +12,7 @@ import (
 	"github.com/moby/moby/api/types/mount"
 
 	"ringside/actions"
-	"ringside/actions/containers/remains"
+	"ringside/actions/containers/carryover"
 	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
@@ -92,7 +92,7 @@ func (ck DiscardCheck) Begin(ctx context.Context, replaced []Replaced) (wait fun
 func (ck DiscardCheck) judge(ctx context.Context, r Replaced) (findings services.Findings) {
 	limit := discardLimit
 	if ck.IsWayBack {
-		limit = remains.ReadLimit / 2
+		limit = carryover.ReadLimit / 2
 	}
 	limited, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
@@ -120,7 +120,7 @@ func (ck DiscardCheck) judge(ctx context.Context, r Replaced) (findings services
 	switch {
 	case ck.IsWayBack:
 		findings.Lead(FindingDiscarded, subject, "users lose the data that %s has outside volumes: %s; to fetch it first, run on %s: %s",
-			r.Part, files, r.Engine.Spec().Name, remains.DescribeFetch(r.Container.Name, found.Files.Places()))
+			r.Part, files, r.Engine.Spec().Name, carryover.DescribeFetch(r.Container.Name, found.Files.Places()))
 	case ck.KeepsUsers:
 		findings.Lead(FindingDiscarded, subject, "with the swap, users lose the data that %s has outside volumes: %s. %s", r.Part, files, cure)
 	default:
@@ -131,7 +131,7 @@ func (ck DiscardCheck) judge(ctx context.Context, r Replaced) (findings services
 
 // dropCopied leaves out the files that one of the mounts has too: at the same path, or else at its top. After an
 // error, it has left out some that the mount has, but whose content it could not compare.
-func dropCopied(ctx context.Context, r Replaced, found *remains.Data, mounts []docker.Storage) (uncompared error) {
+func dropCopied(ctx context.Context, r Replaced, found *carryover.Data, mounts []docker.Storage) (uncompared error) {
 	ctx, cancel := context.WithTimeout(ctx, discardLimit)
 	defer cancel()
 

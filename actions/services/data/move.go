@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"ringside/actions/containers/remains"
+	"ringside/actions/containers/carryover"
 	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/shellquote"
 	"ringside/backends/docker"
@@ -31,7 +31,7 @@ const looseFiles = "/data"
 const maxPlaces = 8
 
 // describe returns a sentence that ends with one line for the server's shell.
-func (m move) describe(places []remains.Place) string {
+func (m move) describe(places []carryover.Place) string {
 	for _, place := range places[:min(len(places), maxPlaces)] {
 		m.addPlace(place)
 	}
@@ -46,14 +46,14 @@ func (m move) describe(places []remains.Place) string {
 
 	commands := m.listCommands()
 	run := "run this on " + m.Engine.Spec().Name
-	if slices.ContainsFunc(places, func(p remains.Place) bool { return p.HasDatabase }) {
+	if slices.ContainsFunc(places, func(p carryover.Place) bool { return p.HasDatabase }) {
 		run += " (it stops " + m.Part + ", so that the copy is whole)"
 		commands = slices.Insert(commands, 0, shellquote.Join("docker", "stop", m.Container.Name))
 	}
 	return fmt.Sprintf("To keep it, %s, and deploy again: %s", strings.Join(append(steps, run), ", "), strings.Join(commands, " && "))
 }
 
-func (m *move) addPlace(place remains.Place) {
+func (m *move) addPlace(place carryover.Place) {
 	target, isMounted := FindMountOf(m.mounts, place.Path)
 	switch {
 	case isMounted && target.Path == place.Path && place.Files != nil:
@@ -67,7 +67,7 @@ func (m *move) addPlace(place remains.Place) {
 	}
 }
 
-func (m *move) addLooseFile(place remains.Place) {
+func (m *move) addLooseFile(place carryover.Place) {
 	target, isMounted := FindMountOf(m.mounts, looseFiles)
 	if !isMounted {
 		target = m.propose(looseFiles)

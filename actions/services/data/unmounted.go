@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/containers/remains"
+	"ringside/actions/containers/carryover"
 	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
@@ -23,13 +23,13 @@ import (
 )
 
 // readUnmounted returns the data that a container of a service has outside its mounts, perhaps with an error.
-func readUnmounted(ctx context.Context, e *docker.Engine, c *docker.Container, part string, s fleet.Service, h record.History) (remains.Data, error) {
+func readUnmounted(ctx context.Context, e *docker.Engine, c *docker.Container, part string, s fleet.Service, h record.History) (carryover.Data, error) {
 	if slices.Contains(s.Backups.Except, part) {
-		return remains.Data{}, nil
+		return carryover.Data{}, nil
 	}
 
 	isWeb := part == s.Compose.Service
-	except := remains.Exceptions{EndOfStart: func(c *docker.Container) time.Time { return findEndOfStart(c, isWeb, h.Outcomes) }}
+	except := carryover.Exceptions{EndOfStart: func(c *docker.Container) time.Time { return findEndOfStart(c, isWeb, h.Outcomes) }}
 	for _, name := range s.Backups.Except {
 		if at := strings.TrimPrefix(name, part+":"); path.IsAbs(at) {
 			except.Paths = append(except.Paths, path.Clean(at))
@@ -38,7 +38,7 @@ func readUnmounted(ctx context.Context, e *docker.Engine, c *docker.Container, p
 	if isWeb && s.Assets != "" { // deploys copy the other colour's files there
 		except.Paths = append(except.Paths, path.Clean(s.Assets))
 	}
-	return remains.ReadData(ctx, e, c, except)
+	return carryover.ReadData(ctx, e, c, except)
 }
 
 // How long a start counts as such, if no gate has kept users out meanwhile.
@@ -109,7 +109,7 @@ func (l *List) FindUnmounted(ctx context.Context) (all []Unmounted, unread error
 var ofATool = lazyregexp.New(`/(tmp|\.config)/`)
 
 // nameUnmounted names each SQLite database, and the places of all other files.
-func nameUnmounted(ctx context.Context, e *docker.Engine, c *docker.Container, part string, found remains.Data) (list []Unmounted) {
+func nameUnmounted(ctx context.Context, e *docker.Engine, c *docker.Container, part string, found carryover.Data) (list []Unmounted) {
 	var sqlite []string
 	for _, file := range found.Files.Leaves() {
 		file = strings.TrimSuffix(file, "-wal")

@@ -13,8 +13,8 @@ import (
 	"ringside/actions/reading/record"
 	"ringside/actions/services/data"
 	"ringside/backends/base/bound"
+	"ringside/backends/base/crashloop"
 	"ringside/backends/base/databases"
-	"ringside/backends/base/exits"
 	"ringside/backends/docker"
 )
 
@@ -70,7 +70,7 @@ func isFailing(c *docker.Container) bool { return c.State != docker.Running || c
 
 // hasNeverStarted reports whether a container is down or crashing, and has not one file in its mounts.
 func hasNeverStarted(ctx context.Context, e *docker.Engine, c *docker.Container) bool {
-	hasRecovered := c.State == docker.Running && time.Since(c.Started) > exits.Recovery
+	hasRecovered := c.State == docker.Running && time.Since(c.Started) > crashloop.Recovery
 	if !isFailing(c) || hasRecovered {
 		return false
 	}

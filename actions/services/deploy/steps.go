@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/containers/remains"
+	"ringside/actions/containers/carryover"
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
 	"ringside/actions/services/gate"
@@ -272,7 +272,7 @@ func (o newContainer) remove(ctx context.Context, pr actions.Progress) error {
 	if err := services.Forget(ctx, o.Engine, o.service.Name, func(r record.Release) bool { return r.Run == o.params.Run }); err != nil {
 		pr.Log("warning: the record still lists the release: %v", err)
 	}
-	err := remains.Remove(ctx, pr, o.Engine, o.name(), true, true)
+	err := carryover.Remove(ctx, pr, o.Engine, o.name(), true, true)
 	if docker.IsNotFound(err) {
 		return nil
 	}

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/containers/remains"
+	"ringside/actions/containers/carryover"
 	"ringside/actions/reading/record"
 	"ringside/actions/running/verdict"
 	"ringside/actions/services"
@@ -333,7 +333,7 @@ func (b *wayBack) restartColour(ctx context.Context, pr actions.Progress) error 
 	for _, c := range now.members {
 		isLongLived := now.predecessorOf(b.service, c.Service, b.plan.Was.Run).Service == c.Service
 		if !isLongLived {
-			err = errors.Join(err, remains.Remove(ctx, pr, b.engine, c.ID, false, false))
+			err = errors.Join(err, carryover.Remove(ctx, pr, b.engine, c.ID, false, false))
 		} else if m := release.Layout.Member(c.Service); m.Name != "" && !m.Job {
 			err = errors.Join(err, b.engine.Start(ctx, c.ID))
 		}

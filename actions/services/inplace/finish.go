@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"ringside/actions"
-	"ringside/actions/containers/remains"
+	"ringside/actions/containers/carryover"
 	"ringside/actions/planning/guards"
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
@@ -210,7 +210,7 @@ func (f *finisher) removeLeftovers(ctx context.Context, pr actions.Progress, now
 		isDropped := c.Labels[labelPart] != "" && layout.Member(c.Service).Name == ""
 		isOldColour := slices.Contains(now.colours, c) && c.Labels[fleet.LabelRun] != layout.Previous
 		if (isDropped || isOldColour) && !services.IsActive(c) {
-			err = errors.Join(err, remains.Remove(ctx, pr, f.engine, c.ID, false, false))
+			err = errors.Join(err, carryover.Remove(ctx, pr, f.engine, c.ID, false, false))
 		}
 	}
 	return err

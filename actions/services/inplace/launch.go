@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/containers/remains"
+	"ringside/actions/containers/carryover"
 	"ringside/actions/planning/livestate"
 	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/record"
@@ -199,7 +199,7 @@ func (l launch) removeNamesakes(ctx context.Context, pr actions.Progress, now st
 	for name, service := range doc.Services {
 		for _, c := range now.members {
 			if c.Name == service.Text("container_name") && c.Service != name {
-				err = errors.Join(err, remains.Remove(ctx, pr, l.engine, c.ID, false, false))
+				err = errors.Join(err, carryover.Remove(ctx, pr, l.engine, c.ID, false, false))
 			}
 		}
 	}

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/containers/remains"
+	"ringside/actions/containers/carryover"
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
 	"ringside/actions/services/data"
@@ -206,7 +206,7 @@ func (p *params) addStores(t *services.Findings, h record.History) {
 // hasLooseData reports whether a later deploy would not find the container's data again.
 func hasLooseData(ctx context.Context, e *docker.Engine, c *docker.Container) bool {
 	return slices.ContainsFunc(c.Storage, func(m docker.Storage) bool { return m.Unnamed }) ||
-		slices.ContainsFunc(remains.Behind(ctx, e, c).Findings, func(f actions.Finding) bool { return f.Level > actions.Note })
+		slices.ContainsFunc(carryover.Behind(ctx, e, c).Findings, func(f actions.Finding) bool { return f.Level > actions.Note })
 }
 
 func (p *params) addRoutes(ctx context.Context, t *services.Findings, w services.World) {

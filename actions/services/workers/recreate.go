@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/containers/remains"
+	"ringside/actions/containers/carryover"
 	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
@@ -61,7 +61,7 @@ func (l lostPart) recreate(ctx context.Context, pr actions.Progress, s fleet.Ser
 	if _, err := e.MakeNetworks(ctx, spec); err != nil {
 		return err
 	}
-	if err := remains.Remove(ctx, pr, e, l.Name+record.Unready, false, false); err != nil && !docker.IsNotFound(err) {
+	if err := carryover.Remove(ctx, pr, e, l.Name+record.Unready, false, false); err != nil && !docker.IsNotFound(err) {
 		return err
 	}
 

@@ -15,7 +15,7 @@ import (
 	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
-	"ringside/backends/base/exits"
+	"ringside/backends/base/crashloop"
 	"ringside/backends/base/safe"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -378,7 +378,7 @@ func (m member) crashedSince(ctx context.Context, was *docker.Container) bool {
 		return !m.Recycles()
 	case restarts <= 0:
 		return false
-	case m.Started.Sub(was.Started) < time.Duration(restarts)*exits.ShortestLife:
+	case m.Started.Sub(was.Started) < time.Duration(restarts)*crashloop.ShortestLife:
 		return true
 	}
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"ringside/backends/base/exits"
+	"ringside/backends/base/crashloop"
 	"ringside/backends/base/lazyregexp"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
@@ -28,7 +28,7 @@ type Service struct {
 	Listed       string `json:"listed,omitempty"`        // its name under "units:"
 	FailedBefore bool   `json:"failed_before,omitempty"` // it has not worked since the host was first read
 
-	Failures int           `json:"-"` // see exits.CountFailures
+	Failures int           `json:"-"` // see crashloop.CountFailures
 	Queued   bool          `json:"-"` // systemd has a job for it
 	Changed  time.Duration `json:"-"` // when it last started, stopped or reloaded, after the boot
 	Age      time.Duration `json:"-"` // since it started
@@ -211,7 +211,7 @@ func (s Service) findings(h fleet.Host) []Finding {
 }
 
 func (s Service) isInCrashLoop() bool {
-	return s.Nature == Daemon && s.Runs() && !s.FailedBefore && exits.IsLoop(s.Failures, s.Age)
+	return s.Nature == Daemon && s.Runs() && !s.FailedBefore && crashloop.IsLoop(s.Failures, s.Age)
 }
 
 func readJournalAdvice(h fleet.Host, unit string) *advice.Advice {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"ringside/actions/unit"
+	"ringside/actions/serveinstall"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/secrets"
 	"ringside/backends/fleet"
@@ -30,15 +30,15 @@ To change the configuration, run it again. For another host, it prints the line 
 	}
 	given := c.Flags().StringArray("secret", nil, "take the secret of a credential from a file, as `NAME=FILE`; it replaces a stored one (repeatable)")
 
-	var request *unit.Request
-	action := unit.Action(func() *unit.Request { return request })
+	var request *serveinstall.Request
+	action := serveinstall.Action(func() *serveinstall.Request { return request })
 	a.Actions.Add(action)
 
 	c.RunE = a.Handle(func(ctx context.Context, args []string) (err error) {
-		if err := unit.CheckMachine(); err != nil {
+		if err := serveinstall.CheckMachine(); err != nil {
 			return err
 		}
-		if request, err = unit.Read(args[0]); err != nil {
+		if request, err = serveinstall.Read(args[0]); err != nil {
 			return cli.Usagef("%w", err)
 		}
 		if err := collectSecrets(ctx, a, request, *given); err != nil {
@@ -52,7 +52,7 @@ To change the configuration, run it again. For another host, it prints the line 
 }
 
 // collectSecrets reads the files of --secret, and asks for the rest.
-func collectSecrets(ctx context.Context, a *cli.App, r *unit.Request, given []string) error {
+func collectSecrets(ctx context.Context, a *cli.App, r *serveinstall.Request, given []string) error {
 	const maxSecret = 64 << 10
 	for _, pair := range given {
 		name, file, _ := strings.Cut(pair, "=")

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"ringside/actions/problem"
-	"ringside/backends/base/exits"
+	"ringside/backends/base/crashloop"
 	"ringside/backends/docker"
 	"ringside/backends/docker/sharing"
 	"ringside/backends/fleet"
@@ -112,7 +112,7 @@ func findWarning(c *docker.Container, now time.Time) (p problem.Problem, found b
 			Do:    "check its log to see why it exited",
 			Since: c.Finished,
 		}
-	case c.Failures() >= exits.InLoop && isUpForLessThan(c, now, loopWindow):
+	case c.Failures() >= crashloop.InLoop && isUpForLessThan(c, now, loopWindow):
 		p = problem.Problem{
 			ID:    problem.ContainerRestarted.Of(c.ID),
 			Text:  fmt.Sprintf("restarted %d times", c.Restarts),

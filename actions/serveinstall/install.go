@@ -1,6 +1,6 @@
-// Package unit sets up "ringside serve" under systemd, on the machine where it runs. Every step can be
+// Package serveinstall sets up "ringside serve" under systemd, on the machine where it runs. Every step can be
 // repeated, so a second run changes the configuration, or finishes a run that was killed.
-package unit
+package serveinstall
 
 import (
 	"context"

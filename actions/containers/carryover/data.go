@@ -1,4 +1,4 @@
-package remains
+package carryover
 
 import (
 	"archive/tar"

@@ -1,5 +1,5 @@
-// Package exits defines a crash and a crash loop, for units and containers alike.
-package exits
+// Package crashloop defines a crash and a crash loop, for units and containers alike.
+package crashloop
 
 import "time"
 

@@ -1,6 +1,6 @@
-// Package remains handles what is lost when a container is removed. It saves the tail of the
+// Package carryover handles what is lost when a container is removed. It saves the tail of the
 // container's log with the run, and warns about data that exists nowhere else.
-package remains
+package carryover
 
 import (
 	"context"

@@ -1,4 +1,4 @@
-package remains_test
+package carryover_test
 
 import (
 	"go/ast"
