@@ -18,7 +18,8 @@ func TestNext(t *testing.T) {
 		{"5/20 * * * *", "2026-11-25 23:26", "2026-11-25 23:45"},
 		{"0 9-17 * * mon-fri", "2026-11-27 17:00", "2026-11-30 09:00"}, // a Friday
 		{"0 0 1,15 * *", "2026-12-15 00:00", "2027-01-01 00:00"},
-		{"0 0 13 * fri", "2026-11-25 00:00", "2026-11-27 00:00"}, // either field matches
+		{"0 0 13 * fri", "2026-11-25 00:00", "2026-11-27 00:00"},  // either field matches
+		{"0 0 */2 * mon", "2026-01-01 00:00", "2026-01-05 00:00"}, // both must, if one starts with *
 		{"0 0 29 feb *", "2026-11-25 00:00", "2028-02-29 00:00"},
 		{"0 0 * * 7", "2026-11-25 00:00", "2026-11-29 00:00"},
 		{"0 0 31 * *", "2026-11-25 00:00", "2026-12-31 00:00"},
@@ -48,6 +49,19 @@ func TestClockChanges(t *testing.T) {
 	first := s.Next(time.Date(2026, 10, 25, 0, 0, 0, 0, berlin))
 	if second := s.Next(first); second.Sub(first) < 20*time.Hour {
 		t.Errorf("02:30 twice: %v and %v", first, second)
+	}
+}
+
+// In Santiago, 6 September 2026 has no midnight.
+func TestAMissingMidnightLosesNoRun(t *testing.T) {
+	santiago, err := time.LoadLocation("America/Santiago")
+	if err != nil {
+		t.Skip("no time zone database: ", err)
+	}
+	s, _ := Parse("0 0 * * *")
+	last := time.Date(2026, 9, 5, 0, 0, 0, 0, santiago)
+	if gap := s.Next(last).Sub(last); gap < 23*time.Hour || gap > 24*time.Hour {
+		t.Errorf("the next run comes after %v, want a day", gap)
 	}
 }
 
