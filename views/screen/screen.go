@@ -1,5 +1,3 @@
-// Package screen defines the contract between the console and its screens: what a screen
-// receives, what it returns and what it can request from the console.
 package screen
 
 import (

@@ -1,5 +1,3 @@
-// Package health is the one judge of "does it still work?". It notes what works on the wave's hosts and
-// engines and in what depends on them, and afterwards watches that until it has settled.
 package health
 
 import (

@@ -1,6 +1,3 @@
-// Package swap implements the actions that move users between a service's colours: swap and
-// rollback. It also implements retire, which removes the old colour, and settle, which saves
-// the live colour in the proxies' configs.
 package swap
 
 import (
