@@ -6,10 +6,10 @@ import (
 	_ "embed"
 	"errors"
 	"fmt"
-	"math"
 	"strings"
 
 	"ringside/backends/base/shellquote"
+	"ringside/backends/sitecheck"
 )
 
 // Mark is a place in a log, or in HAProxy's counts. Runs store it.
@@ -126,7 +126,9 @@ func (r Requests) areOftenRefused() bool {
 func (r Requests) AreWorse() bool {
 	const enough = 5
 	areTurnedAway := r.areOftenRefused() && r.Refused >= enough
-	hasErrors := r.haveMoreErrors() && r.Errors >= 3 && r.chance() < 0.01
+	now := sitecheck.Counts{Responses: int64(r.Total), Errors: int64(r.Errors)}
+	earlier := sitecheck.Counts{Responses: int64(r.Earlier), Errors: int64(r.EarlierErrors)}
+	hasErrors := r.haveMoreErrors() && r.Errors >= 3 && now.ExceedsSample(earlier)
 	return !r.AreTooFew() && (hasErrors || areTurnedAway || r.OnDeadPage >= enough)
 }
 
@@ -134,21 +136,4 @@ func (r Requests) AreWorse() bool {
 func ListFailingPaths(file string) string {
 	const failures, paths = `(\" |status\w*\W+|/[0-9]+ )[45][0-9]{2}\b`, `(\"[A-Z]+ |(ur.|path)\W+)/[^ ?\"]*`
 	return `tail -n 2000 ` + shellquote.Join(file) + ` | grep -E "` + failures + `" | grep -oE "` + paths + `" | sort | uniq -c | sort -rn | head`
-}
-
-// chance is the one-sided p of Fisher's exact test.
-func (r Requests) chance() (p float64) {
-	all := r.Errors + r.EarlierErrors
-	for late := r.Errors; late <= min(all, r.Total); late++ {
-		p += math.Exp(logChoose(r.Total, late) + logChoose(r.Earlier, all-late) - logChoose(r.Total+r.Earlier, all))
-	}
-	return p
-}
-
-func logChoose(n, k int) float64 {
-	logFactorial := func(x int) float64 {
-		value, _ := math.Lgamma(float64(x + 1))
-		return value
-	}
-	return logFactorial(n) - logFactorial(k) - logFactorial(n-k)
 }

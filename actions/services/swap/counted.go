@@ -1,9 +1,8 @@
 package swap
 
 import (
-	"math"
-
 	"ringside/backends/base/human"
+	"ringside/backends/sitecheck"
 	"ringside/backends/traffic"
 )
 
@@ -41,27 +40,17 @@ const (
 	stray  = 2  // errors that never count against a release
 )
 
-// exceeds reports whether the error rate is above the allowed percentage. The rate is checked
-// again and again during a watch, so until that is over, the excess must be more than chance
-// would explain: three standard deviations.
+// exceeds reports whether the error rate is above the allowed percentage. The excess
+// must be more than chance would explain, until the watch is over.
 func (c counted) exceeds(allowed float64, over bool) bool {
 	if c.Errors <= stray || c.percent() <= allowed {
 		return false
 	}
-	n, p := float64(c.Requests), allowed/100
-	return over || c.Requests >= enough && float64(c.Errors) > n*p+3*math.Sqrt(n*p*(1-p))
+	return over || (c.Requests >= enough && c.asCounts().ExceedsRate(allowed))
 }
 
-// beyondChance reports whether a release with the allowed error rate would have so many errors
-// less than once in 1,000 tries, by Chernoff's bound. It holds for any number of responses, so a
-// canary need not wait for many. The rate must be above the allowed one.
-func (c counted) beyondChance(allowed float64) bool {
-	p, q := allowed/100, c.percent()/100
-	surprise := float64(c.Errors) * math.Log(q/p)
-	if good := c.Requests - c.Errors; good > 0 {
-		surprise += float64(good) * math.Log((1-q)/(1-p))
-	}
-	return surprise > math.Log(1000)
+func (c counted) asCounts() sitecheck.Counts {
+	return sitecheck.Counts{Responses: c.Requests, Errors: c.Errors}
 }
 
 // meter adds up what users got from one colour through one proxy, across resets of its

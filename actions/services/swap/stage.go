@@ -62,7 +62,7 @@ func (s *stage) run(ctx context.Context, pr actions.Progress) error {
 
 		pr.Amount(min(now.Requests, c.Responses), c.Responses, "responses")
 		switch {
-		case worse && (now.beyondChance(allowed) || past >= c.Timeout):
+		case worse && (now.asCounts().IsUnlikelyAtRate(allowed) || past >= c.Timeout):
 			return fmt.Errorf("%s failed: %s; the limit is %s more", s.p.To, both, human.Count(s.s.Gate.Errors, "percentage point"))
 		case short:
 			return fmt.Errorf("%s failed: only %s", s.p.To, isAsked.comparedWith(wasAsked))

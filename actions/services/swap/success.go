@@ -3,11 +3,11 @@ package swap
 import (
 	"cmp"
 	"fmt"
-	"math"
 	"slices"
 	"time"
 
 	"ringside/backends/base/human"
+	"ringside/backends/sitecheck"
 	"ringside/backends/traffic"
 )
 
@@ -55,8 +55,7 @@ const (
 )
 
 // fallsShort compares the share of successful requests with the old colour's. seems is set if it is
-// lower by more than margin, and proven if four standard errors do not explain that. Three would not
-// do, since it is asked again at every reading.
+// lower by more than margin, and proven if chance does not explain that.
 func (a asked) fallsShort(old asked, margin int) (seems, proven bool) {
 	if a.Refused+a.Unanswered < fewestFailures { // 5xx have a stricter limit of their own
 		return false, false
@@ -66,9 +65,13 @@ func (a asked) fallsShort(old asked, margin int) (seems, proven bool) {
 		return proven, proven
 	}
 
-	excess, pooled := old.success()-a.success()-float64(margin)/100, a.plus(old).success()
-	standardError := math.Sqrt(pooled * (1 - pooled) * (1/float64(a.all()) + 1/float64(old.all())))
-	return excess > 0, a.all() >= enough && excess > 4*standardError
+	seems = old.success()-a.success() > float64(margin)/100
+	return seems, a.all() >= enough && a.failures().ExceedsSampleBy(old.failures(), float64(margin))
+}
+
+// failures counts every request that did not succeed as an error.
+func (a asked) failures() sitecheck.Counts {
+	return sitecheck.Counts{Responses: a.all(), Errors: a.all() - a.Good}
 }
 
 // comparedWith describes the requests to both colours.
