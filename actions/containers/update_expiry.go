@@ -55,17 +55,21 @@ type expired struct {
 	FileRule carryover.Rule `json:"start_files,omitzero"`
 }
 
-// findExpired returns what can go of the chosen containers' predecessors. Only a run that has stated a
-// time makes anything expire.
+// findExpired returns the containers and images that earlier updates of the chosen containers have kept, and
+// whose time is over. An update that stated no time keeps them for ever.
 func (b *recreateBuilder) findExpired(ctx context.Context, chosen []*docker.Container) (found []expired) {
-	due, seen := map[string][]attempt{}, map[string]bool{}
+	due := map[string][]attempt{} // by engine
+	seen := map[string]bool{}     // by the old container's ID
 	for _, a := range slices.Backward(b.history) {
 		isChosen := slices.ContainsFunc(chosen, func(c *docker.Container) bool {
-			return c.Engine == a.Old.Scope && c.Name == a.Old.Name && a.isOutlivedBy(c) && !isHeld(ctx, b.env, c.Target())
+			isSuccessor := c.Engine == a.Old.Scope && c.Name == a.Old.Name
+			return isSuccessor && !a.isWayBackFor(c) && !isHeld(ctx, b.env, c.Target())
 		})
 		isOver := a.Retain > 0 && b.env.Now().Sub(a.ended) >= a.Retain
-		leftSomething := a.isRejected() || (a.outcome == installed && !seen[a.Old.ID])
-		if isChosen && isOver && leftSomething {
+		keptOldContainer := a.outcome == installed && !seen[a.Old.ID]
+		keptNewImage := a.isRejected()
+
+		if isChosen && isOver && (keptOldContainer || keptNewImage) {
 			due[a.Old.Scope] = append(due[a.Old.Scope], a)
 		}
 		seen[a.Old.ID] = true
@@ -88,9 +92,11 @@ func works(c *docker.Container) bool {
 	return c.State == docker.Running && !isUnready && !c.IsInCrashLoop(time.Now())
 }
 
-// isOutlivedBy reports whether nobody needs the attempt's leftovers to get the container with its name working.
-func (a attempt) isOutlivedBy(c *docker.Container) bool {
-	return works(c) || a.isRejected() || a.Started.IsZero() || (!a.Running && completed(c))
+// isWayBackFor reports whether the container that an update has kept may still be needed, because its successor does not work.
+func (a attempt) isWayBackFor(successor *docker.Container) bool {
+	hasNoWorkingOld := a.isRejected() || a.Started.IsZero()
+	isFinishedJob := !a.Running && completed(successor)
+	return !works(successor) && !hasNoWorkingOld && !isFinishedJob
 }
 
 func (b *recreateBuilder) findExpiredOn(ctx context.Context, e *docker.Engine, due []attempt) (found []expired, _ error) {

@@ -120,9 +120,13 @@ func CheckContract(st deployed.Service, r deployed.Release, level actions.Level)
 		return found
 	}
 
-	if livesWithIt := h.Predates(live.Digest, live.Version, *contract); livesWithIt && live.Run > contract.Run {
+	// A live release that is just as old shows that old code can run on this data.
+	liveIsAsOld := h.Predates(live.Digest, live.Version, *contract)
+	wasDeployedSince := live.Run > contract.Run // so it has passed a gate on the migrated data
+	switch {
+	case liveIsAsOld && wasDeployedSince:
 		level = actions.Note
-	} else if livesWithIt {
+	case liveIsAsOld:
 		level = actions.Warn
 	}
 	found.Add("migration/earlier", level, st.Name, "release %s may no longer work: it is older than the contract migration of %s",

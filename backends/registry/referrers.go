@@ -5,27 +5,43 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"github.com/regclient/regclient/types/manifest"
 
 	"ringside/backends/base/safe"
 )
 
+// referrersSupport is what a registry has shown of the referrers API. Neither is set before its first response.
+type referrersSupport struct {
+	isPresent, isAbsent atomic.Bool
+	turn                chan struct{}
+}
+
+// awaitTurn lets one request go at a time until the API is known to be there, so that a registry without it is asked once.
+func (s *referrersSupport) awaitTurn(ctx context.Context) (done func()) {
+	if s.isPresent.Load() {
+		return func() {}
+	}
+	select {
+	case s.turn <- struct{}{}:
+		return func() { <-s.turn }
+	case <-ctx.Done(): // the request fails at once, with the usual error
+		return func() {}
+	}
+}
+
 // referrers lists a digest's referrers using the referrers API (distribution specification,
 // "Listing Referrers"). Registries without that API keep the list in a tag, which is copied
 // like any other. For those, referrers returns nothing and sends no more requests after the
 // first response.
 func (r *Registry) referrers(ctx context.Context, repository, digest string, c *call) (out []string, err error) {
-	if !r.lists.Load() {
-		select {
-		case r.asking <- struct{}{}:
-			defer func() { <-r.asking }()
-		case <-ctx.Done(): // the request fails at once, with the usual error
-		}
-	}
-	if r.unlisted.Load() {
+	endTurn := r.referrersAPI.awaitTurn(ctx)
+	defer endTurn()
+	if r.referrersAPI.isAbsent.Load() {
 		return nil, nil
 	}
+
 	p := &pager{path: "/referrers/" + digest, what: "referrers"}
 	out, err = r.list(ctx, "list the referrers of "+name(repository, digest), c, p, func(ctx context.Context, rc libraryClient) (out []string, err error) {
 		l, err := rc.ReferrerList(ctx, r.ref(repository, digest))
@@ -42,9 +58,9 @@ func (r *Registry) referrers(ctx context.Context, repository, digest string, c *
 		r.mu.Unlock()
 	}
 	if c.isUnlisted() {
-		r.unlisted.Store(true)
+		r.referrersAPI.isAbsent.Store(true)
 	} else if err == nil {
-		r.lists.Store(true)
+		r.referrersAPI.isPresent.Store(true)
 	}
 	return out, unlessMissing(err)
 }

@@ -47,10 +47,8 @@ type Registry struct {
 	line   *transport
 	mounts mounting
 
-	whole    atomic.Bool   // the registry rejected an index with missing platforms
-	lists    atomic.Bool   // the registry supports the referrers API
-	unlisted atomic.Bool   // the registry does not support the referrers API
-	asking   chan struct{} // serializes requests until lists or unlisted is set
+	whole        atomic.Bool // the registry rejected an index with missing platforms
+	referrersAPI *referrersSupport
 }
 
 // session is a client of the library, with one reading of the credentials.
@@ -61,7 +59,7 @@ type session struct {
 
 // New returns a Registry for spec. It does not open any connections.
 func New(spec fleet.Registry, credentials map[string]fleet.Credential) *Registry {
-	return &Registry{asking: make(chan struct{}, 1), spec: spec, credentials: credentials, bandwidth: newPace(spec.Bandwidth), down: newPace(spec.Bandwidth)}
+	return &Registry{referrersAPI: &referrersSupport{turn: make(chan struct{}, 1)}, spec: spec, credentials: credentials, bandwidth: newPace(spec.Bandwidth), down: newPace(spec.Bandwidth)}
 }
 
 // Spec returns the registry's configuration.

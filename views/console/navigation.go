@@ -54,21 +54,20 @@ func (n *navigation) enter(i int) tea.Cmd {
 
 // goTo handles a navigation request from a screen or the palette.
 func (n *navigation) goTo(g screen.Go) tea.Cmd {
-	for i, r := range n.rooms {
-		enter, here := r.Enter(g.Screen)
-		if !here {
-			continue
-		}
-		n.jumps++
-		elsewhere := i != n.at
-		cmds := []tea.Cmd{enter, n.show(i), r.Show(g.Subject)}
-		if id, ok := opens[g.Open]; ok {
-			cmds = append(cmds, r.Do(id))
-		}
-		n.visiting = (n.visiting || elsewhere) && r.Strip().Over
-		return tea.Batch(cmds...)
+	at := slices.IndexFunc(n.rooms, func(r *screen.Room) bool { return r.Has(g.Screen) })
+	if at < 0 {
+		return nil
 	}
-	return nil
+	room := n.rooms[at]
+	changesRoom := at != n.at
+	n.jumps++
+
+	cmds := []tea.Cmd{room.Enter(g.Screen), n.show(at), room.Show(g.Subject)}
+	if id, ok := opens[g.Open]; ok {
+		cmds = append(cmds, room.Do(id))
+	}
+	n.visiting = (n.visiting || changesRoom) && room.ShowsDetail()
+	return tea.Batch(cmds...)
 }
 
 // opens maps the values of screen.Go.Open to the equivalent bindings.
@@ -104,7 +103,7 @@ func (n *navigation) jump(name string) tea.Cmd {
 
 func (n *navigation) goBack() tea.Cmd {
 	closed := n.room().Back()
-	visitIsOver := n.visiting && !n.room().Strip().Over
+	visitIsOver := n.visiting && !n.room().ShowsDetail()
 	if isHome := n.at == 0; isHome || (closed && !visitIsOver) || len(n.back) == 0 {
 		return nil
 	}

@@ -48,7 +48,7 @@ func (r *Room) Inherit(earlier *Room, snap Snapshot) tea.Cmd {
 		old.Close()
 	}
 
-	enter, _ := r.Enter(shown)
+	enter := r.Enter(shown)
 	return tea.Batch(append(cmds, enter)...)
 }
 

@@ -111,16 +111,23 @@ func (r *Room) Turn(page int) tea.Cmd {
 	return nil
 }
 
-// Enter switches to the named screen, on the page it last showed. ok is false if the screen
-// is not in this room.
-func (r *Room) Enter(name string) (cmd tea.Cmd, ok bool) {
-	for _, s := range r.screens {
-		if s.Name() == cmp.Or(r.joined[name], name) {
-			return r.settled(r.enter(s)), true
-		}
-	}
-	return nil, false
+// Has reports whether the named screen is in this room.
+func (r *Room) Has(name string) bool { return r.indexOf(name) >= 0 }
+
+func (r *Room) indexOf(name string) int {
+	return slices.IndexFunc(r.screens, func(s Screen) bool { return s.Name() == cmp.Or(r.joined[name], name) })
 }
+
+// Enter switches to the named screen, on the page it last showed. It does nothing if the room has no such screen.
+func (r *Room) Enter(name string) tea.Cmd {
+	if !r.Has(name) {
+		return nil
+	}
+	return r.settled(r.enter(r.screens[r.indexOf(name)]))
+}
+
+// ShowsDetail reports whether a detail view covers the room's pages.
+func (r *Room) ShowsDetail() bool { return r.Strip().Over }
 
 func (r *Room) enter(s Screen) tea.Cmd {
 	if s == r.Screen {

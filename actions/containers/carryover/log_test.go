@@ -32,12 +32,12 @@ func TestOneWayToRemove(t *testing.T) {
 		})
 		return nil
 	})
-	if err != nil || calls["../../containers/remains/log.go"] != 1 {
+	if err != nil || calls["../../containers/carryover/log.go"] != 1 {
 		t.Fatalf("%v: the test does not see Remove itself: %v", err, calls)
 	}
 	for path := range calls {
-		if path != "../../containers/remains/log.go" && path != "../../services/lock/lock.go" {
-			t.Errorf("%s removes a container without saving its log: use remains.Remove", path)
+		if path != "../../containers/carryover/log.go" && path != "../../services/lock/lock.go" {
+			t.Errorf("%s removes a container without saving its log: use carryover.Remove", path)
 		}
 	}
 }

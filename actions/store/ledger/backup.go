@@ -24,26 +24,35 @@ func (l *Ledger) Upgraded() string { return l.upgraded }
 // A failed migration changes nothing, so its copy is removed: otherwise every command would add
 // one. That may also free the space that was missing, so the migration gets a second try.
 func (l *Ledger) withCopy(ctx context.Context, migrate func(ctx context.Context, before func(schema int)) error) error {
-	var from int
-	var to string
-	var missing error // why there is no copy
-	err := migrate(ctx, func(schema int) {
-		from, to = schema, fmt.Sprintf("%s.schema%d-%s", l.path, schema, time.Now().UTC().Format("20060102T150405Z"))
-		missing = l.copyTo(ctx, to)
-	})
-	if err != nil && from > 0 && missing == nil {
-		_ = os.Remove(to)
-		from, missing = 0, err // another process may get there first
-		err = migrate(ctx, func(schema int) { from = schema })
+	var hasMigrated bool // false if the ledger is current, also because another process was faster
+	var oldSchema int
+	var copyPath string
+	var whyNoCopy error
+	noteSchema := func(schema int) {
+		hasMigrated = schema > 0 // a new ledger has none
+		oldSchema = schema
 	}
-	if err != nil || from == 0 {
+
+	err := migrate(ctx, func(schema int) {
+		noteSchema(schema)
+		copyPath = fmt.Sprintf("%s.schema%d-%s", l.path, schema, time.Now().UTC().Format("20060102T150405Z"))
+		whyNoCopy = l.copyTo(ctx, copyPath)
+	})
+	if hasCopy := hasMigrated && whyNoCopy == nil; err != nil && hasCopy {
+		_ = os.Remove(copyPath)
+		whyNoCopy = err
+		hasMigrated = false
+		err = migrate(ctx, noteSchema)
+	}
+	if err != nil || !hasMigrated {
 		return err
 	}
-	said := fmt.Sprintf("upgraded the ledger from schema %d to %d", from, len(migrations))
-	if missing != nil {
-		l.upgraded = fmt.Sprintf("%s, without a copy: %v. Older versions of ringside cannot open it", said, missing)
+
+	said := fmt.Sprintf("upgraded the ledger from schema %d to %d", oldSchema, len(migrations))
+	if whyNoCopy != nil {
+		l.upgraded = fmt.Sprintf("%s, without a copy: %v. Older versions of ringside cannot open it", said, whyNoCopy)
 	} else {
-		l.upgraded = fmt.Sprintf("%s; the copy for older versions of ringside is %s", said, to)
+		l.upgraded = fmt.Sprintf("%s; the copy for older versions of ringside is %s", said, copyPath)
 	}
 	return nil
 }

@@ -20,47 +20,67 @@ import (
 // networks converts the network attachments. Missing project networks are created, as by
 // "docker compose up". External networks must already exist.
 func (c *conversion) networks() {
-	if c.s.MacAddress != "" && (!c.sandbox || c.s.NetworkMode != "") {
+	keepsMACAddress := c.sandbox && c.s.NetworkMode == "" // a sandbox has networks of its own; two colours share theirs
+	if c.s.MacAddress != "" && !keepsMACAddress {
 		c.bad("mac_address", "two containers on one network cannot have the same address: remove the fixed address")
 	}
 	if c.s.NetworkMode != "" {
 		c.out.Host.NetworkMode = container.NetworkMode(c.namespace("network_mode", c.s.NetworkMode))
 		return
 	}
+
 	for i, key := range c.s.NetworksByPriority() {
-		own, def := *cmp.Or(c.s.Networks[key], &types.ServiceNetworkConfig{}), c.project.Networks[key]
+		def := c.project.Networks[key]
 		if def.Name == "" {
 			c.bad("networks."+key, "the file has no network %q", key)
 			continue
 		}
-		if i == 0 {
-			c.out.Networks = map[string]*network.EndpointSettings{}
+
+		own := *cmp.Or(c.s.Networks[key], &types.ServiceNetworkConfig{})
+		if isPrimary := i == 0; isPrimary {
 			c.out.Host.NetworkMode = container.NetworkMode(def.Name)
-		}
-		if i == 0 && c.sandbox {
-			own.MacAddress = cmp.Or(own.MacAddress, c.s.MacAddress)
-		}
-		ep := &network.EndpointSettings{Aliases: own.Aliases, DriverOpts: own.DriverOpts, GwPriority: own.GatewayPriority}
-		if own.InterfaceName != "" {
-			ep.DriverOpts = map[string]string{}
-			maps.Copy(ep.DriverOpts, own.DriverOpts)
-			ep.DriverOpts["com.docker.network.endpoint.ifname"] = own.InterfaceName
-		}
-		c.out.Networks[def.Name] = ep
-		c.fixed(key, own, ep, bool(def.External))
-		switch {
-		case !bool(def.External):
-			c.define(key, def)
-			if c.sandbox {
-				ep.Aliases = slices.Concat(own.Aliases, names(c.s, key), []string{c.containerOf(c.Service, c.out.Number)})
+			if keepsMACAddress {
+				own.MacAddress = cmp.Or(own.MacAddress, c.s.MacAddress)
 			}
-			if c.sandbox && c.joinsExternalNetwork() { // the engine tries links before any network's names
-				c.introduce(key, ep, 1)
-			}
-		case c.sandbox && container.NetworkMode(def.Name).IsUserDefined():
-			c.introduce(key, ep, maxScale)
-			c.note("network", Harmless, "on the external network %s, only this sandbox reaches it as %s; others use %s", def.Name, c.Service, c.containerOf(c.Service, 1))
 		}
+		c.attach(key, own, def)
+		if c.sandbox {
+			c.nameInSandbox(key, def)
+		}
+	}
+}
+
+// attach joins the container to one network.
+func (c *conversion) attach(key string, own types.ServiceNetworkConfig, def types.NetworkConfig) {
+	ep := &network.EndpointSettings{Aliases: own.Aliases, DriverOpts: own.DriverOpts, GwPriority: own.GatewayPriority}
+	if own.InterfaceName != "" {
+		ep.DriverOpts = map[string]string{}
+		maps.Copy(ep.DriverOpts, own.DriverOpts)
+		ep.DriverOpts["com.docker.network.endpoint.ifname"] = own.InterfaceName
+	}
+
+	if c.out.Networks == nil {
+		c.out.Networks = map[string]*network.EndpointSettings{}
+	}
+	c.out.Networks[def.Name] = ep
+	c.fixed(key, own, ep, bool(def.External))
+	if !def.External {
+		c.define(key, def)
+	}
+}
+
+// nameInSandbox lets a sandbox's services find each other by their names. A colour gets no such name, since the other has it too.
+func (c *conversion) nameInSandbox(key string, def types.NetworkConfig) {
+	ep := c.out.Networks[def.Name]
+	switch {
+	case !bool(def.External):
+		ep.Aliases = slices.Concat(ep.Aliases, names(c.s, key), []string{c.containerOf(c.Service, c.out.Number)})
+		if c.joinsExternalNetwork() { // the engine tries links before any network's names
+			c.introduce(key, ep, 1)
+		}
+	case container.NetworkMode(def.Name).IsUserDefined():
+		c.introduce(key, ep, maxScale)
+		c.note("network", Harmless, "on the external network %s, only this sandbox reaches it as %s; others use %s", def.Name, c.Service, c.containerOf(c.Service, 1))
 	}
 }
 

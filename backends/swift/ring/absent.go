@@ -92,17 +92,25 @@ func (r *Ring) Without(slots Bits) *Ring {
 	}
 
 	out := *r
-	out.absent, out.whole, out.irregular = slots, r, nil
+	out.absent = slots
+	out.whole = r
+	out.weakened = nil
 	for part := range r.Partitions() {
-		_, irregular := slices.BinarySearch(r.doubled, part)
-		for i := range r.Rows() {
-			irregular = irregular || slots.Has(r.Slot(part, i))
-		}
-		if irregular {
-			out.irregular = append(out.irregular, part)
+		_, sharesDevice := slices.BinarySearch(r.twiceOnOneDevice, part)
+		if sharesDevice || r.lacksReplica(part, slots) {
+			out.weakened = append(out.weakened, part)
 		}
 	}
 	return &out
+}
+
+func (r *Ring) lacksReplica(part int, absent Bits) bool {
+	for i := range r.Rows() {
+		if absent.Has(r.Slot(part, i)) {
+			return true
+		}
+	}
+	return false
 }
 
 // Whole returns the ring with no replica absent.

@@ -113,7 +113,7 @@ func (r *Ring) levelsToLookAt(allowed [4][]uint8) []lookAt {
 		}
 	}
 	for level, n := range least {
-		if int(n) >= r.Rows() || level == 3 && n > 0 && len(r.doubled) == 0 {
+		if int(n) >= r.Rows() || level == 3 && n > 0 && len(r.twiceOnOneDevice) == 0 {
 			continue
 		}
 		finer := level < 3 && slices.Min(least[level+1:]) > 0

@@ -7,13 +7,13 @@ func (r *Ring) Next(hosts []Host, off Off, q Quorum) []Counts {
 	for i := range n.out {
 		n.out[i].Partitions = r.Partitions()
 	}
-	irregular := r.irregular
+	weakened := r.weakened
 	for p := range r.Partitions() {
 		if p%maxRun == 0 {
 			n.flush()
 		}
-		if len(irregular) > 0 && irregular[0] == p {
-			irregular = irregular[1:]
+		if len(weakened) > 0 && weakened[0] == p {
+			weakened = weakened[1:]
 			n.look(r.Holders(p, n.ids[:0]))
 			continue
 		}

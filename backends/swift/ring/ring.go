@@ -51,17 +51,17 @@ type Spec struct {
 
 // Ring is an assignment of partitions to devices.
 type Ring struct {
-	spec    Spec
-	file    File
-	parts   []int // replicas assigned, by device ID
-	slots   int   // total replicas across all devices
-	hosts   []Host
-	tiers   [4]tier // region, zone, server, device
-	doubled []int   // partitions assigned to the same device twice
+	spec             Spec
+	file             File
+	parts            []int // replicas assigned, by device ID
+	slots            int   // total replicas across all devices
+	hosts            []Host
+	tiers            [4]tier // region, zone, server, device
+	twiceOnOneDevice []int   // partitions assigned to the same device twice
 
-	absent    Bits  // see Without
-	whole     *Ring // nil if no replica is absent
-	irregular []int // partitions that are doubled or have an absent replica
+	absent   Bits  // see Without
+	whole    *Ring // nil if no replica is absent
+	weakened []int // partitions with fewer devices than replicas: those above, and those with an absent replica
 }
 
 // File describes the file a ring was read from.
@@ -83,7 +83,7 @@ func New(s Spec) (*Ring, error) {
 		return nil, err
 	}
 	r.findDoubled()
-	r.irregular = r.doubled
+	r.weakened = r.twiceOnOneDevice
 	r.hosts = r.HostsBy(ByIP)
 	r.findTiers()
 	return r, nil
@@ -177,7 +177,7 @@ func (r *Ring) findDoubled() {
 		a, b, c := rows[0], rows[1][:len(rows[0])], rows[2][:len(rows[0])]
 		for p, id := range a {
 			if id == b[p] || id == c[p] || b[p] == c[p] {
-				r.doubled = append(r.doubled, p)
+				r.twiceOnOneDevice = append(r.twiceOnOneDevice, p)
 			}
 		}
 		return
@@ -186,7 +186,7 @@ func (r *Ring) findDoubled() {
 	for p := range rows[0] {
 		for _, row := range rows[:r.ReplicaCount(p)] {
 			if last[row[p]] == int32(p+1) {
-				r.doubled = append(r.doubled, p)
+				r.twiceOnOneDevice = append(r.twiceOnOneDevice, p)
 				break
 			}
 			last[row[p]] = int32(p + 1)

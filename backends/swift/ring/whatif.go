@@ -71,7 +71,7 @@ func (r *Ring) WhatIf(off Off, q Quorum) Counts {
 		c.add(judge(rows[:n], lo, hi, &table, q), 1)
 		lo = hi
 	}
-	for _, p := range r.irregular {
+	for _, p := range r.weakened {
 		c.add(r.judgeRows(p, &table, q), -1)
 		c.add(r.Part(p, off, q).word, 1)
 	}
@@ -211,11 +211,11 @@ func (r *Ring) Worst(off Off, q Quorum, limit int) []PartState {
 		}
 		return 0
 	}
-	irregular := r.irregular
+	weakened := r.weakened
 	for p := range r.Partitions() {
-		special := len(irregular) > 0 && irregular[0] == p
+		special := len(weakened) > 0 && weakened[0] == p
 		if special {
-			irregular = irregular[1:]
+			weakened = weakened[1:]
 		}
 		n, gone := r.ReplicaCount(p), r.gone(p, off)
 		if special {

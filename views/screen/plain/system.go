@@ -17,42 +17,57 @@ import (
 
 // System fills in the remaining fields of an entry that has a Name, a Room, Kinds, Sources
 // and Items.
-func System(y screen.System) screen.System {
-	if y.Items == nil || len(y.Kinds) == 0 {
-		return y // Systems.Check reports the missing field
+func System(system screen.System) screen.System {
+	if system.Items == nil || len(system.Kinds) == 0 {
+		return system // Systems.Check reports the missing field
 	}
-	y.Items = whole(y)
-	y.Kinds = append(y.Kinds[:len(y.Kinds):len(y.Kinds)], y.Kinds[0]+source)
-	y.Screen = func(func()) screen.Screen { return New(y.Name, y.Items) }
-	y.Details = y.Kinds
-	y.Problems = func(s *screen.Snapshot) (out []problem.Problem) {
-		failed := map[string]bool{} // report each failing source only once
-		for _, t := range y.Items(s) {
-			if t.Entry.Err != nil && failed[t.Entry.Source] {
-				continue
-			}
-			failed[t.Entry.Source] = t.Entry.Err != nil
-			if severity := severities[t.Sign]; severity > 0 {
-				out = append(out, problem.Problem{ID: problem.System(y.Name).Symptom(fmt.Sprint(t.Sign)).Of(t.Target.Key()), System: y.Name,
-					Severity: severity, Subject: t.Target, Text: t.Says, Why: strings.Join(t.More, "; "), Since: t.Entry.Since})
-			}
-		}
-		return out
-	}
-	y.Read = func(s *screen.Snapshot, scope func(string)) {
-		for _, t := range y.Items(s) {
-			if t.Entry.Facts != nil {
-				scope(cmp.Or(t.Target.Scope, t.Target.Name))
+
+	items := withFailingSources(system)
+	system.Items = items
+	system.Kinds = append(slices.Clip(system.Kinds), system.Kinds[0]+source)
+	system.Details = system.Kinds
+	system.Screen = func(func()) screen.Screen { return New(system.Name, items) }
+	system.Problems = func(s *screen.Snapshot) []problem.Problem { return listProblems(system.Name, items(s)) }
+
+	system.Read = func(s *screen.Snapshot, scope func(string)) {
+		for _, item := range items(s) {
+			if item.Entry.Facts != nil {
+				scope(cmp.Or(item.Target.Scope, item.Target.Name))
 			}
 		}
 	}
-	y.Find = func(s *screen.Snapshot) (out []screen.Found) {
-		for _, t := range y.Items(s) {
-			out = append(out, screen.Found{Name: t.Target.String(), Note: place(t.Target), Target: t.Target})
+	system.Find = func(s *screen.Snapshot) (found []screen.Found) {
+		for _, item := range items(s) {
+			found = append(found, screen.Found{Name: item.Target.String(), Note: place(item.Target), Target: item.Target})
 		}
-		return out
+		return found
 	}
-	return y
+	return system
+}
+
+// listProblems returns one for each item whose sign needs attention, but only one for a failing source.
+func listProblems(system string, items []screen.Item) (problems []problem.Problem) {
+	isReported := map[string]bool{} // by source
+	for _, item := range items {
+		sourceFails := item.Entry.Err != nil
+		if sourceFails && isReported[item.Entry.Source] {
+			continue
+		}
+		isReported[item.Entry.Source] = sourceFails
+
+		if severity := severities[item.Sign]; severity > 0 {
+			problems = append(problems, problem.Problem{
+				ID:       problem.System(system).Symptom(fmt.Sprint(item.Sign)).Of(item.Target.Key()),
+				System:   system,
+				Severity: severity,
+				Subject:  item.Target,
+				Text:     item.Says,
+				Why:      strings.Join(item.More, "; "),
+				Since:    item.Entry.Since,
+			})
+		}
+	}
+	return problems
 }
 
 // source is the kind suffix for a source that is listed as a thing: "queue source".
@@ -62,10 +77,10 @@ const source = " source"
 // read yet.
 func Source(t screen.Item) bool { return strings.HasSuffix(t.Target.Kind, source) }
 
-// whole returns a system's things without duplicate names. Failing or unread sources are
+// withFailingSources returns a system's things without duplicate names. Failing or unread sources are
 // listed first, except for a source with exactly one thing, because that thing already
 // shows the source's state.
-func whole(y screen.System) func(*screen.Snapshot) []screen.Item {
+func withFailingSources(y screen.System) func(*screen.Snapshot) []screen.Item {
 	return func(s *screen.Snapshot) (out []screen.Item) {
 		var list []screen.Item
 		at, of := map[string]int{}, map[string]int{}
