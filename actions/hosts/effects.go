@@ -19,25 +19,13 @@ type commandEffects struct {
 	unknown            bool     // it does more than that
 }
 
-// shellWord matches a comment, an operator that ends a simple command, a redirection, or a word.
-var shellWord = lazyregexp.New(`#.*|[0-9&]?[<>]+&?\s*[^\s;&|()]+|[;&|()\n]|(?:'[^']*'|"(?:\\.|[^"\\])*"|\\.|[^\s;&|()<>])+`)
-
 // readCommand recognises the plain ways to take a host or a daemon down, also as one part of a
 // longer command. It is no shell: what a script or a variable hides stays unknown.
 func readCommand(command string) (c commandEffects) {
-	var words []string
-	for _, token := range append(shellWord.FindAllString(strings.ReplaceAll(command, "\\\n", " "), -1), ";") {
-		switch operator := strings.TrimLeft(token, "0123456789&"); {
-		case strings.HasPrefix(operator, "<<"): // the following lines are text
-			c.unknown = true
-			return c
-		case len(token) == 1 && strings.Contains(";&|()\n", token):
-			c.readSimpleCommand(skipWrappers(words))
-			words = nil
-		case strings.HasPrefix(token, "#"), strings.HasPrefix(operator, "<"), strings.HasPrefix(operator, ">"):
-		default:
-			words = append(words, strings.Trim(token, `'"`))
-		}
+	parts, err := listSimpleCommands(command)
+	c.unknown = err != nil
+	for _, part := range parts {
+		c.readSimpleCommand(skipWrappers(part.words))
 	}
 	return c
 }
@@ -51,7 +39,7 @@ func (c *commandEffects) add(more commandEffects) {
 }
 
 // wrappers come before the name of the program that does the work.
-var wrappers = []string{"sudo", "doas", "env", "exec", "nohup", "setsid", "timeout", "time", "nice", "ionice", "stdbuf", "runuser", "then", "else", "do", "{"}
+var wrappers = []string{"sudo", "doas", "env", "exec", "nohup", "setsid", "timeout", "time", "nice", "ionice", "stdbuf", "runuser"}
 
 // wrapperValue matches a wrapper's duration, priority or signal.
 var wrapperValue = lazyregexp.New(`^([0-9][0-9.]*[smhd]?|(SIG)?(HUP|INT|KILL|TERM))$`)

@@ -79,29 +79,10 @@ func (p *params) hideInput(output string) string {
 // FindReader returns a program in a command that is known to read the command's input, or "". One that
 // has a pipe or a redirection of its own does not.
 func FindReader(command string) string {
-	var words []string
-	isFed := false
-	command = strings.NewReplacer("\\\n", " ", "||", ";", "|&", "|", "<(", " FILE (", ">(", "|(").Replace(command)
-	for _, token := range append(shellWord.FindAllString(command, -1), ";") {
-		switch operator := strings.TrimLeft(token, "0123456789&"); {
-		case strings.HasPrefix(operator, "<<"): // the following lines are text
-			return ""
-		case isFed && slices.Contains([]string{"(", "{", "while"}, token): // the pipe feeds all of the group
-			return ""
-		case token == "\n" && words == nil: // a pipeline may continue on the next line
-		case len(token) == 1 && strings.Contains(";&|()\n", token):
-			if token == "(" && words != nil { // a substitution, which may be a file or come before one
-				words = append(words, "FILE")
-			}
-			if words = skipWrappers(words); words != nil && !isFed && readsInput(path.Base(words[0]), words[1:]) {
-				return path.Base(words[0])
-			}
-			words = nil
-			isFed = token == "|"
-		case strings.HasPrefix(operator, "<"):
-			isFed = true
-		case !strings.HasPrefix(token, "#") && !strings.HasPrefix(operator, ">"):
-			words = append(words, strings.Trim(token, `'"`))
+	parts, _ := listSimpleCommands(command) // the host's shell reports an error
+	for _, part := range parts {
+		if words := skipWrappers(part.words); words != nil && !part.isFed && readsInput(path.Base(words[0]), words[1:]) {
+			return path.Base(words[0])
 		}
 	}
 	return ""

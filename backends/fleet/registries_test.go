@@ -36,7 +36,7 @@ func TestRegistryProblems(t *testing.T) {
 		"no such registry":   {"registries: {tokyo: {address: a}}\nsyncs: [{name: s, from: tokio, to: tokyo, repositories: x}]", `unknown registry "tokio" (did you mean "tokyo"?)`},
 		"to itself":          {"registries: {a: {address: a}}\nsyncs: [{name: s, from: a, to: a, repositories: x}]", `from and to are the same registry`},
 		"repository":         {syn("repositories: [x, /y]"), `f:3:49: bad repository pattern: a repository cannot start or end with /`},
-		"tags":               {syn("repositories: x, tags: ['>=a']"), `bad tag pattern: it is not a version such as 1.2 or 1.2.3`},
+		"tags":               {syn("repositories: x, tags: ['>=a']"), `bad tag pattern: it is not a range of versions, such as >=1.2 <2 or ^1.4`},
 		"every":              {syn("repositories: x, every: 1s"), `the duration must be between 1 min and 31 days`},
 		"schedule":           {syn("repositories: x, schedule: '0 25 * * *'"), `bad schedule: hour: "25" is not between 0 and 23`},
 		"both":               {syn("repositories: x, every: 1h, schedule: '0 1 * * *'"), `set either every or schedule, not both`},

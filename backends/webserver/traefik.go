@@ -8,9 +8,11 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/BurntSushi/toml"
 	"github.com/goccy/go-yaml"
 
 	"ringside/backends/base/lazyregexp"
+	"ringside/backends/base/traefikrule"
 	"ringside/backends/sitecheck"
 )
 
@@ -27,7 +29,7 @@ func readTraefik(c *config) (sites []sitecheck.Site) {
 
 	for _, service := range s.namesUnder("http.services.") {
 		servers := "http.services." + service + ".loadbalancer.servers"
-		for _, address := range serverURL.FindAllString(s[servers]+","+s[servers+".url"], -1) {
+		for _, address := range serverURL.FindAllString(s[servers], -1) {
 			c.addAddress(service, address)
 		}
 	}
@@ -38,7 +40,7 @@ func readTraefik(c *config) (sites []sitecheck.Site) {
 			site, isTCP := parseListener(strings.TrimSuffix(s["entrypoints."+name+".address"], "/tcp"))
 			if isTCP && s.uses(router, name) && s.isOnlyForHTTP(name) {
 				site.TLS = s.isOn(router+".tls") || s.isOn("entrypoints."+name+".http.tls")
-				sites = append(sites, withNames([]sitecheck.Site{site}, hostsInRule(s[router+".rule"]))...)
+				sites = append(sites, withNames([]sitecheck.Site{site}, traefikrule.Hosts(s[router+".rule"]))...)
 			}
 		}
 	}
@@ -81,31 +83,15 @@ func readTraefikSettings(c *config) settings {
 }
 
 var (
-	serverURL = lazyregexp.New(`\w+://[^\s,}]+`)
-	tomlTable = lazyregexp.New(`^\s*\[+([^\]]+)\]`)
-	tomlPair  = lazyregexp.New(`^\s*([\w.-]+)\s*=\s*(.*?)\s*(?:\s#.*)?$`)
+	serverURL      = lazyregexp.New(`\w+://[^\s,}]+`)
+	templateAction = lazyregexp.New(`\{\{.*?\}\}`) // Traefik runs its files as Go templates
 )
 
+// addFile takes YAML or TOML.
 func (s settings) addFile(text string) {
 	var tree map[string]any
-	if yaml.Unmarshal([]byte(text), &tree) == nil {
+	if toml.Unmarshal([]byte(templateAction.ReplaceAllString(text, "")), &tree) == nil || yaml.Unmarshal([]byte(text), &tree) == nil {
 		s.addTree("", tree)
-		return
-	}
-
-	table := ""
-	for line := range strings.Lines(text) {
-		if match := tomlTable.FindStringSubmatch(line); match != nil {
-			table = match[1] + "."
-			s[strings.ToLower(match[1])] = ""
-		} else if match := tomlPair.FindStringSubmatch(strings.TrimSpace(line)); match != nil {
-			key := strings.ToLower(table + match[1])
-			value := strings.NewReplacer(`"`, "", "'", "").Replace(strings.Trim(match[2], "[]"))
-			if strings.HasSuffix(key, ".servers.url") { // each server has a table of that name
-				value = s[key] + "," + value
-			}
-			s[key] = value
-		}
 	}
 }
 
@@ -117,6 +103,10 @@ func (s settings) addTree(prefix string, tree map[string]any) {
 		case map[string]any:
 			if len(s) < mostSettings {
 				s.addTree(key+".", value)
+			}
+		case []map[string]any: // TOML's [[…]]
+			for _, server := range value {
+				s[key] += fmt.Sprint(server["url"], ",")
 			}
 		case []any:
 			for _, item := range value {
@@ -161,13 +151,4 @@ func (s settings) isOnlyForHTTP(entryPoint string) bool {
 		needsItsName := strings.Contains(rule, "HostSNI(") && !strings.Contains(rule, "*")
 		return s.uses("tcp.routers."+name, entryPoint) && !needsItsName
 	})
-}
-
-var hostCall = lazyregexp.New(`(?:^|[^!\w])Host\(([^)]*)\)`)
-
-func hostsInRule(rule string) (names []string) {
-	for _, call := range hostCall.FindAllStringSubmatch(rule, -1) {
-		names = append(names, strings.FieldsFunc(call[1], func(r rune) bool { return strings.ContainsRune("`\"\\, ", r) })...)
-	}
-	return names
 }

@@ -106,11 +106,7 @@ func ParseTag(text string) (Pattern, error) {
 		}
 		switch {
 		case strings.ContainsAny(body, "<>=^~| ,") && !strings.Contains(body, "["): // never valid in a tag
-			s, err := parseSpan(body)
-			if err != nil {
-				return Pattern{}, err
-			}
-			return Pattern{match: s.holds}, nil
+			return versionRange(body)
 		case !tagGlob.MatchString(body):
 			return Pattern{}, fmt.Errorf("a tag may contain letters, digits, . _ - and the wildcards * ? [..]")
 		}

@@ -38,6 +38,7 @@ func TestTags(t *testing.T) {
 		{"~1", "1 1.2 1.2.0 1.2.3 v1.3.0 1.9.2 1.10.0"},
 		{"~> 1.2.1", "1.2.3"},
 		{"=1.2", "1.2 1.2.0 1.2.3"},
+		{"==1.2", "1.2 1.2.0 1.2.3"},
 		{"=1.2.0", "1.2 1.2.0"},
 		{">=1.2 <1.4 !=1.2.0", "1.2.3 v1.3.0"},
 		{"^0.4 || >=2", "2.0.0 2.1 0.4.0 20261125"},
@@ -109,10 +110,11 @@ func TestExact(t *testing.T) {
 }
 
 func TestBadPatterns(t *testing.T) {
+	const notARange = "not a range of versions"
 	for text, want := range map[string]string{
-		"!": "empty", ">=": `missing version after ">="`, ">=x": `"x" is not a version`, "> < 1": "follows another operator", ">1 ||": "alternative is empty",
+		"!": "empty", ">=": notARange, ">=a": notARange, "> < 1": notARange, ">1 ||": notARange,
 		"a[": "unmatched [", "a]": "unmatched ]", "[]": "empty []", "ä": "a tag may contain letters", "/(/": "invalid regular expression", "[z-a]": "invalid wildcards",
-		"1.2.3.4 >1": `"1.2.3.4" is not a version`,
+		"1.2.3.4 >1": notARange,
 	} {
 		if _, err := ParseTag(text); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("tag %q: %v", text, err)

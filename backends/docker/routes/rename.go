@@ -56,7 +56,7 @@ func (r Renaming) renameLabel(key, value string) (string, string) {
 
 	switch option := strings.ToLower(m[4]); {
 	case option == ".rule":
-		value = hostCall.ReplaceAllStringFunc(value, func(call string) string { return r.renameList(Host, call) })
+		value = r.renameList(Host, value)
 	case strings.HasSuffix(option, ".service"):
 		value = r.renameList("Traefik service", value)
 	case strings.HasSuffix(option, ".middlewares"):

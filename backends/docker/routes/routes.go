@@ -11,6 +11,7 @@ import (
 	"github.com/moby/moby/api/types/network"
 
 	"ringside/backends/base/sanitize"
+	"ringside/backends/base/traefikrule"
 )
 
 // Settings is the part of a container that has routes.
@@ -54,8 +55,6 @@ func (r Route) Overlaps(other Route) bool {
 var (
 	traefikKey = regexp.MustCompile(`(?i)^traefik\.(http|tcp|udp)\.(router|service|middleware)s\.([^.]+)(.*)`)
 	caddyKey   = regexp.MustCompile(`^caddy(_\d+)?$`)
-	hostCall   = regexp.MustCompile(`(?i)\bHost(?:SNI|Header)?\(([^)*]*)\)`)
-	pathCall   = regexp.MustCompile(`(?i)(?:^|[^!])\bPath(?:Prefix)?\(([^)]*)\)`)
 	listed     = regexp.MustCompile("[^\\s,`\"]+")
 )
 
@@ -98,11 +97,11 @@ func parseRule(text string) (found []Route) {
 			continue
 		}
 
-		paths := argumentsOf(pathCall, either)
+		paths := traefikrule.Arguments(either, "path", "pathprefix")
 		if paths == nil {
 			paths = []string{""}
 		}
-		for _, host := range argumentsOf(hostCall, either) {
+		for _, host := range namedHosts(either) {
 			for _, path := range paths {
 				found = append(found, hostRoute(host, path))
 			}
@@ -115,11 +114,10 @@ func hostRoute(name, path string) Route {
 	return Route{Kind: Host, Name: strings.ToLower(name), Within: strings.TrimRight(path, "/*"), Fixed: strings.ContainsAny(name, "*~:")}
 }
 
-func argumentsOf(call *regexp.Regexp, text string) (arguments []string) {
-	for _, m := range call.FindAllStringSubmatch(text, -1) {
-		arguments = append(arguments, listed.FindAllString(m[1], -1)...)
-	}
-	return arguments
+// namedHosts also returns the names of a TCP router, but not the * that stands for all.
+func namedHosts(rule string) []string {
+	names := slices.Concat(traefikrule.Hosts(rule), traefikrule.Arguments(rule, "hostsni"))
+	return slices.DeleteFunc(names, func(name string) bool { return strings.Contains(name, "*") })
 }
 
 // needsHost reports whether a rule matches only requests for the hosts that it names.
@@ -134,7 +132,7 @@ func needsHost(text string) bool {
 	if inner, wrapped := strings.CutPrefix(text, "("); wrapped {
 		return needsHost(strings.TrimSuffix(inner, ")"))
 	}
-	return text != "" && hostCall.FindString(text) == text
+	return len(namedHosts(text)) > 0
 }
 
 func splitOutsideParentheses(text, operator string) (parts []string) {

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"ringside/backends/base/lazyregexp"
+	"ringside/backends/base/traefikrule"
 )
 
 // Labels has the labels of some containers, by their parts of a Compose project or by their names.
@@ -33,7 +34,6 @@ var (
 	asksForLogin = lazyregexp.New(`(?i)^(basic|digest|forward)Auth$`)
 	privateName  = lazyregexp.New(`(?i)internal|intranet|private|vpn|tailscale|tailnet|wireguard|(^|[-_])(lan|local)($|[-_])`)
 
-	hostCall      = lazyregexp.New(`(?i)(?:^|[^!\w])Host(?:Header)?\(([^)]*)\)`)
 	pathCall      = lazyregexp.New("(?i)(?:^|[^!\\w])(Path(?:Prefix|Regexp)?\\((?:`[^`]*`|\"[^\"]*\"|[, ])*\\))")
 	negatedGroup  = lazyregexp.New(`!\s*\((?:[^()]|\([^()]*\))*\)`)
 	addressCall   = lazyregexp.New(`(?i)(?:^|[^!\w])ClientIP\(`)
@@ -70,10 +70,7 @@ func describeGateway(name, provider string, router Object) gateway {
 		checksAddress: addressCall.MatchString(rule),
 		checksHeader:  headerCall.MatchString(rule),
 	}
-	for _, call := range hostCall.FindAllStringSubmatch(rule, -1) {
-		g.hosts = append(g.hosts, listQuoted(strings.ToLower(call[1]))...)
-	}
-
+	g.hosts = traefikrule.Hosts(rule)
 	for _, call := range pathCall.FindAllStringSubmatch(rule, -1) {
 		g.paths = append(g.paths, splitPathMatcher(call[1])...)
 	}

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"ringside/backends/base/traefikrule"
 	"ringside/backends/fleet"
 )
 
@@ -96,14 +97,7 @@ type Router struct {
 }
 
 // Hosts returns the names in its rule.
-func (r Router) Hosts() (hosts []string) {
-	for _, m := range hostMatcher.FindAllStringSubmatch(r.Rule, -1) {
-		if m[1] == "" {
-			hosts = append(hosts, strings.ToLower(m[2]))
-		}
-	}
-	return hosts
-}
+func (r Router) Hosts() []string { return traefikrule.Hosts(r.Rule) }
 
 func describeRouter(o Object) Router {
 	return Router{textOf(o, "rule"), namesIn(field(o, "middlewares"))}
