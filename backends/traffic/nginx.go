@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"ringside/backends/base/human"
+	"ringside/backends/base/proxyconf"
 	"ringside/backends/base/retry"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
@@ -92,41 +93,23 @@ func (n *nginx) open(ctx context.Context, v *View, m master) {
 
 // upstreamServers returns the addresses in an upstream block's server lines.
 func upstreamServers(text, name string) ([]string, error) {
-	begin, end, err := upstreamBlock(text, name)
+	block, err := findUpstream(text, name)
 	if err != nil {
 		return nil, err
 	}
-	var out []string
-	for d := range strings.SplitSeq(uncommented(text[begin:end]), ";") {
-		if f := strings.Fields(d); len(f) > 1 && f[0] == "server" {
-			out = append(out, f[1])
-		}
-	}
-	if len(out) == 0 {
-		return nil, fmt.Errorf("upstream %s has no servers", name)
-	}
-	return out, nil
+	return block.Servers(), nil
 }
 
-// upstreamBlock returns the bounds of the body of "upstream NAME { … }".
-func upstreamBlock(text, name string) (begin, end int, err error) {
-	plain := uncommented(text)
-	for at := 0; ; {
-		i := strings.Index(plain[at:], "upstream")
-		if i < 0 {
-			return 0, 0, fmt.Errorf("it has no upstream block named %s", name)
-		}
-		at += i + len("upstream")
-		head, _, ok := strings.Cut(plain[at:], "{")
-		if !ok || strings.TrimSpace(head) != name {
-			continue
-		}
-		begin = at + len(head) + 1
-		body, _, ok := strings.Cut(plain[begin:], "}")
-		if !ok {
-			return 0, 0, fmt.Errorf("the upstream block %s is not closed", name)
-		}
-		return begin, begin + len(body), nil
+func findUpstream(text, name string) (*proxyconf.Directive, error) {
+	switch block := proxyconf.FindBlock(proxyconf.ParseNginx(text), "upstream", name); {
+	case block == nil:
+		return nil, fmt.Errorf("it has no upstream block named %s", name)
+	case block.End == 0:
+		return nil, fmt.Errorf("the upstream block %s is not closed", name)
+	case block.Servers() == nil:
+		return nil, fmt.Errorf("upstream %s has no servers", name)
+	default:
+		return block, nil
 	}
 }
 
@@ -229,22 +212,18 @@ func (n *nginx) wait(ctx context.Context, to fleet.Colour, share Share, old []in
 
 // pointed returns the text of the include file, pointed at a colour.
 func (n *nginx) pointed(text string, to fleet.Colour) ([]byte, error) {
-	begin, end, err := upstreamBlock(text, n.Upstream)
+	upstream, err := findUpstream(text, n.Upstream)
 	if err != nil {
 		return nil, &reason{why: n.Include + ": " + err.Error()}
 	}
-	have, err := upstreamServers(text, n.Upstream)
-	if err != nil {
-		return nil, &reason{why: n.Include + ": " + err.Error()}
-	}
-	if sameSet(have, n.Servers(to)) {
+	if sameSet(upstream.Servers(), n.Servers(to)) {
 		return []byte(text), nil
 	}
-	block, err := exchange(text[begin:end], n.Servers(to.Other()), n.Servers(to))
+	body, err := exchange(upstream.Body(text), n.Servers(to.Other()), n.Servers(to))
 	if err != nil {
 		return nil, &reason{why: n.Include + ": " + err.Error()}
 	}
-	return []byte(text[:begin] + block + text[end:]), nil
+	return []byte(text[:upstream.Begin] + body + text[upstream.End:]), nil
 }
 
 // test runs nginx -t.

@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"strconv"
 
+	"ringside/backends/base/proxyconf"
 	"ringside/backends/fleet"
 	"ringside/backends/sitecheck"
 )
@@ -35,11 +36,11 @@ func (n *nginx) splitBlock(text string) (begin, end int, ok bool) {
 	if n.Canary == "" {
 		return 0, 0, false
 	}
-	at := regexp.MustCompile(`\bsplit_clients\s[^;]*?\s\$` + regexp.QuoteMeta(n.Canary) + `\s*\{([^}]*)\}`).FindStringSubmatchIndex(uncommented(text))
-	if at == nil {
+	block := proxyconf.FindBlock(proxyconf.ParseNginx(text), "split_clients", "$"+n.Canary)
+	if block == nil || block.End == 0 {
 		return 0, 0, false
 	}
-	return at[2], at[3], true
+	return block.Begin, block.End, true
 }
 
 // keptShare reads the canary from the include file.

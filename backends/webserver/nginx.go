@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"ringside/backends/base/lazyregexp"
+	"ringside/backends/base/proxyconf"
 	"ringside/backends/sitecheck"
 )
 
@@ -34,7 +34,7 @@ type nginx struct {
 func readNginx(c *config) []sitecheck.Site {
 	file, text := c.readMain("-c", "/etc/nginx/nginx.conf", "/usr/local/nginx/conf/nginx.conf", "/usr/local/openresty/nginx/conf/nginx.conf")
 	n := &nginx{config: c, dir: path.Dir(file), encrypted: map[int]bool{}, uncheckable: map[int]bool{}}
-	n.parse(text)
+	n.follow(proxyconf.ParseNginx(text))
 	n.resolvePasses()
 
 	for i, site := range n.sites {
@@ -43,29 +43,17 @@ func readNginx(c *config) []sitecheck.Site {
 	return withoutPorts(n.sites, n.uncheckable)
 }
 
-var nginxToken = lazyregexp.New(`#.*|"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|[;{}]|(?:\$\{\w+\}|\\.|[^\s;{}])+`)
-
-func (n *nginx) parse(text string) {
-	var words []string
-	for _, token := range nginxToken.FindAllString(text, -1) {
-		switch token[0] {
-		case '#':
-		case '{':
-			if len(words) == 2 && words[0] == "upstream" {
-				n.upstream = words[1]
+func (n *nginx) follow(directives []*proxyconf.Directive) {
+	for _, d := range directives {
+		if d.IsBlock {
+			if d.Name == "upstream" && len(d.Args) == 1 {
+				n.upstream = d.Args[0]
 			}
-			n.blocks = append(n.blocks, append(words, "")[0])
-			words = nil
-		case '}':
+			n.blocks = append(n.blocks, d.Name)
+			n.follow(d.Children)
 			n.closeBlock()
-			words = nil
-		case ';':
-			if len(words) > 1 {
-				n.apply(words[0], words[1:])
-			}
-			words = nil
-		default:
-			words = append(words, strings.Trim(token, `"'`))
+		} else if len(d.Args) > 0 {
+			n.apply(d.Name, d.Args)
 		}
 	}
 }
@@ -78,7 +66,7 @@ func (n *nginx) apply(directive string, args []string) {
 	switch {
 	case directive == "include" && (mayAddSites || mayAddPools) && path.Base(args[0]) != "mime.types":
 		for _, text := range n.read(n.dir, args[0]) {
-			n.parse(text)
+			n.follow(proxyconf.ParseNginx(text))
 		}
 	case directive == "access_log":
 		n.logs = append(n.logs, args[0])
@@ -143,7 +131,7 @@ func (n *nginx) closeBlock() {
 		n.addRoute(sites, n.targets)
 		n.listens, n.listeners, n.names, n.targets = false, nil, nil, nil
 	}
-	n.blocks = n.blocks[:max(0, len(n.blocks)-1)]
+	n.blocks = n.blocks[:len(n.blocks)-1]
 }
 
 // resolvePasses comes last, since an upstream may be defined after its use.

@@ -12,7 +12,7 @@ import (
 	"github.com/goccy/go-yaml"
 
 	"ringside/backends/base/lazyregexp"
-	"ringside/backends/base/traefikrule"
+	"ringside/backends/base/proxyconf"
 	"ringside/backends/sitecheck"
 )
 
@@ -40,7 +40,7 @@ func readTraefik(c *config) (sites []sitecheck.Site) {
 			site, isTCP := parseListener(strings.TrimSuffix(s["entrypoints."+name+".address"], "/tcp"))
 			if isTCP && s.uses(router, name) && s.isOnlyForHTTP(name) {
 				site.TLS = s.isOn(router+".tls") || s.isOn("entrypoints."+name+".http.tls")
-				sites = append(sites, withNames([]sitecheck.Site{site}, traefikrule.Hosts(s[router+".rule"]))...)
+				sites = append(sites, withNames([]sitecheck.Site{site}, proxyconf.RuleHosts(s[router+".rule"]))...)
 			}
 		}
 	}

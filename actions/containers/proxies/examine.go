@@ -11,6 +11,7 @@ import (
 
 	"ringside/backends/base/human"
 	"ringside/backends/base/lazyregexp"
+	"ringside/backends/base/proxyconf"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/docker"
 	"ringside/backends/webserver"
@@ -133,7 +134,7 @@ func (x Examination) DescribeSitesOf(c *docker.Container) string {
 	case x.name == "nginx" && isUpstream:
 		sites = x.config.serversPassingTo(x.namesOf(c))
 	case x.name == "nginx":
-		sites = x.config.serverNames()
+		sites = serverNames(x.config.asNginx())
 	case isUpstream:
 		share = "one or more of "
 	}
@@ -152,25 +153,21 @@ func (x Examination) DescribeSitesOf(c *docker.Container) string {
 	return sanitize.Line(share + human.Few(sites, 8))
 }
 
-var (
-	blockStart = lazyregexp.New(`\b(server|upstream\s+[^\s{;]+)\s*\{`)
-	serverName = lazyregexp.New(`\bserver_name\s+([^;]+);`)
-)
+func (c configuration) asNginx() []*proxyconf.Directive { return proxyconf.ParseNginx(string(c)) }
 
-func (c configuration) serverNames() (names []string) {
-	for _, match := range serverName.FindAllStringSubmatch(string(c), -1) {
-		names = append(names, strings.Fields(match[1])...)
+func serverNames(directives []*proxyconf.Directive) (names []string) {
+	for _, d := range proxyconf.Find(directives, "server_name") {
+		names = append(names, d.Args...)
 	}
 	return names
 }
 
 // serversPassingTo returns the names of nginx's servers that use one of the hosts, also through an upstream block.
 func (c configuration) serversPassingTo(hosts []string) (names []string) {
-	blocks := strings.Split(blockStart.ReplaceAllString(string(c), "\x00$1 {"), "\x00")[1:]
 	hosts = c.withUpstreamNames(hosts)
-	for _, block := range blocks {
-		if configuration(block).passesTo(hosts...) {
-			names = append(names, configuration(block).serverNames()...)
+	for _, server := range proxyconf.Find(c.asNginx(), "server") {
+		if configuration(server.Body(string(c))).passesTo(hosts...) {
+			names = append(names, serverNames(server.Children)...)
 		}
 	}
 	return names
@@ -184,11 +181,12 @@ func (x Examination) HasOnlyPathsFor(c *docker.Container) bool {
 // pathRoute matches a block or a line of nginx, Caddy or Apache that applies to less than a whole site.
 var pathRoute = lazyregexp.New(`\b(location|handle|handle_path|route)\s+[=~*^ ]*/[^\s*{][^}]*|\b(reverse_proxy|ProxyPass\w*)\s+"?/[^\s"*].*`)
 
-var upstreamBlock = lazyregexp.New(`\bupstream\s+([^\s{;]+)\s*\{[^}]*`)
-
 func (c configuration) passesOnlyPathsTo(hosts []string) bool {
 	hosts = c.withUpstreamNames(hosts)
-	text := upstreamBlock.ReplaceAllString(string(c), "")
+	text := string(c)
+	for _, upstream := range proxyconf.Find(c.asNginx(), "upstream") {
+		text = strings.Replace(text, upstream.Body(string(c)), "", 1)
+	}
 
 	paths := strings.Join(pathRoute.FindAllString(text, -1), "\n")
 	return configuration(paths).passesTo(hosts...) && !configuration(pathRoute.ReplaceAllString(text, "")).passesTo(hosts...)
@@ -196,9 +194,9 @@ func (c configuration) passesOnlyPathsTo(hosts []string) bool {
 
 // withUpstreamNames adds the names of nginx's upstream blocks that have one of the hosts.
 func (c configuration) withUpstreamNames(hosts []string) []string {
-	for _, block := range upstreamBlock.FindAllStringSubmatch(string(c), -1) {
-		if configuration(block[0]).passesTo(hosts...) {
-			hosts = append(hosts, block[1])
+	for _, upstream := range proxyconf.Find(c.asNginx(), "upstream") {
+		if configuration(upstream.Body(string(c))).passesTo(hosts...) {
+			hosts = append(hosts, upstream.Args...)
 		}
 	}
 	return hosts

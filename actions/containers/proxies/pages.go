@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"ringside/backends/base/lazyregexp"
+	"ringside/backends/base/proxyconf"
 	"ringside/backends/docker"
 	"ringside/backends/docker/routes"
 )
@@ -158,7 +159,6 @@ func (c configuration) readDirective(words []string, page Page, hosts []string) 
 var (
 	httpByDefault = lazyregexp.New(`(?m)^\s*defaults\b.*\n(([ \t].*)?\n)*?[ \t]+mode\s+http\b`)
 	otherProtocol = lazyregexp.New(`\bmode\s+tcp\b|\bserver\b.*\s(ssl|send-proxy|proto)\b`)
-	poolServer    = lazyregexp.New(`\bserver\s+([^\s;]+)`)
 	fastCGI       = lazyregexp.New(`\btransport\s+fastcgi\b`)
 )
 
@@ -167,15 +167,9 @@ func (c configuration) isPlainHAProxy() bool {
 }
 
 // serversOf returns those of nginx's upstream block with that name, or else the name.
-func (c configuration) serversOf(name string) (servers []string) {
-	for _, block := range upstreamBlock.FindAllStringSubmatch(string(c), -1) {
-		if block[1] != name {
-			continue
-		}
-		for _, server := range poolServer.FindAllStringSubmatch(block[0], -1) {
-			servers = append(servers, server[1])
-		}
-		return servers
+func (c configuration) serversOf(name string) []string {
+	if upstream := proxyconf.FindBlock(c.asNginx(), "upstream", name); upstream != nil {
+		return upstream.Servers()
 	}
 	return []string{name}
 }

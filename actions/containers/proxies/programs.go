@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"ringside/backends/base/lazyregexp"
+	"ringside/backends/base/proxyconf"
 	"ringside/backends/base/retry"
 	"ringside/backends/base/secrets"
 	"ringside/backends/docker"
@@ -124,7 +125,7 @@ func (c configuration) passesToPort(hosts []string, port int) bool {
 		case port == 80 && has(`\bserver\s+`+name+`(\s[^;:\n]*)?;`):
 			return true
 		}
-		isPool := has(`\bupstream\s+` + name + `\s*\{`)
+		isPool := proxyconf.FindBlock(c.asNginx(), "upstream", host) != nil
 		return !isPool && beforeBareHost[port] != "" && has(beforeBareHost[port]+name+`([^\w.:-]|$)`)
 	})
 }

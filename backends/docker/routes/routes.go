@@ -10,8 +10,8 @@ import (
 
 	"github.com/moby/moby/api/types/network"
 
+	"ringside/backends/base/proxyconf"
 	"ringside/backends/base/sanitize"
-	"ringside/backends/base/traefikrule"
 )
 
 // Settings is the part of a container that has routes.
@@ -97,7 +97,7 @@ func parseRule(text string) (found []Route) {
 			continue
 		}
 
-		paths := traefikrule.Arguments(either, "path", "pathprefix")
+		paths := proxyconf.RuleArguments(either, "path", "pathprefix")
 		if paths == nil {
 			paths = []string{""}
 		}
@@ -116,7 +116,7 @@ func hostRoute(name, path string) Route {
 
 // namedHosts also returns the names of a TCP router, but not the * that stands for all.
 func namedHosts(rule string) []string {
-	names := slices.Concat(traefikrule.Hosts(rule), traefikrule.Arguments(rule, "hostsni"))
+	names := slices.Concat(proxyconf.RuleHosts(rule), proxyconf.RuleArguments(rule, "hostsni"))
 	return slices.DeleteFunc(names, func(name string) bool { return strings.Contains(name, "*") })
 }
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"ringside/backends/base/lazyregexp"
-	"ringside/backends/base/traefikrule"
+	"ringside/backends/base/proxyconf"
 )
 
 // Labels has the labels of some containers, by their parts of a Compose project or by their names.
@@ -70,7 +70,7 @@ func describeGateway(name, provider string, router Object) gateway {
 		checksAddress: addressCall.MatchString(rule),
 		checksHeader:  headerCall.MatchString(rule),
 	}
-	g.hosts = traefikrule.Hosts(rule)
+	g.hosts = proxyconf.RuleHosts(rule)
 	for _, call := range pathCall.FindAllStringSubmatch(rule, -1) {
 		g.paths = append(g.paths, splitPathMatcher(call[1])...)
 	}

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"ringside/backends/base/traefikrule"
+	"ringside/backends/base/proxyconf"
 	"ringside/backends/fleet"
 )
 
@@ -97,7 +97,7 @@ type Router struct {
 }
 
 // Hosts returns the names in its rule.
-func (r Router) Hosts() []string { return traefikrule.Hosts(r.Rule) }
+func (r Router) Hosts() []string { return proxyconf.RuleHosts(r.Rule) }
 
 func describeRouter(o Object) Router {
 	return Router{textOf(o, "rule"), namesIn(field(o, "middlewares"))}

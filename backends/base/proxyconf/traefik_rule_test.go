@@ -1,4 +1,4 @@
-package traefikrule
+package proxyconf
 
 import (
 	"strings"
@@ -16,7 +16,7 @@ func TestHosts(t *testing.T) {
 		"Header(`X`, `Host(\"a\")`)":                          "",
 		")) Host(`a`":                                         "a",
 	} {
-		if got := strings.Join(Hosts(rule), " "); got != want {
+		if got := strings.Join(RuleHosts(rule), " "); got != want {
 			t.Errorf("%s: got %q, want %q", rule, got, want)
 		}
 	}
