@@ -23,6 +23,18 @@ const (
 	LabelReplaces = "ringside.replaces"
 )
 
+// Meets reports whether the container meets a condition of depends_on, as Compose judges it. One without a
+// health check is never healthy.
+func (c *Container) Meets(condition string) bool {
+	switch condition {
+	case WhenHealthy:
+		return c.State == Running && c.Health == Healthy
+	case WhenCompleted:
+		return c.State == Exited && c.ExitCode == 0
+	}
+	return c.State == Running
+}
+
 // DependsOn returns the condition for each service that the container depends on. Compose's label
 // reads "db:service_started:false,cache:service_healthy:true".
 func (c *Container) DependsOn() map[string]string {

@@ -171,7 +171,7 @@ func addresses(c *docker.Container, way docker.Way) (out []Address) {
 
 const (
 	always    = "always"
-	completed = "service_completed_successfully"
+	completed = docker.WhenCompleted
 )
 
 // Start starts the containers, each as soon as its dependencies are ready. It does not rerun a
@@ -225,6 +225,9 @@ func (e engine) await(ctx context.Context, s *Sandbox, p Part, need compose.Depe
 			if waits, err := e.awaited(ctx, other, need.Condition == completed); err != nil {
 				return err
 			} else if waits == "" {
+				if err := e.checkMeets(ctx, other, need.Condition); err != nil {
+					return fmt.Errorf("%s cannot start: %w", p.service, err)
+				}
 				break
 			} else if !pause.Wait(ctx) {
 				return fmt.Errorf("%s: %w", waits, ctx.Err())
@@ -232,6 +235,18 @@ func (e engine) await(ctx context.Context, s *Sandbox, p Part, need compose.Depe
 		}
 	}
 	return nil
+}
+
+// checkMeets is for a part that has nothing left to wait for.
+func (e engine) checkMeets(ctx context.Context, p Part, condition string) error {
+	c, err := e.Get(ctx, p.ID)
+	switch {
+	case err != nil, c.Meets(condition):
+		return err
+	case c.State == docker.Running:
+		return fmt.Errorf("it waits for %s to be healthy, which has no health check; add one, or use the condition service_started", p.service)
+	}
+	return fmt.Errorf("it waits for %s to be healthy, which has exited", p.service)
 }
 
 // Awaited reports a service that has failed before one that is not ready. It passes over a failure if all

@@ -20,8 +20,7 @@ import (
 // Conditions of depends_on.
 const (
 	isStarted   = "service_started"
-	isHealthy   = "service_healthy"
-	isCompleted = "service_completed_successfully"
+	isCompleted = docker.WhenCompleted
 )
 
 // dependency is a long-lived part of the Compose file on one engine.
@@ -48,15 +47,7 @@ func (n dependency) listContainers(ctx context.Context, e *docker.Engine) ([]*do
 }
 
 // isMetBy reports whether a container meets the condition.
-func (n dependency) isMetBy(c *docker.Container) bool {
-	switch n.Condition {
-	case isHealthy:
-		return c.State == docker.Running && c.Health == docker.Healthy
-	case isCompleted:
-		return c.State == docker.Exited && c.ExitCode == 0
-	}
-	return c.State == docker.Running
-}
+func (n dependency) isMetBy(c *docker.Container) bool { return c.Meets(n.Condition) }
 
 func (n dependency) query(s fleet.Service, e *docker.Engine, c fleet.Colour, tag string) composeQuery {
 	if n.File != "" {
