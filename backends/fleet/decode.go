@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/goccy/go-yaml/ast"
+
+	"ringside/backends/base/ownfile"
 )
 
 // Parse parses a configuration. file is used in messages and to resolve relative paths. The
@@ -35,7 +37,7 @@ func parseWith(d *decoder, file string, src []byte) (*Fleet, error) {
 
 // read checks one file against the schema. included is its path, or "" for the main file.
 func (d *decoder) read(included string, src []byte) *value {
-	c := &checker{problems: d.problems, included: included, src: decodeText(src), targets: map[*ast.AliasNode]ast.Node{}}
+	c := &checker{problems: d.problems, included: included, src: ownfile.Text(src), targets: map[*ast.AliasNode]ast.Node{}}
 	before := len(d.list)
 	n := c.readYAML(len(src))
 	if n == nil {

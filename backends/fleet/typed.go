@@ -1,10 +1,7 @@
 package fleet
 
 import (
-	"bytes"
-	"encoding/binary"
 	"strings"
-	"unicode/utf16"
 
 	"github.com/goccy/go-yaml/ast"
 	"github.com/goccy/go-yaml/token"
@@ -13,26 +10,6 @@ import (
 )
 
 // This file reads values as people type them, and points out what cannot mean what it seems to.
-
-// decodeText returns the text of a file in UTF-8 or UTF-16, without a byte order mark.
-func decodeText(src []byte) string {
-	var order binary.ByteOrder
-	switch {
-	case len(src) < 2 || len(src)%2 != 0 || bytes.HasPrefix(src, []byte("\xff\xfe\x00\x00")): // the last is UTF-32
-	case src[0] == 0xff && src[1] == 0xfe, src[0] != 0 && src[1] == 0:
-		order = binary.LittleEndian
-	case src[0] == 0xfe && src[1] == 0xff, src[0] == 0 && src[1] != 0:
-		order = binary.BigEndian
-	}
-	if order == nil {
-		return strings.TrimPrefix(string(src), "\ufeff")
-	}
-	units := make([]uint16, len(src)/2)
-	for i := range units {
-		units[i] = order.Uint16(src[2*i:])
-	}
-	return strings.TrimPrefix(string(utf16.Decode(units)), "\ufeff")
-}
 
 // scalar returns a single value as it was typed: 007 stays 007, and 1.10 stays 1.10.
 func scalar(n ast.Node) (text string, ok bool) {

@@ -34,7 +34,6 @@ func TestAsTyped(t *testing.T) {
 		"closing ---":   clean + "\n---\n",
 		"UTF-16":        inUTF16(binary.LittleEndian, "\ufeff"+clean+"\r\n"),
 		"UTF-16 BE":     inUTF16(binary.BigEndian, "\ufeff"+clean),
-		"UTF-16, bare":  inUTF16(binary.LittleEndian, clean),
 	} {
 		f, err := Parse("f", []byte(src))
 		if err != nil {
@@ -72,6 +71,8 @@ func TestPointedOut(t *testing.T) {
 		"hosts: [{name: a}]\n...\nenvironment: production":                       "remove the ...",
 		"hosts:\n  - name: a\n    rack:b\n    site: c":                           "a space after its colon",
 		"hosts:\n  -name: a\n   rack: b":                                         "a space after its dash",
+		inUTF16(binary.LittleEndian, "hosts: [{name: a}]\n"):                     "UTF-16",
+		inUTF16(binary.BigEndian, "theme: dark\nhosts:\n- name: a\n"):            "UTF-16",
 		"hosts: [{name: a}]\n" + inUTF16(binary.LittleEndian, "theme: dark\r\n"): "UTF-16",
 		"hosts: [{name: a}]\ninclude: 'a/**/*.yaml'":                             "list each depth",
 		"hosts: [{name: a, bmc: {address: b, timeout: 2 Seconds}}]":              "in lower case",

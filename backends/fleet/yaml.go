@@ -25,6 +25,12 @@ func (c *checker) readYAML(size int) (node ast.Node) {
 			node = nil
 		}
 	}()
+	if before, _, hasNUL := strings.Cut(c.src, "\x00"); hasNUL {
+		at := Position{Line: 1 + strings.Count(before, "\n"), Column: 1, File: c.included}
+		c.add(at, "from here on it may be UTF-16, as PowerShell's >> writes it; save the whole file as UTF-8", "the file is not text in UTF-8")
+		return nil
+	}
+
 	src := strings.ReplaceAll(c.src, "\n\ufeff", "\n") // left by joining files
 	tokens := joinColons(lexer.Tokenize(version.ReplaceAllString(src, "$1#")))
 	if !c.plain(tokens) {
@@ -94,8 +100,6 @@ func (c *checker) syntaxError(err error) {
 	switch line := lineOf(c.src, at.Line); {
 	case strings.HasPrefix(line, "```"):
 		hint = "remove the ``` lines, which are Markdown"
-	case strings.Contains(c.src, "\x00"):
-		hint = "a part of the file is UTF-16, as PowerShell's >> writes it; save the whole file as UTF-8"
 	case longDash.MatchString(lineOf(c.src, at.Line-1) + line):
 		hint = "a list entry starts with a hyphen (-), not with a longer dash or a bullet"
 	case tightDash.MatchString(lineOf(c.src, at.Line-1) + line):

@@ -7,10 +7,6 @@ import (
 	"strings"
 	"unicode"
 
-	"golang.org/x/text/encoding"
-	encodings "golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
-
 	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/ownfile"
 	"ringside/backends/base/sanitize"
@@ -31,12 +27,10 @@ var (
 // heading, quoted cells and other columns.
 func (p *Profile) ReadMachines() (Machines, error) {
 	text, err := ownfile.Read(p.Machines)
-	if err == nil {
-		text, _, err = transform.Bytes(encodings.BOMOverride(encoding.Nop.NewDecoder()), text)
-	}
 	if err != nil {
 		return nil, err
 	}
+	text = []byte(ownfile.Text(text))
 
 	lines := lineBreak.Split(string(text), -1)
 	layout := findLayout(lines)

@@ -96,7 +96,7 @@ func load(path string) (settings, error) {
 	if err != nil {
 		return nil, err
 	}
-	file, err := parser.ParseBytes([]byte(strings.TrimPrefix(string(text), "\ufeff")), 0, parser.AllowDuplicateMapKey())
+	file, err := parser.ParseBytes([]byte(ownfile.Text(text)), 0, parser.AllowDuplicateMapKey())
 	if syntax, ok := errors.AsType[yaml.Error](err); ok && syntax.GetToken() != nil {
 		return nil, fmt.Errorf("%s:%d: invalid YAML", path, syntax.GetToken().Position.Line)
 	} else if err != nil {

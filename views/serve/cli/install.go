@@ -9,6 +9,7 @@ import (
 
 	"ringside/actions/serveinstall"
 	"ringside/backends/base/bound"
+	"ringside/backends/base/ownfile"
 	"ringside/backends/base/secrets"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
@@ -61,7 +62,7 @@ func collectSecrets(ctx context.Context, a *cli.App, r *serveinstall.Request, gi
 		}
 
 		text, err := bound.File(file, maxSecret)
-		secret := strings.TrimRight(strings.TrimPrefix(string(text), "\ufeff"), "\r\n")
+		secret := strings.TrimRight(ownfile.Text(text), "\r\n")
 		if err != nil || secret == "" { // the error would repeat a secret that was typed as the file's name
 			return cli.Usagef("--secret %s: the file is empty, or cannot be read", name)
 		}
