@@ -158,7 +158,8 @@ func (find ProjectFinder) buildBackup(ctx context.Context, env *actions.Env, w s
 		t.Add("backup/left-out", actions.Note, s.Name, "leaves out %s", text)
 	}
 	judgeStalls(ctx, &t, found)
-	judgeGaps(ctx, &t, found, planned)
+	judgeGaps(ctx, &t, env.Fleet, found, planned)
+	noteNeighbours(&t, env.Fleet, s, planned)
 
 	var hoped record.Verification
 	if p.Verify {

@@ -92,7 +92,7 @@ func judgeLocks(ctx context.Context, t *services.Findings, found *data.List, s d
 }
 
 // judgeGaps notes what the backup will lack, as far as a plan can tell. It warns of none, so that the rest is saved.
-func judgeGaps(ctx context.Context, t *services.Findings, found *data.List, planned *folder) {
+func judgeGaps(ctx context.Context, t *services.Findings, f *fleet.Fleet, found *data.List, planned *folder) {
 	ctx, cancel := context.WithTimeout(ctx, planLimit)
 	defer cancel()
 
@@ -101,9 +101,7 @@ func judgeGaps(ctx context.Context, t *services.Findings, found *data.List, plan
 	}
 
 	free, isKnown := findRoom(planned.dir)
-	for _, e := range listEvictable(found.Service, planned, false) {
-		free += e.Size()
-	}
+	free += sumSizes(listSpares(found.Service, planned, findNeighbours(f, found.Service, planned), ""))
 
 	for _, s := range found.Wanted() {
 		var size int64

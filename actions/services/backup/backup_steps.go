@@ -192,9 +192,7 @@ func (p saving) saveAndRecord(ctx context.Context, s *saver) (m Manifest, err er
 	if err != nil {
 		return m, err
 	}
-	fresh := &folder{Manifest: newManifest(s.found, now), dir: p.Dir}
-	markInherited(fresh, s.found.History)
-	s.floor = newFloor(ctx, s.pr, s.found, fresh)
+	markInherited(&folder{Manifest: newManifest(s.found, now), dir: p.Dir}, s.found.History)
 
 	for _, on := range s.found.Engines {
 		isHere, _ := on.Engine.IsOnThisMachine(ctx) // if it is silent, saving its data fails too
@@ -203,9 +201,7 @@ func (p saving) saveAndRecord(ctx context.Context, s *saver) (m Manifest, err er
 
 	s.addUnreachable(ctx)
 	if m, err = s.save(ctx, itemsOf(s.found.Wanted()), p.Dir); err != nil {
-		if lines := s.floor.describeDeleted(); lines != nil {
-			s.pr.Note(actions.Notes{actions.NoteVerdict: lines})
-		}
+		s.floor.noteDeleted()
 		return m, err
 	}
 
@@ -308,7 +304,7 @@ func (c copier) makeRoomAfterVerifying(ctx context.Context, pr actions.Progress,
 		return nil
 	}
 
-	f := newFloor(ctx, pr, found, fresh)
+	f := c.newFloor(ctx, pr, found, fresh)
 	f.countNewBackup()
 	return append(f.describeDeleted(), f.describeShortage()...)
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"ringside/actions"
+	"ringside/actions/services"
 	"ringside/actions/services/data"
 	"ringside/backends/base/human"
 	"ringside/backends/docker"
@@ -68,14 +69,27 @@ type floor struct {
 	measure func(dir string) (_ disk, isKnown bool)
 	pr      actions.Progress
 
-	isSiteDisk bool // the floor is a quarter of the disk; on any other disk, a backup only has to fit
+	isSiteDisk bool   // the floor is a quarter of the disk; on any other disk, a backup only has to fit
+	inUse      string // the directory of the backup that is being restored
+
+	neighbours []neighbour
+	mayTake    func(neighbour) bool // asked before each deletion
 
 	deleted     []string
 	undeletable []string
 }
 
-func newFloor(ctx context.Context, pr actions.Progress, found *data.List, fresh *folder) *floor {
+func (c copier) newFloor(ctx context.Context, pr actions.Progress, found *data.List, fresh *folder) *floor {
 	f := &floor{service: found.Service, fresh: fresh, measure: measureDisk, pr: pr}
+	f.neighbours = findNeighbours(c.env.Fleet, found.Service, fresh)
+	f.mayTake = func(n neighbour) bool {
+		err := c.checkNeighbour(ctx, n)
+		if err != nil {
+			pr.Log("kept the backups of %s: %v", n.service.Name, err)
+		}
+		return err == nil
+	}
+
 	for _, on := range found.Engines {
 		isHere, _ := on.Engine.IsOnThisMachine(ctx) // if it is silent, saving its data fails too
 		f.isSiteDisk = f.isSiteDisk || (isHere && isOnSiteDisk(ctx, fresh.dir, on.Engine, found))
@@ -115,13 +129,19 @@ func (f *floor) measureRoom(reserve int64) int64 {
 
 // deleteOldest reports whether there was one left to try.
 func (f *floor) deleteOldest() bool {
-	evictable := listEvictable(f.service, f.fresh, exists(f.fresh.dir))
+	evictable := listSpares(f.service, f.fresh, f.neighbours, f.inUse)
 	i := slices.IndexFunc(evictable, func(e Entry) bool { return !slices.Contains(f.undeletable, e.Name) })
 	if i < 0 {
 		return false
 	}
 
 	oldest := evictable[i]
+	owner := slices.IndexFunc(f.neighbours, func(n neighbour) bool { return n.service.Name == oldest.Service })
+	if owner >= 0 && !f.mayTake(f.neighbours[owner]) {
+		f.neighbours = slices.Delete(f.neighbours, owner, owner+1)
+		return true
+	}
+
 	if err := removeBackup(oldest.Dir); err != nil {
 		f.pr.Log("warning: cannot delete %s to make room: %v", oldest.Name, err)
 		f.undeletable = append(f.undeletable, oldest.Name)
@@ -142,7 +162,7 @@ func (f *floor) countNewBackup() {
 
 // describeDeleted returns lines for the verdict.
 func (f *floor) describeDeleted() []string {
-	if f.deleted == nil {
+	if f == nil || f.deleted == nil {
 		return nil
 	}
 
@@ -160,6 +180,43 @@ func (f *floor) describeShortage() []string {
 		return nil
 	}
 	return []string{fmt.Sprintf("Only %s of its %s are free. To free more, lower backups.keep, or move backups.directory to another disk.", human.Size(d.free), human.Size(d.size))}
+}
+
+// noteDeleted is for a step that has nothing else to say in the verdict.
+func (f *floor) noteDeleted() {
+	if lines := f.describeDeleted(); lines != nil {
+		f.pr.Note(actions.Notes{actions.NoteVerdict: lines})
+	}
+}
+
+// listSpares returns all that may give way to a new backup, oldest first, except the backup in the directory inUse.
+func listSpares(s fleet.Service, fresh *folder, neighbours []neighbour, inUse string) []Entry {
+	spares := listEvictable(s, fresh, exists(fresh.dir))
+	for _, n := range neighbours {
+		spares = append(spares, n.listEvictable()...)
+	}
+	sortNewestFirst(spares)
+	slices.Reverse(spares)
+
+	used, _ := os.Stat(inUse) // it may be named through a link, or not be fetched yet
+	return slices.DeleteFunc(spares, func(e Entry) bool {
+		info, err := os.Stat(e.Dir)
+		return err != nil || os.SameFile(info, used)
+	})
+}
+
+func sumSizes(entries []Entry) (size int64) {
+	for _, e := range entries {
+		size += e.Size()
+	}
+	return size
+}
+
+// noteSpares tells a plan's reader which backups may give way.
+func noteSpares(t *services.Findings, service string, names []string) {
+	if len(names) > 0 {
+		t.Add("backup/spares", actions.Note, service, "if the disk is short of space, makes room by deleting %s, oldest first", human.Few(names, 3))
+	}
 }
 
 // listEvictable returns the backups beside a new one that may give way, oldest first. The new one replaces

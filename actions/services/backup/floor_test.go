@@ -1,13 +1,17 @@
 package backup
 
 import (
+	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
 	"ringside/actions/reading/record"
+	"ringside/actions/services"
+	"ringside/actions/services/data"
 	"ringside/backends/fleet"
 )
 
@@ -117,5 +121,81 @@ func TestAnIncompleteBackupStaysIfLaterOnesLackItsData(t *testing.T) {
 	}
 	if got := listNames(chooseEvictable(nil, series, fleet.Keep{Days: 7})); !slices.Equal(got, []string{"3"}) {
 		t.Errorf("%v may give way, want only 3", got)
+	}
+}
+
+// writeBackups makes six, a minute apart. Only the second and the third are spares under "days".
+func writeBackups(t *testing.T, s fleet.Service, first time.Time) (dirs []string) {
+	for i := range 6 {
+		var b drawnBackup
+		b.Manifest = Manifest{Service: s.Name, Environment: s.Environment, Site: s.SiteURL(), Began: first.Add(time.Duration(i) * time.Minute)}
+		b.dir, _ = NewDir(s, "7k2p", b.Began)
+		b.write(t)
+		dirs = append(dirs, b.dir)
+	}
+	return dirs
+}
+
+// newFullFloor is on a disk that stays full, whatever is deleted.
+func newFullFloor(s fleet.Service, ending string) *floor {
+	fresh := &folder{Manifest: Manifest{Service: s.Name, Environment: s.Environment, Site: s.SiteURL(), Began: firstNight.Add(time.Hour)}}
+	dir, _ := NewDir(s, "7k2p", fresh.Began)
+	fresh.dir = dir + ending
+	return &floor{service: s, fresh: fresh, pr: unwatched{}, isSiteDisk: true, measure: func(string) (disk, bool) { return disk{size: 200}, true }}
+}
+
+func TestSparesGiveWayToARestoreExceptItsOwnBackup(t *testing.T) {
+	s := newShop(fleet.Backups{Directory: t.TempDir(), Keep: fleet.Keep{Days: 7}})
+	dirs := writeBackups(t, s, firstNight)
+	f := newFullFloor(s, "-before-restore")
+	f.inUse = filepath.Join(t.TempDir(), "link")
+	if err := os.Symlink(dirs[1], f.inUse); err != nil {
+		t.Skip(err)
+	}
+	want := []string{filepath.Base(dirs[2])}
+
+	var findings services.Findings
+	p := restoring{Dir: f.inUse, Safety: f.fresh.dir}
+	p.planSpares(&findings, nil, &data.List{Estate: services.Estate{Service: s}}, f.fresh.Began)
+	if len(findings) != 1 || !strings.Contains(findings[0].Text, "deleting "+want[0]+",") {
+		t.Errorf("the plan says %v, want a note that names only %v", findings, want)
+	}
+
+	if f.makeRoom(10, 0); !slices.Equal(f.deleted, want) {
+		t.Errorf("deleted %v, want %v", f.deleted, want)
+	}
+}
+
+func TestSparesOfOtherConfiguredServicesGiveWay(t *testing.T) {
+	week := fleet.Backups{Directory: t.TempDir(), Keep: fleet.Keep{Days: 7}}
+	named := func(name string, b fleet.Backups) fleet.Service {
+		s := newShop(b)
+		s.Name = name
+		s.OwnProxy.URL = "https://" + name + ".example"
+		return s
+	}
+
+	blog := named("blog", fleet.Backups{Directory: week.Directory})
+	shop := named("shop", week)
+	wiki := named("wiki", fleet.Backups{Directory: t.TempDir(), Keep: fleet.Keep{Days: 7, Last: 4}})
+	busy := named("busy", week)
+	keepsAll := named("archive", blog.Backups)
+	otherSite := shop
+	otherSite.OwnProxy.URL = "https://other.example"
+	otherEnvironment := shop
+	otherEnvironment.Environment = "staging"
+
+	ofShop := writeBackups(t, shop, firstNight.Add(time.Second))
+	ofWiki := writeBackups(t, wiki, firstNight)
+	for i, s := range []fleet.Service{blog, busy, keepsAll, otherSite, otherEnvironment, named("unconfigured", week)} {
+		writeBackups(t, s, firstNight.Add(time.Duration(2+i)*time.Second))
+	}
+
+	f := newFullFloor(blog, "")
+	f.neighbours = findNeighbours(&fleet.Fleet{Services: []fleet.Service{blog, shop, wiki, busy, keepsAll}}, blog, f.fresh)
+	f.mayTake = func(n neighbour) bool { return n.service.Name != busy.Name }
+	f.makeRoom(10, 0)
+	if want := []string{filepath.Base(ofWiki[1]), filepath.Base(ofShop[1]), filepath.Base(ofShop[2])}; !slices.Equal(f.deleted, want) {
+		t.Errorf("deleted %v, want %v", f.deleted, want)
 	}
 }

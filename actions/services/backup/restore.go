@@ -33,6 +33,7 @@ type restoring struct {
 	Verify   bool           `json:"verify,omitempty"`
 	Earlier  record.Restore `json:"earlier,omitzero"`   // the restore before this one
 	Snapshot string         `json:"snapshot,omitempty"` // which is fetched into Dir first
+	Size     int64          `json:"size,omitempty"`     // of that snapshot
 	Passed   []string       `json:"passed,omitempty"`   // the newer backups that "latest" has passed over, and why
 	Outside  []string       `json:"outside,omitempty"`  // see describeOutside
 	downtime
@@ -88,6 +89,7 @@ func buildRestore(ctx context.Context, env *actions.Env, w services.World, s fle
 		p.Jobs = from.Jobs
 	}
 	p.Snapshot = chosen.snapshot
+	p.Size = chosen.size
 	p.Passed = chosen.passedOver
 	chosen.judgeChoice(&t, s, found.History, now)
 	p.judgeOrigin(&t, from, s, args)
@@ -132,7 +134,7 @@ func buildRestore(ctx context.Context, env *actions.Env, w services.World, s fle
 		t.Add("restore/saved", actions.Note, s.Name, "its current data is saved first, in %s", p.Safety)
 	}
 
-	p.judgeRoom(ctx, &t, w, s, chosen)
+	p.judgeRoom(ctx, &t, w, s, chosen, p.planSpares(&t, env.Fleet, found, now))
 	p.Takeover = lock.Check(ctx, &t, env, w, s)
 	plan, err := p.plan(env, w, s)
 	if err != nil {

@@ -281,14 +281,26 @@ func (from source) judgeChoice(t *services.Findings, s fleet.Service, h record.H
 	}
 }
 
+// planSpares names the backups that may give way to what the restore writes, and returns their size.
+func (p *restoring) planSpares(t *services.Findings, f *fleet.Fleet, found *data.List, now time.Time) int64 {
+	if p.Safety == "" && p.Snapshot == "" {
+		return 0
+	}
+
+	planned := &folder{Manifest: newManifest(found, now), dir: cmp.Or(p.Safety, p.Dir)}
+	spares := listSpares(found.Service, planned, findNeighbours(f, found.Service, planned), p.Dir)
+	noteSpares(t, found.Name, listNames(spares))
+	return sumSizes(spares)
+}
+
 // judgeRoom adds up what a restore writes on this machine. It takes the current data to be as large as the backup's.
-func (p *restoring) judgeRoom(ctx context.Context, t *services.Findings, w services.World, s fleet.Service, from source) {
+func (p *restoring) judgeRoom(ctx context.Context, t *services.Findings, w services.World, s fleet.Service, from source, spares int64) {
 	home, _ := findHome(s) // then there is no plan
 	free, isKnown := findRoom(home)
 	if !isKnown {
 		return
 	}
-	if from.size > free {
+	if from.size > free+spares {
 		t.Add("restore/no-room", actions.Block, s.Name, "its backup does not fit into %s, which has %s free", home, human.Size(free))
 		return
 	}
@@ -298,7 +310,7 @@ func (p *restoring) judgeRoom(ctx context.Context, t *services.Findings, w servi
 	if p.Safety != "" {
 		needed += size
 	}
-	if free >= needed {
+	if free+spares >= needed {
 		return
 	}
 	if engine, _ := FindEngineHere(ctx, w, s); engine != "" { // the plan has just read its engines
@@ -368,6 +380,9 @@ func (r *restorer) fetch(ctx context.Context, pr actions.Progress) error {
 		return err
 	}
 
+	if err := r.makeRoomToFetch(ctx, pr); err != nil {
+		return err
+	}
 	private, err := beginDraft(r.Dir, pr)
 	if err != nil {
 		return err
@@ -381,6 +396,23 @@ func (r *restorer) fetch(ctx context.Context, pr actions.Progress) error {
 		return err
 	}
 	return ownfile.Publish(private.dir, r.Dir)
+}
+
+func (r *restorer) makeRoomToFetch(ctx context.Context, pr actions.Progress) error {
+	found, err := data.Read(ctx, r.world, r.service)
+	if err != nil {
+		return err
+	}
+	now, err := readServerTime(ctx, r.world, r.service)
+	if err != nil {
+		return err
+	}
+
+	f := r.newFloor(ctx, pr, found, &folder{Manifest: newManifest(found, now), dir: r.Dir})
+	f.inUse = r.Dir
+	f.makeRoom(r.Size, minReserve)
+	f.noteDeleted()
+	return nil
 }
 
 // offerBackups is the list in the console.

@@ -246,8 +246,9 @@ func (r *restorer) savePresent(ctx context.Context, pr actions.Progress, dir str
 	}
 
 	isReplaced := func(gap Gap) bool { return gap.Cure != byExcept } // a hidden database stays
-	whole := saver{copier: r.copier, found: found, pr: pr, isFatal: isReplaced, isAnySize: true}
+	whole := saver{copier: r.copier, found: found, pr: pr, isFatal: isReplaced, isAnySize: true, inUse: r.Dir}
 	_, err = whole.save(ctx, items, dir)
+	whole.floor.noteDeleted()
 	r.isPresentSaved = err == nil
 	return err
 }

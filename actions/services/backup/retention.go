@@ -86,9 +86,7 @@ func planRetention(t *services.Findings, s fleet.Service, h record.History, plan
 		t.Lead("backup/keep", s.Name, "keeps %s; once the new one is complete, deletes %s", keep, strings.Join(names, ", "))
 	}
 	isExpired := func(name string) bool { return slices.Contains(names, name) }
-	if evictable := slices.DeleteFunc(listNames(listEvictable(s, planned, true)), isExpired); evictable != nil {
-		t.Add("backup/spares", actions.Note, s.Name, "if the disk is short of space, makes room by deleting %s, oldest first", human.Few(evictable, 3))
-	}
+	noteSpares(t, s.Name, slices.DeleteFunc(listNames(listEvictable(s, planned, true)), isExpired))
 	if strangers != nil {
 		t.Add("backup/other-site", actions.Note, s.Name, "does not count or delete %s that may belong to another site, such as %s", human.Count(len(strangers), "backup"), strangers[0].Name)
 	}

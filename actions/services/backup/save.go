@@ -98,8 +98,9 @@ type saver struct {
 	isBeforeMigration bool
 	isForOffsite      bool
 	isBesideLiveData  bool
+	inUse             string // see floor
 
-	floor     *floor // nil if no backup may give way to this one
+	floor     *floor // set by save
 	draft     *draft
 	gaps      []Gap
 	unmounted []string         // the data outside volumes that is no gap
@@ -123,6 +124,8 @@ func (s *saver) save(ctx context.Context, items []Item, dir string) (m Manifest,
 	m = s.beginManifest(ctx, now)
 	m.Occasion = Entry{Name: filepath.Base(dir), Origin: Origin{Service: m.Service}}.Occasion()
 
+	s.floor = s.newFloor(ctx, s.pr, s.found, &folder{Manifest: newManifest(s.found, now), dir: dir})
+	s.floor.inUse = s.inUse
 	s.floor.makeRoom(0, minReserve)
 	if s.draft, err = beginDraft(dir, s.pr); err != nil {
 		return m, err

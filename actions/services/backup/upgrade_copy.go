@@ -113,7 +113,6 @@ func (x *upgrader) copyDatabases(ctx context.Context, pr actions.Progress) error
 		return fmt.Errorf("cannot dump the old database: %w", err)
 	}
 
-	pr.Note(actions.Notes{actions.NoteVerdict: {"The dump is in " + from.dir}})
 	return x.withIsolated(ctx, pr, fresh, func(server dump.Server) error {
 		err := x.newCopy().whileRoomLasts(ctx, server.Container, func(ctx context.Context) error {
 			return loader{x.copier, from, pr, asItWas}.loadServer(ctx, from.Items[0], server)
@@ -155,8 +154,11 @@ func (x *upgrader) dumpOldServer(ctx context.Context, pr actions.Progress) (*fol
 		whole := saver{copier: x.copier, found: &data.List{Estate: estate}, pr: pr, isFatal: func(Gap) bool { return true }}
 		m, err := whole.save(ctx, []Item{{Source: twin}}, dir)
 		if err != nil {
+			whole.floor.noteDeleted()
 			return err
 		}
+		pr.Note(actions.Notes{actions.NoteVerdict: append([]string{"The dump is in " + dir}, whole.floor.describeDeleted()...)})
+
 		for _, d := range m.Items[0].Catalog.Databases {
 			if rights[d.Name], err = server.ReadRights(ctx, d.Name); err != nil {
 				return err
