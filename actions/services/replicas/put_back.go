@@ -90,7 +90,7 @@ func putBack(ctx context.Context, pr actions.Progress, f *fleet.Fleet, w service
 	isIdle := v.Live == server.Colour.Other() && v.Canary.Percent == 0 // it may be stopped, and gets no users
 	if !isIdle {
 		st := services.Look(traffic.WithoutCounts(ctx), w, s)
-		if err := awaitAnswer(ctx, w, s, proxy, now, findContainer(f, &st, server.Colour, now)); err != nil {
+		if err := awaitAnswer(ctx, w, s, proxy, now, findContainer(ctx, f, &st, server.Colour, now)); err != nil {
 			return advice.Errorf("its server %s stays out of %s: %w; once it works, run: %s", server.Name, server.Proxy, err, advice.Action("service.settle", s.Target()))
 		}
 	}

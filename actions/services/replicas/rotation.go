@@ -111,8 +111,8 @@ func listWeb(s *deployed.Service, c fleet.Colour) (web []*docker.Container) {
 }
 
 // findContainer returns the container that a server leads to, or nil if that is not clear.
-func findContainer(f *fleet.Fleet, s *deployed.Service, c fleet.Colour, server traffic.Server) *docker.Container {
-	engine := services.EngineOf(f, s.Service, c, server)
+func findContainer(ctx context.Context, f *fleet.Fleet, s *deployed.Service, c fleet.Colour, server traffic.Server) *docker.Container {
+	engine := findEngine(ctx, net.DefaultResolver.LookupNetIP, f, s.Service, c, server)
 	_, port, _ := net.SplitHostPort(server.Address)
 	for _, web := range listWeb(s, c) {
 		nth, _ := strconv.Atoi(web.Labels[fleet.LabelReplica]) // the first has no number
@@ -185,7 +185,7 @@ func (p *planner) readPool(ctx context.Context, proxy *traffic.Proxy, v *traffic
 	pl := pool{proxy: proxy, serversOf: map[string][]traffic.Server{}, hasUsers: map[string]bool{}}
 	for i, server := range servers {
 		id := ""
-		if c := findContainer(p.fleet, &p.service, p.service.Live, server); c != nil {
+		if c := findContainer(ctx, p.fleet, &p.service, p.service.Live, server); c != nil {
 			id = c.ID
 		}
 		pl.serversOf[id] = append(pl.serversOf[id], server)
@@ -225,7 +225,7 @@ func (p *planner) addTurn(pl pool, c *docker.Container) {
 
 	switch {
 	case pl.serversOf[c.ID] == nil && pl.hasUnknown:
-		p.warnOf(pl.proxy, "Ringside cannot tell which server is "+name+": give each engine its ip under ports.engines in ringside.yaml", c)
+		p.warnOf(pl.proxy, "Ringside cannot tell which server is "+name+": "+adviseAddress(p.service.Service, c.Engine), c)
 	case len(own) == 0:
 		p.Findings.Lead("restart/stays-out", name, "gets no users from %s, and the restart does not change that", pl.proxy.Spec().Name)
 	case isOutAlready, pl.hasSpareFor(c.ID):
