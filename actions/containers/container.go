@@ -80,6 +80,8 @@ type params struct {
 	Name     string         `json:"name,omitempty"`
 	NanoCPUs *int64         `json:"nano_cpus,omitempty"`
 	Memory   *int64         `json:"memory,omitempty"` // bytes
+
+	VoidHold string `json:"void_hold,omitempty"` // see findVoidHold
 }
 
 // seen is a target and its state at planning time, which Done compares against and Undo
@@ -145,7 +147,7 @@ func (a act) plan(env *actions.Env, engines Engines, p params) (*actions.Plan, e
 	if err != nil {
 		return nil, err
 	}
-	plan := &actions.Plan{Kind: "container." + a.verb, Params: raw, Parallel: parallel}
+	plan := &actions.Plan{Kind: "container." + a.verb, Params: raw, Parallel: parallel, HoldPurpose: p.VoidHold}
 	for _, s := range p.Targets {
 		e, ok := engines.Engine(s.Scope)
 		if !ok {

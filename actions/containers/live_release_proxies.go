@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"ringside/actions"
@@ -31,7 +32,24 @@ func (p *params) planRotation(ctx context.Context, env *actions.Env, engines Eng
 		p.Targets[i].Servers = rotation.Servers[c.ID]
 		p.Targets[i].MayFail = rotation.MayFail[c.ID]
 	}
+	p.VoidHold = findVoidHold(ctx, env, rotation.Live)
 	return rotation
+}
+
+// findVoidHold returns the Purpose of a hold that keeps the live colour for a rollback, or "". A rollback
+// from another ledger cannot end that hold. One that a later swap places has another Purpose.
+func findVoidHold(ctx context.Context, env *actions.Env, live []*docker.Container) string {
+	if env.Ledger == nil {
+		return ""
+	}
+	holds, _ := env.Ledger.Holds(ctx) // the guard reports that
+	for _, h := range holds {
+		isLive := slices.ContainsFunc(live, func(c *docker.Container) bool { return c.ID == h.Target.ID })
+		if isLive && h.KeepsColour() && h.Stands(env.Now()) {
+			return h.Purpose
+		}
+	}
+	return ""
 }
 
 func (s seen) leavesProxies() bool { return s.Servers != nil }

@@ -59,7 +59,8 @@ func checkHolds(ctx context.Context, env *actions.Env, p *actions.Plan) actions.
 		return answerUnreadLedger(p, f, err)
 	}
 
-	if p.Continues() && p.HoldPurpose != "" {
+	isLiveAgain := actions.Hold{Purpose: p.HoldPurpose}.KeepsColour() // a restart names the hold that a rollback has outdated
+	if isLiveAgain || (p.Continues() && p.HoldPurpose != "") {
 		holds = slices.DeleteFunc(holds, func(h actions.Hold) bool { return h.Purpose == p.HoldPurpose })
 	}
 	if actions.IsReplacing(p.HoldPurpose) { // the check of copies counts the other disks

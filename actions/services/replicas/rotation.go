@@ -32,53 +32,54 @@ type Rotation struct {
 	Servers  map[string][]Server // those to take out
 	IsIdle   map[string]bool     // it serves nobody now, so it goes first and can then stand in for the others
 	MayFail  map[string]bool     // it has users while it restarts
+	Live     []*docker.Container // the web containers of the live colour
 	Findings services.Findings
 }
 
 // planner works out a Rotation.
 type planner struct {
 	Rotation
-	fleet   *fleet.Fleet
-	service deployed.Service
-	live    []*docker.Container // the planned replicas of the live colour
+	fleet    *fleet.Fleet
+	service  deployed.Service
+	rotating []*docker.Container // the planned replicas of the live colour
 }
 
 // PlanRotation reads the proxies, and tests each of their servers.
 func PlanRotation(ctx context.Context, f *fleet.Fleet, w services.World, s fleet.Service, planned []*docker.Container) Rotation {
 	p := planner{fleet: f, service: services.Look(traffic.WithoutCounts(ctx), w, s)}
 	p.Rotation = Rotation{Servers: map[string][]Server{}, IsIdle: map[string]bool{}, MayFail: map[string]bool{}}
+	p.Live = listWeb(&p.service, p.service.Live)
 	if s.Headless() {
 		return p.Rotation
 	}
 
-	live := listWeb(&p.service, p.service.Live)
-	canRotate := len(live) > 1 && !s.InPlace && len(s.Traffic) > 0
+	canRotate := len(p.Live) > 1 && !s.InPlace && len(s.Traffic) > 0
 	for _, c := range planned {
 		isIt := func(other *docker.Container) bool { return other.ID == c.ID }
 		switch {
-		case canRotate && slices.ContainsFunc(live, isIt):
-			p.live = append(p.live, c)
+		case canRotate && slices.ContainsFunc(p.Live, isIt):
+			p.rotating = append(p.rotating, c)
 		case c.Labels[fleet.LabelRole] == "": // a canary, or the only replica
 			p.MayFail[c.ID] = true
 		}
 	}
-	if p.live == nil {
+	if p.rotating == nil {
 		return p.Rotation
 	}
 
 	var pools []pool
 	for i, proxy := range w.Proxies(s.Name) {
 		if why := p.findObstacle(proxy, p.service.Proxies[i]); why != "" {
-			p.warnOf(proxy, why, p.live...)
+			p.warnOf(proxy, why, p.rotating...)
 			continue
 		}
 		pools = append(pools, p.readPool(ctx, proxy, p.service.Proxies[i].View))
 	}
 
-	for _, c := range p.live {
+	for _, c := range p.rotating {
 		p.IsIdle[c.ID] = pools != nil && !slices.ContainsFunc(pools, func(pl pool) bool { return pl.serves(c.ID) })
 	}
-	order := slices.SortedStableFunc(slices.Values(p.live), p.Compare)
+	order := slices.SortedStableFunc(slices.Values(p.rotating), p.Compare)
 	for _, pl := range pools {
 		for _, c := range order {
 			p.addTurn(pl, c)

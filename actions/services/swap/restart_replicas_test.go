@@ -138,3 +138,25 @@ func TestRestartWithoutLedger(t *testing.T) {
 		t.Errorf("the run says %q, want that it was not recorded", rec.Error)
 	}
 }
+
+func TestOnlyTheHoldForARollbackIsVoidOnTheLiveColour(t *testing.T) {
+	t.Parallel()
+	for purpose, wantBlocked := range map[string]bool{actions.KeptBy("20260101-000000-7k2p"): false, "": true} {
+		_, r := newDrainingLab(t)
+		st := r.look(t)
+		for _, c := range st.LiveContainers("") {
+			h := actions.Hold{Target: c.Target(), By: "bob", Why: "wait", Purpose: purpose, Since: r.env.Now()}
+			if err := r.led.Hold(t.Context(), h); err != nil {
+				t.Fatal(err)
+			}
+		}
+
+		p := r.planRestart(t)
+		if p.Blocked() != wantBlocked {
+			t.Fatalf("with a hold for %q, got\n%s\nwant blocked: %v", purpose, said(p.Findings), wantBlocked)
+		}
+		if !wantBlocked {
+			r.runRestart(t, p)
+		}
+	}
+}
