@@ -54,7 +54,7 @@ func chooseEvictable(written, earlier []Entry, keep fleet.Keep) []Entry {
 	}
 	lastRetention := earlier[max(slices.IndexFunc(earlier, Entry.isGood), 0)].Began
 
-	sinceGood := keepRecent(chooseUnneededFlawed(all[:newestGood], keep), keep, earlier[0].Began)
+	sinceGood := keepRecent(chooseUnneededFlawed(all[:newestGood], all[newestGood:], keep), keep, earlier[0].Began)
 	untilGood := keepRecent(chooseUnneeded(all[newestGood:], keep), keep, lastRetention)
 	return slices.DeleteFunc(slices.Concat(sinceGood, untilGood), func(e Entry) bool { return hasEntry(protected, e) })
 }
@@ -65,7 +65,7 @@ func keepRecent(entries []Entry, keep fleet.Keep, now time.Time) []Entry {
 
 // chooseUnneededFlawed is for the backups since the last good one. Nothing else has their data, so the
 // rules apply to them as if they were good. One replaces another only if both have the same flaw and sources.
-func chooseUnneededFlawed(flawed []Entry, keep fleet.Keep) (unneeded []Entry) {
+func chooseUnneededFlawed(flawed, older []Entry, keep fleet.Keep) (unneeded []Entry) {
 	alike := map[string][]Entry{}
 	for _, e := range flawed {
 		kind := fmt.Sprint(e.Flaw, slices.Sorted(maps.Keys(e.sizes)))
@@ -74,7 +74,7 @@ func chooseUnneededFlawed(flawed []Entry, keep fleet.Keep) (unneeded []Entry) {
 	}
 
 	for _, series := range alike {
-		unneeded = append(unneeded, chooseUnneeded(series, keep)...)
+		unneeded = append(unneeded, chooseUnneeded(slices.Concat(series, older), keep)...)
 	}
 	return slices.DeleteFunc(slices.Clone(flawed), func(e Entry) bool { return !hasEntry(unneeded, e) })
 }

@@ -51,7 +51,7 @@ func TestOnlyWhatItsAgeHasKeptGivesWay(t *testing.T) {
 				b.Missing = []Gap{{Name: "db"}}
 			}
 		}},
-		"incomplete ones since the last good one": {keep: week, others: 120, whileWriting: []int{3}, afterwards: []int{3, 4}, change: func(i int, b *drawnBackup) {
+		"incomplete ones since the last good one": {keep: week, others: 120, whileWriting: []int{2, 3}, afterwards: []int{2, 3, 4}, change: func(i int, b *drawnBackup) {
 			if i >= 2 {
 				b.Missing = []Gap{{Name: "db"}}
 			}
