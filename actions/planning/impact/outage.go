@@ -116,7 +116,7 @@ func (o Outage) ServiceLoss(f *fleet.Fleet, s *watch.State, effect string) []Los
 			}
 		}
 	}
-	return liveLoss(deployed.Services(f, s), containers, o.drained, effect)
+	return LiveLoss(deployed.Services(f, s), containers, o.drained, effect)
 }
 
 // Harms returns the losses that users would notice.

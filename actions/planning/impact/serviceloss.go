@@ -81,12 +81,8 @@ func (l *Loss) savedLoss(svc *deployed.Service, c fleet.Colour, what string) {
 }
 
 // LiveLoss returns one Loss for each service affected by losing the given containers, keyed
-// by ID. effect describes what happens to them, such as "goes away".
-func LiveLoss(list []deployed.Service, containers map[string]bool, effect string) []Loss {
-	return liveLoss(list, containers, nil, effect)
-}
-
-func liveLoss(list []deployed.Service, containers, drained map[string]bool, effect string) (out []Loss) {
+// by ID. effect describes what happens to them, such as "goes away". drained are those that leave their proxy first.
+func LiveLoss(list []deployed.Service, containers, drained map[string]bool, effect string) (out []Loss) {
 	losesAllWeb := func(p deployed.EngineColour) bool {
 		losesFirst := p.Container != nil && containers[p.Container.ID] && p.Container.State == docker.Running
 		staysUp := func(c *docker.Container) bool { return !containers[c.ID] && c.State == docker.Running }

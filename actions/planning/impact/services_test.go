@@ -63,12 +63,12 @@ func TestContainersOfServicesAreLost(t *testing.T) {
 		"idle":           {ids("tokyo-1green"), "note web: idle green 1.9.5 goes away: no swap or rollback to it afterwards. To remove it cleanly: ringside retire web"},
 		"something else": {ids("db"), ""},
 	} {
-		if got := servicesOnly(LiveLoss(list, tt.ids, "goes away")); got != tt.want {
+		if got := servicesOnly(LiveLoss(list, tt.ids, nil, "goes away")); got != tt.want {
 			t.Errorf("%s:\n got %s\nwant %s", name, got, tt.want)
 		}
 	}
 	list[0].Live, list[0].Why = "", "haproxy does not answer"
-	if got := servicesOnly(LiveLoss(list, ids("tokyo-1blue"), "goes away")); got != "warn web: blue 1.9.4 goes away; the live colour is unknown: haproxy does not answer" {
+	if got := servicesOnly(LiveLoss(list, ids("tokyo-1blue"), nil, "goes away")); got != "warn web: blue 1.9.4 goes away; the live colour is unknown: haproxy does not answer" {
 		t.Error(got)
 	}
 }

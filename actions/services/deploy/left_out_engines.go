@@ -132,7 +132,7 @@ func (ck *serverCheck) judgeServers(x *traffic.Proxy, v *traffic.View) {
 	for _, server := range servers {
 		switch engine := services.EngineOf(ck.env.Fleet, ck.whole, ck.colour, server); {
 		case engine == "" && len(servers) > len(ck.engines)*ck.service.Ports.Replicas():
-			ck.Add("proxy/without", actions.Block, subject, "cannot tell which engine %s points to: give each engine its ip under ports.engines in ringside.yaml", server.Address)
+			ck.Add("proxy/without", actions.Block, subject, "cannot tell which engine %s points to: give each engine its ip, blue and green under ports.engines in ringside.yaml", server.Address)
 		case !slices.Contains(ck.without, engine):
 			continue
 		case x.Pools():

@@ -138,7 +138,7 @@ func TestCanaryLeftBehind(t *testing.T) {
 	if all := servicerules.Problems(list); len(all) != 1 || all[0].Severity != problem.Critical || !strings.HasPrefix(all[0].Text, "5 % of users are on the canary green 2") {
 		t.Errorf("%+v", all)
 	}
-	if loss := impact.LiveLoss(list, map[string]bool{list[0].Green.Engines[0].Container.ID: true}, "stops"); len(loss) != 1 || loss[0].ID != "services/canary" {
+	if loss := impact.LiveLoss(list, map[string]bool{list[0].Green.Engines[0].Container.ID: true}, nil, "stops"); len(loss) != 1 || loss[0].ID != "services/canary" {
 		t.Errorf("%+v", loss)
 	}
 	if _, err := r.reg.Build(t.Context(), r.env, swap.Promote, []fleet.Target{r.s.Target()}, nil); !errors.Is(err, actions.ErrNoWay) {

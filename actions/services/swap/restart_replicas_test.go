@@ -160,3 +160,25 @@ func TestOnlyTheHoldForARollbackIsVoidOnTheLiveColour(t *testing.T) {
 		}
 	}
 }
+
+func TestAMoveOfUsersPutsBackWhatARestartHasLeftOut(t *testing.T) {
+	t.Parallel()
+	for _, action := range []string{"service.swap", "service.rollback"} {
+		t.Run(action, func(t *testing.T) {
+			t.Parallel()
+			l, r := newDrainingLab(t)
+			r.done(t, "service.deploy", actions.Args{"image": "2"})
+			if action == "service.rollback" {
+				r.done(t, "service.swap", nil)
+			}
+			if err := r.world.Proxies("web")[0].Withdraw(t.Context(), r.look(t).Live.Other(), "s1", traffic.Restart{}); err != nil {
+				t.Fatal(err)
+			}
+
+			r.done(t, action, nil)
+			if out := l.Proxies("web")[0].Out(); out != nil || replicas.FindOut(r.look(t).Proxies[0]) != nil {
+				t.Errorf("%v are still out, want none", out)
+			}
+		})
+	}
+}

@@ -165,6 +165,29 @@ func (p settled) plan(env *actions.Env, w services.World, s fleet.Service) (*act
 	return plan, nil
 }
 
+// findLeftOut returns the servers of a colour that restarts have left out, for each proxy.
+func findLeftOut(t *services.Findings, st services.Present, c fleet.Colour) (found [][]replicas.Server) {
+	for _, x := range st.Proxies {
+		out := slices.DeleteFunc(replicas.FindOut(x), func(server replicas.Server) bool { return server.Colour != c })
+		if len(out) > 0 {
+			found = append(found, out)
+			replicas.Describe(t, st.Name, out)
+		}
+	}
+	return found
+}
+
+// appendPutBack ends a move of users with those servers. Only then is their colour live, so that each has to
+// answer first. One that does not stays out, and delays no rollback.
+func appendPutBack(steps []actions.Step, w services.World, s fleet.Service, leftOut [][]replicas.Server) []actions.Step {
+	for _, servers := range leftOut {
+		step := replicas.PutBackBeforeDeploy(w, s, servers)
+		step.Stage = steps[len(steps)-1].Stage + 1
+		steps = append(steps, step)
+	}
+	return steps
+}
+
 // rolesToSettle returns the parameters of a move of the work to the live colour, or nil if it is there.
 func rolesToSettle(st services.Present) *Params {
 	live := st.Colour(st.Live)

@@ -15,6 +15,7 @@ import (
 	"ringside/actions/services"
 	"ringside/actions/services/gate"
 	"ringside/actions/services/lock"
+	"ringside/actions/services/replicas"
 	"ringside/actions/services/workers"
 	"ringside/backends/docker"
 	"ringside/backends/endpoint"
@@ -83,6 +84,8 @@ type Params struct {
 	Adopted    []fleet.Target           `json:"adopted,omitempty"`    // workers and singletons of "docker compose up" that stop
 	Without    []string                 `json:"without,omitempty"`    // engines that the plan leaves alone
 	TakenOut   []record.Server          `json:"taken_out,omitempty"`  // servers that lack the new colour's release
+
+	PutBack [][]replicas.Server `json:"put_back,omitempty"` // what restarts have left out of the new colour, for each proxy
 
 	Stop    []oldContainer `json:"stop,omitempty"`
 	Web     []fleet.Target `json:"web,omitempty"`     // the new colour's containers, which may have to start, and stop if they fail
@@ -218,6 +221,7 @@ func (a *way) build(ctx context.Context, env *actions.Env, targets []fleet.Targe
 	p.Partial = !known(st.Colour(to)) || p.TakenOut != nil
 
 	judge(ctx, a.World, &t, st, p)
+	p.PutBack = findLeftOut(&t, st, to)
 	rivalMayStopIt := s.StopOld && !p.Headless && rival.To == p.From // at the end of its watch, while this plan awaits confirmation
 	p.Wakes = p.Wakes || rivalMayStopIt
 	if s.StopOld || p.Wakes || !p.Back {
@@ -494,7 +498,7 @@ func (a *way) plan(env *actions.Env, s fleet.Service, p Params) (*actions.Plan, 
 	for i := range first {
 		first[i].Stage = i
 	}
-	more = append(first, more...)
+	more = appendPutBack(append(first, more...), a.World, s, p.PutBack)
 
 	again := []string{services.StepGate, services.StepUp, services.StepRoles} // a resume repeats these steps
 	if i := slices.IndexFunc(more, func(st actions.Step) bool { return slices.Contains(again, st.Key) }); i >= 0 && len(p.Planned) > 0 {
