@@ -97,6 +97,10 @@ type Release struct {
 
 	HomeWorked bool `json:"home_worked,omitempty"` // "/" gave no server error at the end of a watch
 
+	// The last requests of its users before they were moved away, if most of those failed.
+	LastRequests int64 `json:"last_requests,omitempty"`
+	LastFailures int64 `json:"last_failures,omitempty"`
+
 	Without  []string `json:"without,omitempty"`   // engines that it was not deployed to
 	LeftOut  []string `json:"left_out,omitempty"`  // roles that run only on those
 	TakenOut []Server `json:"taken_out,omitempty"` // their servers

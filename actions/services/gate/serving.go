@@ -21,6 +21,10 @@ const (
 	// PageLimit is how long a page may take, unless users are waiting for a rollback.
 	PageLimit = 5 * time.Second
 
+	// SlowHomeLimit is for a second request to a "/" that has been fast, and is slow now, as after a cold start.
+	SlowHomeLimit = sitecheck.Timeout
+
+	strayErrors  = 2
 	servingTries = 3 // so that a page which fails now and then does not count
 	servingPace  = 100 * time.Millisecond
 	homeWarmUp   = 5 * time.Second // for a release that has started, but gives 500 at "/"
@@ -55,8 +59,8 @@ type Result struct {
 	Home       int    `json:"home,omitempty"`
 	HomeWorked bool   `json:"home_worked,omitempty"`
 
-	homeHangs        bool  // twice, while the gate's page answered
-	requests, errors int64 // of users
+	homeHangs bool // twice, while the gate's page answered
+	users     sitecheck.Counts
 }
 
 func works(status int) bool { return status != 0 && !fails(status) }
@@ -72,22 +76,33 @@ func (r Result) HomeFails() bool { return fails(r.Home) }
 func (r Result) Serves() bool { return r.Gate != 0 && r.Fault() == "" }
 
 // Fault says how the release fails its users, or returns "". No answer proves nothing by itself: the way there may be at fault.
-func (r Result) Fault() string {
-	const strayErrors = 2
+func (r Result) Fault() string { return cmp.Or(r.serverError(), r.otherFault()) }
 
-	// A lower rate may well fail a watch. But such a release is still better than one whose home page is gone.
-	mostUsersFail := r.errors > strayErrors && 2*r.errors >= r.requests
+func (r Result) serverError() string {
 	switch {
 	case fails(r.Gate):
 		return fmt.Sprintf("GET %s returns %d", r.Path, r.Gate)
 	case r.HomeFails() && r.HomeWorked:
 		return fmt.Sprintf("GET / returns %d", r.Home)
-	case r.homeHangs && r.HomeWorked:
-		return "GET / gets no answer"
-	case mostUsersFail:
-		return fmt.Sprintf("%d of %d requests of users got a server error", r.errors, r.requests)
 	}
 	return ""
+}
+
+// otherFault is weaker evidence: the page may only be slow, and the users' trouble may be over.
+func (r Result) otherFault() string {
+	switch {
+	case r.homeHangs:
+		return "GET / gets no answer"
+	case MostFail(r.users):
+		return fmt.Sprintf("%d of %d requests of its users have failed", r.users.Errors, r.users.Responses)
+	}
+	return ""
+}
+
+// MostFail reports whether counts fail a release. A lower rate may well fail a watch, but such a release is
+// still better than one whose home page is gone.
+func MostFail(users sitecheck.Counts) bool {
+	return users.Errors > strayErrors && 2*users.Errors >= users.Responses
 }
 
 // WhyStay returns how the old release fails, if the live one passes. In any other case users go back, and it returns "".
@@ -101,20 +116,23 @@ func WhyStay(old, live Result) string {
 		return ""
 	case old.Gate == 0:
 		return fmt.Sprintf("GET %s gets no answer", old.Path)
+	case live.users.Errors > strayErrors:
+		return old.serverError()
 	}
 	return old.Fault()
 }
 
 // Test tests a release as it is now.
 func (t Serving) Test(ctx context.Context, r Release) Result {
-	requests, errors := countUsers(ctx, r.Proxies, r.Colour) // first, since a proxy counts the test's own requests too
-	if r.Proxies == nil {
-		requests, errors = r.LastUsers.Responses, r.LastUsers.Errors
+	users := r.LastUsers
+	if r.Proxies != nil {
+		users.Responses, users.Errors = countUsers(ctx, r.Proxies, r.Colour) // first, since a proxy counts the test's own requests too
 	}
 
 	result := t.ask(ctx, r)
-	if result.Gate != 0 && result.Home == 0 && t.asksHome() {
-		t.Limit = 0 // the first request to a release may be slow
+	result.users = users
+	if isHomeSilent := result.Gate != 0 && result.Home == 0 && t.asksHome(); isHomeSilent && r.HomeWorked {
+		t.Limit = SlowHomeLimit
 		result.Home = t.ask(ctx, r).Home
 		result.homeHangs = result.Home == 0 && ctx.Err() == nil
 	}
@@ -126,9 +144,6 @@ func (t Serving) Test(ctx context.Context, r Release) Result {
 		result.Gate = bestStatus(result.Gate, again.Gate)
 		result.Home = bestStatus(result.Home, again.Home)
 	}
-
-	result.requests = requests
-	result.errors = errors
 	return result
 }
 
@@ -147,7 +162,7 @@ func (t Serving) Compare(ctx context.Context, old, live Release) (whyStay string
 	began := time.Now()
 	for isConfirming := false; ; isConfirming = true {
 		found := t.Test(ctx, old)
-		if found.Serves() && !found.HomeFails() && !found.homeHangs {
+		if found.Serves() && !found.HomeFails() {
 			return ""
 		}
 		if found.Gate != 0 { // the way there works, so a slow page is the release's own

@@ -30,6 +30,10 @@ func TestUsersStayOnlyOnAReleaseThatServesThem(t *testing.T) {
 	good, noHome, broken, silent := [2]int{200, 200}, [2]int{200, 500}, [2]int{503, 503}, [2]int{}
 	failedUsers := answering(good)
 	failedUsers.LastUsers = sitecheck.Counts{Responses: 10, Errors: 9}
+	failsSome := answering(good)
+	failsSome.LastUsers = sitecheck.Counts{Responses: 30, Errors: 10}
+	hangs := answering([2]int{200, 0})
+	hangs.HomeWorked = true
 
 	for name, c := range map[string]struct {
 		old, live Release
@@ -43,9 +47,12 @@ func TestUsersStayOnlyOnAReleaseThatServesThem(t *testing.T) {
 		"both home pages fail":       {answering(noHome), answering(noHome), ""},
 		"both fail in their own way": {answering(noHome), answering([2]int{500, 200}), ""},
 		"no request arrives":         {answering(silent), answering(silent), ""},
-		"the old home page hangs":    {answering([2]int{200, 0}), answering(good), "GET / gets no answer"},
-		"both home pages hang":       {answering([2]int{200, 0}), answering([2]int{200, 0}), ""},
-		"the old one failed users":   {failedUsers, answering(good), "9 of 10 requests of users got a server error"},
+		"the old home page hangs":    {hangs, answering(good), "GET / gets no answer"},
+		"both home pages hang":       {hangs, hangs, ""},
+		"it has always been slow":    {answering([2]int{200, 0}), answering(good), ""},
+		"it hangs, beside errors":    {hangs, failsSome, ""},
+		"it fails, beside errors":    {answering(noHome), failsSome, "GET / returns 500"},
+		"the old one failed users":   {failedUsers, answering(good), "9 of 10 requests of its users have failed"},
 		"the old one wants a login":  {answering([2]int{401, 404}), answering(good), ""},
 		"no home page ever worked":   {answering(broken), answering(noHome), "GET /up returns 503"},
 	} {
@@ -86,7 +93,7 @@ func TestAStartingReleaseGetsItsTime(t *testing.T) {
 
 func TestOnlyErrorsForMostUsersFailARelease(t *testing.T) {
 	for counts, want := range map[[2]int64]bool{{0, 0}: true, {2, 2}: true, {100, 20}: true, {100, 50}: false, {3, 3}: false} {
-		r := Result{Gate: 200, requests: counts[0], errors: counts[1]}
+		r := Result{Gate: 200, users: sitecheck.Counts{Responses: counts[0], Errors: counts[1]}}
 		if got := r.Serves(); got != want {
 			t.Errorf("%d errors in %d requests: serves is %t, want %t", counts[1], counts[0], got, want)
 		}

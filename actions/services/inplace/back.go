@@ -205,25 +205,36 @@ func (b *wayBack) reportUsers(ctx context.Context, pr actions.Progress) string {
 	switch {
 	case b.fault != "":
 		pr.Note(verdict.NoteUsersFail(b.service.Name, b.plan.oldName(), b.fault))
-	case b.plan.isRollback() && !b.hasGoneBack:
-		b.reportFailedRollback(ctx, pr)
+	case !b.hasGoneBack:
+		b.reportOpenRelease(ctx, pr)
 	}
 	return ""
 }
 
-// reportFailedRollback is for a person's rollback that has failed after it opened its release.
-func (b *wayBack) reportFailedRollback(ctx context.Context, pr actions.Progress) {
+// reportOpenRelease is for a person's rollback that has failed after it opened its release, and for a run that an
+// earlier execution has left with a fault.
+func (b *wayBack) reportOpenRelease(ctx context.Context, pr actions.Progress) {
 	now, err := b.read(ctx)
-	if err != nil || now.Change.Run != b.plan.Run || now.Change.Phase != record.Opened {
+	c := now.Change
+	isOpenRollback := b.plan.isRollback() && c.Phase == record.Opened
+	if err != nil || c.Run != b.plan.Run || (!isOpenRollback && c.Fault == "") {
 		return
 	}
 
-	release := b.asUsersGetIt(b.plan.To)
-	release.HomeWorked = b.plan.homeWorkedIn(now, b.plan.Will.Run)
+	run, colour, name := b.plan.Was.Run, b.plan.From, b.plan.oldName()
+	if isOpenRollback {
+		run, colour, name = b.plan.Will.Run, b.plan.To, b.plan.newName()
+	}
+	release := b.asUsersGetIt(colour)
+	release.HomeWorked = b.plan.homeWorkedIn(now, run)
 	if b.fault = b.plan.servingTest(b.service).Test(ctx, release).Fault(); b.fault == "" {
 		return
 	}
-	pr.Note(verdict.NoteUsersFail(b.service.Name, b.plan.newName(), b.fault))
+
+	pr.Note(verdict.NoteUsersFail(b.service.Name, name, b.fault))
+	if c.Fault != "" {
+		return
+	}
 	if err := b.recordFault(ctx); err != nil {
 		pr.Log("warning: cannot record that the site does not work: %v", err)
 	}
@@ -359,7 +370,10 @@ func (b *wayBack) describeReturn(change record.Change, hasStarted, restored bool
 	if b.fault != "" {
 		text = fmt.Sprintf("Users are on %s, but the site does not work: %s.", b.plan.oldName(), b.fault)
 	}
+	withData := advice.Action(rollbackID, b.service.Target()).WithFlag(withDataArg.Name)
 	switch {
+	case b.fault != "" && change.LastGood != "":
+		return fmt.Sprintf("%s To restore the data from before the first failure, run: %s", text, withData)
 	case restored:
 		return text + " Its data is back in its previous state, without anything that `docker exec` has written meanwhile."
 	case !hasStarted, change.Saved == "", b.plan.isRollback():
@@ -370,7 +384,6 @@ func (b *wayBack) describeReturn(change record.Change, hasStarted, restored bool
 	if change.Unsaved != nil {
 		what = "all but " + human.Few(change.Unsaved, 3)
 	}
-	withData := advice.Action(rollbackID, b.service.Target()).WithFlag(withDataArg.Name)
 	why := ""
 	if change.Withheld != "" {
 		why = ", since " + change.Withheld

@@ -42,6 +42,9 @@ func (r *run) closeSite(ctx context.Context, pr actions.Progress) error {
 	}
 
 	begun := r.beginChange(now)
+	if begun.LastGood != "" && !r.plan.isRollback() && r.liveServes(ctx, now) { // somebody has fixed the site
+		begun.LastGood = ""
+	}
 	if !actions.IsOverridden(ctx) {
 		begun.FrontPageAt = r.plan.FrontAt
 	}
@@ -164,14 +167,12 @@ func (r *run) beginChange(now state) record.Change {
 		Since:     cmp.Or(r.downSince, time.Now()),
 		Job:       before.Job,
 		Restoring: before.Restoring,
+		LastGood:  before.LastGood,
 		Withheld:  now.whyWithheld(r.service, ""), // a database that stops no longer shows its ports
 	}
-	if !r.plan.Live.Serves() { // otherwise somebody has fixed the site
-		c.LastGood = before.LastGood
-	}
-
 	isResumedByHand := now.isReopened(r.service) && before.Phase < record.Started // its users have written since that copy
-	if !before.IsUnfinished() || isResumedByHand {
+	wasOpenWithFault := before.Fault != "" && !r.plan.Ends                        // so have these
+	if !before.IsUnfinished() || isResumedByHand || wasOpenWithFault {
 		return c
 	}
 

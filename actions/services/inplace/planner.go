@@ -183,7 +183,7 @@ func (p *planner) planRollback(ctx context.Context) error {
 		p.plan.Ends = true
 		p.plan.WasNeverLive = !wasLive
 		p.plan.move = move{From: change.Colour, To: change.Colour.Other(), Was: describeRecord(p.now.Release(change.To))}
-	case change.Phase == record.Returned && !wasRollback && withData: // the release is back already, but not its data
+	case change.Phase == record.Returned && !wasRollback && (withData || change.Fault != ""): // the release is back already, but not its data
 		target = change.From
 		saved = change.Saved
 	case left != nil:

@@ -7,6 +7,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/reading/record"
+	"ringside/actions/services"
 	"ringside/actions/services/gate"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -66,9 +67,26 @@ func (l launch) findFault(ctx context.Context, now state) string {
 	return l.plan.servingTest(l.service).Await(ctx, release).Fault()
 }
 
+// liveServes tests the release that a run is about to close.
+func (r *run) liveServes(ctx context.Context, now state) bool {
+	live := r.atItsPort(r.plan.From)
+	live.HomeWorked = r.plan.homeWorkedIn(now, r.plan.Was.Run)
+	return r.plan.servingTest(r.service).Test(ctx, live).Serves()
+}
+
 // checkHomeStillWorks is for a new release behind its own proxy, whose watch has no counts of users.
 func (l launch) checkHomeStillWorks(ctx context.Context) error {
-	if l.plan.isRollback() || actions.IsOverridden(ctx) || !l.plan.Live.HomeWorks() {
+	if l.plan.isRollback() || actions.IsOverridden(ctx) {
+		return nil
+	}
+	now, err := l.read(ctx)
+	if err != nil {
+		return services.Inconclusive(err)
+	}
+
+	// A page that a failed release has broken is no excuse, since success would end the copy from before that.
+	wasBrokenByRelease := now.Change.LastGood != "" && l.plan.homeWorkedIn(now, l.plan.Was.Run)
+	if !l.plan.Live.HomeWorks() && !wasBrokenByRelease {
 		return nil
 	}
 

@@ -14,6 +14,7 @@ import (
 	"ringside/actions/reading/deployed"
 	"ringside/actions/running/verdict"
 	"ringside/actions/services"
+	"ringside/actions/services/gate"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
@@ -246,7 +247,7 @@ func isOnlyStoppedColour(st *deployed.Service, c fleet.Colour) bool {
 const upLimit = 10 * time.Second
 
 // testLimit is the time for comparing the colours, of which the old one may be starting.
-func (m *moving) testLimit() time.Duration { return m.s.Gate.Within + 6*pageLimit }
+func (m *moving) testLimit() time.Duration { return m.s.Gate.Within + 6*gate.SlowHomeLimit }
 
 // upStep is the gate for a rollback: at least one proxy must report a server of the colour
 // as up. That is enough for a release that was live before, and unreachable proxies cannot

@@ -74,7 +74,11 @@ func (v *verifying) awaitRelease(ctx context.Context, pr actions.Progress) error
 		}
 	}
 	if !v.p.Back {
-		_ = gate.Wait{Ask: v.checkSteady, Within: v.s.Gate.Within}.UntilAnswered(ctx)
+		_ = gate.Wait{Ask: v.checkWorkersStayUp, Within: v.s.Gate.Within}.UntilAnswered(ctx)
+	}
+	if !v.p.Back && !v.p.Headless {
+		const recovery = 10 * time.Second // users get errors meanwhile
+		_ = gate.Wait{Ask: v.checkServes, Within: min(recovery, v.s.Gate.Within)}.UntilAnswered(ctx)
 	}
 	return ctx.Err()
 }
@@ -89,25 +93,24 @@ func (v *verifying) awaitGate(ctx context.Context, pr actions.Progress) error {
 	return answerWait{world: reachable, service: g.Service, colour: v.p.To, isPartial: v.p.Partial || v.p.Back}.run(ctx, pr)
 }
 
-// checkSteady fails unless the workers stay up for a moment, and the release then serves users.
-func (v *verifying) checkSteady(ctx context.Context) error {
+func (v *verifying) checkWorkersStayUp(ctx context.Context) error {
 	const moment = 3 * time.Second
-
-	if len(v.p.Roles) > 0 {
-		roles := workers.Of(v.World, v.s, v.p.To, v.p.Will.Run)
-		first := map[string]*docker.Container{}
-		for _, pause := range []time.Duration{0, moment} {
-			if err := retry.Sleep(ctx, pause); err != nil {
-				return err
-			}
-			if err := roles.Failing(ctx, first, len(v.p.Deaf) > 0); err != nil {
-				return err
-			}
-		}
-	}
-	if v.p.Headless {
+	if len(v.p.Roles) == 0 {
 		return nil
 	}
+
+	roles := workers.Of(v.World, v.s, v.p.To, v.p.Will.Run)
+	first := map[string]*docker.Container{}
+	if err := roles.Failing(ctx, first, len(v.p.Deaf) > 0); err != nil {
+		return err
+	}
+	if err := retry.Sleep(ctx, moment); err != nil {
+		return err
+	}
+	return roles.Failing(ctx, first, len(v.p.Deaf) > 0)
+}
+
+func (v *verifying) checkServes(ctx context.Context) error {
 	if fault := v.p.testAsUser(ctx, v.World, v.s, v.p.To, v.there()).Fault(); fault != "" {
 		return errors.New(fault)
 	}

@@ -65,8 +65,12 @@ func newPageReader(ctx context.Context, w services.World, s fleet.Service) pageR
 // read returns the response of each server of a colour. It connects from the proxy's
 // machine, or else as the gate does.
 func (r pageReader) read(ctx context.Context, c fleet.Colour, path string) []sitecheck.Response {
+	return r.readWithin(ctx, pageLimit, c, path)
+}
+
+func (r pageReader) readWithin(ctx context.Context, limit time.Duration, c fleet.Colour, path string) []sitecheck.Response {
 	if r.proxy != nil {
-		limited, cancel := context.WithTimeout(ctx, pageLimit)
+		limited, cancel := context.WithTimeout(ctx, limit)
 		defer cancel()
 		if responses := visitServers(limited, r.proxy, r.proxy.Addresses(r.view, c), path); slices.ContainsFunc(responses, hasStatus) {
 			return responses
@@ -87,7 +91,9 @@ func visitServers(ctx context.Context, x *traffic.Proxy, addresses []string, pat
 // release returns a colour for the test of serving.
 func (r pageReader) release(c fleet.Colour) gate.Release {
 	return gate.Release{
-		Read:       func(ctx context.Context, path string) []sitecheck.Response { return r.read(ctx, c, path) },
+		Read: func(ctx context.Context, path string) []sitecheck.Response {
+			return r.readWithin(ctx, gate.SlowHomeLimit, c, path)
+		},
 		IsStarting: func(ctx context.Context) bool { return r.isStarting(ctx, c) },
 		Colour:     c,
 	}

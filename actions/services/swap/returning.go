@@ -34,7 +34,8 @@ func (p Params) homeWorkedIn(c fleet.Colour) bool {
 func (p Params) whyStay(ctx context.Context, test gate.Serving, pages pageReader, old fleet.Colour) string {
 	target := pages.release(old)
 	target.HomeWorked = p.homeWorkedIn(old)
-	if old == p.From && pages.proxy != nil {
+	target.LastUsers = p.LastUsers[old]
+	if old == p.From && pages.proxy != nil && target.LastUsers.Errors == 0 { // the watch may not have begun
 		target.LastUsers = p.countBeforeSwitch(pages.proxy.Spec().Name, pages.view)
 	}
 
@@ -42,16 +43,6 @@ func (p Params) whyStay(ctx context.Context, test gate.Serving, pages pageReader
 	live.HomeWorked = p.homeWorkedIn(old.Other())
 	live.Proxies = pages.world.Proxies(pages.service.Name)
 	return test.Compare(ctx, target, live)
-}
-
-// countBeforeSwitch returns what the old colour's users got between the plan and the switch, as far as a proxy shows it.
-func (p Params) countBeforeSwitch(proxy string, now *traffic.View) sitecheck.Counts {
-	before, isKnown := p.Before[proxy]
-	gone, isWhole := countedBy(now.Side(p.From)).since(before)
-	if !isKnown || !isWhole {
-		return sitecheck.Counts{}
-	}
-	return sitecheck.Counts{Responses: gone.Requests, Errors: gone.Errors}
 }
 
 // servesAgain reports whether a colour serves the users who have returned to it. Until then, the other one must not stop.
@@ -94,9 +85,11 @@ func (m move) judgeReturn(ctx context.Context, t *services.Findings, st services
 		if stopped(st.Colour(m.From)) || pages.isStarting(ctx, m.From) {
 			return
 		}
+		known := *m.Params
+		known.LastUsers = listLastUsers(st.Service)
 		test := m.servingTest(m.service)
 		test.Limit = returnLimit
-		if why := m.whyStay(ctx, test, pages, m.From); why != "" {
+		if why := known.whyStay(ctx, test, pages, m.From); why != "" {
 			t.Add("back/failing", actions.Block, m.Service, "%s fails (%s), and %s does not", m.From, why, m.To)
 		}
 		return
@@ -128,14 +121,12 @@ func (p Params) reportUsers(ctx context.Context, pr actions.Progress, w services
 		return ""
 	}
 
-	release := p.Was
-	if live[0] == p.To {
-		release = p.Will
-	}
 	result := p.testAsUser(ctx, w, s, live[0], proxies)
 	fault := result.Fault()
 	switch {
 	case fault != "":
+		st := services.Look(ctx, services.WithoutProxies(p.reachable(w)), s)
+		release, _ := st.Colour(live[0]).Release()
 		pr.Note(verdict.NoteUsersFail(s.Name, release.Name(), fault))
 		return fmt.Sprintf("The site does not work on %s: %s.", labelled(live[0], release), fault)
 	case result.HomeFails():

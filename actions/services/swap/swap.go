@@ -21,6 +21,7 @@ import (
 	"ringside/backends/endpoint"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
+	"ringside/backends/sitecheck"
 	"ringside/backends/traffic"
 )
 
@@ -109,6 +110,8 @@ type Params struct {
 	ReportsFrontPage bool `json:"reports_front_page,omitempty"`
 	// HomeWorked holds the colours whose releases had a working "/" when they passed their watch.
 	HomeWorked []fleet.Colour `json:"home_worked,omitempty"`
+	// LastUsers holds, by colour, the record of a release whose users were failing when they left it.
+	LastUsers map[fleet.Colour]sitecheck.Counts `json:"last_users,omitempty"`
 	// SkipsHome keeps the ways back from requesting "/".
 	SkipsHome bool `json:"skips_home,omitempty"`
 	// Login is the 401 or 403 that the live site gave at planning time, or 0.
@@ -297,6 +300,7 @@ func Prepare(env *actions.Env, st services.Present, run string) Params {
 	p.Was, _ = st.Colour(p.From).Release()
 	p.SkipsHome = env.Fleet.NoProbes
 	p.HomeWorked = listWorkingHomes(st.Service)
+	p.LastUsers = listLastUsers(st.Service)
 	p.Asked, p.Open, p.Adopted = map[string]asked{}, map[string]int{}, adoptedRoles(st.Service)
 	p.Roles, p.Hooks, p.Headless = lasting(st.Service), services.Hooks(st.Service.Service, fleet.BeforeSwap, fleet.AfterSwap, fleet.AfterRollback), st.Headless()
 	for _, x := range st.Proxies {

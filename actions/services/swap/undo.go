@@ -65,7 +65,9 @@ func (m *moving) worseOff(ctx context.Context, x *traffic.Proxy) error {
 		if ready || v.Side(m.p.From).Serves() {
 			m.tested.Do(func() {
 				if isForced := actions.IsOverridden(ctx) && !m.hasGoneForward.Load(); !isForced {
-					m.whyStay = m.p.whyStay(ctx, m.p.servingTest(m.s), pageReader{m.p.reachable(m.World), m.s, x, v}, m.p.From)
+					known := m.p
+					known.LastUsers = listLastUsers(m.seen)
+					m.whyStay = known.whyStay(ctx, m.p.servingTest(m.s), pageReader{m.p.reachable(m.World), m.s, x, v}, m.p.From)
 				}
 			})
 			if m.whyStay != "" {

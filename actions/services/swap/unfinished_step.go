@@ -103,6 +103,7 @@ func (e *ender) watch(ctx context.Context, pr actions.Progress, st deployed.Serv
 
 	reachable := services.Without{World: e.world, Silent: e.Move.Silent}
 	v := &verifying{World: e.world, s: e.service, p: e.Move, there: func() []*traffic.Proxy { return reachable.Proxies(e.service.Name) }}
+	v.hasRecordedUsers = true // by the run that moved them
 	if err := v.watch(ctx, pr); err != nil {
 		return err
 	}

@@ -17,13 +17,13 @@ import (
 type colourTest struct {
 	state deployed.Service
 	pages pageReader
-	known Params   // about "/"
+	known Params   // what the record says of the colours
 	paths []string // the gate's comes first; none without a proxy
 }
 
 func newColourTest(ctx context.Context, env *actions.Env, w services.World, st deployed.Service) colourTest {
 	t := colourTest{state: st, pages: newPageReader(ctx, w, st.Service)}
-	t.known = Params{SkipsHome: env.Fleet.NoProbes, HomeWorked: listWorkingHomes(st)}
+	t.known = Params{SkipsHome: env.Fleet.NoProbes, HomeWorked: listWorkingHomes(st), LastUsers: listLastUsers(st)}
 	if st.Headless() {
 		return t
 	}

@@ -107,6 +107,8 @@ type verifying struct {
 
 	unreached map[string]error // why this machine's probes get no answer, by proxy; see excuseOwnTrouble
 
+	hasRecordedUsers bool // see recordLastUsers
+
 	// Of a watch that has passed.
 	verdictLines []string
 	homeWorks    bool
@@ -140,7 +142,9 @@ func (v *verifying) watch(ctx context.Context, pr actions.Progress) error {
 		if over {
 			v.catchUp(ctx, began)
 		}
-		if err := v.look(ctx, over); err != nil {
+		err := v.look(ctx, over)
+		v.recordLastUsers(ctx, pr)
+		if err != nil {
 			return v.blame(ctx, err)
 		}
 		hasSight := v.blind == 0 || v.blind < len(v.proxies)
