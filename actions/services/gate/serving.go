@@ -36,6 +36,8 @@ type Serving struct {
 	Gate      fleet.Gate
 	SkipsHome bool
 	Limit     time.Duration // for the first request to a release; PageLimit if zero
+
+	countsLonger bool // the counts decide, so a moment without errors is not enough
 }
 
 // Release is how that test reaches one release.
@@ -61,6 +63,7 @@ type Result struct {
 
 	homeHangs bool // twice, while the gate's page answered
 	users     sitecheck.Counts
+	abandoned int64 // further requests, which their users have given up
 }
 
 func works(status int) bool { return status != 0 && !fails(status) }
@@ -116,21 +119,34 @@ func WhyStay(old, live Result) string {
 		return ""
 	case old.Gate == 0:
 		return fmt.Sprintf("GET %s gets no answer", old.Path)
-	case live.users.Errors > strayErrors:
+	case old.serverError() != "":
 		return old.serverError()
+	case live.usersMayFail():
+		return ""
+	case live.users.Responses == 0 && !old.homeHangs: // the old release's counts have nothing to compare with
+		return ""
 	}
-	return old.Fault()
+	return old.otherFault()
+}
+
+// usersMayFail is true of however few requests, if half of them have failed or were given up. That is no proof,
+// but it outweighs the weaker evidence against another release.
+func (r Result) usersMayFail() bool {
+	lost := r.users.Errors + r.abandoned
+	return lost > 0 && 2*lost >= r.users.Responses+r.abandoned
 }
 
 // Test tests a release as it is now.
 func (t Serving) Test(ctx context.Context, r Release) Result {
 	users := r.LastUsers
+	var abandoned int64
 	if r.Proxies != nil {
-		users.Responses, users.Errors = countUsers(ctx, r.Proxies, r.Colour) // first, since a proxy counts the test's own requests too
+		users, abandoned = t.countUsers(ctx, r) // first, since a proxy counts the test's own requests too
 	}
 
 	result := t.ask(ctx, r)
 	result.users = users
+	result.abandoned = abandoned
 	if isHomeSilent := result.Gate != 0 && result.Home == 0 && t.asksHome(); isHomeSilent && r.HomeWorked {
 		t.Limit = SlowHomeLimit
 		result.Home = t.ask(ctx, r).Home
@@ -169,6 +185,7 @@ func (t Serving) Compare(ctx context.Context, old, live Release) (whyStay string
 			t.Limit = 0
 		}
 
+		t.countsLonger = found.serverError() == "" && found.otherFault() != ""
 		why := WhyStay(found, t.Test(ctx, live))
 		if why == "" || ctx.Err() != nil {
 			return ""
@@ -184,7 +201,7 @@ func (t Serving) Compare(ctx context.Context, old, live Release) (whyStay string
 // waitsFor pauses, and returns true, if a release that has failed may still be starting.
 func (t Serving) waitsFor(ctx context.Context, r Release, found Result, began time.Time) bool {
 	limit := t.Gate.Within
-	if works(found.Gate) && found.Home <= http.StatusInternalServerError {
+	if works(found.Gate) && found.Home <= http.StatusInternalServerError && !found.homeHangs {
 		limit = min(limit, homeWarmUp)
 	}
 	if time.Since(began) >= limit || r.IsStarting == nil || !r.IsStarting(ctx) {
@@ -221,33 +238,32 @@ func bestStatus(a, b int) int {
 	return min(a, b)
 }
 
-// countUsers returns the responses that a colour's users get within a moment. It counts for longer if some are errors.
-func countUsers(ctx context.Context, proxies []*traffic.Proxy, c fleet.Colour) (requests, errors int64) {
-	if len(proxies) == 0 {
-		return 0, 0
-	}
-
-	first := livestate.ReadProxies(ctx, proxies)
+// countUsers returns the responses that a release's users get within a moment. It counts for longer if some are errors.
+func (t Serving) countUsers(ctx context.Context, r Release) (users sitecheck.Counts, abandoned int64) {
+	first := livestate.ReadProxies(ctx, r.Proxies)
 	isCounted := func(v *traffic.View) bool { return v != nil && v.Uncounted() == "" }
 	if !slices.ContainsFunc(first, isCounted) {
-		return 0, 0
+		return users, 0
 	}
-	for _, pause := range []time.Duration{300 * time.Millisecond, 2 * time.Second} {
+
+	for _, pause := range []time.Duration{300 * time.Millisecond, 3 * time.Second} {
 		if retry.Sleep(ctx, pause) != nil {
 			break
 		}
-		requests, errors = 0, 0
-		for i, now := range livestate.ReadProxies(ctx, proxies) {
-			if isCounted(first[i]) && isCounted(now) {
-				requests += max(0, now.Side(c).Requests-first[i].Side(c).Requests)
-				errors += max(0, now.Side(c).Errors-first[i].Side(c).Errors)
+		users, abandoned = sitecheck.Counts{}, 0
+		for i, v := range livestate.ReadProxies(ctx, r.Proxies) {
+			if isCounted(first[i]) && isCounted(v) {
+				before, now := first[i].Side(r.Colour), v.Side(r.Colour)
+				users.Responses += max(0, now.Requests-before.Requests)
+				users.Errors += max(0, now.Errors-before.Errors)
+				abandoned += max(0, now.Abandoned-before.Abandoned)
 			}
 		}
-		if errors == 0 {
+		if users.Errors == 0 && !t.countsLonger {
 			break
 		}
 	}
-	return requests, errors
+	return users, abandoned
 }
 
 // VisitAsUser returns the response of each proxy that takes test requests, and has given one.

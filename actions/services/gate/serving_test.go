@@ -32,6 +32,8 @@ func TestUsersStayOnlyOnAReleaseThatServesThem(t *testing.T) {
 	failedUsers.LastUsers = sitecheck.Counts{Responses: 10, Errors: 9}
 	failsSome := answering(good)
 	failsSome.LastUsers = sitecheck.Counts{Responses: 30, Errors: 10}
+	failsItsOnlyUser := answering(good)
+	failsItsOnlyUser.LastUsers = sitecheck.Counts{Responses: 1, Errors: 1}
 	hangs := answering([2]int{200, 0})
 	hangs.HomeWorked = true
 
@@ -50,9 +52,10 @@ func TestUsersStayOnlyOnAReleaseThatServesThem(t *testing.T) {
 		"the old home page hangs":    {hangs, answering(good), "GET / gets no answer"},
 		"both home pages hang":       {hangs, hangs, ""},
 		"it has always been slow":    {answering([2]int{200, 0}), answering(good), ""},
-		"it hangs, beside errors":    {hangs, failsSome, ""},
+		"but nobody comes now":       {failedUsers, answering(good), ""},
+		"it hangs, beside errors":    {hangs, failsItsOnlyUser, ""},
 		"it fails, beside errors":    {answering(noHome), failsSome, "GET / returns 500"},
-		"the old one failed users":   {failedUsers, answering(good), "9 of 10 requests of its users have failed"},
+		"the old one failed users":   {failedUsers, failsSome, "9 of 10 requests of its users have failed"},
 		"the old one wants a login":  {answering([2]int{401, 404}), answering(good), ""},
 		"no home page ever worked":   {answering(broken), answering(noHome), "GET /up returns 503"},
 	} {
@@ -97,5 +100,13 @@ func TestOnlyErrorsForMostUsersFailARelease(t *testing.T) {
 		if got := r.Serves(); got != want {
 			t.Errorf("%d errors in %d requests: serves is %t, want %t", counts[1], counts[0], got, want)
 		}
+	}
+}
+
+func TestRequestsThatUsersGiveUpOutweighTheOldCounts(t *testing.T) {
+	old := Result{Gate: 200, users: sitecheck.Counts{Responses: 10, Errors: 9}}
+	live := Result{Gate: 200, users: sitecheck.Counts{Responses: 2}, abandoned: 8}
+	if why := WhyStay(old, live); why != "" {
+		t.Errorf("users stay because %q, want that they go back", why)
 	}
 }

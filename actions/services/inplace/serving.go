@@ -168,7 +168,7 @@ func (b *wayBack) mayStay(ctx context.Context, now state) bool {
 	}
 
 	release := b.atItsPort(b.plan.To)
-	release.HomeWorked = b.plan.homeWorkedIn(now, b.plan.Will.Run)
+	release.HomeWorked = b.plan.homeWorkedIn(now, b.plan.Will.Run) || b.plan.homeWorkedIn(now, b.plan.Was.Run) // both take the same test
 	release.Proxies = b.world.Proxies(b.service.Name)
 	found := b.plan.servingTest(b.service).Test(ctx, release)
 	return found.Serves() && (b.hadUsers || b.service.Gate.Accepts(found.Gate))
