@@ -3,7 +3,10 @@ package sitecheck
 import "sync"
 
 // Counts has a number of responses, and of the server errors among them.
-type Counts struct{ Responses, Errors int64 }
+type Counts struct {
+	Responses int64 `json:"responses"`
+	Errors    int64 `json:"errors"`
+}
 
 // Plus returns the sum.
 func (c Counts) Plus(other Counts) Counts {
