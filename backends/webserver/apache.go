@@ -14,6 +14,7 @@ import (
 type apache struct {
 	*config
 	root        string
+	site        string // the latest ServerName, which also holds for a file that is read after its <VirtualHost>
 	balancer    string // of the latest <Proxy>
 	conditional int    // how many <If…> are open
 
@@ -84,6 +85,7 @@ func (a *apache) parse(text string) {
 			a.open = &a.main
 		case len(words) > 1:
 			a.apply(directive, words[1:])
+			a.notePasses(directive, words[1:])
 		}
 	}
 }
@@ -133,6 +135,22 @@ func (a *apache) apply(directive string, args []string) {
 		a.open.encrypted = strings.EqualFold(args[0], "on")
 	case "remoteipproxyprotocol":
 		a.open.proxyProtocol = strings.EqualFold(args[0], "on")
+	}
+}
+
+// notePasses takes any URL, since rewrite rules and balancers pass requests on too.
+func (a *apache) notePasses(directive string, args []string) {
+	if directive == "servername" {
+		a.site = args[0]
+	}
+	for i, arg := range args {
+		pass := Pass{Sites: []string{a.site}, IsPartial: strings.HasPrefix(directive, "proxypass") && subPath.MatchString(args[0])}
+		if directive == "proxypass" && i == 1 {
+			pass.Path = cmp.Or(pathOf(arg), "/")
+		}
+		if strings.Contains(arg, "://") {
+			a.addPass(pass, arg)
+		}
 	}
 }
 

@@ -22,7 +22,13 @@ func readCaddy(c *config) []sitecheck.Site {
 	}
 
 	f := &caddyfile{config: c, dir: path.Dir(file), ports: maps.Clone(usualPorts)}
-	if f.parse(text); f.proxyProtocol {
+	f.parse(text)
+	if f.hasFastCGI { // a snippet may give that transport to any of them
+		for i := range f.passes {
+			f.passes[i].PlainHTTP = false
+		}
+	}
+	if f.proxyProtocol {
 		return nil
 	}
 	f.closeBlock() // that of a lone site
@@ -37,6 +43,7 @@ type caddyfile struct {
 	bind          string
 	proxyProtocol bool
 	pool          string // of the latest reverse_proxy
+	hasFastCGI    bool
 
 	sites   []sitecheck.Site
 	open    int      // where the sites of the current block begin
@@ -51,11 +58,14 @@ func (f *caddyfile) closeBlock() {
 
 func (f *caddyfile) parse(text string) {
 	depth := 0
+	scopes := []Pass{{Path: "/"}} // of the open blocks
 	for _, words := range splitLines(text) {
-		f.notePoolsAndLogs(words)
+		scope := narrow(scopes[len(scopes)-1], words)
+		f.notePoolsAndLogs(words, scope)
 		last := words[len(words)-1]
 		switch {
 		case words[0] == "}":
+			scopes = scopes[:max(1, len(scopes)-1)]
 			if depth--; depth == 0 {
 				f.closeBlock()
 			}
@@ -75,21 +85,48 @@ func (f *caddyfile) parse(text string) {
 		}
 		if last == "{" {
 			depth++
+			scopes = append(scopes, scope)
 		}
 	}
 }
 
-func (f *caddyfile) notePoolsAndLogs(words []string) {
+// narrow applies a directive's matcher, as in "handle /api/* {" or "reverse_proxy @socket app:80".
+func narrow(scope Pass, words []string) Pass {
+	matcher := wordAfter(words, words[0])
+	isRoute := slices.Contains([]string{"handle", "handle_path", "route", "reverse_proxy"}, words[0])
+	switch {
+	case !isRoute:
+		return scope
+	case words[0] == "handle_path":
+		scope.Path = "/"
+	case strings.HasPrefix(matcher, "/"):
+		scope.Path = strings.TrimSuffix(matcher, "*")
+	case strings.HasPrefix(matcher, "@"):
+		scope.Path = ""
+	}
+	scope.IsPartial = scope.IsPartial || subPath.MatchString(matcher)
+	return scope
+}
+
+func (f *caddyfile) notePoolsAndLogs(words []string, scope Pass) {
 	switch words[0] {
+	case "transport":
+		f.hasFastCGI = f.hasFastCGI || slices.Contains(words, "fastcgi")
 	case "output":
 		f.logs = append(f.logs, wordAfter(words, "file"))
 	case "reverse_proxy", "php_fastcgi", "to":
 		if words[0] != "to" {
 			f.pool = strconv.Itoa(len(f.pools) + 1)
 		}
+		for _, site := range f.sites[f.open:] {
+			scope.Sites = append(scope.Sites, site.Name)
+		}
 		for _, address := range words[1:] {
+			if words[0] == "reverse_proxy" && !strings.Contains(address, "://") {
+				address = "http://" + address
+			}
 			if m, ok := parseMember(address); ok {
-				m.PlainHTTP = m.PlainHTTP || (words[0] == "reverse_proxy" && !strings.Contains(address, "://"))
+				f.addPass(scope, address)
 				f.addMember(f.pool, m)
 				if !slices.Contains(f.targets, f.pool) {
 					f.targets = append(f.targets, f.pool)

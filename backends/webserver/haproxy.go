@@ -27,7 +27,7 @@ type haproxySection struct {
 	backend        string     // its name, if it may have servers
 	servers        [][]string // each with the default options in front of its own
 	serverDefaults []string
-	template       []string // the options of its last server-template
+	templates      [][]string // of server-template: the address, and the options
 	isSticky       bool
 }
 
@@ -102,7 +102,7 @@ func (s *haproxySection) apply(words []string) {
 	case words[0] == "server" && len(words) > 2:
 		s.servers = append(s.servers, slices.Concat(words[1:3], s.serverDefaults, words[3:]))
 	case words[0] == "server-template" && len(words) > 3:
-		s.template = words[4:]
+		s.templates = append(s.templates, words[3:])
 	case slices.Contains(words, "expect-proxy"):
 		s.proxyProtocol = true
 	case words[0] == "bind" && !slices.Contains(words, "accept-proxy") && wordAfter(words, "proto") != "h2":
@@ -170,7 +170,15 @@ func (s *haproxySection) addRoutesTo(c *config) {
 }
 
 func (s *haproxySection) addServersTo(c *config) {
-	c.serverOptions[sanitize.Line(s.backend)] = s.withOptions(Member{}, slices.Concat(s.serverDefaults, s.template))
+	backend := sanitize.Line(s.backend)
+	c.serverOptions[backend] = s.withOptions(Member{}, s.serverDefaults)
+	for _, words := range s.templates {
+		options := slices.Concat(s.serverDefaults, words[1:])
+		c.serverOptions[backend] = s.withOptions(Member{}, options)
+		if m, hasAddress := parseMember(words[0]); hasAddress {
+			c.passes = append(c.passes, Pass{Member: s.withOptions(m, options), Path: "/"})
+		}
+	}
 
 	for _, words := range s.servers {
 		m, hasAddress := parseMember(words[1])
@@ -179,6 +187,7 @@ func (s *haproxySection) addServersTo(c *config) {
 		c.serverOptions[m.Name] = m
 		if hasAddress {
 			c.addMember(s.backend, m)
+			c.passes = append(c.passes, Pass{Member: m, Path: "/"})
 		}
 	}
 }

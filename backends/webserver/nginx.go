@@ -15,6 +15,7 @@ type nginx struct {
 	*config
 	dir    string
 	blocks []string // those that are open
+	scope  Pass     // what they say of a pass
 
 	// Of the open server.
 	listens   bool
@@ -23,7 +24,7 @@ type nginx struct {
 	targets   []string // the pools that its passes may mean
 
 	upstream string   // the name of the latest upstream block
-	passes   []string // the arguments of proxy_pass and its like
+	passed   []string // the arguments of proxy_pass and its like
 
 	sites []sitecheck.Site
 	// An option of one "listen" holds for every server on that port.
@@ -34,7 +35,9 @@ type nginx struct {
 func readNginx(c *config) []sitecheck.Site {
 	file, text := c.readMain("-c", "/etc/nginx/nginx.conf", "/usr/local/nginx/conf/nginx.conf", "/usr/local/openresty/nginx/conf/nginx.conf")
 	n := &nginx{config: c, dir: path.Dir(file), encrypted: map[int]bool{}, uncheckable: map[int]bool{}}
+	n.scope.Path = "/"
 	n.follow(proxyconf.ParseNginx(text))
+	n.expandUpstreams()
 	n.resolvePasses()
 
 	for i, site := range n.sites {
@@ -49,11 +52,28 @@ func (n *nginx) follow(directives []*proxyconf.Directive) {
 			if d.Name == "upstream" && len(d.Args) == 1 {
 				n.upstream = d.Args[0]
 			}
-			n.blocks = append(n.blocks, d.Name)
+			outer := n.scope
+			n.openBlock(d)
 			n.follow(d.Children)
 			n.closeBlock()
+			n.scope = outer
 		} else if len(d.Args) > 0 {
 			n.apply(d.Name, d.Args)
+		}
+	}
+}
+
+func (n *nginx) openBlock(d *proxyconf.Directive) {
+	n.blocks = append(n.blocks, d.Name)
+	switch d.Name {
+	case "server":
+		n.scope.Sites = proxyconf.ServerNames(d.Children)
+	case "location":
+		match := strings.Join(d.Args, " ")
+		n.scope.IsPartial = n.scope.IsPartial || subPath.MatchString(match)
+		n.scope.Path = strings.TrimPrefix(match, "^~ ")
+		if !strings.HasPrefix(n.scope.Path, "/") {
+			n.scope.Path = ""
 		}
 	}
 }
@@ -72,6 +92,8 @@ func (n *nginx) apply(directive string, args []string) {
 		n.logs = append(n.logs, args[0])
 	case strings.HasSuffix(directive, "_pass"):
 		n.notePass(args[0])
+	case directive == "set" && len(args) > 1: // a pass may use the variable
+		n.addPass(Pass{Sites: n.scope.Sites, IsPartial: n.scope.IsPartial}, args[1])
 	case directive == "server" && slices.Contains(n.blocks, "upstream"):
 		if m, ok := parseMember(args[0]); ok {
 			m.Port = cmp.Or(m.Port, 80)
@@ -89,7 +111,15 @@ func (n *nginx) apply(directive string, args []string) {
 
 // notePass takes an address, which is a pool of its own, or the name of an upstream.
 func (n *nginx) notePass(target string) {
-	n.passes = append(n.passes, target)
+	pass := n.scope
+	if strings.Contains(target, "$") {
+		pass.Path = ""
+	} else if pass.Path != "" {
+		pass.Path = cmp.Or(pathOf(target), pass.Path)
+	}
+	n.addPass(pass, target)
+
+	n.passed = append(n.passed, target)
 	if len(n.blocks) == 0 || n.blocks[0] != "http" {
 		return
 	}
@@ -134,11 +164,40 @@ func (n *nginx) closeBlock() {
 	n.blocks = n.blocks[:len(n.blocks)-1]
 }
 
+// expandUpstreams puts an upstream's servers in the place of its name. One that no pass names may still be
+// reached through a variable.
+func (n *nginx) expandUpstreams() {
+	written := n.passes
+	n.passes = nil
+	for _, pool := range n.pools {
+		isNamed := func(p Pass) bool { return strings.EqualFold(p.Host, pool.Name) }
+		if !slices.ContainsFunc(written, isNamed) {
+			written = append(written, Pass{Member: Member{Host: pool.Name}})
+		}
+	}
+
+	for _, pass := range written {
+		members := []Member{pass.Member}
+		if at := n.indexOfUpstream(pass.Host); at >= 0 {
+			members = n.pools[at].Members
+		}
+		for _, m := range members {
+			pass.Host = m.Host
+			pass.Port = m.Port
+			n.passes = append(n.passes, pass)
+		}
+	}
+}
+
+func (n *nginx) indexOfUpstream(name string) int {
+	return slices.IndexFunc(n.pools, func(p Pool) bool { return strings.EqualFold(p.Name, name) })
+}
+
 // resolvePasses comes last, since an upstream may be defined after its use.
 func (n *nginx) resolvePasses() {
-	for _, target := range n.passes {
+	for _, target := range n.passed {
 		m, _ := parseMember(target)
-		at := slices.IndexFunc(n.pools, func(p Pool) bool { return strings.EqualFold(p.Name, m.Host) })
+		at := n.indexOfUpstream(m.Host)
 		if at < 0 || m.Port != 0 {
 			n.addAddress(target, target)
 			continue

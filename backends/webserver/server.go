@@ -11,6 +11,7 @@ import (
 
 	"ringside/backends/base/imagename"
 	"ringside/backends/base/lazyregexp"
+	"ringside/backends/base/ownfile"
 	"ringside/backends/sitecheck"
 )
 
@@ -128,6 +129,7 @@ type config struct {
 	// What the reader has found besides sites.
 	routes        []Route
 	pools         []Pool
+	passes        []Pass
 	serverOptions map[string]Member
 	logs, sockets []string
 }
@@ -150,7 +152,7 @@ func (c *config) read(dir, pattern string) []string {
 		texts, err = c.Files(c.ctx, pattern)
 		c.err = cmp.Or(c.err, err)
 		for i := range texts {
-			texts[i] = strings.TrimPrefix(texts[i], "\ufeff")
+			texts[i] = ownfile.Text([]byte(texts[i]))
 		}
 		c.known[pattern] = texts
 	}

@@ -27,6 +27,7 @@ type Examination struct {
 	Untested error  // why that is unknown
 
 	config configuration // "" if it could not be read
+	passes []webserver.Pass
 	sites  []string
 }
 
@@ -57,8 +58,12 @@ func (p Proxy) Examine(ctx context.Context) Examination {
 		output = x.readSetup(ctx)
 	}
 	x.config = configuration(comment.ReplaceAllString(output, ""))
+	x.passes = webserver.PassesIn(p.reader(), output)
 	return x
 }
+
+// reader is the program's name in the package webserver.
+func (p program) reader() string { return cmp.Or(webserver.ProgramIn(p.argv[0], ""), "nginx") }
 
 var logPrefix = lazyregexp.New(`^.*\[emerg\] (\d+#\d+: )?`)
 
@@ -88,7 +93,7 @@ func (x *Examination) readSetup(ctx context.Context) string {
 	})
 
 	var all []string
-	server := webserver.Server{Container: x.Name, Program: cmp.Or(webserver.ProgramIn(x.argv[0], ""), "nginx"), Args: x.argv}
+	server := webserver.Server{Container: x.Name, Program: x.reader(), Args: x.argv}
 	server.Files = func(ctx context.Context, pattern string) ([]string, error) {
 		texts, err := read(ctx, pattern)
 		all = append(all, texts...)
@@ -113,7 +118,7 @@ func (x Examination) MustLoadFor(c *docker.Container) bool {
 
 // UsesPort reports whether the proxy sends requests to that port of c.
 func (x Examination) UsesPort(c *docker.Container, port int) bool {
-	return CanName(x.Container, c) && x.config.passesToPort(append(x.namesOf(c), c.Addresses...), port)
+	return CanName(x.Container, c) && x.passesToPort(append(x.namesOf(c), c.Addresses...), port)
 }
 
 // FailsFor reports whether the refusal names c, so that its start may be the cure.
@@ -132,9 +137,9 @@ func (x Examination) DescribeSitesOf(c *docker.Container) string {
 	sites, share := x.sites, ""
 	switch {
 	case x.name == "nginx" && isUpstream:
-		sites = x.config.serversPassingTo(x.namesOf(c))
+		sites = x.sitesPassingTo(x.namesOf(c))
 	case x.name == "nginx":
-		sites = serverNames(x.config.asNginx())
+		sites = proxyconf.ServerNames(proxyconf.ParseNginx(string(x.config)))
 	case isUpstream:
 		share = "one or more of "
 	}
@@ -153,51 +158,7 @@ func (x Examination) DescribeSitesOf(c *docker.Container) string {
 	return sanitize.Line(share + human.Few(sites, 8))
 }
 
-func (c configuration) asNginx() []*proxyconf.Directive { return proxyconf.ParseNginx(string(c)) }
-
-func serverNames(directives []*proxyconf.Directive) (names []string) {
-	for _, d := range proxyconf.Find(directives, "server_name") {
-		names = append(names, d.Args...)
-	}
-	return names
-}
-
-// serversPassingTo returns the names of nginx's servers that use one of the hosts, also through an upstream block.
-func (c configuration) serversPassingTo(hosts []string) (names []string) {
-	hosts = c.withUpstreamNames(hosts)
-	for _, server := range proxyconf.Find(c.asNginx(), "server") {
-		if configuration(server.Body(string(c))).passesTo(hosts...) {
-			names = append(names, serverNames(server.Children)...)
-		}
-	}
-	return names
-}
-
 // HasOnlyPathsFor reports whether c is an upstream, but of no front page.
 func (x Examination) HasOnlyPathsFor(c *docker.Container) bool {
-	return CanName(x.Container, c) && x.config.passesOnlyPathsTo(x.namesOf(c))
-}
-
-// pathRoute matches a block or a line of nginx, Caddy or Apache that applies to less than a whole site.
-var pathRoute = lazyregexp.New(`\b(location|handle|handle_path|route)\s+[=~*^ ]*/[^\s*{][^}]*|\b(reverse_proxy|ProxyPass\w*)\s+"?/[^\s"*].*`)
-
-func (c configuration) passesOnlyPathsTo(hosts []string) bool {
-	hosts = c.withUpstreamNames(hosts)
-	text := string(c)
-	for _, upstream := range proxyconf.Find(c.asNginx(), "upstream") {
-		text = strings.Replace(text, upstream.Body(string(c)), "", 1)
-	}
-
-	paths := strings.Join(pathRoute.FindAllString(text, -1), "\n")
-	return configuration(paths).passesTo(hosts...) && !configuration(pathRoute.ReplaceAllString(text, "")).passesTo(hosts...)
-}
-
-// withUpstreamNames adds the names of nginx's upstream blocks that have one of the hosts.
-func (c configuration) withUpstreamNames(hosts []string) []string {
-	for _, upstream := range proxyconf.Find(c.asNginx(), "upstream") {
-		if configuration(upstream.Body(string(c))).passesTo(hosts...) {
-			hosts = append(hosts, upstream.Args...)
-		}
-	}
-	return hosts
+	return CanName(x.Container, c) && x.passesOnlyPathsTo(x.namesOf(c))
 }

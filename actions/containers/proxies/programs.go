@@ -8,15 +8,12 @@ import (
 	"fmt"
 	"io"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"ringside/backends/base/lazyregexp"
-	"ringside/backends/base/proxyconf"
 	"ringside/backends/base/retry"
-	"ringside/backends/base/secrets"
 	"ringside/backends/docker"
 )
 
@@ -92,49 +89,6 @@ const (
 	pace        = 200 * time.Millisecond
 )
 
-// configuration is the text of all its files, without comments.
-type configuration string
-
-var comment = lazyregexp.New(`(?m)^\s*#.*`)
-
-// passesTo reports whether one of the hosts may be an upstream.
-func (c configuration) passesTo(hosts ...string) bool {
-	return slices.ContainsFunc(hosts, func(host string) bool {
-		const upstream = `(?i)(://|_(pass|proxy)\s+([/@*]\S*\s+)?|\b(server|set)\s+(\S+\s+)?|\.host\s*=\s*)["']?`
-		return host != "" && regexp.MustCompile(upstream+regexp.QuoteMeta(host)+`([^\w.-]|$)`).MatchString(string(c))
-	})
-}
-
-// beforeBareHost has what precedes an upstream whose port is implied.
-var beforeBareHost = map[int]string{
-	80:  `(http://|\breverse_proxy\s+([/@*]\S*\s+)?)`,
-	443: `https://`,
-}
-
-// passesToPort reports whether that port of one of the hosts is an upstream.
-func (c configuration) passesToPort(hosts []string, port int) bool {
-	has := func(pattern string) bool { return regexp.MustCompile(pattern).MatchString(string(c)) }
-
-	return slices.ContainsFunc(hosts, func(host string) bool {
-		name := regexp.QuoteMeta(host)
-		switch {
-		case host == "":
-			return false
-		case has(fmt.Sprintf(`[\s/"']%s:%d\b`, name, port)):
-			return true
-		case port == 80 && has(`\bserver\s+`+name+`(\s[^;:\n]*)?;`):
-			return true
-		}
-		isPool := proxyconf.FindBlock(c.asNginx(), "upstream", host) != nil
-		return !isPool && beforeBareHost[port] != "" && has(beforeBareHost[port]+name+`([^\w.:-]|$)`)
-	})
-}
-
-// mayPassTo also counts a name that was masked, since a password is the same word.
-func (c configuration) mayPassTo(names []string) bool {
-	return c.passesTo(names...) || c.passesTo(secrets.Masked)
-}
-
 func (p Proxy) readConfiguration(ctx context.Context) (configuration, error) {
 	var text string
 	err := p.unread
@@ -178,12 +132,12 @@ func (e *exitError) Error() string {
 	return fmt.Sprintf("%s exited with code %d: %.200s", e.program, e.code, e.complaint)
 }
 
-// run returns a command's output.
+// run returns a command's standard output.
 func (p Proxy) run(ctx context.Context, argv []string) (string, error) {
 	var output strings.Builder
 	var complaint string
 	code, err := p.e.Exec(ctx, p.ID, argv, func(l docker.LogLine) {
-		if output.Len() <= configSize {
+		if l.Stream != docker.Stderr && output.Len() <= configSize {
 			output.WriteString(l.Text + "\n")
 		}
 		if !strings.Contains(complaint, "[emerg]") && !strings.Contains(complaint, "[ALERT]") {

@@ -84,3 +84,11 @@ func (d *Directive) Servers() (addresses []string) {
 	}
 	return addresses
 }
+
+// ServerNames returns those of all servers among the directives.
+func ServerNames(directives []*Directive) (names []string) {
+	for _, d := range Find(directives, "server_name") {
+		names = append(names, d.Args...)
+	}
+	return names
+}
