@@ -282,7 +282,7 @@ func (e engine) awaited(ctx context.Context, p Part, toExit bool) (string, error
 	switch {
 	case err != nil:
 		return "", err
-	case c.State == docker.Exited && c.ExitCode == 0:
+	case c.Meets(completed):
 		return "", nil
 	case c.State == docker.Restarting && c.ExitCode != 0 && !toExit:
 		e.KeepLog(ctx, c.ID, p.service)

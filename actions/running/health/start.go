@@ -137,7 +137,7 @@ func (w *startWatch) ruleOn(c *docker.Container, now time.Time) (_ ruling, how s
 	}
 
 	switch {
-	case w.IsJob && c.State == docker.Exited && c.ExitCode == 0:
+	case w.IsJob && c.Meets(docker.WhenCompleted):
 		return fine, ""
 	case w.IsJob && (c.State == docker.Running || triesAgain):
 		return settling, "has not completed"
@@ -163,7 +163,7 @@ func (w *startWatch) ruleOn(c *docker.Container, now time.Time) (_ ruling, how s
 
 func (s Start) leastLife(c *docker.Container) time.Duration {
 	switch {
-	case c.Health == docker.Healthy:
+	case c.Meets(docker.WhenHealthy):
 		return s.Watch
 	case c.Failures() > 0:
 		return max(s.Watch, s.SteadyAgain)
