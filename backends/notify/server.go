@@ -61,7 +61,7 @@ func (s *server) readSecretURL(ctx context.Context, from fleet.Credential) error
 	if err != nil {
 		return err
 	}
-	text = secrets.Add(strings.Trim(text, "\ufeff \t\r\n"))
+	text = secrets.Add(strings.TrimSpace(ownfile.Text([]byte(text))))
 
 	s.url, err = url.Parse(text)
 	isHTTP := err == nil && (s.url.Scheme == "https" || s.url.Scheme == "http")

@@ -18,9 +18,11 @@ import (
 	"ringside/backends/base/bound"
 	"ringside/backends/base/human"
 	"ringside/backends/base/lazyregexp"
+	"ringside/backends/base/ownfile"
 	"ringside/backends/base/proc"
 	"ringside/backends/base/retry"
 	"ringside/backends/base/sanitize"
+	"ringside/backends/base/secrets"
 	"ringside/backends/fleet"
 )
 
@@ -87,7 +89,7 @@ func Open(ctx context.Context, f *fleet.Fleet, o *fleet.Offsite) (*Repository, e
 
 // trimAsRestic makes a password's file open the repository with restic alone too.
 func trimAsRestic(secret string) string {
-	return strings.TrimSpace(strings.TrimPrefix(secret, "\ufeff"))
+	return secrets.Add(strings.TrimSpace(ownfile.Text([]byte(secret))))
 }
 
 // call is one start of restic.

@@ -8,6 +8,7 @@ import (
 	"io"
 	"strings"
 
+	"ringside/backends/base/ownfile"
 	"ringside/backends/base/sanitize"
 )
 
@@ -44,10 +45,7 @@ const (
 // report.
 func Read(r io.Reader, o Options) *Report {
 	t := &tally{Report: Report{Format: o.Format}, options: o, index: map[string]int{}}
-	in := bufio.NewReaderSize(r, lookAhead)
-	if mark, _ := in.Peek(3); string(mark) == "\xef\xbb\xbf" {
-		_, _ = in.Discard(3) // cannot fail after Peek
-	}
+	in := bufio.NewReaderSize(ownfile.TextReader(r), lookAhead)
 	var err error
 	if t.Format == "" {
 		t.Format, err = guess(in)

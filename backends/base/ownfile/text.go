@@ -1,6 +1,8 @@
 package ownfile
 
 import (
+	"io"
+
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
 )
@@ -9,4 +11,9 @@ import (
 func Text(raw []byte) string {
 	text, _, _ := transform.Bytes(unicode.BOMOverride(transform.Nop), raw) // a broken character becomes U+FFFD
 	return string(text)
+}
+
+// TextReader is Text for a stream.
+func TextReader(r io.Reader) io.Reader {
+	return transform.NewReader(r, unicode.BOMOverride(transform.Nop))
 }

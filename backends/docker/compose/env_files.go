@@ -10,6 +10,8 @@ import (
 
 	"github.com/compose-spec/compose-go/v2/dotenv"
 	"github.com/compose-spec/compose-go/v2/types"
+
+	"ringside/backends/base/ownfile"
 )
 
 // envFile returns the file of variables that this environment reads instead of the given one, if it has its own.
@@ -86,5 +88,5 @@ func ReadEnvFile(file string) (text string, values map[string]string, _ error) {
 	if values, err = dotenv.GetEnvFromFile(types.NewMapping(os.Environ()), []string{file}); err != nil {
 		return "", nil, fmt.Errorf("cannot read %s: %s", file, unquoted(err))
 	}
-	return strings.TrimPrefix(string(raw), "\ufeff"), values, nil
+	return ownfile.Text(raw), values, nil
 }

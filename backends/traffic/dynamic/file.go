@@ -16,6 +16,7 @@ import (
 	"github.com/goccy/go-yaml"
 
 	"ringside/backends/base/lazyregexp"
+	"ringside/backends/base/ownfile"
 )
 
 // Object is a mapping in Traefik's configuration, such as a router. Traefik ignores the case of its keys.
@@ -58,7 +59,7 @@ func parse(text string) (file, error) {
 }
 
 func normalize(text string) string {
-	return strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(strings.TrimPrefix(text, "\ufeff"))
+	return strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(ownfile.Text([]byte(text)))
 }
 
 var hasContent = lazyregexp.New(`(?m)^[ \t]*[^#\s-]|^[ \t]*- `)

@@ -13,6 +13,7 @@ import (
 
 	"ringside/backends/base/bound"
 	"ringside/backends/base/lazyregexp"
+	"ringside/backends/base/ownfile"
 	"ringside/backends/base/secrets"
 )
 
@@ -68,7 +69,7 @@ func readText(name string) (string, error) {
 	if strings.ContainsRune(string(raw), 0) {
 		return "", errors.New("it is not text in UTF-8; save it in that encoding")
 	}
-	return strings.TrimPrefix(string(raw), "\ufeff"), err
+	return ownfile.Text(raw), err
 }
 
 // pemKeys take either a path or the contents of a file.
