@@ -94,10 +94,12 @@ var cases = []struct {
 	{"tap parent decides", "1..1\n    not ok 1 - first try\n    ok 2\n    1..2\nok 1\n", Options{}, "green 1 planned, 1 passed"},
 	{"tap all skipped", "1..0 # SKIP why\n", Options{}, "red 0 planned|no tests ran"},
 	{"tap all skipped, allowed", "1..0 # SKIP why\n", Options{Empty: true}, "green 0 planned"},
+	{"tap in UTF-16", "\xff\xfe1\x00.\x00.\x001\x00\n\x00o\x00k\x00\n\x00", Options{}, "green 1 planned, 1 passed"},
 	{"tap huge plan", "1..99999999999\n", Options{}, "red 0 planned|a plan of 99999999999 tests is too large"},
 
 	{"junit", "\xef\xbb\xbf<testsuites><testsuite tests='2'><testsuite><testcase name='a' time='1,234.5'/></testsuite><testcase name='a'><skipped/></testcase></testsuite></testsuites>", Options{}, "green 2 reported, 1 passed, 1 skipped"},
 	{"junit latin-1 and colours", "<?xml version='1.0' encoding='ISO-8859-1'?><testsuite><testcase classname='c' name='caf\xe9'><failure>\x1b[31mred\x1b[0m\x00</failure><system-out>x</system-out></testcase></testsuite>", Options{}, "red 1 reported, 1 failed|c.café failed red"},
+	{"junit latin-1 after a mark", "\xef\xbb\xbf<testsuite><testcase classname='c' name='caf\xe9'><failure>x</failure></testcase></testsuite>", Options{}, "red 1 reported, 1 failed|c.café failed x"},
 	{"junit setup", "<testsuite><testcase classname='' name='setUpClass (t.B)'><error message='boom'/></testcase></testsuite>", Options{}, "red 0 reported; 1 setup failed|setUpClass (t.B) failed boom"},
 	{"junit interrupted", "<testsuite tests='1'><testcase classname='c' name='a'/><testcase time='0.000'/></testsuite>", Options{}, "red 2 reported, 1 passed, 1 lost|a test without a name lost the run was interrupted"},
 	{"junit flaky", "<testsuite tests='3' errors='2'><testcase name='a'><flakyError/><flakyError/></testcase></testsuite>", Options{}, "green 1 reported, 1 passed"},
