@@ -98,6 +98,9 @@ type Plan struct {
 	// AfterFailure is called once a run has stopped early and has been undone, unless it has paused or was
 	// taken over, and also after its rollback. It returns a sentence for the verdict, or "". It may be nil.
 	AfterFailure func(context.Context, Progress) string
+	// LastTests follow a run that has got to its end, and a rollback that had nothing to undo. They only read,
+	// and note for the verdict what users get.
+	LastTests []func(context.Context, Progress)
 }
 
 // Move names the releases of a service before and after a plan. The effects say whether users follow.

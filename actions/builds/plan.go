@@ -86,6 +86,7 @@ func (x Set) plan(env *actions.Env, p params) (*actions.Plan, error) {
 		plan.Outcome = strings.TrimSpace(plan.Outcome + " " + part.Outcome)
 		plan.Moves = append(plan.Moves, part.Moves...)
 		plan.AddAfterFailure(part.AfterFailure)
+		plan.LastTests = append(plan.LastTests, part.LastTests...)
 		deploy.AddTidy(plan, part.Tidy)
 		plan.Targets, locks = append(plan.Targets, part.Targets...), append(locks, part.Mutex.(lock.Lock))
 		plan.Parallel, plan.Restored, plan.Mutex = max(plan.Parallel, part.Parallel), part.Restored, locks

@@ -225,6 +225,8 @@ func RunVerdict(rec actions.RunRecord) error {
 		return Exitf(ExitCancelled, "run %s was cancelled; to undo its finished steps: %s", rec.ID, advice.Command("runs rollback", rec.ID))
 	case rec.Status == actions.Failed:
 		return Exitf(ExitFailed, "run %s failed: %s%s", rec.ID, rec.Error, describeWaysOn(rec))
+	case rec.Status == actions.Succeeded && verdict.FindUsersFault(&rec) != "":
+		return Exitf(ExitFailed, "run %s is done, but the site does not work: %s", rec.ID, verdict.FindUsersFault(&rec))
 	case verdict.FindUsersFault(&rec) != "":
 		return Exitf(ExitFailed, "run %s is rolled back, but the site does not work: %s", rec.ID, verdict.FindUsersFault(&rec))
 	case verdict.DescribeNotRestored(&rec) != nil:

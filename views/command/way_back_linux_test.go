@@ -31,6 +31,8 @@ volumes:
   data:
 END`
 
+const newestRunID = `$(ringside runs list -o json | grep -om1 '"id": *"[^"]*' | head -n 1 | cut -d'"' -f4)`
+
 // wayBackSite is one server, on which each row of the table deploys two further releases.
 type wayBackSite struct {
 	bareServers
@@ -93,13 +95,12 @@ func TestRealSiteOnEveryWayBack(t *testing.T) {
 						inWatch := fmt.Sprintf(`%s >../log 2>&1 & pid=$!
 until curl -ks https://shop.example/ | grep -qx 'release %d'; do kill -0 $pid || { cat ../log; exit 1; }; sleep 0.2; done; sleep 3; `, deploy, next)
 						const kill = "exec 2>/dev/null; kill -9 $pid; wait; exec 2>&1; sed -i 's/verify: .*/verify: 1s/' ringside.yaml; "
-						const killedRun = `$(ringside runs list -o json | grep -om1 '"id": *"[^"]*' | head -n 1 | cut -d'"' -f4)`
 
 						said := s.shell(map[string]string{
 							"automatic":             inWatch + breakIt + "; wait $pid" + ended + " >>../log; cat ../log",
 							"by a person":           deploy + " >../log && " + breakIt + " && ringside rollback shop --yes --reason test" + ended,
 							"after a kill":          inWatch + kill + breakIt + "; ringside rollback shop --yes --reason test" + ended,
-							"its run, after a kill": inWatch + kill + breakIt + "; ringside runs rollback " + killedRun + " --yes --reason test" + ended,
+							"its run, after a kill": inWatch + kill + breakIt + "; ringside runs rollback " + newestRunID + " --yes --reason test" + ended,
 						}[way])
 						t.Log(said)
 
@@ -164,8 +165,26 @@ echo '    restore_data: never' >>ringside.yaml; ` + deployInPlace)
 		b.expect(fmt.Sprintf("echo RELEASE=%d >.env; ! ringside deploy shop --swap --yes --reason test", release), "does not work: GET / returns 500")
 		b.expect("ringside status || true", "rollback shop --with-data")
 	}
+	b.expect("! ringside runs rollback "+newestRunID+" --yes --reason test", "does not work: GET / returns 500") // with nothing to undo
 
 	b.shell("ringside rollback shop --with-data --yes --accept data/restored")
 	b.expect(visitSite, "release 1")
 	b.shell("ringside status")
+}
+
+func TestRealSiteIsTestedAfterTheLastStep(t *testing.T) {
+	needsAllTests(t)
+	for _, strategy := range []string{"blue-green", "in-place"} {
+		t.Run(strategy, func(t *testing.T) {
+			b := startShape(t, "ghost")
+			b.shell("rm -r ./*; echo RELEASE=1 >.env; " + wayBackCompose)
+			b.initShape("--strategy " + strategy)
+			b.shell(`sed -i 's|path: /[a-z]*|path: /up|; s/verify: .*/verify: 1s/' ringside.yaml; grep -q 'path: /up' ringside.yaml || echo '    gate: {path: /up}' >>ringside.yaml
+` + deployInPlace)
+
+			b.shell(`echo RELEASE=2 >.env
+echo '    hooks: {after_swap: [ssh, ops@server, "docker run --rm -v shop_data:/data busybox touch /data/home-2"]}' >>ringside.yaml`)
+			b.expect("ringside deploy shop --swap --yes --reason test 2>&1; echo exit $?", "the site does not work: GET / returns 500\nexit 3")
+		})
+	}
 }

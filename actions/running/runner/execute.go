@@ -156,7 +156,7 @@ func (x *run) execute() {
 		x.takeBack()
 	}
 	x.placeAtEnd()
-	x.callAfterFailure()
+	x.callAfterSteps()
 	turn.end()
 	x.endDowntime()
 	stopWatching()

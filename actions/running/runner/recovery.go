@@ -160,14 +160,35 @@ func (x *run) noteStanding(s actions.Step, failure error) {
 	}
 }
 
-// afterFailureLimit is the timeout of a plan's AfterFailure.
-const afterFailureLimit = 5 * time.Minute
+// afterStepsLimit is the timeout of a plan's AfterFailure, and of its LastTests.
+const afterStepsLimit = 5 * time.Minute
 
-// callAfterFailure shows that work under the last step that has begun.
-func (x *run) callAfterFailure() {
+// callAfterSteps calls the plan's AfterFailure or its LastTests, unless the run is still to be continued.
+func (x *run) callAfterSteps() {
 	x.mu.Lock()
-	hasEndedEarly := x.undo || x.stop != ""
+	hasStopped := x.stop != ""
 	isLeftToResume := x.waits || x.broken != nil
+	x.mu.Unlock()
+	if isLeftToResume || x.isPaused() || x.gaveWay() {
+		return
+	}
+
+	needsCleanup := (x.undo || hasStopped) && x.begun() > 0
+	switch {
+	case needsCleanup && x.plan.AfterFailure != nil:
+		x.underLastStep(func(ctx context.Context, p actions.Progress) {
+			x.afterFailure = sanitize.Line(x.plan.AfterFailure(ctx, p))
+		})
+	case !needsCleanup && !hasStopped:
+		for _, test := range x.plan.LastTests {
+			x.underLastStep(test)
+		}
+	}
+}
+
+// underLastStep shows some work, and keeps its notes, under the last step that has begun.
+func (x *run) underLastStep(work func(context.Context, actions.Progress)) {
+	x.mu.Lock()
 	last := 0
 	for i, s := range x.rec.Steps {
 		if s.Started.After(x.rec.Steps[last].Started) {
@@ -176,16 +197,11 @@ func (x *run) callAfterFailure() {
 	}
 	x.mu.Unlock()
 
-	mayAct := x.begun() > 0 && !isLeftToResume && !x.isPaused() && !x.gaveWay()
-	if x.plan.AfterFailure == nil || !hasEndedEarly || !mayAct {
-		return
-	}
-
-	ctx, cancel := context.WithTimeout(x.ownershipOf(last).ctx, afterFailureLimit)
+	ctx, cancel := context.WithTimeout(x.ownershipOf(last).ctx, afterStepsLimit)
 	defer cancel()
 	p := &progress{run: x, index: last, unrecorded: true}
 	own := x.picture().Steps[last].Notes
-	x.afterFailure = sanitize.Line(x.plan.AfterFailure(ctx, p))
+	work(ctx, p)
 	p.close()
 
 	x.change(last, func(s *actions.StepRecord) { // a note replaces those before it

@@ -158,7 +158,7 @@ func (d *deployment) addSteps(env *actions.Env, s fleet.Service, p params, plan 
 		plan.Steps = append(plan.Steps, steps...)
 		plan.Sides = swap.Sides(*p.Swap)
 		plan.Restored = swap.Restored(*p.Swap)
-		p.Swap.StopFailedColour(plan, env, d.World, s)
+		p.Swap.AddEnding(plan, env, d.World, s)
 	} else {
 		candidate := swap.Params{Run: p.Run, From: p.Colour.Other(), To: p.Colour, Was: p.Was, Will: p.Release, Drain: s.Drain, Headless: p.Headless}
 		candidate.StopFailedRelease(plan, env, d.World, s)

@@ -23,12 +23,16 @@ const (
 
 // pageRotation requests the gate's page and "/" of the live site in turn. The zero value requests nothing.
 type pageRotation struct {
-	proxy *traffic.Proxy
-	pages []livePage // the next one first
+	get   PageGetter
+	proxy *traffic.Proxy // the one that get asks, or nil for a site's own
+	pages []livePage     // the next one first
 
 	own     sitecheck.Counts // the responses that it has got
 	refused int64            // the 4xx among them
 }
+
+// PageGetter requests a page of the live site, as a user would.
+type PageGetter func(ctx context.Context, path string) (sitecheck.Response, error)
 
 type livePage struct {
 	path      string
@@ -38,14 +42,18 @@ type livePage struct {
 
 // newPageRotation takes the status that "/" had before the deploy, or 0.
 func newPageRotation(proxy *traffic.Proxy, gatePath string, frontPage int) pageRotation {
-	r := pageRotation{proxy: proxy}
+	get := func(ctx context.Context, path string) (sitecheck.Response, error) { return proxy.Visit(ctx, "", path) }
+	return pageRotation{get: get, proxy: proxy, pages: listLivePages(gatePath, frontPage)}
+}
+
+func listLivePages(gatePath string, frontPage int) (pages []livePage) {
 	if gatePath != "/" {
-		r.pages = append(r.pages, livePage{path: gatePath})
+		pages = append(pages, livePage{path: gatePath})
 	}
 	if before := (sitecheck.Response{Status: frontPage}); before.IsSuccess() || frontPage == 0 || gatePath == "/" {
-		r.pages = append(r.pages, livePage{path: "/", hasWorked: before.IsSuccess()})
+		pages = append(pages, livePage{path: "/", hasWorked: before.IsSuccess()})
 	}
-	return r
+	return pages
 }
 
 // checkDomain ends the requests if they would reach another server.
@@ -114,9 +122,12 @@ func (r *pageRotation) request(ctx context.Context, page livePage) liveResponse 
 		WroteHeaders: func() { wasSent.Store(true) },
 	})
 
-	tally := traffic.OwnRequests([]*traffic.Proxy{r.proxy})
+	var tally *sitecheck.Tally
+	if r.proxy != nil {
+		tally = traffic.OwnRequests([]*traffic.Proxy{r.proxy})
+	}
 	before := tally.Counts()
-	got.Response, got.err = r.proxy.Visit(ctx, "", page.path)
+	got.Response, got.err = r.get(ctx, page.path)
 	got.wasSent = wasSent.Load()
 
 	r.own = r.own.Plus(tally.Counts().Minus(before))

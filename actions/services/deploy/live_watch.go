@@ -54,7 +54,7 @@ func findLiveSite(f *facts, front gate.FrontPage) (site *liveSite) {
 // stops or fails a step.
 type liveWatch struct {
 	env   *actions.Env
-	proxy *traffic.Proxy
+	proxy *traffic.Proxy // nil for a site with its own
 	live  fleet.Colour
 	site  liveSite
 	swap  *swap.Params // nil unless a new release will be compared with the live one
@@ -98,7 +98,20 @@ func WatchUntil(key string, env *actions.Env, world services.World, s fleet.Serv
 		return
 	}
 	at := max(0, slices.IndexFunc(proxies, (*traffic.Proxy).Asks))
-	w := newLiveWatch(env, s, proxies[at], live, liveSite{})
+	newLiveWatch(env, s, proxies[at], live, liveSite{}).addUntil(key, plan)
+}
+
+// WatchPagesUntil is WatchUntil for a site with its own proxy, which has no counts to read.
+func WatchPagesUntil(key string, env *actions.Env, s fleet.Service, get PageGetter, plan *actions.Plan) {
+	if env.Fleet.NoProbes {
+		return
+	}
+	w := &liveWatch{env: env, pages: pageRotation{get: get, pages: listLivePages(s.Gate.Path, 0)}}
+	w.meter.outage = verdict.Outage{Service: s.Name, Session: env.Actor.Session}
+	w.addUntil(key, plan)
+}
+
+func (w *liveWatch) addUntil(key string, plan *actions.Plan) {
 	AddTidy(plan, w.stop)
 
 	isClosed := false
@@ -255,6 +268,9 @@ func (w *liveWatch) run(ctx context.Context) {
 
 // readProxy returns nil if the proxy cannot be read.
 func (w *liveWatch) readProxy(ctx context.Context) *traffic.Facts {
+	if w.proxy == nil {
+		return nil
+	}
 	facts, _ := w.proxy.Read(ctx).Facts.(*traffic.Facts)
 	return facts
 }

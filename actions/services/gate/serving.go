@@ -78,6 +78,14 @@ func (r Result) HomeFails() bool { return fails(r.Home) }
 // Serves reports whether the release has passed. Without a Fault, false means that no request has reached it.
 func (r Result) Serves() bool { return r.Gate != 0 && r.Fault() == "" }
 
+// DescribeUnreached returns the verdict's sentence on a release that no request has reached, or "".
+func (r Result) DescribeUnreached(release string) string {
+	if r.Serves() || r.Fault() != "" {
+		return ""
+	}
+	return fmt.Sprintf("Not checked whether %s serves users: no request from here gets an answer.", release)
+}
+
 // Fault says how the release fails its users, or returns "". No answer proves nothing by itself: the way there may be at fault.
 func (r Result) Fault() string { return cmp.Or(r.serverError(), r.otherFault()) }
 

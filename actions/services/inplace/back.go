@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/containers/carryover"
 	"ringside/actions/reading/record"
 	"ringside/actions/running/verdict"
 	"ringside/actions/services"
@@ -37,6 +36,7 @@ type wayBack struct {
 	hasGoneBack bool   // or has tried to
 	restored    string // where users are after that
 	fault       string // how the old release fails them
+	unreached   string // the sentence that says so, if its last test has got no answer
 
 	// What an attempt has found or done before it lost its connection.
 	hadUsers, hasRestored bool
@@ -134,6 +134,9 @@ func (b *wayBack) goBack(ctx context.Context, pr actions.Progress) error {
 	if err != nil && network.WasLost(ctx) { // which says nothing about that release
 		return err
 	}
+	if b.unreached != "" && b.newServes { // the same requests have reached the new release
+		b.fault = "GET " + b.service.Gate.Path + " gets no answer"
+	}
 	if oldFails := err != nil || b.fault != ""; oldFails && b.newServes {
 		if b.bringUp(ctx, pr, launch{launcher: b.launcher, release: b.plan.Will.Run, colour: b.plan.To}) == nil {
 			return b.stay(ctx, pr, cmp.Or(err, errors.New(b.fault)), change)
@@ -154,6 +157,10 @@ func (b *wayBack) goBack(ctx context.Context, pr actions.Progress) error {
 	if _, running, _ := now.listJobs(); running != nil && saved == "" {
 		b.restored = "Ringside stopped " + human.Few(running, 3) + " before it finished, so the data may be partly changed. " + b.restored
 	}
+	if b.fault == "" && b.unreached != "" {
+		b.restored += " " + b.unreached
+		b.finisher.keepsLastGood = true
+	}
 	pr.Detail("%s", b.restored)
 	if b.fault != "" {
 		return b.recordFault(ctx)
@@ -164,10 +171,13 @@ func (b *wayBack) goBack(ctx context.Context, pr actions.Progress) error {
 // reopenAndTest sets fault if the old release starts, but does not serve users.
 func (b *wayBack) reopenAndTest(ctx context.Context, pr actions.Progress, now state) error {
 	b.fault = ""
+	b.unreached = ""
 	if err := b.reopenOldRelease(ctx, pr, now.layoutOf(b.plan.Was.Run)); err != nil || b.plan.Was.Run == "" {
 		return err
 	}
-	b.fault = launch{launcher: b.launcher, release: b.plan.Was.Run, colour: b.plan.From}.findFault(ctx, now)
+	found := launch{launcher: b.launcher, release: b.plan.Was.Run, colour: b.plan.From}.testOpened(ctx, now)
+	b.fault = found.Fault()
+	b.unreached = found.DescribeUnreached(b.plan.oldName())
 	return nil
 }
 
@@ -198,55 +208,6 @@ func (b *wayBack) stay(ctx context.Context, pr actions.Progress, why error, chan
 	finisher := *b.finisher
 	finisher.isStandIn = true // no watch has passed, so a part that has exited is no job
 	return errors.Join(err, finisher.conclude(ctx, pr, b.plan.Will.Run, record.Finished))
-}
-
-// reportUsers tells the verdict of a run that has ended early what its users get.
-func (b *wayBack) reportUsers(ctx context.Context, pr actions.Progress) string {
-	switch {
-	case b.fault != "":
-		pr.Note(verdict.NoteUsersFail(b.service.Name, b.plan.oldName(), b.fault))
-	case !b.hasGoneBack:
-		b.reportOpenRelease(ctx, pr)
-	}
-	return ""
-}
-
-// reportOpenRelease is for a person's rollback that has failed after it opened its release, and for a run that an
-// earlier execution has left with a fault.
-func (b *wayBack) reportOpenRelease(ctx context.Context, pr actions.Progress) {
-	now, err := b.read(ctx)
-	c := now.Change
-	isOpenRollback := b.plan.isRollback() && c.Phase == record.Opened
-	if err != nil || c.Run != b.plan.Run || (!isOpenRollback && c.Fault == "") {
-		return
-	}
-
-	run, colour, name := b.plan.Was.Run, b.plan.From, b.plan.oldName()
-	if isOpenRollback {
-		run, colour, name = b.plan.Will.Run, b.plan.To, b.plan.newName()
-	}
-	release := b.asUsersGetIt(colour)
-	release.HomeWorked = b.plan.homeWorkedIn(now, run)
-	if b.fault = b.plan.servingTest(b.service).Test(ctx, release).Fault(); b.fault == "" {
-		return
-	}
-
-	pr.Note(verdict.NoteUsersFail(b.service.Name, name, b.fault))
-	if c.Fault != "" {
-		return
-	}
-	if err := b.recordFault(ctx); err != nil {
-		pr.Log("warning: cannot record that the site does not work: %v", err)
-	}
-}
-
-// describeDeadEnd is for a failed rollback from a release that users have never had, and must not get now.
-func (b *wayBack) describeDeadEnd() error {
-	err := fmt.Errorf("the site stays down, since %s has never been live", b.plan.oldName())
-	if b.plan.Restore != "" {
-		return err
-	}
-	return b.adviseWithData(fmt.Errorf("%w. Only %s can reopen it", err, b.plan.newName()))
 }
 
 func (b *wayBack) requireOldImages(ctx context.Context, now state) error {
@@ -296,101 +257,6 @@ func (b *wayBack) stopNewRelease(ctx context.Context, pr actions.Progress, now s
 	return b.journal.amend(ctx, beginReturn)
 }
 
-// reopenOldRelease gives users what they had. A first release stays stopped, with its logs.
-func (b *wayBack) reopenOldRelease(ctx context.Context, pr actions.Progress, old *record.Layout) error {
-	switch {
-	case old != nil:
-		return b.bringUp(ctx, pr, launch{launcher: b.launcher, release: b.plan.Was.Run, colour: b.plan.From})
-	case len(b.plan.Colours) > 0:
-		return b.restartColour(ctx, pr)
-	}
-	return nil
-}
-
-func (b *wayBack) bringUp(ctx context.Context, pr actions.Progress, l launch) error {
-	l.visitor.needsOnlyPages = true
-	now, release, err := b.store.loadRelease(ctx, l.release)
-	if err != nil {
-		return err
-	}
-	if err := b.stopFor(ctx, release.Layout); err != nil {
-		return err
-	}
-
-	now.colours = nil // their copies have moved already
-	if err := b.shipper.placeFiles(ctx, pr, now, release); err != nil {
-		return err
-	}
-
-	if err := l.start(ctx, pr); err != nil {
-		return err
-	}
-	if err := l.test(ctx, pr); err != nil {
-		return err
-	}
-	return l.open(ctx, pr)
-}
-
-// restartColour goes back to blue-green's containers. The long-lived parts stay as Compose has made them.
-func (b *wayBack) restartColour(ctx context.Context, pr actions.Progress) error {
-	now, release, err := b.store.loadRelease(ctx, b.plan.Will.Run)
-	if err == nil {
-		err = b.journal.admitUsers(ctx, "")
-	}
-	if err != nil {
-		return err
-	}
-
-	for _, c := range now.members {
-		isLongLived := now.predecessorOf(b.service, c.Service, b.plan.Was.Run).Service == c.Service
-		if !isLongLived {
-			err = errors.Join(err, carryover.Remove(ctx, pr, b.engine, c.ID, false, false))
-		} else if m := release.Layout.Member(c.Service); m.Name != "" && !m.Job {
-			err = errors.Join(err, b.engine.Start(ctx, c.ID))
-		}
-	}
-	for id, policy := range b.plan.Colours {
-		err = errors.Join(err, b.engine.Start(ctx, id), services.SetPolicy(ctx, b.engine, fleet.Target{ID: id}, policy))
-	}
-
-	old := launch{launcher: b.launcher, release: b.plan.Was.Run, colour: b.plan.From}
-	old.visitor.needsOnlyPages = true
-	if err = errors.Join(err, old.restorePolicies(ctx, release.doc)); err == nil {
-		err = old.test(ctx, pr)
-	}
-	return errors.Join(err, b.switchProxies(ctx, b.plan.From, nil)) // also after a failed test: the other port has nothing
-}
-
-func (b *wayBack) describeReturn(change record.Change, hasStarted, restored bool) string {
-	if b.plan.Was.Run == "" {
-		return "There is no previous release, so the site is down. The stopped containers have their logs."
-	}
-
-	text := fmt.Sprintf("Users are on %s, after %s of downtime.", b.plan.oldName(), human.Span(b.earlierDowntime+time.Since(change.Since)))
-	if b.fault != "" {
-		text = fmt.Sprintf("Users are on %s, but the site does not work: %s.", b.plan.oldName(), b.fault)
-	}
-	withData := advice.Action(rollbackID, b.service.Target()).WithFlag(withDataArg.Name)
-	switch {
-	case b.fault != "" && change.LastGood != "":
-		return fmt.Sprintf("%s To restore the data from before the first failure, run: %s", text, withData)
-	case restored:
-		return text + " Its data is back in its previous state, without anything that `docker exec` has written meanwhile."
-	case !hasStarted, change.Saved == "", b.plan.isRollback():
-		return text
-	}
-
-	what := "it"
-	if change.Unsaved != nil {
-		what = "all but " + human.Few(change.Unsaved, 3)
-	}
-	why := ""
-	if change.Withheld != "" {
-		why = ", since " + change.Withheld
-	}
-	return fmt.Sprintf("%s The data stays as %s left it%s; to put %s back, run: %s", text, b.plan.newName(), why, what, withData)
-}
-
 // abandon is goBack before a further release, which an old one that does not start must not hold up.
 // downSince is zero if the site is open again.
 func (b *wayBack) abandon(ctx context.Context, pr actions.Progress, now state) (downSince time.Time, _ error) {
@@ -424,6 +290,7 @@ func (b *wayBack) abandon(ctx context.Context, pr actions.Progress, now state) (
 			return downSince, err
 		}
 	}
+	b.finisher.keepsLastGood = b.unreached != ""
 	return downSince, b.finisher.conclude(ctx, pr, b.plan.Was.Run, record.Returned)
 }
 

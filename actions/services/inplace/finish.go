@@ -32,19 +32,24 @@ type finisher struct {
 
 	isStandIn bool // it only ends the change of a run that has died
 	homeWorks bool // see describeFrontPage
+
+	keepsLastGood bool // no request has shown that the release of a way back can use the data
 }
 
 func (f *finisher) finish(ctx context.Context, pr actions.Progress) error {
-	now, _ := f.read(ctx) // conclude reports a failure
-	if f.plan.isRollback() && !f.isStandIn {
-		if err := f.checkReturnServes(ctx, now); err != nil {
-			return err
-		}
+	now, err := f.read(ctx)
+	if err != nil {
+		return err
 	}
 
 	var verdict []string
+	if f.plan.isRollback() && !f.isStandIn {
+		if verdict, err = f.checkReturnServes(ctx, now); err != nil {
+			return err
+		}
+	}
 	if !f.isStandIn { // a further release may replace those parts
-		verdict = describeRestarting(f.service, now.members)
+		verdict = append(verdict, describeRestarting(f.service, now.members)...)
 	}
 	verdict = append(verdict, f.describeFrontPage(ctx)...)
 	verdict = append(verdict, f.describeBrokenRoutes(ctx)...)
@@ -61,20 +66,25 @@ func (f *finisher) finish(ctx context.Context, pr actions.Progress) error {
 }
 
 // checkReturnServes keeps a rollback unfinished if its release fails, so that the copy for --with-data stays.
-func (f *finisher) checkReturnServes(ctx context.Context, now state) error {
+func (f *finisher) checkReturnServes(ctx context.Context, now state) (verdict []string, _ error) {
 	release := f.asUsersGetIt(f.plan.To)
 	release.HomeWorked = f.plan.homeWorkedIn(now, f.plan.Will.Run)
 	release.Proxies = nil // the watch has had their counts
 
-	fault := f.plan.servingTest(f.service).Test(ctx, release).Fault()
-	if fault == "" {
-		return nil
+	found := f.plan.servingTest(f.service).Test(ctx, release)
+	if found.Serves() {
+		return nil, nil
 	}
-	err := fmt.Errorf("users are back on %s, but it fails: %s", f.plan.newName(), fault)
+	if line := found.DescribeUnreached(f.plan.newName()); line != "" {
+		f.keepsLastGood = true
+		return []string{line}, nil
+	}
+
+	err := fmt.Errorf("users are back on %s, but it fails: %s", f.plan.newName(), found.Fault())
 	if f.plan.Restore == "" {
 		err = f.adviseWithData(err)
 	}
-	return actions.NothingDone(actions.Stale(err))
+	return nil, actions.NothingDone(actions.Stale(err))
 }
 
 // describeRestarting names the parts that the engine keeps starting again. One that exits with 0
@@ -103,7 +113,7 @@ func (f *finisher) conclude(ctx context.Context, pr actions.Progress, live strin
 			f.markLive(h, now, live)
 			f.forgetOld(h, live)
 		}
-		if h.Change.Fault == "" {
+		if h.Change.Fault == "" && !f.keepsLastGood {
 			h.Change.LastGood = ""
 		}
 		if end == record.Finished {

@@ -7,6 +7,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/reading/record"
+	"ringside/actions/running/verdict"
 	"ringside/actions/services"
 	"ringside/actions/services/gate"
 	"ringside/backends/docker"
@@ -59,12 +60,22 @@ func (srv server) asUsersGetIt(colour fleet.Colour) gate.Release {
 
 func hasJustStarted(context.Context) bool { return true }
 
-// findFault says how a release fails the users to whom it has just been opened, or returns "".
-func (l launch) findFault(ctx context.Context, now state) string {
+// testOpened tests a release that has just been opened to users.
+func (l launch) testOpened(ctx context.Context, now state) gate.Result {
 	release := l.asUsersGetIt(l.colour)
 	release.HomeWorked = l.plan.homeWorkedIn(now, l.release)
 	release.IsStarting = l.answers
-	return l.plan.servingTest(l.service).Await(ctx, release).Fault()
+	return l.plan.servingTest(l.service).Await(ctx, release)
+}
+
+// testLast tells the verdict if users get errors at the end of a run, as after a hook that has broken the site.
+func (r *run) testLast(ctx context.Context, pr actions.Progress) {
+	release := r.asUsersGetIt(r.plan.To)
+	release.HomeWorked = r.plan.Live.HomeWorks() && !actions.IsOverridden(ctx)
+	release.Proxies = nil // the watch has had their counts
+	if fault := r.plan.servingTest(r.service).Test(ctx, release).Fault(); fault != "" {
+		pr.Note(verdict.NoteUsersFail(r.service.Name, r.plan.newName(), fault))
+	}
 }
 
 // liveServes tests the release that a run is about to close.

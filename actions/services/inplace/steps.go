@@ -76,6 +76,13 @@ func (r *run) buildPlan(env *actions.Env) (*actions.Plan, error) {
 	}
 	plan.Recoveries = map[string]actions.Recovery{together: r.wayBack.recoverFromFailure}
 	plan.AddAfterFailure(r.wayBack.reportUsers)
+	plan.LastTests = append(plan.LastTests, func(ctx context.Context, pr actions.Progress) {
+		if plan.Undo {
+			r.wayBack.reportUsers(ctx, pr)
+		} else if r.plan.movesUsers() {
+			r.testLast(ctx, pr)
+		}
+	})
 
 	m := services.NewMove(r.plan.Service, r.plan.Was, r.plan.Will)
 	m.InPlace = true
@@ -86,13 +93,22 @@ func (r *run) buildPlan(env *actions.Env) (*actions.Plan, error) {
 		plan.Moves = nil
 	}
 	if r.plan.Kind == deployID && r.plan.Was.Run != "" && r.plan.Unfinished == nil {
-		deploy.WatchUntil(stepClose, env, r.world, r.service, r.plan.From, plan)
+		r.watchLiveSite(env, plan)
 	}
 	runsJobs := r.plan.movesUsers() && !r.plan.isRollback() && !r.plan.SkipJobs
 	if runsJobs {
 		plan.Outcome = strings.TrimSpace(plan.Outcome + " " + describeJobs(r.plan.Layout))
 	}
 	return plan, nil
+}
+
+// watchLiveSite watches the live release until the site is closed.
+func (r *run) watchLiveSite(env *actions.Env, plan *actions.Plan) {
+	if r.service.OwnProxy.Part != "" {
+		deploy.WatchPagesUntil(stepClose, env, r.service, r.visitOwnProxy, plan)
+	} else {
+		deploy.WatchUntil(stepClose, env, r.world, r.service, r.plan.From, plan)
+	}
 }
 
 // listSteps gives each step a stage of its own. setups are those that set up the proxies.

@@ -84,9 +84,10 @@ func (p Params) findProxyToOldColour(ctx context.Context, w services.World, s fl
 	return ""
 }
 
-// StopFailedColour makes a plan with stop_old end with one running colour, also if its users never move or go back.
-// Without stop_old, it is StopFailedRelease.
-func (p Params) StopFailedColour(plan *actions.Plan, env *actions.Env, w services.World, s fleet.Service) {
+// AddEnding gives a plan that moves users its last test. With stop_old, the plan then ends with one running
+// colour, also if its users never move or go back. Without, see StopFailedRelease.
+func (p Params) AddEnding(plan *actions.Plan, env *actions.Env, w services.World, s fleet.Service) {
+	p.addLastTest(plan, w, s)
 	switch {
 	case s.StopOld:
 		p.stopNewColourIf(plan, w, s, func(context.Context) bool { return true })

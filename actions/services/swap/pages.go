@@ -101,10 +101,28 @@ func (r pageReader) release(c fleet.Colour) gate.Release {
 
 // isStarting reports whether a web container of a colour has started within the time that the gate allows.
 func (r pageReader) isStarting(ctx context.Context, c fleet.Colour) bool {
-	isYoung := func(web *docker.Container) bool {
-		return web.State == docker.Running && (web.Health == docker.Starting || time.Since(web.Started) < r.service.Gate.Within)
+	ctx, cancel := bound.Silence(ctx, livestate.AnswerLimit)
+	defer cancel()
+
+	for _, name := range r.service.EnginesOf(c) {
+		webs, _ := services.WebContainers(ctx, r.world, name, r.service.Name, c)
+		for _, web := range webs {
+			if web.State == docker.Running && (web.Health == docker.Starting || r.readUptime(ctx, name, web) < r.service.Gate.Within) {
+				return true
+			}
+		}
 	}
-	return slices.ContainsFunc(r.listWeb(ctx, c), isYoung)
+	return false
+}
+
+// readUptime goes by the engine's clock, which this machine's may differ from.
+func (r pageReader) readUptime(ctx context.Context, engine string, c *docker.Container) time.Duration {
+	if e, isConfigured := r.world.Engine(engine); isConfigured {
+		if now, err := e.Now(ctx); err == nil {
+			return now.Sub(c.Started)
+		}
+	}
+	return time.Since(c.Started)
 }
 
 // listWeb returns a colour's web containers on the engines that answer.

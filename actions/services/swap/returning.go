@@ -131,8 +131,28 @@ func (p Params) reportUsers(ctx context.Context, pr actions.Progress, w services
 		return fmt.Sprintf("The site does not work on %s: %s.", labelled(live[0], release), fault)
 	case result.HomeFails():
 		return describeHomeFailure(s, result.Home)
-	case !result.Serves():
-		return fmt.Sprintf("Not checked whether %s serves users: no request from here gets an answer.", live[0])
 	}
-	return ""
+	return result.DescribeUnreached(string(live[0]))
+}
+
+// addLastTest tests the new release once more, since stopping the old one or a hook may have broken it.
+// A rollback has a step for that.
+func (p Params) addLastTest(plan *actions.Plan, w services.World, s fleet.Service) {
+	if p.Headless {
+		return
+	}
+	plan.LastTests = append(plan.LastTests, func(ctx context.Context, pr actions.Progress) {
+		if plan.Undo {
+			p.reportUsers(ctx, pr, w, s)
+			return
+		}
+		if p.Back || len(p.Ways) == 0 {
+			return
+		}
+		test := p
+		test.SkipsHome = p.SkipsHome || actions.IsOverridden(ctx)
+		if fault := test.testAsUser(ctx, w, s, p.To, nil).Fault(); fault != "" { // the watch has had the counts
+			pr.Note(verdict.NoteUsersFail(s.Name, p.Will.Name(), fault))
+		}
+	})
 }

@@ -524,7 +524,7 @@ func (a *way) plan(env *actions.Env, s fleet.Service, p Params) (*actions.Plan, 
 	plan := &actions.Plan{ID: p.Run, Kind: a.id, Urgent: p.Back, Sides: Sides(p), Restored: Restored(p), Params: raw, Targets: []fleet.Target{s.Target()}, Parallel: max(1, len(p.Silent)), Steps: more,
 		Title: fmt.Sprintf("%s %s from %s to %s", a.verb, s.Name, labelled(p.From, p.Was), labelled(p.To, p.Will)),
 		Mutex: mutex, Compare: &actions.Comparing{}}
-	p.StopFailedColour(plan, env, a.World, s)
+	p.AddEnding(plan, env, a.World, s)
 	services.Outline(plan, p.Move())
 	return plan, nil
 }

@@ -30,6 +30,7 @@ const (
 	logLimit      = 15 * time.Second // time for an access log to catch up at the end
 	logLimitBack  = 2 * time.Second  // the same in a rollback, which does not move users again
 	loginPatience = 20 * time.Second // for a proxy behind an sshd that restarts
+	watchSlack    = 2 * time.Minute  // beyond its own length, for those waits and the tests at its end
 	patience      = 3                // consecutive failed checks or probes needed to fail the watch
 )
 
@@ -40,7 +41,7 @@ var errUnchecked = errors.New(unchecked)
 // step watches the new colour under live traffic. It is grouped with the switches, so they
 // are undone if it fails.
 func (v *verifying) step() actions.Step {
-	st := services.Check(actions.Step{Target: v.s.Target(), Key: services.StepWatch, Name: fmt.Sprintf("watch %s for %s", v.p.To, human.Span(v.p.Verify)), Timeout: v.p.Verify + time.Minute + v.restartLimit()}, v.watch)
+	st := services.Check(actions.Step{Target: v.s.Target(), Key: services.StepWatch, Name: fmt.Sprintf("watch %s for %s", v.p.To, human.Span(v.p.Verify)), Timeout: v.p.Verify + watchSlack + v.restartLimit()}, v.watch)
 	if st.Together = together; len(v.p.Blind) > 0 {
 		st.Name += " (" + unchecked + ")"
 		st.Unchecked = "users' errors at " + strings.Join(v.p.Blind, " and ")
@@ -74,6 +75,8 @@ func (v *verifying) testReturn(ctx context.Context, pr actions.Progress) error {
 	}
 	if result.HomeFails() {
 		pr.Note(actions.Notes{actions.NoteVerdict: {describeHomeFailure(v.s, result.Home)}})
+	} else if line := result.DescribeUnreached(string(v.p.To)); line != "" {
+		pr.Note(actions.Notes{actions.NoteVerdict: {line}})
 	}
 	return nil
 }
@@ -121,6 +124,17 @@ func (v *verifying) watch(ctx context.Context, pr actions.Progress) error {
 		}
 	}
 
+	limit := v.p.Verify + watchSlack
+	limited, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	err := v.watchUsers(limited, pr)
+	if err != nil && limited.Err() != nil && ctx.Err() == nil {
+		return v.blame(ctx, services.Inconclusive(fmt.Errorf("cannot watch the release: its checks have not ended within %s", human.Span(limit))))
+	}
+	return err
+}
+
+func (v *verifying) watchUsers(ctx context.Context, pr actions.Progress) error {
 	v.meters, v.restarts = map[string]*meter{}, map[string]int{}
 	v.unreached = map[string]error{}
 	v.roles = map[string]*docker.Container{}
