@@ -146,7 +146,7 @@ func (p Params) addLastTest(plan *actions.Plan, w services.World, s fleet.Servic
 			p.reportUsers(ctx, pr, w, s)
 			return
 		}
-		if p.Back || len(p.Ways) == 0 {
+		if p.Back || !slices.ContainsFunc(w.Proxies(s.Name), (*traffic.Proxy).Asks) {
 			return
 		}
 		test := p
