@@ -61,7 +61,7 @@ var flagShapes = sync.OnceValue(func() (shapes []shape) {
 })
 
 // secretStems spares most lines the patterns below.
-var secretStems = []string{"pass", "pw", "secret", "token", "key", "cred", "auth", "salt", "bearer"}
+var secretStems = []string{"pass", "pw", "secret", "token", "key", "cred", "auth", "salt", "bearer", "sig"}
 
 var (
 	keyLine     = lazyregexp.New(`[A-Za-z0-9+/=]{20,}`)

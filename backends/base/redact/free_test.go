@@ -79,3 +79,17 @@ func TestCodeThatReadsASecretIsNoSecret(t *testing.T) {
 		}
 	}
 }
+
+func TestSwiftsTokensAndEncodedSignaturesAreMasked(t *testing.T) {
+	for text, want := range map[string]string{
+		"curl AUTH_tk18c2837fe... 3000 tx424f74b54a1948c09f3c9-006b41246f": "curl AUTH_tk********... 3000 tx424f74b54a1948c09f3c9-006b41246f",
+		"GET /v1/AUTH_shop/a%3Ftemp_url_sig%3Dda39a3ee5e%26x%3D1 HTTP/1.0": "GET /v1/AUTH_shop/a%3Ftemp_url_sig%3D********%26x%3D1 HTTP/1.0",
+		"/a%253FX-Amz-Signature%253Dab%252Bcd%2526x":                       "/a%253FX-Amz-Signature%253D********%2526x",
+		"/a?temp_url_sig=da39a3ee5e&x=1":                                   "/a?temp_url_sig=********&x=1",
+		"GET /v1/AUTH_tkachenko/design%3Dblue 100%":                        "GET /v1/AUTH_tkachenko/design%3Dblue 100%",
+	} {
+		if Free(text) != want || Text(text) != want {
+			t.Errorf("got %s and %s, want %s", Free(text), Text(text), want)
+		}
+	}
+}

@@ -30,6 +30,9 @@ var sureShapes = []shape{
 	{"eyJ", lazyregexp.New(`\beyJ[\w-]{8,}\.[\w-]{8,}(?:\.[\w-]*)*`)}, // JSON Web Token (RFC 7519)
 	{"-----BEGIN", lazyregexp.New(`(?s)-----BEGIN [A-Z ]*PRIVATE KEY.*?(?:-----END [A-Z ]*-----|$)`)},
 	{"_", lazyregexp.New(`\b(?:gh[pousr]_|github_pat_|[sr]k_live_|whsec_|dckr_pat_)\w{16,}`)},
+	{"_tk", lazyregexp.New(`\b[A-Z][A-Za-z0-9]*_tk([0-9a-f]{8,})`)}, // Swift's token, or the start of it that proxies log
+	// A query that was percent-encoded once or twice, as in Swift's logs: %3Ftemp_url_sig%3Dda39a3%26.
+	{"%", lazyregexp.New(`(?i)(?:sig|signature|token|password|secret)%(?:25)*3D((?:[\w.~-]|%(?:25)*(?:2B|2F|3A|3D))+)`)},
 	// The quotes may be escaped for a shell. A $VARIABLE is not the password itself.
 	{"'", lazyregexp.New(sqlPassword + `[\\'"]*'((?:[^\s;'"\\$]|\$[^A-Z_({'])(?:[^']|'')*)'`)},
 	{`"`, lazyregexp.New(sqlPassword + `\\?"([^\s;'"\\$][^"\\]*)\\?"`)},
