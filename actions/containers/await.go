@@ -24,7 +24,7 @@ func (c condition) String() string {
 }
 
 func completed(c *docker.Container) bool {
-	return c != nil && c.State == docker.Exited && c.ExitCode == 0
+	return c != nil && c.Meets(docker.WhenCompleted)
 }
 
 // await returns once all conditions are met, or one cannot be.
