@@ -113,6 +113,8 @@ func (a *apache) apply(directive string, args []string) {
 		}
 	case "customlog", "transferlog":
 		a.logs = append(a.logs, args[0])
+	case "errorlog":
+		a.errorLogs = append(a.errorLogs, args[0])
 	case "<proxy":
 		a.balancer = path.Base(strings.TrimSuffix(args[0], ">"))
 	case "balancermember":

@@ -9,12 +9,13 @@ import (
 // usualLogs are those that a configuration need not name.
 var usualLogs = map[string][]string{"nginx": {"/var/log/nginx/access.log"}, "haproxy": {"/var/log/haproxy.log"}}
 
-func (c *config) findLogs() (files []string) {
+// findFiles returns the paths of those logs that are files on the host.
+func (c *config) findFiles(logs []string) (files []string) {
 	if c.Container != "" {
 		return nil
 	}
 
-	for _, file := range append(c.logs, usualLogs[c.Program]...) {
+	for _, file := range logs {
 		file = strings.Replace(file, "${APACHE_LOG_DIR}", "/var/log/apache2", 1)
 		if name, isRelative := strings.CutPrefix(file, "logs/"); isRelative {
 			file = path.Join("/var/log", c.Program, name)

@@ -90,6 +90,8 @@ func (n *nginx) apply(directive string, args []string) {
 		}
 	case directive == "access_log":
 		n.logs = append(n.logs, args[0])
+	case directive == "error_log":
+		n.errorLogs = append(n.errorLogs, args[0])
 	case strings.HasSuffix(directive, "_pass"):
 		n.notePass(args[0])
 	case directive == "set" && len(args) > 1: // a pass may use the variable

@@ -61,6 +61,8 @@ type Setup struct {
 	Sites []sitecheck.Site
 	Logs  []string // where its access logs may be; none for a container
 
+	ErrorLogs []string // likewise
+
 	Routes  []Route // none for Traefik, and for Caddy's JSON
 	Pools   []Pool
 	Sockets []string // where HAProxy reports on its pools
@@ -78,7 +80,8 @@ func (s Server) ReadSetup(ctx context.Context) (Setup, error) {
 	sites, err := c.findSites()
 	return Setup{
 		Sites:         sites,
-		Logs:          c.findLogs(),
+		Logs:          c.findFiles(append(c.logs, usualLogs[c.Program]...)),
+		ErrorLogs:     c.findFiles(c.errorLogs),
 		Routes:        c.listRoutes(),
 		Pools:         c.pools,
 		Sockets:       c.sockets,
@@ -127,11 +130,11 @@ type config struct {
 	err      error // the first
 
 	// What the reader has found besides sites.
-	routes        []Route
-	pools         []Pool
-	passes        []Pass
-	serverOptions map[string]Member
-	logs, sockets []string
+	routes                   []Route
+	pools                    []Pool
+	passes                   []Pass
+	serverOptions            map[string]Member
+	logs, errorLogs, sockets []string
 }
 
 // read returns the files that match a pattern, which may be relative to dir.

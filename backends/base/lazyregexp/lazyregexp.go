@@ -86,6 +86,10 @@ func (r *Regexp) Split(s string, n int) []string {
 	return r.compiled().Split(s, n)
 }
 
+func (r *Regexp) SubexpIndex(name string) int {
+	return r.compiled().SubexpIndex(name)
+}
+
 func (r *Regexp) String() string {
 	return r.compiled().String()
 }
