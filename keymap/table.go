@@ -113,6 +113,7 @@ const (
 	Palette   ID = "palette"
 	Refresh   ID = "refresh"
 	Redraw    ID = "redraw"
+	Zoom      ID = "zoom"
 	Suspend   ID = "suspend"
 	Acts      ID = "acts"
 	NextPage  ID = "page.next"
@@ -273,6 +274,7 @@ var Table = []Binding{
 	{GoTo("runs"), Global, []string{"7"}, "runs", "go to the run history", 0},
 	{Palette, Global, []string{":", "ctrl+p"}, "go to", "run a command, or find anything by name", 80},
 	{Help, Global, []string{"?"}, "help", "show the keys for this screen", 0},
+	{Zoom, Global, []string{"+"}, "zoom", "give the preview the whole screen", 0},
 	{Hold, Global, []string{"="}, "hold", "put the selection on hold", 0},
 	{ShowHistory, Global, []string{"<"}, "history", "show what happened to the selection", 0},
 	{Refresh, Global, []string{"r"}, "refresh", "refresh everything now", 0},
@@ -475,6 +477,7 @@ var Table = []Binding{
 	{Open, Home, []string{"enter"}, "open", "open the selected item", 10},
 	{NextPane, Home, []string{"tab"}, "pane", "go to the next pane", 75},
 	{Filter, Home, []string{"/", "&"}, "filter", "filter all panes: words, ~fuzzy, !not", 76},
+	{Zoom, Home, []string{"+"}, "zoom", "give this pane the whole screen", 74},
 	{PrevPane, Home, []string{"shift+tab"}, "", "go to the previous pane", 0},
 	{Copy, Home, []string{"c"}, "copy", "copy the selected name", 0},
 

@@ -20,10 +20,11 @@ import (
 type Screen struct {
 	screen.Defaults
 
-	theme *kit.Theme
-	snap  screen.Snapshot
-	w, h  int
-	list  *lists.List[*Screen, *Item]
+	theme    *kit.Theme
+	previews *screen.Previews
+	snap     screen.Snapshot
+	w, h     int
+	list     *lists.List[*Screen, *Item]
 }
 
 var _ screen.Screen = (*Screen)(nil)
@@ -164,6 +165,7 @@ func (s *Screen) Resize(w, h int) {
 }
 
 func (s *Screen) Restyle(l screen.Look) {
+	s.previews = l.Previews
 	s.theme = l.Theme
 	s.list.Restyle(l.Theme, l.GlyphCursor)
 }

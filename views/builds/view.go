@@ -51,7 +51,10 @@ func (s *Screen) View() string {
 	if !ok {
 		return lists.EmptyPage(s.theme, noBuilds, s.w, s.h)
 	}
-	p := lists.Page{Theme: s.theme, Width: s.w, Names: 9, Lines: kit.Lines(s.list.ViewBelow(), s.w, s.rows())}
+	p := lists.Page{Theme: s.theme, Width: s.w, Names: 9}
+	if !s.previews.IsZoomed() {
+		p.Lines = kit.Lines(s.list.ViewBelow(), s.w, s.rows())
+	}
 	p.Head(it.Build + ": " + cmp.Or(it.Spec.Packer, it.Spec.Dockerfile, it.Spec.Compose))
 	if _, e := build.Latest(s.snap.State); e.Err != nil {
 		p.Dim("Cannot read its records: " + fleet.Short(e.Err))

@@ -37,11 +37,12 @@ type Screen struct {
 	set      *plans.Set
 	readOnly bool
 
-	theme  *kit.Theme
-	marker bool
-	snap   screen.Snapshot
-	basis  []any // the inputs used to compute the rows
-	w, h   int
+	theme    *kit.Theme
+	previews *screen.Previews
+	marker   bool
+	snap     screen.Snapshot
+	basis    []any // the inputs used to compute the rows
+	w, h     int
 
 	focus   focus
 	changes *lists.List[*Screen, *row]
@@ -256,6 +257,7 @@ func (s *Screen) Resize(w, h int) {
 }
 
 func (s *Screen) Restyle(l screen.Look) {
+	s.previews = l.Previews
 	s.theme, s.marker = l.Theme, l.GlyphCursor
 	s.changes.Restyle(l.Theme, l.GlyphCursor)
 	s.groups.Restyle(l.Theme, l.GlyphCursor)

@@ -76,20 +76,22 @@ func (s *Screen) heights() (changes, groups int) {
 	return 1 + max(1, min(len(s.changes.All()), s.h/5)), 1 + max(1, min(len(s.groups.All()), s.h/4))
 }
 
+func (s *Screen) showsOnlyDiff() bool { return s.focus == onDiff || s.previews.IsZoomed() }
+
 // layOut sizes the parts of the page and fills the diff.
 func (s *Screen) layOut() {
 	changes, groups := s.heights()
 	s.changes.Resize(s.w, changes+1) // both are drawn without their status line
 	s.groups.Resize(s.w, groups+1)
-	if s.diff.Resize(max(0, s.w-1), max(0, s.h-changes-groups-2)); s.focus == onDiff {
+	if s.diff.Resize(max(0, s.w-1), max(0, s.h-changes-groups-2)); s.showsOnlyDiff() {
 		s.diff.Resize(max(0, s.w-1), max(0, s.h-1))
 	}
 	var lines []string
 	if g, ok := s.groups.Current(); ok {
-		if s.focus == onDiff && kit.Width(g.names) > s.w-20 { // the names may be truncated in the title
+		if s.showsOnlyDiff() && kit.Width(g.names) > s.w-20 { // the names may be truncated in the title
 			lines = append(lines, g.names)
 		}
-		if s.focus == onDiff || len(g.Effects) == 0 || kit.Width(g.Says) > s.w-18 { // the text may be truncated in the row
+		if s.showsOnlyDiff() || len(g.Effects) == 0 || kit.Width(g.Says) > s.w-18 { // the text may be truncated in the row
 			lines = append(lines, g.Says)
 		}
 		for _, w := range g.Warnings {
@@ -128,7 +130,7 @@ func (s *Screen) View() string {
 		return ""
 	}
 	var parts []string
-	if r, ok := s.changes.Current(); ok && s.focus != onDiff {
+	if r, ok := s.changes.Current(); ok && !s.showsOnlyDiff() {
 		groups := s.groups.ViewBelow()
 		if s.focus == onChanges { // show only one cursor at a time
 			groups = s.idleGroups()

@@ -22,7 +22,7 @@ func (ms *menus) openHelp() tea.Cmd {
 		}
 		rows = slices.Insert(rows, i+1, helpRow{keys: cmp.Or(c.Key, ms.o.Keys.Key(keymap.Acts)), text: c.Title})
 	}
-	return ms.dialogs.open(&helpDialog{title: "Keys: " + ms.nav.room().Title, rows: rows}, nil)
+	return ms.dialogs.open(&helpDialog{title: "Keys: " + ms.nav.room().Title, rows: rows, search: kit.NewInput("/ ", "words, or a key")}, nil)
 }
 
 // helpRow is a heading (no keys) or a binding.
@@ -46,35 +46,95 @@ func helpRows(bindings []keymap.Binding, disabled func(keymap.ID) string) []help
 	return rows
 }
 
-// helpDialog is a scrollable list of rows, in two columns if they fit.
+// matches reports whether each word is one of the row's keys, or a part of its text or of its heading.
+// A single character is only a key, since most texts contain it.
+func (r helpRow) matches(heading string, words []string) bool {
+	text := strings.ToLower(heading + " " + r.keys + " " + r.text)
+	for _, word := range words {
+		isKey := slices.Contains(strings.Fields(r.keys), word)
+		isInText := len(word) > 1 && strings.Contains(text, strings.ToLower(word))
+		if !isKey && !isInText {
+			return false
+		}
+	}
+	return true
+}
+
+// searchHelp returns the rows that match a query, under their headings.
+func searchHelp(rows []helpRow, query string) (found []helpRow) {
+	var heading, listed helpRow
+	for _, r := range rows {
+		if r.keys == "" {
+			heading = r
+			continue
+		}
+		if !r.matches(heading.text, strings.Fields(query)) {
+			continue
+		}
+
+		if heading != listed {
+			found = append(found, heading)
+			listed = heading
+		}
+		found = append(found, r)
+	}
+	return found
+}
+
+// helpDialog is a list of rows that can be scrolled and searched, in two columns if they fit.
 type helpDialog struct {
 	title     string
 	rows      []helpRow
+	search    *kit.Input
 	theme     *kit.Theme
 	top, most int
 	page      int
 }
 
-func (d *helpDialog) Restyle(t *kit.Theme) { d.theme = t }
-func (d *helpDialog) Cursor() *tea.Cursor  { return nil }
-func (d *helpDialog) Typing() bool         { return false }
+func (d *helpDialog) Restyle(t *kit.Theme) {
+	d.theme = t
+	d.search.Restyle(t)
+}
+
+func (d *helpDialog) Typing() bool { return d.search.Focused() }
+
+func (d *helpDialog) Cursor() *tea.Cursor {
+	if c := d.search.Cursor(); c != nil {
+		return moved(c, 2, 1) // inside the frame
+	}
+	return nil
+}
 
 func (d *helpDialog) Question() *kit.Question { return nil }
 
 func (d *helpDialog) Update(msg tea.Msg) (cmd tea.Cmd, result any, done bool) {
-	key, ok := msg.(tea.KeyPressMsg)
-	if !ok {
-		return nil, nil, false
+	key := ""
+	if press, ok := msg.(tea.KeyPressMsg); ok {
+		key = press.String()
 	}
+	if d.Typing() && !slices.Contains([]string{"esc", "enter", "up", "down", "pgup", "pgdown"}, key) {
+		return d.search.Update(msg), nil, false
+	}
+
 	by := map[string]int{"up": -1, "k": -1, "down": 1, "j": 1, "pgup": -d.page, "pgdown": d.page, "space": d.page, "home": -d.most, "end": d.most}
-	switch k := key.String(); k {
-	case "esc", "q", "?", "enter":
+	switch {
+	case key == "/":
+		d.top = 0
+		d.search.Focus()
+	case key == "esc" && d.isSearching():
+		d.search.SetValue("")
+		d.search.Blur()
+	case key == "enter" && d.Typing():
+		d.search.Blur()
+	case key == "esc", key == "q", key == "?", key == "enter":
 		return nil, nil, true
 	default:
-		d.top = min(max(0, d.top+by[k]), d.most)
+		d.top = min(max(0, d.top+by[key]), d.most)
 	}
 	return nil, nil, false
 }
+
+func (d *helpDialog) isSearching() bool { return d.Typing() || d.search.Value() != "" }
 
 // Help widths: each of two columns, a single column, and the key labels.
 const (
@@ -88,31 +148,50 @@ func (d *helpDialog) View(w, h int) string {
 	if w-4 >= 2*helpColumn {
 		columns, width = 2, min((w-4)/2, helpMost)
 	}
-	lines := d.lines(width)
-	if columns == 2 {
-		half := (len(lines) + 1) / 2
-		for half < len(lines) && strings.HasPrefix(ansi.Strip(lines[half]), "   ") { // a wrapped line stays with its key
-			half++
-		}
-		for i := half; i < len(lines); i++ {
-			lines[i-half] += lines[i]
-		}
-		lines = lines[:half]
-	}
 	room := max(1, h-3)
+	lines := d.layOut(d.rows, columns, width)
+	keys := []string{"esc", "close", "/", "search"}
+	var head []string
+	if d.isSearching() {
+		room = max(1, min(room, len(lines))-1) // the dialog keeps its size
+		head = []string{d.search.View(columns * width)}
+		keys = []string{"esc", "clear"}
+		lines = d.layOut(searchHelp(d.rows, d.search.Value()), 1, width)
+		if len(lines) == 0 {
+			lines = []string{d.theme.Dim.Paint("no match")}
+		}
+		lines = append(lines, make([]string, max(0, room-len(lines)))...)
+	}
+
 	d.page, d.most = max(1, room-1), max(0, len(lines)-room)
 	d.top = min(d.top, d.most)
-	keys := []string{"esc", "close"}
 	if d.most > 0 {
 		keys = append(keys, "↑↓ PgUp PgDn", "more")
 	}
-	return d.theme.Dialog(d.title, "actions always ask first", lines[d.top:min(len(lines), d.top+room)], w, h, keys...)
+	return d.theme.Dialog(d.title, "actions always ask first", append(head, lines[d.top:min(len(lines), d.top+room)]...), w, h, keys...)
 }
 
-func (d *helpDialog) lines(w int) []string {
+// layOut draws rows in one or two columns of the given width.
+func (d *helpDialog) layOut(rows []helpRow, columns, width int) []string {
+	lines := d.lines(rows, width)
+	if columns == 1 {
+		return lines
+	}
+
+	half := (len(lines) + 1) / 2
+	for half < len(lines) && strings.HasPrefix(ansi.Strip(lines[half]), "   ") { // a wrapped line stays with its key
+		half++
+	}
+	for i := half; i < len(lines); i++ {
+		lines[i-half] += lines[i]
+	}
+	return lines[:half]
+}
+
+func (d *helpDialog) lines(rows []helpRow, w int) []string {
 	t := d.theme
-	out := make([]string, 0, len(d.rows))
-	for _, r := range d.rows {
+	out := make([]string, 0, len(rows))
+	for _, r := range rows {
 		if r.keys == "" {
 			out = append(out, t.Strong.Paint(kit.Fit(r.text, w, false, "")))
 			continue

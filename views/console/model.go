@@ -36,11 +36,12 @@ type model struct {
 	menus    *menus
 	finder   *finder
 
-	previews  previews
-	hinted    hintLine
-	ack       ack
-	painted   string // the last frame
-	repainted bool   // the frame changed since the last tick; if not, a slow link is not queried
+	previews   previews
+	zoomedView viewID // where the zoom began
+	hinted     hintLine
+	ack        ack
+	painted    string // the last frame
+	repainted  bool   // the frame changed since the last tick; if not, a slow link is not queried
 
 	clicked   click
 	filtering bool // the focused input was opened by a key that filters or searches

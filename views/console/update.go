@@ -27,6 +27,7 @@ func (m *model) Update(msg tea.Msg) tea.Cmd {
 	if q := m.dialogs.newQuestion(); q != nil {
 		cmd = tea.Batch(cmd, q)
 	}
+	cmd = tea.Batch(cmd, m.endStaleZoom())
 	m.nav.tellSources()
 	m.nav.pauseUnseen()
 	m.typed.stopClosed()
@@ -308,6 +309,7 @@ func init() { // set here to avoid an initialisation cycle
 		keymap.Hold:        func(m *model) tea.Cmd { return holdNote.start(m.notes, m.nav.selection()) },
 		keymap.Cause:       func(m *model) tea.Cmd { return followSuspect(m.findSuspect()) },
 		keymap.SideLog:     (*model).togglePreviews,
+		keymap.Zoom:        (*model).toggleZoom,
 		keymap.Refresh:     (*model).refresh,
 		keymap.Redraw:      func(*model) tea.Cmd { return tea.ClearScreen },
 		keymap.Acts:        func(m *model) tea.Cmd { return m.menus.open(m.nav.selection()) },
@@ -324,6 +326,9 @@ func (m *model) own(id keymap.ID) bool {
 }
 
 func (m *model) do(id keymap.ID) tea.Cmd {
+	if m.closesZoom(id) {
+		return m.setZoom(false)
+	}
 	if c, ok := commands[id]; ok {
 		return c(m)
 	}

@@ -251,6 +251,10 @@ func (m *model) listIdleKeys() []keymap.ID {
 // listHints returns keys and their labels, without those that would only refuse.
 func (m *model) listHints(scopes []keymap.Scope) (pairs []string) {
 	idle := m.listIdleKeys()
+	if m.previews.Zoomed {
+		pairs = []string{m.o.Keys.Key(keymap.Back), "unzoom"}
+		idle = append(slices.Clip(idle), keymap.Zoom)
+	}
 	for _, b := range m.o.Keys.Hints(scopes...) {
 		if b.ID == keymap.Cause {
 			b.Short = kit.Cut(m.findSuspect().Does, m.display.w/2, m.display.look.Theme.Glyph.Ellipsis)

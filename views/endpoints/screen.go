@@ -27,14 +27,15 @@ type Screen struct {
 	ctx     context.Context             // cancels their probes
 	stop    context.CancelFunc
 
-	theme  *kit.Theme
-	snap   screen.Snapshot
-	w, h   int
-	all    []Endpoint
-	list   *lists.List[*Screen, *row]
-	prompt kit.Prompt
-	open   bool // the selected endpoint's details cover the list
-	text   *kit.TextPane
+	theme    *kit.Theme
+	previews *screen.Previews
+	snap     screen.Snapshot
+	w, h     int
+	all      []Endpoint
+	list     *lists.List[*Screen, *row]
+	prompt   kit.Prompt
+	open     bool // the selected endpoint's details cover the list
+	text     *kit.TextPane
 }
 
 var _ screen.Screen = (*Screen)(nil)
@@ -233,6 +234,7 @@ func (s *Screen) layout() {
 }
 
 func (s *Screen) Restyle(l screen.Look) {
+	s.previews = l.Previews
 	s.theme = l.Theme
 	s.list.Restyle(l.Theme, l.GlyphCursor)
 	s.text.Restyle(l.Theme)

@@ -132,6 +132,8 @@ func (s *Screen) View() string {
 		return ""
 	case s.open:
 		return s.text.View()
+	case s.previews.IsZoomed():
+		return strings.Join(kit.Lines(strings.Join(s.summary(s.w, s.h), "\n"), s.w, s.h), "\n")
 	}
 	w, h := s.w, s.table()
 	var lines []string

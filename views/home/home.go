@@ -39,6 +39,8 @@ type Screen struct {
 	unwatched []string // hosts that no source reads
 	footnotes []string // where alerts go, longest first
 
+	previews *screen.Previews // for the zoom
+
 	drawn []cell // the graphs; nil after a change
 
 	input    *kit.Input // the filter
@@ -263,6 +265,7 @@ func (s *Screen) Resize(w, h int) {
 
 func (s *Screen) Restyle(l screen.Look) {
 	s.input.Restyle(l.Theme)
+	s.previews = l.Previews
 	s.drawn = nil
 	for _, p := range s.all {
 		p.restyle(l)
@@ -288,6 +291,10 @@ func (s *Screen) arrange() {
 	if s.filtered() {
 		h--
 	}
+	if s.previews.IsZoomed() && len(have) > 0 {
+		s.zoom(have, max(1, h-1))
+		return
+	}
 	s.shelves, s.panes, s.drawn = arrange(shelve(have, s.w), max(1, h-1), s.roomForGraphs()), nil, nil
 	s.focus = 0
 	for _, sh := range s.shelves {
@@ -312,6 +319,9 @@ func (s *Screen) setFocus(i int) {
 	s.focus = i
 	for _, p := range s.all {
 		p.focus = p == s.panes[i]
+	}
+	if s.previews.IsZoomed() && len(s.shelves) == 1 {
+		s.shelves[0].panes = []*pane{s.panes[i]}
 	}
 }
 

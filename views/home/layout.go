@@ -1,6 +1,10 @@
 package home
 
-import "ringside/views/screen/summary"
+import (
+	"slices"
+
+	"ringside/views/screen/summary"
+)
 
 // shelf is a row of panes.
 type shelf struct {
@@ -120,6 +124,17 @@ func arrange(shelves []shelf, h, forGraphs int) []shelf {
 	}
 	shelves[len(shelves)-1].height += left
 	return shelves
+}
+
+// zoom gives each pane all h lines. Only the focused one is drawn.
+func (s *Screen) zoom(panes []*pane, h int) {
+	focus := max(0, slices.Index(panes, s.focused()))
+	s.panes = panes
+	s.shelves = []shelf{{widths: []int{s.w - 1}, height: h}}
+	for _, p := range panes {
+		p.resize(s.w-1, h+1)
+	}
+	s.setFocus(focus)
 }
 
 // share returns the size of part i when length is split into n parts.

@@ -29,6 +29,8 @@ func (s *Screen) View() string {
 		return ""
 	case s.traced != "":
 		return " " + strings.ReplaceAll(s.text.View(), "\n", "\n ")
+	case s.look.Previews.IsZoomed():
+		return strings.Join(kit.Lines(strings.Join(s.detail(), "\n"), s.w, s.h), "\n")
 	case s.detailHeight() == 0:
 		return s.list.View()
 	}

@@ -27,9 +27,10 @@ type Screen struct {
 	store  *install.Store
 	serial *serial.Opener
 
-	theme *kit.Theme
-	snap  screen.Snapshot
-	w, h  int
+	theme    *kit.Theme
+	previews *screen.Previews
+	snap     screen.Snapshot
+	w, h     int
 
 	facts *install.Facts // hosts is built from facts and alive
 	alive map[string]bool
@@ -196,6 +197,7 @@ func (s *Screen) Resize(w, h int) {
 }
 
 func (s *Screen) Restyle(l screen.Look) {
+	s.previews = l.Previews
 	s.theme = l.Theme
 	s.list.Restyle(l.Theme, l.GlyphCursor)
 }

@@ -80,6 +80,9 @@ func (s *Screen) View() string {
 	if !ok {
 		return lists.EmptyPage(s.theme, s.empty(), s.w, s.h)
 	}
+	if s.previews.IsZoomed() {
+		return strings.Join(kit.Lines(strings.Join(s.detail(g, s.w, s.h), "\n"), s.w, s.h), "\n")
+	}
 	w, h := s.table()
 	lines := kit.Lines(s.list.ViewBelow(), w, h)
 	if s.w < beside {

@@ -213,7 +213,7 @@ func (l *list) fit() {
 		return
 	}
 	l.mapRows = 0
-	if l.mapped && l.powered && len(l.items) > 0 {
+	if l.mapped && l.powered && len(l.items) > 0 && !l.IsZoomed() {
 		l.mapRows = l.heat.Lay(l.s.w, l.s.h/3)
 	}
 	l.above = nil

@@ -58,11 +58,15 @@ type Look struct {
 // Previews is the state that the console shares with the previews of all lists.
 type Previews struct {
 	Hidden bool
+	Zoomed bool // the preview, or the focused pane, has the whole screen
 	Moving bool // the cursor has not rested yet
 }
 
 // AreShown reports whether lists preview their selection.
-func (p *Previews) AreShown() bool { return p == nil || !p.Hidden }
+func (p *Previews) AreShown() bool { return p == nil || !p.Hidden || p.Zoomed }
+
+// IsZoomed reports whether the preview, or the focused pane, has the whole screen.
+func (p *Previews) IsZoomed() bool { return p != nil && p.Zoomed }
 
 // MayFollow reports whether a preview may turn to the row under the cursor.
 func (p *Previews) MayFollow() bool { return p == nil || !p.Moving }

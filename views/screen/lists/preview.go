@@ -36,7 +36,12 @@ func (l *List[S, T]) SharePreviews(state *screen.Previews) {
 
 // HasPreview reports whether the list shows one.
 func (l *List[S, T]) HasPreview() bool {
-	return l.kind.Preview != nil && l.preview.state.AreShown() && l.h >= leastForPreview
+	return l.kind.Preview != nil && l.preview.state.AreShown() && (l.h >= leastForPreview || l.IsZoomed())
+}
+
+// IsZoomed reports whether the preview takes the place of the table.
+func (l *List[S, T]) IsZoomed() bool {
+	return l.kind.Preview != nil && l.preview.state.IsZoomed() && rows[S, T]{l}.Len() > 0
 }
 
 // RedrawPreview is for a change that does not come with new items.
@@ -56,6 +61,8 @@ func (l *List[S, T]) fitPreview(room int) (tableWidth, tableHeight int) {
 	w, h := 0, 0
 	switch {
 	case !l.HasPreview():
+	case l.IsZoomed():
+		w, h = l.w, room
 	case tableWidth < l.w:
 		w, h = l.w-tableWidth-1, room
 	case (rows[S, T]{l}).Len() == 0: // the text of an empty page needs the room
@@ -83,6 +90,9 @@ func (l *List[S, T]) withPreview(table string) string {
 		p.lines = kit.Lines(l.drawPreview(), p.w, p.h)
 	}
 
+	if l.IsZoomed() {
+		return strings.Join(p.lines, "\n")
+	}
 	if p.w == l.w {
 		return table + "\n" + strings.Join(p.lines, "\n")
 	}
