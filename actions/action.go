@@ -108,7 +108,10 @@ type Arg struct {
 }
 
 // Choice is a suggested value for an argument, with a short description.
-type Choice struct{ Value, Note string }
+type Choice struct {
+	Value, Note string
+	Title       string // what a menu shows, if that is not Value
+}
 
 // Args holds argument values by name. Missing arguments take their Default.
 type Args map[string]string

@@ -26,7 +26,7 @@ var meanings = []struct {
 	{"delete", "X", destroys, []ID{Remove, DropSandbox, ActDeleteTag}},
 	{"prune", "ctrl+x", destroys, []ID{Prune}},
 	{"erase", "E", destroys, []ID{Install, ActRetire, SandboxDone}},
-	{"restart", "T", destroys, []ID{ActRestart, RestartUnit, ActCycle, RebootInstance, RestartOwed}},
+	{"restart", "T", destroys, []ID{ActRestart, RestartUnit, ActCycle, RebootInstance, RestartOwed, RestartLive}},
 	{"reboot in waves", "W", destroys, []ID{ActMaintain}},
 	{"force off", "F", destroys, []ID{ActForce}},
 	{"reset", "R", destroys, []ID{ActReset}},
@@ -35,7 +35,7 @@ var meanings = []struct {
 
 	{"start", "U", changes, []ID{ActStart, StartUnit, ActOn, StartInstance}},
 	{"create", "ctrl+n", changes, []ID{NewSandbox, NewEndpoint}},
-	{"deploy", "d", changes, []ID{ActDeploy, DeployBuilt}},
+	{"deploy", "d", changes, []ID{ActDeploy, DeployBuilt, DeployAgain}},
 	{"deploy and swap", "D", changes, []ID{DeploySwap, BuildSwap, RebuildTraced}},
 	{"swap", "s", changes, []ID{ActSwap}},
 	{"swap in stages", "S", changes, []ID{SwapCanary}},
@@ -72,7 +72,7 @@ var meanings = []struct {
 var onlyLook = []ID{Quit, Interrupt, Suspend, Back, Help, Palette, Refresh, Redraw, Zoom, Acts, Up, Down, PageUp, PageDown, First, Last, Left, Right,
 	Open, Mark, MarkTo, MarkAll, Sort, Reverse, Group, Fold, Copy, ShowTrace, ShowMap, Preview, WhatIf, SafeSet, Locate, PickCluster,
 	Reveal, Follow, Wrap, Times, Streams, Search, Previous, Earlier, Since, Save, ShowHistory,
-	SideLog, ShowEnded, HalfDown, HalfUp, RawLog, ProjectActs, CheckImages}
+	SideLog, ShowReleases, ShowEnded, HalfDown, HalfUp, RawLog, ProjectActs, CheckImages}
 
 // meaning returns a binding's effect, and the key that it must have.
 func meaning(t *testing.T, id ID) (effect, string) {

@@ -34,6 +34,7 @@ const (
 	Tag         Scope = "tag detail"
 	Services    Scope = "services"
 	Service     Scope = "service detail"
+	Releases    Scope = "releases"
 	Endpoints   Scope = "endpoints"
 	Plain       Scope = "plugins and other lists" // a plain system's page
 	PlainDetail Scope = "item detail"
@@ -92,6 +93,7 @@ var ScopeSets = [][]Scope{
 	{Tag, Movement},
 	{Services, List, Movement, Pages},
 	{Service, Movement},
+	{Releases, List, Movement},
 	{Endpoints, Movement, Pages},
 	{Plain, List, Movement, Pages},
 	{PlainDetail, Movement},
@@ -237,6 +239,9 @@ const (
 	ActDeleteTag ID = "registries.delete"
 	ActDeploy    ID = "service.deploy"
 	DeploySwap   ID = "services.deploy_and_swap"
+	ShowReleases ID = "services.releases"
+	DeployAgain  ID = "services.deploy_again"
+	RestartLive  ID = "services.restart"
 	ActSwap      ID = "service.swap"
 	ActRollback  ID = "service.rollback"
 	ActRetire    ID = "service.retire"
@@ -588,6 +593,9 @@ var Table = []Binding{
 	{SideLog, Services, []string{"L"}, "preview", "show or hide the preview", 75},
 	{Acts, Services, []string{"a"}, "actions", "show actions for this service", 25},
 	{ShowLogs, Services, []string{"l"}, "logs", "follow the log of the live release", 13},
+	{ShowReleases, Services, []string{"v"}, "releases", "list its releases", 20},
+	{RestartLive, Services, []string{"T"}, "", "restart the live release", 0},
+	{Shell, Services, []string{"e"}, "", "open a shell in the live release", 0},
 	{CancelRun, Services, []string{"x"}, "", "cancel the current run", 0},
 	{ResumeRun, Services, []string{"u"}, "", "resume an unfinished run", 0},
 
@@ -605,11 +613,20 @@ var Table = []Binding{
 	{FollowAdvice, Service, []string{"J"}, "", "take the next step for its problem", 0},
 	{Acts, Service, []string{"a"}, "actions", "show actions", 38},
 	{ShowLogs, Service, []string{"l"}, "logs", "follow the log of the live release", 35},
+	{ShowReleases, Service, []string{"v"}, "releases", "list its releases", 39},
+	{RestartLive, Service, []string{"T"}, "", "restart the live release", 0},
+	{Shell, Service, []string{"e"}, "", "open a shell in the live release", 0},
 	{CancelRun, Service, []string{"x"}, "", "cancel the current run", 0},
 	{ResumeRun, Service, []string{"u"}, "", "resume an unfinished run", 0},
 	{Search, Service, []string{"/"}, "filter", "show only matching lines", 60},
 	{Wrap, Service, []string{"w"}, "", "wrap long lines", 0},
 	{Copy, Service, []string{"c"}, "copy", "copy the name, digest or page text", 70},
+
+	{DeployAgain, Releases, []string{"d"}, "deploy again", "deploy the selected release again", 1},
+	{DeploySwap, Releases, []string{"D"}, "deploy+swap", "deploy it again, and swap", 2},
+	{Open, Releases, []string{"enter"}, "its run", "open the run that deployed it", 10},
+	{Copy, Releases, []string{"c"}, "", "copy its commit, or else its name", 0},
+	{SideLog, Releases, []string{"L"}, "", "show or hide the preview", 0},
 
 	{Open, Endpoints, []string{"enter"}, "open", "show all details of this endpoint", 10},
 	{NewEndpoint, Endpoints, []string{"ctrl+n"}, "new address", "probe a URL (this session only)", 20},

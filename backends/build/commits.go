@@ -54,15 +54,27 @@ func (c Checkout) IsWhole(ctx context.Context) bool {
 	return answer == "false"
 }
 
-// Distance counts the commits that only one of two histories has. It fails if the checkout lacks one.
-func (c Checkout) Distance(ctx context.Context, from, to string) (dropped, added int, _ error) {
+// Commit is one entry of a history.
+type Commit struct{ ID, Subject string }
+
+// Compare returns the commits that only one of two histories has, newest first. It fails if the checkout lacks one.
+func (c Checkout) Compare(ctx context.Context, from, to string) (dropped, added []Commit, _ error) {
 	if !IsCommit(from) || !IsCommit(to) {
-		return 0, 0, errors.New("not a commit")
+		return nil, nil, errors.New("not a commit")
 	}
 
-	counts, err := c.git(ctx, "rev-list", "--left-right", "--count", from+"..."+to, "--")
-	if err == nil {
-		_, err = fmt.Sscan(counts, &dropped, &added)
+	// "commit <4f2a9c1…\n< 4f2a9c1… Add gift cards"
+	lines, err := c.git(ctx, "rev-list", "--left-right", "--format=%m %H %<(72,trunc)%s", from+"..."+to, "--")
+	for line := range strings.SplitSeq(lines, "\n") {
+		side, rest, _ := strings.Cut(line, " ")
+		id, subject, _ := strings.Cut(rest, " ")
+		commit := Commit{ID: id, Subject: strings.TrimSpace(subject)}
+		switch side {
+		case "<":
+			dropped = append(dropped, commit)
+		case ">":
+			added = append(added, commit)
+		}
 	}
 	return dropped, added, err
 }

@@ -156,7 +156,7 @@ func (pl *planner) askForArgument(a actions.Action, targets []fleet.Target, have
 	if arg.OneOf != nil {
 		typed = nil
 	}
-	menu := kit.NewMenu(head+": "+name, items, kit.MenuOptions{Filter: true, Width: 72, Typed: typed, Selected: items[first].ID})
+	menu := kit.NewMenu(head+": "+name, items, kit.MenuOptions{Filter: true, Width: 78, Typed: typed, Selected: items[first].ID})
 	more := func() tea.Msg {
 		if arg.More == nil {
 			return nil
@@ -197,7 +197,7 @@ func offers(choices []actions.Choice, failed map[string]string) (items []kit.Ite
 		if why := failed[c.Value]; why != "" {
 			c.Note = strings.TrimSuffix(why+", "+c.Note, ", ")
 		}
-		items = append(items, kit.Item{ID: c.Value, Title: sanitize.Line(shortenPath(c.Value)), Note: c.Note})
+		items = append(items, kit.Item{ID: c.Value, Title: sanitize.Line(cmp.Or(c.Title, shortenPath(c.Value))), Note: c.Note})
 	}
 	return items
 }

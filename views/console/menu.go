@@ -107,6 +107,15 @@ func (ms *menus) extras(targets []fleet.Target) (extras []menuExtra) {
 	if len(targets) == 1 && targets[0].Kind == fleet.KindContainer {
 		add(keymap.Shell, "Open a shell", ms.nav.logIn)
 	}
+	if service := targets[0]; len(targets) == 1 && service.Kind == fleet.KindService {
+		add(keymap.ShowReleases, "List its releases", func([]fleet.Target) tea.Cmd {
+			return screen.Send(screen.Go{Screen: "services", Subject: service.Key(), Open: "releases"})
+		})
+		add(keymap.Shell, "Open a shell", func([]fleet.Target) tea.Cmd { return screen.OpenShellIn(service.Name) })
+
+		restart := kit.Item{ID: string(keymap.RestartLive), Key: ms.keyOf(string(keymap.RestartLive)), Title: "Restart the live release", Group: string(actions.GroupChange)}
+		extras = append(extras, menuExtra{restart, func([]fleet.Target) tea.Cmd { return ms.overview.snap.RestartLive(service.Name) }})
+	}
 	for _, item := range ms.serialItem(targets) {
 		extras = append(extras, menuExtra{item, func([]fleet.Target) tea.Cmd { return screen.Send(serial.Wanted{Host: targets[0].Name}) }})
 	}

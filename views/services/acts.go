@@ -22,6 +22,17 @@ func (s *Screen) deployAndSwap() tea.Cmd {
 	return screen.Send(screen.Act{Action: "service.deploy", Targets: targets, Args: actions.Args{"swap": "true"}})
 }
 
+// withCurrent passes the name of the one selected service to do.
+func (s *Screen) withCurrent(do func(service string) tea.Cmd) tea.Cmd {
+	switch targets := s.Selection(); len(targets) {
+	case 0:
+		return screen.Error(nothing)
+	case 1:
+		return do(targets[0].Name)
+	}
+	return screen.Error("this action works on one service at a time")
+}
+
 // showLogs opens the log of the service's live release or, while its page shows a failure, of what failed.
 func (s *Screen) showLogs() tea.Cmd {
 	if s.detail != nil {

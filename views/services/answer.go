@@ -77,9 +77,10 @@ func (it *item) describeState() (summary.Sign, string) {
 	return summary.Warn, text + ", but " + it.Health + "."
 }
 
-// preview shows the answer, and then a failure, or else the two colours and their graph.
+// preview shows the answer, and then a failure, or else the two colours and their graph. The
+// releases get the rows that are left.
 func preview(s *Screen, it *item, w, h int) lists.Preview {
-	const boxRows = 4
+	const boxRows, leastGraphRows = 4, 8
 	if s.previewed == nil || s.previewed.it.Key() != it.Key() {
 		s.previewed = newDetail(s, it)
 	}
@@ -89,6 +90,7 @@ func preview(s *Screen, it *item, w, h int) lists.Preview {
 	lines := it.answer(t, &s.snap).Lines(s.look, s.snap.Now, w, max(2, h/3))
 	lines = slices.DeleteFunc(lines, func(line string) bool { return line == "" })
 	sheet := kit.Sheet{Theme: t}
+	var past []string
 	switch _, failure := d.failure(); {
 	case failure != nil:
 		sheet.Lines = report.Page{Theme: t, Width: w, Fleet: s.snap.Fleet}.Failure(failure, h-len(lines))
@@ -98,11 +100,18 @@ func preview(s *Screen, it *item, w, h int) lists.Preview {
 		d.colours(&sheet, w)
 	case h-len(lines) >= boxRows:
 		sheet.Lines = d.boxes(w)
-		if rows := h - len(lines) - boxRows - graphFrame; rows > 0 {
+		rows := h - len(lines) - boxRows - graphFrame
+		past = d.drawReleases(w, rows-leastGraphRows)
+		if rows -= len(past); rows > 0 {
 			sheet.Lines = append(sheet.Lines, d.drawGraph(w, rows)...)
 		}
 	}
-	return lists.Preview{Title: it.Service, Note: it.Environment, Lines: append(lines, sheet.Lines...)}
+
+	lines = slices.Concat(lines, sheet.Lines, past)
+	if past == nil {
+		lines = report.Paragraphs(lines, d.drawReleases(w, h-len(lines)-1))
+	}
+	return lists.Preview{Title: it.Service, Note: it.Environment, Lines: lines}
 }
 
 // answerAboveStage has no lines while the stage tells of a failure, or has no room.

@@ -85,7 +85,7 @@ func (d *detail) restyle() {
 	d.page.Restyle(d.s.look.Theme)
 	d.side.Restyle(d.s.look.Theme)
 	d.prompt.Restyle(d.s.look.Theme)
-	d.fill()
+	d.resize(d.w, d.h)
 }
 
 func (d *detail) resize(w, h int) {
@@ -106,7 +106,7 @@ func (d *detail) stageHeight() int {
 	switch {
 	case d.words, d.it.svc.Headless(), d.it.svc.InPlace, d.h-2 < stageLeast, d.w < 60:
 		return 0
-	case d.h >= bothHigh:
+	case d.h >= bothHigh && !d.s.look.Previews.IsZoomed():
 		return max(d.h*11/20, d.h-2-wordsHigh)
 	}
 	return d.h - 2
@@ -114,6 +114,9 @@ func (d *detail) stageHeight() int {
 
 // room returns the height left for the text.
 func (d *detail) room() int { return d.h - 2 - d.stageHeight() }
+
+// releaseRows is the height of the newest releases, with their heading.
+const releaseRows = 6
 
 // fill regenerates the contents of both panes.
 func (d *detail) fill() {
@@ -139,9 +142,11 @@ func (d *detail) fill() {
 	d.proxies(&s, d.pageWidth())
 	past := kit.Sheet{Theme: t}
 	if d.wide() {
+		past.Lines = d.drawReleases(d.sideWidth(), releaseRows)
 		d.timeline(&past, d.sideWidth())
 	} else {
 		d.timeline(&s, d.pageWidth())
+		s.Lines = report.Paragraphs(s.Lines, d.drawReleases(d.pageWidth(), releaseRows))
 	}
 	d.page.SetLines(d.page.Matching(s.Lines))
 	d.side.SetLines(d.page.Matching(past.Lines))

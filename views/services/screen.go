@@ -16,8 +16,9 @@ type Screen struct {
 	screen.Defaults
 
 	list      *lists.List[*Screen, *item]
-	detail    *detail // nil while the list is shown
-	previewed *detail // keeps the graph of the preview
+	detail    *detail      // nil while the list is shown
+	releases  *releaseList // if non-nil, it covers both
+	previewed *detail      // keeps the graph of the preview
 	look      screen.Look
 	snap      screen.Snapshot
 	w, h      int
@@ -43,10 +44,13 @@ func (s *Screen) Name() string                 { return "services" }
 func (s *Screen) Looking() map[string][]string { return s.looking }
 
 func (s *Screen) Strip() screen.Strip {
-	return screen.Strip{Pages: []string{"Services"}, Over: s.detail != nil}
+	return screen.Strip{Pages: []string{"Services"}, Over: s.detail != nil || s.releases != nil}
 }
 
 func (s *Screen) Scopes() []keymap.Scope {
+	if s.releases != nil {
+		return []keymap.Scope{keymap.Releases, keymap.List, keymap.Movement}
+	}
 	if s.detail != nil {
 		return []keymap.Scope{keymap.Service, keymap.Movement}
 	}
@@ -54,6 +58,9 @@ func (s *Screen) Scopes() []keymap.Scope {
 }
 
 func (s *Screen) Typing() bool {
+	if s.releases != nil {
+		return s.releases.Typing()
+	}
 	if s.detail != nil {
 		return s.detail.prompt.Typing()
 	}
@@ -62,6 +69,9 @@ func (s *Screen) Typing() bool {
 
 // Type handles a key or a paste.
 func (s *Screen) Type(msg tea.Msg) tea.Cmd {
+	if s.releases != nil {
+		return s.releases.Type(msg)
+	}
 	if s.detail != nil {
 		return s.detail.prompt.Key(msg)
 	}
@@ -70,6 +80,9 @@ func (s *Screen) Type(msg tea.Msg) tea.Cmd {
 
 // current returns the open service, or the one under the cursor.
 func (s *Screen) current() *item {
+	if s.releases != nil {
+		return s.releases.it
+	}
 	if s.detail != nil {
 		return s.detail.it
 	}
@@ -80,6 +93,9 @@ func (s *Screen) current() *item {
 // Selection returns the targets for an action. Service actions take a single target and
 // report an error if several are marked.
 func (s *Screen) Selection() (out []fleet.Target) {
+	if s.releases != nil {
+		return []fleet.Target{s.releases.it.target()}
+	}
 	if s.detail != nil {
 		return []fleet.Target{s.detail.it.target()}
 	}
@@ -101,6 +117,9 @@ func (s *Screen) HiddenMarks() (out []fleet.Target) {
 
 // Do handles a key binding.
 func (s *Screen) Do(id keymap.ID) tea.Cmd {
+	if s.releases != nil {
+		return s.releases.do(id)
+	}
 	if s.wanted != "" {
 		s.then = id
 		return nil
@@ -112,6 +131,12 @@ func (s *Screen) Do(id keymap.ID) tea.Cmd {
 		}
 	case keymap.DeploySwap:
 		return s.deployAndSwap()
+	case keymap.ShowReleases:
+		return s.openReleases()
+	case keymap.RestartLive:
+		return s.withCurrent(s.snap.RestartLive)
+	case keymap.Shell:
+		return s.withCurrent(screen.OpenShellIn)
 	case keymap.SwapCanary:
 		return s.swapWithCanary()
 	case keymap.ShowLogs:
@@ -166,6 +191,12 @@ func (s *Screen) lookAt() {
 // Back clears the detail view's filter, closes that view, or clears the list's filter or
 // marks, whichever applies first.
 func (s *Screen) Back() bool {
+	if s.releases != nil {
+		if !s.releases.Back() {
+			s.releases = nil
+		}
+		return true
+	}
 	s.wanted, s.then = "", ""
 	if s.detail == nil {
 		return s.list.Back()
@@ -179,6 +210,9 @@ func (s *Screen) Back() bool {
 func (s *Screen) Resize(w, h int) {
 	s.w, s.h = w, h
 	s.list.Resize(w, h)
+	if s.releases != nil {
+		s.releases.Resize(w, h)
+	}
 	if s.detail != nil {
 		s.detail.resize(w, h)
 	}
@@ -188,6 +222,9 @@ func (s *Screen) Restyle(l screen.Look) {
 	s.look = l
 	s.list.Restyle(l.Theme, l.GlyphCursor)
 	s.list.SharePreviews(l.Previews)
+	if s.releases != nil {
+		s.releases.restyle()
+	}
 	if s.detail != nil {
 		s.detail.restyle()
 	}
@@ -198,6 +235,9 @@ func (s *Screen) Refresh(snap screen.Snapshot) tea.Cmd {
 	others := s.snap.Fleet != snap.Fleet
 	s.snap = snap
 	s.list.Load(itemsOf(snap))
+	if s.releases != nil {
+		s.releases.refresh()
+	}
 	if s.detail != nil {
 		s.detail.refresh()
 	}
@@ -216,6 +256,8 @@ func (s *Screen) View() string {
 	switch {
 	case s.w <= 0 || s.h <= 0:
 		return ""
+	case s.releases != nil:
+		return lists.Exact(s.releases.View(), s.w, s.h)
 	case s.detail != nil:
 		return s.detail.view()
 	}
@@ -223,6 +265,9 @@ func (s *Screen) View() string {
 }
 
 func (s *Screen) Cursor() *tea.Cursor {
+	if s.releases != nil {
+		return s.releases.Cursor()
+	}
 	if s.detail != nil {
 		return s.detail.prompt.Cursor(s.h - 1)
 	}
@@ -231,6 +276,7 @@ func (s *Screen) Cursor() *tea.Cursor {
 
 // Show selects the service with the given target key, or returns to the list.
 func (s *Screen) Show(subject string) tea.Cmd {
+	s.releases = nil
 	if s.detail != nil && s.detail.it.Key() == subject { // keep its graph running
 		return nil
 	}
@@ -251,6 +297,9 @@ func (s *Screen) LastsThroughReloads() {}
 
 // IdleKeys returns the keys for colours and their graph, if the current service has none.
 func (s *Screen) IdleKeys() []keymap.ID {
+	if s.releases != nil {
+		return []keymap.ID{keymap.Mark, keymap.Sort}
+	}
 	it := s.current()
 	switch {
 	case it == nil:
@@ -274,4 +323,6 @@ func (s *Screen) IdleKeys() []keymap.ID {
 }
 
 // ShowsOutcome reports whether the open page says how a run has ended. Only the stage does.
-func (s *Screen) ShowsOutcome() bool { return s.detail != nil && s.detail.stageHeight() > 0 }
+func (s *Screen) ShowsOutcome() bool {
+	return s.releases == nil && s.detail != nil && s.detail.stageHeight() > 0
+}

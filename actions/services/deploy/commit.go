@@ -14,6 +14,7 @@ import (
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
 	"ringside/backends/base/human"
+	"ringside/backends/base/sanitize"
 	"ringside/backends/build"
 	"ringside/backends/fleet"
 )
@@ -38,10 +39,16 @@ func checkCommit(ctx context.Context, f *facts) (own record.Origin, findings ser
 
 	text := fmt.Sprintf("commit %.7s becomes %.7s", live.Commit, own.Commit)
 	isOlder := own.Committed.Before(live.Committed)
-	if fromCheckout && checkout.IsWhole(ctx) {
+	switch {
+	case !checkout.IsWhole(ctx):
+	case !fromCheckout:
+		if dropped, added, err := checkout.Compare(ctx, live.Commit, own.Commit); err == nil {
+			text += describeCommits(dropped, added)
+		}
+	default:
 		// Outside production, a newer commit that replaces the live one is usually its rebase.
 		mayLoseWork := !own.Committed.After(cmp.Or(live.Committed, f.live.At)) || fleet.IsProduction(f.service.Environment)
-		switch dropped, added, err := checkout.Distance(ctx, live.Commit, own.Commit); {
+		switch dropped, added, err := checkout.Compare(ctx, live.Commit, own.Commit); {
 		case err != nil:
 			if mayLoseWork {
 				findings.Add("differs/older-commit", actions.Warn, f.service.Name,
@@ -50,16 +57,16 @@ func checkCommit(ctx context.Context, f *facts) (own record.Origin, findings ser
 			}
 			text += "; this checkout does not have the live commit"
 			isOlder = false
-		case dropped > 0:
-			text += fmt.Sprintf(", which lacks %s and adds %d", human.Count(dropped, "live commit"), added)
-			isOlder = isOlder || added == 0
+		case dropped != nil:
+			text += describeCommits(dropped, added)
+			isOlder = isOlder || added == nil
 			if mayLoseWork && !isOlder {
 				findings.Add("differs/older-commit", actions.Warn, f.service.Name,
 					"would undo live work: %s; merge %.7s, or, if it was squashed or rebased, deploy once with --accept differs/older-commit", text, live.Commit)
 				return own, findings
 			}
 		default:
-			text = text + ", which adds " + human.Count(added, "commit")
+			text += describeCommits(nil, added)
 			isOlder = false
 		}
 	}
@@ -74,6 +81,30 @@ func checkCommit(ctx context.Context, f *facts) (own record.Origin, findings ser
 		findings.Lead("differs/commit", f.service.Name, "%s", text)
 	}
 	return own, findings
+}
+
+// describeCommits continues a sentence about a new commit: `, which adds 1 commit (4f2a9c1 "Add gift cards")`.
+func describeCommits(dropped, added []build.Commit) string {
+	var changes []string
+	if dropped != nil {
+		changes = append(changes, "drops "+nameCommits(dropped, "live commit"))
+	}
+	if added != nil {
+		changes = append(changes, "adds "+nameCommits(added, "commit"))
+	}
+	if changes == nil {
+		return ""
+	}
+	return ", which " + strings.Join(changes, " and ")
+}
+
+func nameCommits(commits []build.Commit, noun string) string {
+	const mostNamed = 5
+	names := make([]string, len(commits))
+	for i, c := range commits {
+		names[i] = fmt.Sprintf(`%.7s "%s"`, c.ID, sanitize.Line(c.Subject))
+	}
+	return human.Count(len(commits), noun) + " (" + human.Few(names, mostNamed) + ")"
 }
 
 // findCheckout returns the directory that decides what is deployed, unless the user has named an image.
@@ -102,7 +133,8 @@ func (f *facts) findLiveCommit() record.Origin {
 
 func (f *facts) findImageCommit() (commit string, made time.Time) {
 	for _, r := range f.state.History.Releases {
-		if r.Commit != "" && r.Digest == f.release.Digest {
+		isSameImage := r.Digest == f.release.Digest && (r.Digest != "" || r.Version == f.release.Version)
+		if r.Commit != "" && isSameImage {
 			return r.Commit, r.Committed
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"slices"
 	"strings"
 
 	"ringside/actions"
@@ -48,14 +47,20 @@ func listEarlierReleases(h record.History, runs []actions.RunRecord) (all []depl
 		all = append(all, deployed.Recorded(r))
 	}
 	for _, run := range runs {
-		var p struct {
-			Release deployed.Release `json:"release"`
-		}
-		if run.Kind == "service.deploy" && json.Unmarshal(run.Params, &p) == nil && deployed.IsOwnTag(p.Release.Version) {
-			all = append(all, p.Release)
+		if r, isDeploy := releaseOfRun(run); isDeploy && deployed.IsOwnTag(r.Version) {
+			all = append(all, r)
 		}
 	}
 	return all
+}
+
+// releaseOfRun returns the release that a deploy has planned.
+func releaseOfRun(run actions.RunRecord) (_ deployed.Release, isDeploy bool) {
+	var p struct {
+		Release deployed.Release `json:"release"`
+	}
+	isDeploy = run.Kind == "service.deploy" && json.Unmarshal(run.Params, &p) == nil
+	return p.Release, isDeploy
 }
 
 // missingImageError says that no image has the requested tag. It may still be the name of a release.
@@ -86,13 +91,7 @@ func (d *deployment) prepareNamed(ctx context.Context, env *actions.Env, s fleet
 
 // findImagesCalled returns the distinct images of the releases that have a name.
 func findImagesCalled(st deployed.Service, name string) (images []string) {
-	h := record.History{Releases: slices.Clone(st.History.Releases)}
-	for _, c := range fleet.Colours {
-		if r, _ := st.Colour(c).Release(); r.Version != "" && h.Release(r.Run) == nil { // only its containers know it
-			h.Releases = append(h.Releases, services.RecordOf(r, c))
-		}
-	}
-
+	h := historyWithColours(st)
 	for _, r := range h.Releases {
 		if deployed.Recorded(r).IsCalled(name) {
 			appendOnce(&images, deployed.ImageArgument(h, r))

@@ -7,11 +7,13 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"ringside/actions"
 	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/synced"
 	"ringside/actions/services"
+	"ringside/backends/base/human"
 	"ringside/backends/base/match"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -24,8 +26,6 @@ type knownTag struct {
 	registries  []string // registries that have the tag
 	missingFrom []string // registries known to lack it
 	engines     []string // engines that run it
-	name        string   // of the newest release that has it, if that is not the tag
-	colours     []string // its role in this service: "live", "in blue"
 }
 
 // imagesOf returns a service's distinct repositories.
@@ -70,28 +70,62 @@ func (d *deployment) listRegistryTags(ctx context.Context, env *actions.Env, tar
 	return out
 }
 
-// listKnownTags returns the known tags, newest first: those that syncs have seen in registries and
-// those running on any engine.
+// listKnownTags returns the service's releases, among the tags that syncs have seen in registries
+// and those running on any engine, newest first.
 func listKnownTags(env *actions.Env, targets []fleet.Target) (out []actions.Choice) {
 	s, err := services.Find(env, targets[0])
 	if err != nil || env.State == nil {
 		return nil
 	}
 
-	for tag, o := range collectKnownTags(env, s) {
-		if isKnown := len(o.registries)+len(o.engines) > 0 || o.name != ""; isKnown && registry.IsTag(tag) {
+	tags := collectKnownTags(env, s)
+	for _, st := range deployed.Services(env.Fleet, env.State()) {
+		if st.Name == s.Name {
+			out = offerReleases(st, tags, env.Now)
+		}
+	}
+	for tag, o := range tags {
+		isOffered := slices.ContainsFunc(out, func(c actions.Choice) bool { return c.Value == tag })
+		isOfRelease := s.InPlace && deployed.IsOwnTag(tag)
+		if isKnown := len(o.registries)+len(o.engines) > 0; isKnown && registry.IsTag(tag) && !isOffered && !isOfRelease {
 			out = append(out, actions.Choice{Value: tag, Note: o.describe()})
 		}
 	}
 
 	sortNewestFirst(s, out)
 	if s.FromCompose {
-		out = slices.Insert(out, 0, actions.Choice{Value: deployed.ComposeImage, Note: "the image in the Compose file"})
+		out = slices.Insert(out, 0, actions.Choice{Value: deployed.ComposeImage, Title: "a new release", Note: "from the Compose file"})
 	}
 	return out
 }
 
-// collectKnownTags goes through the latest readings of syncs, engines and the service's colours.
+// offerReleases leaves out the releases whose own images are known to be deleted.
+func offerReleases(st deployed.Service, tags map[string]*knownTag, now func() time.Time) (out []actions.Choice) {
+	live, _ := st.Colour(st.Live).Release()
+	kept := st.History.KeptImages(live.Digest, cmp.Or(st.KeepImages, services.RecordedReleases))
+	for _, r := range ListReleases(st, nil) {
+		isDeleted := deployed.IsOwnTag(r.Version) && tags[r.Version] == nil && r.Digest != "" && !kept[r.Digest]
+		isOffered := slices.ContainsFunc(out, func(c actions.Choice) bool { return c.Value == r.Again })
+		if r.Again == "" || isDeleted || isOffered {
+			continue
+		}
+
+		var facts []string
+		if !r.Failed { // listFailedVersions says that
+			facts = append(facts, r.Ending)
+		}
+		if tag := tags[r.Version]; tag != nil && tag.listLacking() != nil {
+			facts = append(facts, "not in "+strings.Join(tag.listLacking(), ", "))
+		}
+		if !r.At.IsZero() {
+			facts = append(facts, strings.TrimSpace(r.By+" "+human.Relative(r.At, now())))
+		}
+		out = append(out, actions.Choice{Value: r.Again, Title: r.Label(), Note: strings.Join(facts, ", ")})
+	}
+	return out
+}
+
+// collectKnownTags goes through the latest readings of syncs and engines.
 func collectKnownTags(env *actions.Env, s fleet.Service) map[string]*knownTag {
 	images := imagesOf(s)
 	tags := map[string]*knownTag{}
@@ -118,34 +152,6 @@ func collectKnownTags(env *actions.Env, s fleet.Service) map[string]*knownTag {
 		for _, c := range f.Containers {
 			if release := deployed.ReleaseOf(c); slices.ContainsFunc(images, func(i string) bool { return release.Image == i+":"+release.Version }) {
 				appendOnce(&entryOf(release.Version).engines, f.Engine)
-			}
-		}
-	}
-
-	for _, svc := range deployed.Services(env.Fleet, state) {
-		if svc.Name != s.Name {
-			continue
-		}
-
-		live, _ := svc.Colour(svc.Live).Release()
-		kept := svc.History.KeptImages(live.Digest, cmp.Or(s.KeepImages, services.RecordedReleases))
-		for _, r := range slices.Backward(svc.History.Releases) {
-			mayHaveImage := tags[r.Version] != nil || (kept[r.Digest] && !s.InPlace)
-			if r.Name != "" && deployed.IsOwnTag(r.Version) && mayHaveImage {
-				entryOf(r.Version).name = r.Name
-			}
-		}
-
-		for _, c := range fleet.Colours {
-			if r, _ := svc.Colour(c).Release(); r.Version != "" {
-				word := "in " + string(c)
-				if svc.Live == c {
-					word = "live"
-				}
-				if r.Given != "" {
-					entryOf(r.Version).name = r.Name()
-				}
-				appendOnce(&entryOf(r.Version).colours, word)
 			}
 		}
 	}
@@ -190,14 +196,20 @@ func visitSyncedTags(state *watch.State, name, repository string, visit func(tag
 	}
 }
 
+// listLacking returns the registries that are known to lack the tag.
+func (o *knownTag) listLacking() (lacking []string) {
+	for _, name := range o.missingFrom {
+		if !slices.Contains(o.registries, name) {
+			lacking = append(lacking, name)
+		}
+	}
+	return lacking
+}
+
 // describe describes where a tag is available and which of the service's registries lack it.
 func (o *knownTag) describe() string {
-	parts := slices.Clone(o.colours)
-	if o.name != "" {
-		parts = slices.Insert(parts, 0, o.name)
-	}
-	lack := slices.DeleteFunc(o.missingFrom, func(r string) bool { return slices.Contains(o.registries, r) })
-	switch {
+	var parts []string
+	switch lack := o.listLacking(); {
 	case len(lack) > 0:
 		parts = append(parts, "not in "+strings.Join(lack, ", "))
 	case len(o.registries) > 0:
