@@ -157,7 +157,8 @@ const (
 	Remove        ID = "images.remove"
 	Prune         ID = "images.prune"
 
-	ShowMap ID = "power.map"
+	ShowMap  ID = "power.map"
+	ShowPart ID = "power.part" // has no key of its own: FollowAdvice leads to it
 
 	Login       ID = "hosts.ssh"
 	HostLogs    ID = "hosts.logs"

@@ -95,8 +95,12 @@ func logWaits(ctx context.Context, pr actions.Progress) context.Context {
 	return registry.OnWait(ctx, func(text string) { pr.Detail("%s", text) })
 }
 
+// NoteSent is how many bytes a copy has sent, without the layers that the target had. It is stored with runs.
+const NoteSent = "sent"
+
 // tell logs the result of a copy.
 func tell(pr actions.Progress, r registry.Result) {
+	pr.Note(actions.Notes{NoteSent: {fmt.Sprint(r.Sent)}})
 	if r.Equal && r.Manifests == 0 {
 		pr.Detail("the target already has it: %s", registry.Short(r.Digest))
 		return

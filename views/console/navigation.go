@@ -71,7 +71,7 @@ func (n *navigation) goTo(g screen.Go) tea.Cmd {
 }
 
 // opens maps the values of screen.Go.Open to the equivalent bindings.
-var opens = map[string]keymap.ID{"detail": keymap.Open, "logs": keymap.ShowLogs, "releases": keymap.ShowReleases}
+var opens = map[string]keymap.ID{"detail": keymap.Open, "logs": keymap.ShowLogs, "releases": keymap.ShowReleases, "part": keymap.ShowPart}
 
 // tellSources tells the sources what is on screen, so they can read it in more detail.
 func (n *navigation) tellSources() {

@@ -168,6 +168,11 @@ func (d demo) execute(ctx context.Context, args []string, out, errOut io.Writer)
 			return cli.Usagef("--tour changes the demo fleet, so it cannot be used with --read-only")
 		}
 		mika.console, mika.absent = o.Env, d.Healthy
+		if !o.ReadOnly {
+			if err := recordPastCopies(ctx, o.Env); err != nil {
+				return err
+			}
+		}
 		if o.Banner, o.Extra = "demo", w.Extra; w.Faults != nil && !o.ReadOnly {
 			o.Tour = newScript(o, *w.Faults, d.Choice, func() { wantsOther.Store(true) })
 			o.Tour.Unattended = *unattended && !d.restarted

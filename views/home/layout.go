@@ -111,6 +111,9 @@ func arrange(shelves []shelf, h, forGraphs int) []shelf {
 	for _, size := range []func(shelf) int{toGood, toAll} {
 		for i := range shelves {
 			more := max(0, min(left, size(shelves[i])-shelves[i].height))
+			if isPastGood := shelves[i].height >= shelves[i].good; isPastGood && shelves[i].panes[0].Spare && min(left, forGraphs) >= graphLeast {
+				more = min(more, left-graphLeast) // old runs do not push the graphs out
+			}
 			shelves[i].height += more
 			left -= more
 		}

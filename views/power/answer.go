@@ -3,7 +3,6 @@ package power
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	tea "charm.land/bubbletea/v2"
@@ -116,6 +115,10 @@ func (s *Screen) answerFor(it *item) screen.Answer {
 	if it.asking {
 		a.Say(summary.Busy, "power "+verbs[it.asked.Verb]+", requested by "+it.asked.By)
 	}
+	hasNextStep := slices.ContainsFunc(a.Points, func(p screen.Point) bool { return p.Next.Msg != nil })
+	if it.hasFailedPart() && !hasNextStep && a.Points != nil {
+		a.Points[0].Next = screen.NextStep{Does: "show the part", Msg: screen.Go{Screen: s.Name(), Subject: it.target().Key(), Open: "part"}}
+	}
 	if it.changed {
 		a.AddFact("Power event", it.last.to+" "+screen.Minutes(it.last.at, s.snap.Now)+" ago, "+describeOrigin(it.last))
 	}
@@ -176,17 +179,6 @@ func (s *Screen) previewDamage(w, h int) lists.Preview {
 	}
 	p.Lines = report.Paragraphs(p.Lines, reasons)
 	return p
-}
-
-func preview(s *Screen, it *item, w, h int) lists.Preview {
-	if len(s.list.Marked()) > 0 {
-		return s.previewDamage(w, h)
-	}
-	return lists.Preview{
-		Title: it.Spec.Name,
-		Note:  strings.TrimSpace(it.Spec.Site + " " + it.Spec.Rack),
-		Lines: s.answerFor(it).Lines(s.look, s.snap.Now, w, h),
-	}
 }
 
 // overview is the answer and, in the rows that it leaves free, the daemons and disks.

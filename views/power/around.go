@@ -17,12 +17,7 @@ import (
 // around lists the host's guests, containers and recent runs.
 func (d *detail) around(int) []string {
 	s := kit.Sheet{Theme: d.s.look.Theme}
-	d.listGuests(&s)
-	for _, e := range d.s.snap.Fleet.Engines {
-		if e.Host == d.item.Spec.Name {
-			d.engine(&s, e)
-		}
-	}
+	listWorkloads(&s, &d.s.snap, d.item.Spec.Name)
 	if len(s.Lines) == 0 {
 		s.Head("Containers")
 		s.Dim("no engine is configured with host: " + d.item.Spec.Name)
@@ -32,8 +27,17 @@ func (d *detail) around(int) []string {
 	return s.Lines
 }
 
-func (d *detail) listGuests(s *kit.Sheet) {
-	snap, host := d.s.snap, d.item.Spec.Name
+// listWorkloads adds a host's guests and containers.
+func listWorkloads(s *kit.Sheet, snap *screen.Snapshot, host string) {
+	listGuests(s, snap, host)
+	for _, e := range snap.Fleet.Engines {
+		if e.Host == host {
+			listContainers(s, snap, e)
+		}
+	}
+}
+
+func listGuests(s *kit.Sheet, snap *screen.Snapshot, host string) {
 	guests, unseen := vms.GuestsOf(snap.Fleet, snap.State, host), impact.UnseenGuests(snap.Fleet, snap.State, host)
 	if guests != nil {
 		_, entry := vms.Instances(snap.State, guests[0].Cloud.Name)
@@ -50,8 +54,8 @@ func (d *detail) listGuests(s *kit.Sheet) {
 	}
 }
 
-func (d *detail) engine(s *kit.Sheet, e fleet.Engine) {
-	facts, entry := docker.Latest(d.s.snap.State, e.Name)
+func listContainers(s *kit.Sheet, snap *screen.Snapshot, e fleet.Engine) {
+	facts, entry := docker.Latest(snap.State, e.Name)
 	if facts == nil {
 		s.Head("Engine " + e.Name)
 		s.Dim("not read yet")
@@ -67,11 +71,11 @@ func (d *detail) engine(s *kit.Sheet, e fleet.Engine) {
 			continue
 		}
 		up++
-		lines = append(lines, "  "+c.Name+s.Theme.Dim.Paint("  "+strings.TrimSuffix(c.Image+":"+c.Tag, ":")))
+		lines = append(lines, "  "+snap.Fleet.NameParts(c.Name)+s.Theme.Dim.Paint("  "+strings.TrimSuffix(c.Image+":"+c.Tag, ":")))
 	}
 	head := fmt.Sprintf("Engine %s: %d of %s up", e.Name, up, human.Count(all, "container"))
 	if entry.Err != nil {
-		head += fmt.Sprintf(", read %s ago", screen.Since(entry.At, d.s.snap.Now))
+		head += fmt.Sprintf(", read %s ago", screen.Since(entry.At, snap.Now))
 	}
 	s.Head(head)
 	s.Lines = append(s.Lines, lines...)

@@ -29,6 +29,8 @@ type detail struct {
 	prompt kit.Prompt
 	w, h   int
 
+	faultsFirst bool // it was opened for a failed part
+
 	ctx    context.Context // for all of the view's requests
 	cancel context.CancelFunc
 	reads  [parts]reading

@@ -20,13 +20,17 @@ type page struct {
 	lines func(d *detail, w int) []string
 }
 
-const systemTab = "System"
+const (
+	systemTab  = "System"
+	sensorsTab = "Sensors"
+	partsTab   = "Parts"
+)
 
 // pagesOf returns the tabs that a host has.
 func pagesOf(it *item) (pages []page) {
 	pages = []page{{"Overview", nil, (*detail).overview}}
 	if it.Spec.BMC != nil {
-		pages = append(pages, page{"Sensors", []part{sensorsPart}, (*detail).sensorList}, page{"Events", []part{eventsPart}, (*detail).eventList})
+		pages = append(pages, page{sensorsTab, []part{sensorsPart}, (*detail).sensorList}, page{"Events", []part{eventsPart}, (*detail).eventList})
 	}
 	if it.report != nil {
 		pages = append(pages, page{systemTab, nil, (*detail).system})
@@ -36,7 +40,7 @@ func pagesOf(it *item) (pages []page) {
 		pages = append(pages, page{daemonsTab, nil, (*detail).daemonList})
 	}
 	if it.Spec.BMC != nil {
-		pages = append(pages, page{"Parts", []part{inventoryPart}, (*detail).partList}, page{"BMC", []part{infoPart, bootPart}, (*detail).controllerSheet})
+		pages = append(pages, page{partsTab, []part{inventoryPart}, (*detail).partList}, page{"BMC", []part{infoPart, bootPart}, (*detail).controllerSheet})
 	}
 	return pages
 }
@@ -224,6 +228,11 @@ func (d *detail) sensorList(w int) []string {
 		return []string{t.Dim.Paint("the BMC lists no sensors")}
 	}
 	s := kit.Sheet{Theme: t}
+	for _, x := range d.sensors {
+		if d.faultsFirst && x.Health.Faulty() {
+			s.Text(drawSensor(t, x, d.history[x.Name], w))
+		}
+	}
 	for _, k := range kinds {
 		first := true
 		for _, x := range d.sensors {
@@ -234,7 +243,7 @@ func (d *detail) sensorList(w int) []string {
 				s.Head(k.title)
 				first = false
 			}
-			s.Text(d.sensor(x, w))
+			s.Text(drawSensor(t, x, d.history[x.Name], w))
 		}
 	}
 	return s.Lines
@@ -249,9 +258,8 @@ func knownKind(kind string) bool {
 	return false
 }
 
-// sensor renders one line: name, value, state, and a sparkline since the view was opened.
-func (d *detail) sensor(x bmc.Sensor, w int) string {
-	t := d.s.look.Theme
+// drawSensor renders one line: name, value, state, and a sparkline of its history.
+func drawSensor(t *kit.Theme, x bmc.Sensor, history []float64, w int) string {
 	name := kit.Fit(x.Name, sensorName, false, t.Glyph.Ellipsis) + " "
 	if x.Unit == "" && !x.Absent { // a discrete sensor
 		if x.Health.Faulty() {
@@ -274,7 +282,7 @@ func (d *detail) sensor(x bmc.Sensor, w int) string {
 	}
 	line := name + value + "  " + style.Paint(kit.Fit(state, sensorState, false, t.Glyph.Ellipsis))
 	if room := w - kit.Width(line) - 1; room >= 8 {
-		line += " " + t.Focus.Paint(trace(t, d.history[x.Name], min(room, 60)))
+		line += " " + t.Focus.Paint(trace(t, history, min(room, 60)))
 	}
 	return line
 }

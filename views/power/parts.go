@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 
+	tea "charm.land/bubbletea/v2"
+
 	"ringside/actions/monitoring/rules/powerrules"
 	"ringside/backends/base/human"
 	"ringside/backends/bmc"
@@ -47,7 +49,7 @@ func (d *detail) partList(w int) []string {
 		words := powerrules.DescribeGap(skipped.Gap)
 		lines = slices.Insert(lines, 0, t.Warn.Paint("not fully read: "+words.Why), t.Dim.Paint(words.Do))
 	}
-	for _, p := range d.inventory {
+	for _, p := range d.sortParts() {
 		line := cmp.Or(signs[p.Health], " ") + row(p)
 		if style := healthStyle(t, p.Health); p.Health.Faulty() || p.State != "" {
 			lines = append(lines, style.Paint(line), style.Paint("  "+p.Name+": "+DescribePart(p, d.s.snap.Now)))
@@ -56,6 +58,41 @@ func (d *detail) partList(w int) []string {
 		}
 	}
 	return lines
+}
+
+func (d *detail) sortParts() []bmc.Part {
+	if !d.faultsFirst {
+		return d.inventory
+	}
+
+	var faulty, others []bmc.Part
+	for _, p := range d.inventory {
+		if p.Health.Faulty() || p.State != "" {
+			faulty = append(faulty, p)
+		} else {
+			others = append(others, p)
+		}
+	}
+	return append(faulty, others...)
+}
+
+func (it *item) hasFailedPart() bool { return it.Facts != nil && len(it.Facts.Faults) > 0 }
+
+// openFailedPart opens a host on the tab that has its worst fault. Sensors say more of cooling than the parts do.
+func (s *Screen) openFailedPart(it *item) tea.Cmd {
+	s.leave()
+	s.detail = newDetail(s, it)
+	if it.hasFailedPart() {
+		tab, fault := partsTab, strings.ToLower(it.Facts.Faults[0])
+		isMeasured := slices.ContainsFunc([]string{"fan", "cooling", "temp", "volt", "power fault"}, func(word string) bool { return strings.Contains(fault, word) })
+		if isMeasured {
+			tab = sensorsTab
+		}
+		s.detail.tab = max(0, slices.Index(s.detail.titles, tab))
+		s.detail.faultsFirst = true
+	}
+	s.detail.resize(s.w, s.h)
+	return tea.Batch(s.detail.start(), s.refreshOutage())
 }
 
 // describeReading says what a host's health rests on.

@@ -42,10 +42,13 @@ type Screen struct {
 
 	list   *list
 	outage outage
-	detail *detail // nil while the list is shown
-	look   screen.Look
-	snap   screen.Snapshot
-	w, h   int
+
+	sensors      previewSensors
+	readsSensors bool    // a request is in flight
+	detail       *detail // nil while the list is shown
+	look         screen.Look
+	snap         screen.Snapshot
+	w, h         int
 
 	wanted string    // host to jump to once it appears
 	then   keymap.ID // key to replay after the jump
@@ -139,6 +142,8 @@ func (s *Screen) Do(id keymap.ID) tea.Cmd {
 		return screen.Send(screen.Act{Action: string(id), Targets: targets(items)})
 	case id == keymap.FollowAdvice && s.subject() != nil:
 		return s.answerFor(s.subject()).TakeNextStep()
+	case id == keymap.ShowPart && s.subject() != nil:
+		return s.openFailedPart(s.subject())
 	case id == keymap.SerialConsole:
 		if items := s.selected(); len(items) == 1 {
 			return screen.Send(serial.Wanted{Host: items[0].Spec.Name})
@@ -188,6 +193,8 @@ func (s *Screen) Update(msg tea.Msg) tea.Cmd {
 		}
 	case outage:
 		s.takeOutage(m)
+	case previewSensors:
+		s.takeSensors(m)
 	case beat:
 		if s.detail != nil && m.to == s.detail {
 			return s.detail.beat(m)
@@ -231,7 +238,7 @@ func (s *Screen) Refresh(snap screen.Snapshot) tea.Cmd {
 		s.wanted, s.then = "", ""
 		return s.Do(then)
 	}
-	return s.refreshOutage()
+	return tea.Batch(s.refreshOutage(), s.refreshSensors())
 }
 
 func (s *Screen) View() string {

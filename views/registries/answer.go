@@ -7,6 +7,7 @@ import (
 	"ringside/backends/registry"
 	"ringside/views/screen"
 	"ringside/views/screen/lists"
+	"ringside/views/screen/report"
 	"ringside/views/screen/summary"
 )
 
@@ -25,6 +26,7 @@ func DescribeLag(from, to string, n registry.Counts) (summary.Sign, string) {
 
 func (s *Screen) answerFor(p *pair) screen.Answer {
 	a := s.snap.AnswerFor(p.Target)
+	a.Lately = nil // the last copies say more
 	isCompared := p.Facts != nil && !p.Facts.Swept.IsZero()
 	if a.Points == nil && isCompared && !s.old[p.Spec.Name] {
 		a.Say(DescribeLag(p.Spec.From, p.Spec.To, p.Facts.Counts))
@@ -37,5 +39,14 @@ func previewSync(s *Screen, p *pair, w, h int) lists.Preview {
 	if isCopying := len(p.Progress.Runs) > 0 || p.Flowing; !isCopying { // otherwise its transfers need the room
 		lines = screen.Indent(s.answerFor(p).Lines(s.look, s.snap.Now, w-1, max(2, h/4)))
 	}
-	return lists.Preview{Title: p.Spec.Name, Lines: append(lines, s.panelLines(p, w+1, max(1, h-len(lines)))...)}
+	lines = append(lines, s.panelLines(p, w+1, max(1, h-len(lines)))...)
+
+	// Each of these has a blank line above it. The copies get only what the repositories' own rows leave.
+	const mostCopyRows = 5
+	free := h - len(lines) - 1
+	copies := s.drawLastCopies(p, w, min(mostCopyRows, free-len(s.repositories[p.Spec.Name])-2))
+	if copies != nil {
+		free -= len(copies) + 1
+	}
+	return lists.Preview{Title: p.Spec.Name, Lines: report.Paragraphs(lines, s.drawRepositories(p, w, free), copies)}
 }

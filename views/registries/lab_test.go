@@ -90,7 +90,20 @@ func TestSyncsAgainstTheLab(t *testing.T) {
 			time.Sleep(10 * time.Millisecond)
 		}
 	}
+	r.Until("the first comparison", func() bool {
+		return r.screen.pairs.All()[0].Facts != nil && !r.screen.pairs.All()[0].Facts.Swept.IsZero()
+	})
 	r.Await("a lag", "! 1 behind", "! missing  team/web:1", "not verified", "plain HTTP")
+	requests := near.Counts().Total() + far.Counts().Total()
+	for _, rows := range []int{21, 60, 30} {
+		r.Resize(100, rows)
+		r.Tick()
+		r.See("IN TOKYO", "IN SHANGHAI", "team/web")
+	}
+	if more := near.Counts().Total() + far.Counts().Total() - requests; more != 0 || r.screen.Looking() != nil {
+		t.Errorf("the repositories took %d requests and asked the sources for %v, want neither", more, r.screen.Looking())
+	}
+
 	const crawl = 100 << 10 // bytes per second; slow enough for the test to see each copy
 	near.Shape(0, crawl)
 	r.Press("y")
@@ -105,6 +118,7 @@ func TestSyncsAgainstTheLab(t *testing.T) {
 		t.Errorf("%s is not on screen", a)
 	}
 	ended(actions.Succeeded)
+	r.page(syncsPage).See("Last copies", "1 tag, 8.4 MB in ", "B/s: team/web:1")
 
 	push("2", 8<<20)
 	set.Syncs()[0].Refresh()

@@ -142,7 +142,7 @@ func (s *Screen) behindLines(g *page, p *pair, h int) {
 		}
 		glyph, style := states[rank(t.in.State)].sign.Look(g.Theme)
 		name := kit.Fit(t.name, max(10, min(36, g.Width-48)), false, g.Theme.Glyph.Ellipsis)
-		line := " " + style.Paint(glyph+" "+kit.Fit(string(t.in.State), 8, false, "")) + " " + name + g.Theme.Dim.Paint(fmt.Sprintf("%6s", sinceText(t.in.Since, t.in.Older, s.snap.Now)))
+		line := " " + style.Paint(glyph+" "+kit.Fit(string(t.in.State), 8, false, "")) + " " + name + g.Theme.Dim.Paint(fmt.Sprintf("%6s", describeWait(t, s.snap.Now)))
 		if n := t.engines(); len(n) > 0 {
 			line += "  running on " + human.Few(n, 3)
 		} else if t.in.Why != "" {

@@ -33,6 +33,8 @@ type Screen struct {
 	odds   map[string][]odd // tags that differ, by sync
 	w, h   int
 
+	repositories map[string][]*repository // by sync
+
 	tab    int
 	pairs  *pairList
 	tags   *tagList
@@ -230,6 +232,7 @@ func (s *Screen) Refresh(snap screen.Snapshot) tea.Cmd {
 		list := tagsOf(s.images)
 		s.tags.Load(list)
 		s.odds = odds(list)
+		s.repositories = repositoriesOf(list)
 	}
 	s.fit()
 	s.fill()

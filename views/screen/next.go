@@ -136,6 +136,9 @@ func (all Systems) Inspect(p problem.Problem) tea.Msg {
 		return Go{Screen: "runs", Subject: p.Subject.ID, Open: "detail"}
 	}
 	if page := all.Locate(p.Subject); page.Screen != "" {
+		if p.Subject.Kind == fleet.KindHost && p.ID.Has(problem.HardwareFault) {
+			page.Open = "part"
+		}
 		return page
 	}
 	return Command{"check"}

@@ -98,9 +98,13 @@ func (s *Screen) describeMargin() string {
 		}
 	}
 
+	isDown := func(n *node) bool { return n.State != swift.Up || s.nodes.IsMarked(n) }
+	isWhole := !slices.ContainsFunc(s.nodes.All(), isDown)
 	switch {
 	case !s.ask.current(), isBeingRead(s.o), len(safe)+len(unsafe) == 0:
 		return ""
+	case costs == nil && isWhole:
+		return "Any one node can go down."
 	case costs == nil:
 		return "Any one more node can go down."
 	}
@@ -111,6 +115,8 @@ func (s *Screen) describeMargin() string {
 		nodes += n
 	}
 	switch {
+	case nodes == 0 && isWhole:
+		return "Losing any node " + cost
 	case nodes == 0:
 		return "Any further node " + cost
 	case slices.ContainsFunc(zones, func(z string) bool { return unsafe[z] > 0 }):

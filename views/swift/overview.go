@@ -16,27 +16,76 @@ import (
 	"ringside/views/screen/report"
 )
 
-// fillOverview draws the picture of the cluster, and then only what is wrong.
+// fillOverview draws the picture of the cluster, and then only what is wrong. The disks are
+// drawn only in rows that nothing else needs.
 func (s *Screen) fillOverview() {
 	p := newPage(s.look.Theme, s.w)
-	if !p.explainMissingRings(s.o) {
-		p.alarm(s.o)
-		s.pictureLines(p)
+	if p.explainMissingRings(s.o) {
+		s.panes[overviewPage].SetLines(p.Lines)
+		return
+	}
 
-		rest := newPage(p.Theme, s.w)
-		s.checkLines(rest)
-		s.problemLines(p, s.h-len(p.Lines)-len(rest.Lines))
-		p.Lines = append(p.Lines, rest.Lines...)
-
-		const capacityRows = 12
-		if s.h-len(p.Lines) >= capacityRows {
-			p.capacityLines(s.o)
+	problems, _ := s.listProblems()
+	zones := newZoneMap(&s.snap, s.o, s.nodes.All(), s.nodes.IsMarked)
+	nodes := s.drawZones(s.w - 2)
+	switch isZoomed := s.look.Previews.IsZoomed(); {
+	case isZoomed && problems != nil:
+		s.problemLines(p, s.h)
+	case isZoomed:
+		p.Lines = screen.Indent(zones.drawDisks(p.Theme, s.w-2, s.h))
+	}
+	if len(p.Lines) == 0 {
+		p.Lines = s.drawOverview(nodes)
+		if disks := zones.drawDisks(p.Theme, s.w-2, s.h-len(p.Lines)+len(nodes)); disks != nil {
+			p.Lines = s.drawOverview(disks)
 		}
+		p.addIfItFits(s.h, func(more *page) { more.replicationLines(s.o) })
 	}
 	s.panes[overviewPage].SetLines(p.Lines)
 }
 
-func (s *Screen) pictureLines(p *page) {
+func (s *Screen) drawOverview(zones []string) []string {
+	p := newPage(s.look.Theme, s.w)
+	p.alarm(s.o)
+	s.pictureLines(p, slices.Clone(zones))
+
+	rest := newPage(p.Theme, s.w)
+	s.checkLines(rest)
+	s.problemLines(p, s.h-len(p.Lines)-len(rest.Lines))
+	p.Lines = append(p.Lines, rest.Lines...)
+
+	p.addIfItFits(s.h, func(more *page) { more.capacityLines(s.o) })
+	return p.Lines
+}
+
+// addIfItFits keeps what draw adds to the page, unless the page then has more than so many rows.
+func (p *page) addIfItFits(rows int, draw func(*page)) {
+	more := newPage(p.Theme, p.Width)
+	more.Lines = slices.Clone(p.Lines)
+	draw(more)
+	if len(more.Lines) <= rows {
+		p.Lines = more.Lines
+	}
+}
+
+// replicationLines gives the oldest passes that are in time. A late one is a problem.
+func (p *page) replicationLines(o *swift.Overview) {
+	all := newPage(p.Theme, p.Width)
+	all.factLines(o)
+
+	var passes []string
+	for _, c := range all.checks {
+		if pass, isPass := strings.CutPrefix(c.text, "oldest pass "); isPass && c.look == good {
+			passes = append(passes, strings.TrimPrefix(c.name, "repl ")+" "+pass)
+		}
+	}
+	if passes != nil {
+		p.Head("Replication")
+		p.Plain("oldest passes", p.Dot(passes...))
+	}
+}
+
+func (s *Screen) pictureLines(p *page, zones []string) {
 	var rings []swift.WhatIf
 	for _, v := range s.o.Policies {
 		rings = append(rings, swift.WhatIf{Policy: v, Now: v.Figures, Then: v.Figures})
@@ -55,7 +104,7 @@ func (s *Screen) pictureLines(p *page) {
 	fill.fillLines(s.o)
 	p.Lines = append(p.Lines, report.Paragraphs(
 		screen.Indent(a.Lines(s.look, s.snap.Now, s.w-2, 0)),
-		screen.Indent(s.drawZones(s.w-2)),
+		screen.Indent(zones),
 		ringBars(p.Theme, rings, s.w),
 		fill.Lines,
 	)...)

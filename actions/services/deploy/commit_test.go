@@ -92,3 +92,33 @@ func TestDroppingALiveCommitWarnsWhetherOrNotItWasFetched(t *testing.T) {
 		}
 	}
 }
+
+func TestAPlanNamesTheCommitsThatItAddsOrDrops(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	older := commitIn(t, dir)
+	newer := commitIn(t, dir)
+
+	st := deployed.Service{Service: fleet.Service{Name: "shop", Compose: fleet.Compose{File: dir}}, Live: fleet.Blue}
+	st.History.Releases = []record.Release{
+		{Run: "2", Version: "b", Origin: record.Origin{Commit: newer}},
+		{Run: "1", Version: "a", Origin: record.Origin{Commit: older}},
+	}
+	for _, c := range []struct {
+		live        int
+		image, want string
+	}{
+		{1, deployed.ComposeImage, "adds 1 commit"},
+		{1, "b", "adds 1 commit"},
+		{0, "a", "drops 1 live commit"},
+	} {
+		st.Blue.Engines = []deployed.EngineColour{{Record: &st.History.Releases[c.live]}}
+		asked := request{service: st.Service, args: actions.Args{"image": c.image}}
+		_, found := checkCommit(t.Context(), &facts{request: asked, state: st, release: deployed.Release{Version: c.image}})
+
+		want := c.want + " (" + newer[:7] + ` "work")`
+		if len(found) != 1 || found[0].Level != actions.Note || !strings.HasSuffix(found[0].Text, want) {
+			t.Errorf("%s: got %v, want a note that ends with %s", c.image, found, want)
+		}
+	}
+}

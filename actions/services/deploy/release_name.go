@@ -9,7 +9,6 @@ import (
 	"ringside/actions"
 	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/record"
-	"ringside/actions/services"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
 )

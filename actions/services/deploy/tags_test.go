@@ -44,7 +44,7 @@ func TestChoices(t *testing.T) {
 	want := []string{
 		"1.10.0: not in shanghai",
 		"1.9.2: in tokyo, shanghai",
-		"1.9.1: live, runs on test and 1 more",
+		"1.9.1: live",
 		"1.8.0: not in tokyo",
 		"1.7.0: in tokyo",
 		"2.0.0-rc1: runs on test", // a pre-release
@@ -59,12 +59,12 @@ func TestChoices(t *testing.T) {
 
 func TestChoicesHaveTheNamesOfEarlierBuilds(t *testing.T) {
 	f := &fleet.Fleet{Engines: []fleet.Engine{{Name: "e"}}, Services: []fleet.Service{{Name: "shop", Engines: []string{"e"}, Image: "shop"}}}
-	history := record.History{Releases: []record.Release{{Run: "1", Version: "20270104-151000", Digest: "sha256:a", Name: "4f2a9c1"}}}
+	history := record.History{Releases: []record.Release{{Run: "1", Version: "20270104-151000", Digest: "sha256:a", Name: "4f2a9c1", Subject: "Add gift cards"}}}
 	store := watch.NewStore()
 	store.Put(fleet.Reading{Source: "docker/e", At: time.Now(), Facts: &docker.Facts{Engine: "e", Records: []docker.Record{{Service: "shop", Text: history.Label()}}}})
 
 	got := listKnownTags(&actions.Env{Fleet: f, State: store.State}, []fleet.Target{f.Services[0].Target()})
-	if len(got) != 1 || got[0].Value != "20270104-151000" || got[0].Note != "4f2a9c1" {
-		t.Errorf("got %+v, want its tag, with the note 4f2a9c1", got)
+	if len(got) != 1 || got[0].Value != "20270104-151000" || got[0].Title != "4f2a9c1  Add gift cards" {
+		t.Errorf("got %+v, want its tag, under its name and subject", got)
 	}
 }
