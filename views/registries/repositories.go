@@ -13,8 +13,8 @@ import (
 	"ringside/views/screen"
 )
 
-// repository is what one sync knows of a repository.
-type repository struct {
+// repositoryTags is what one sync knows of a repository.
+type repositoryTags struct {
 	name   string
 	tags   []odd // the highest version first
 	worst  registry.State
@@ -23,14 +23,14 @@ type repository struct {
 }
 
 // repositoriesOf returns each sync's repositories, worst first. Their tags do not include signatures and other referrers.
-func repositoriesOf(list []*tag) map[string][]*repository {
-	all := map[string][]*repository{}
-	known := map[*registry.Repository]*repository{}
+func repositoriesOf(list []*tag) map[string][]*repositoryTags {
+	all := map[string][]*repositoryTags{}
+	known := map[*registry.Repository]*repositoryTags{}
 	for _, t := range slices.Backward(list) {
 		for _, in := range t.In {
 			r := known[in.Repository]
 			if r == nil {
-				r = &repository{name: in.Repository.Name, worst: registry.Equal}
+				r = &repositoryTags{name: in.Repository.Name, worst: registry.Equal}
 				known[in.Repository] = r
 				all[in.Sync.Sync] = append(all[in.Sync.Sync], r)
 			}
@@ -39,14 +39,14 @@ func repositoriesOf(list []*tag) map[string][]*repository {
 	}
 
 	for _, list := range all {
-		slices.SortFunc(list, func(a, b *repository) int {
+		slices.SortFunc(list, func(a, b *repositoryTags) int {
 			return cmp.Or(rank(a.worst)-rank(b.worst), strings.Compare(a.name, b.name))
 		})
 	}
 	return all
 }
 
-func (r *repository) add(t odd) {
+func (r *repositoryTags) add(t odd) {
 	if t.in.Subject == "" {
 		r.tags = append(r.tags, t)
 	}
@@ -64,7 +64,7 @@ func (r *repository) add(t odd) {
 }
 
 // pickTags returns n of its tags: those that differ, then those that run, then the newest.
-func (r *repository) pickTags(n int) []odd {
+func (r *repositoryTags) pickTags(n int) []odd {
 	picked := map[*tag]bool{}
 	for _, matters := range []func(odd) bool{
 		func(t odd) bool { return behind(t.in.State) },
@@ -115,7 +115,7 @@ func (s *Screen) drawRepositories(p *pair, w, rows int) []string {
 }
 
 // fitTags returns how many tags of each repository fit in the rows. A single one is in the repository's own row.
-func fitTags(repositories []*repository, rows int) (depth int) {
+func fitTags(repositories []*repositoryTags, rows int) (depth int) {
 	for n := 2; n <= rows; n++ {
 		need := 0
 		for _, r := range repositories {
@@ -130,7 +130,7 @@ func fitTags(repositories []*repository, rows int) (depth int) {
 }
 
 // summarise gives the newest tag on each side or, if the tags follow, their number.
-func (s *Screen) summarise(p *pair, r *repository, tagsFollow bool) repositoryRow {
+func (s *Screen) summarise(p *pair, r *repositoryTags, tagsFollow bool) repositoryRow {
 	t, look := s.look.Theme, states[rank(r.worst)].sign
 	if s.old[p.Spec.Name] {
 		look = unsure

@@ -33,7 +33,7 @@ type Screen struct {
 	odds   map[string][]odd // tags that differ, by sync
 	w, h   int
 
-	repositories map[string][]*repository // by sync
+	repositories map[string][]*repositoryTags // by sync
 
 	tab    int
 	pairs  *pairList

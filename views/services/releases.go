@@ -158,7 +158,7 @@ func (l *releaseList) deployAgain(r *release, args actions.Args) tea.Cmd {
 
 func (l *releaseList) preview(r *release, w, h int) lists.Preview {
 	a := screen.Answer{Fleet: l.s.snap.Fleet}
-	a.Say(r.sign(), r.Title(r.Name()+" ("+r.Ending+")"), sanitize.Line(r.Why))
+	a.Say(r.sign(), r.Ending+": "+r.Label(), l.s.snap.Fleet.NameParts(sanitize.Line(r.Why)))
 	if !r.At.IsZero() {
 		a.AddFact("Deployed", strings.TrimSuffix(r.At.Local().Format("2006-01-02 15:04")+", by "+r.By, ", by "))
 	}

@@ -9,6 +9,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/record"
+	"ringside/actions/running/verdict"
 	"ringside/actions/services"
 	"ringside/backends/fleet"
 )
@@ -19,7 +20,7 @@ type Listed struct {
 	Commit  string
 	Ending  string // one of the constants below, or the state after a failed trial: "gate failed"
 	Failed  bool
-	Why     string // what the record says of its failure
+	Why     string // it has failed
 	Again   string // the image argument that deploys it again, or ""
 	WhyOnce string // why Again is empty
 }
@@ -94,13 +95,13 @@ func (l *Listed) findEnding(st deployed.Service, r record.Release, runs []action
 	case failure != nil:
 		l.Ending = failure.Trial.State()
 		l.Failed = true
-		l.Why = cmp.Or(failure.Why, run.Error)
+		l.Why = cmp.Or(failure.Why, explainFailure(&run))
 	case hadUsers && live != "":
 		l.Ending = endingReplaced
 	case run.Status == actions.Failed, run.Status == actions.RolledBack:
 		l.Ending = endingFailed
 		l.Failed = true
-		l.Why = run.Error
+		l.Why = explainFailure(&run)
 	case live == "":
 		l.Ending = "unknown"
 	case isIn(live.Other()):
@@ -108,6 +109,13 @@ func (l *Listed) findEnding(st deployed.Service, r record.Release, runs []action
 	default:
 		l.Ending = endingNotLive
 	}
+}
+
+func explainFailure(run *actions.RunRecord) string {
+	if failure := verdict.FailureOf(run); failure != nil {
+		return failure.Causes[0].Why
+	}
+	return run.Error
 }
 
 func (l *Listed) findImage(st deployed.Service, r record.Release) {

@@ -111,7 +111,7 @@ func offerReleases(st deployed.Service, tags map[string]*knownTag, now func() ti
 		}
 
 		var facts []string
-		if !r.Failed { // listFailedVersions says that
+		if !r.Failed && r.Ending != endingNotLive { // listFailedVersions knows more of those
 			facts = append(facts, r.Ending)
 		}
 		if tag := tags[r.Version]; tag != nil && tag.listLacking() != nil {
