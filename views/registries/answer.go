@@ -26,7 +26,6 @@ func DescribeLag(from, to string, n registry.Counts) (summary.Sign, string) {
 
 func (s *Screen) answerFor(p *pair) screen.Answer {
 	a := s.snap.AnswerFor(p.Target)
-	a.Lately = nil // the last copies say more
 	isCompared := p.Facts != nil && !p.Facts.Swept.IsZero()
 	if a.Points == nil && isCompared && !s.old[p.Spec.Name] {
 		a.Say(DescribeLag(p.Spec.From, p.Spec.To, p.Facts.Counts))
@@ -35,18 +34,27 @@ func (s *Screen) answerFor(p *pair) screen.Answer {
 }
 
 func previewSync(s *Screen, p *pair, w, h int) lists.Preview {
-	var lines []string
-	if isCopying := len(p.Progress.Runs) > 0 || p.Flowing; !isCopying { // otherwise its transfers need the room
-		lines = screen.Indent(s.answerFor(p).Lines(s.look, s.snap.Now, w-1, max(2, h/4)))
-	}
-	lines = append(lines, s.panelLines(p, w+1, max(1, h-len(lines)))...)
-
-	// Each of these has a blank line above it. The copies get only what the repositories' own rows leave.
 	const mostCopyRows = 5
+	answer := s.answerFor(p)
+	brief := answer
+	brief.Lately = nil // the last copies say more
+	lines := s.drawState(p, brief, w, h)
+
+	// The repositories and the copies each have a blank line above them.
 	free := h - len(lines) - 1
 	copies := s.drawLastCopies(p, w, min(mostCopyRows, free-len(s.repositories[p.Spec.Name])-2))
-	if copies != nil {
+	if copies == nil {
+		lines = s.drawState(p, answer, w, h)
+		free = h - len(lines) - 1
+	} else {
 		free -= len(copies) + 1
 	}
 	return lists.Preview{Title: p.Spec.Name, Lines: report.Paragraphs(lines, s.drawRepositories(p, w, free), copies)}
+}
+
+func (s *Screen) drawState(p *pair, answer screen.Answer, w, h int) (lines []string) {
+	if isCopying := len(p.Progress.Runs) > 0 || p.Flowing; !isCopying { // otherwise its transfers need the room
+		lines = screen.Indent(answer.Lines(s.look, s.snap.Now, w-1, max(2, h/4)))
+	}
+	return append(lines, s.panelLines(p, w+1, max(1, h-len(lines)))...)
 }

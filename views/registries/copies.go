@@ -63,6 +63,10 @@ func describeCopy(r *actions.RunRecord, to string) string {
 		}
 	}
 
+	if planned == 0 { // the steps of another account are private
+		return r.Title + ": " + string(r.Status)
+	}
+
 	text := human.Count(len(copied), "tag")
 	if r.Status != actions.Succeeded {
 		text = fmt.Sprintf("%s after %d of %s", r.Status, len(copied), human.Count(planned, "tag"))

@@ -87,7 +87,7 @@ func (l *Listed) findEnding(st deployed.Service, r record.Release, runs []action
 	failure := record.History{Outcomes: outcomes}.Failure(r.Run, "")
 	hadUsers := r.SwappedBy != "" || slices.ContainsFunc(outcomes, func(o record.Outcome) bool { return o.Trial != record.Gate })
 
-	switch live := st.LiveWhereRead(); {
+	switch live := cmp.Or(st.Live, st.LiveWhereRead()); {
 	case live != "" && isIn(live):
 		l.Ending = EndingLive
 	case run.Alive:
