@@ -89,7 +89,7 @@ type repositoryRow struct {
 // drawRepositories draws a sync's repositories in at most so many rows. If those allow it, each has its tags below it.
 func (s *Screen) drawRepositories(p *pair, w, rows int) []string {
 	t, all := s.look.Theme, s.repositories[p.Spec.Name]
-	if len(all) == 0 || rows < 2 {
+	if len(all) == 0 || rows <= min(len(all), 2) {
 		return nil
 	}
 

@@ -75,13 +75,13 @@ func (p *page) replicationLines(o *swift.Overview) {
 
 	var passes []string
 	for _, c := range all.checks {
-		if pass, isPass := strings.CutPrefix(c.text, "oldest pass "); isPass && c.look == good {
-			passes = append(passes, strings.TrimPrefix(c.name, "repl ")+" "+pass)
+		if c.look == good && slices.Contains([]string{"repl account", "repl container", "repl object", "reconstruct"}, c.name) {
+			passes = append(passes, c.name+": "+c.text)
 		}
 	}
 	if passes != nil {
 		p.Head("Replication")
-		p.Plain("oldest passes", p.Dot(passes...))
+		p.Hang("   ", p.Dot(passes...), "")
 	}
 }
 
