@@ -69,7 +69,7 @@ func (s *Screen) lagFacts(g *page, p *pair) {
 	if f.Swept.IsZero() {
 		g.Plain("compared", "first comparison running")
 	} else {
-		g.Plain("compared", g.Dot(screen.Since(p.Entry.At, now)+" ago", nextLook(f, now), human.Count(f.Requests, "request")))
+		g.Plain("compared", g.Dot("<"+kit.Age(screen.Within(now.Sub(p.Entry.At)))+" ago", nextLook(f, now), human.Count(f.Requests, "request")))
 	}
 	switch {
 	case f.LastMatch.IsZero():
