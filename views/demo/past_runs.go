@@ -11,10 +11,10 @@ import (
 	"ringside/backends/fleet"
 )
 
-// pastCopies are the tags that the demo's sync has copied before it starts, one run to a line, newest first.
+// pastCopies are the tags that the demo's sync has copied before it starts, by run, newest first.
 var pastCopies = []string{
-	"web:1.9.6 web:2.0.0-rc1", "api:4.0.0-alpha web:2.0.0-alpha", "worker:0.9.0", "web:1.9.5", "web:1.9.4", "web:1.9.3",
-	"web:1.9.2", "api:3.3.0-rc1 worker:3.3.0-rc1", "api:1.4.1", "api:3.2.0 worker:3.2.0", "api:1.4.0", "worker:1.4.0",
+	"web:1.9.6 web:2.0.0-rc1", "api:4.0.0-alpha web:2.0.0-alpha", "web:1.9.5", "web:1.9.4", "web:1.9.3",
+	"api:3.3.0-rc1", "worker:3.3.0-rc1", "api:1.4.1", "api:3.2.0", "worker:3.2.0", "api:1.4.0", "worker:1.4.0",
 	"web:1.9.1", "jobs:2.0.4", "billing:5.0.2", "api:5.0.2", "api:3.1.7", "worker:3.1.7", "web:1.9.0", "billing:5.0.1", "web:1.8.0", "jobs:2.0.3",
 }
 

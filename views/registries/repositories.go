@@ -214,8 +214,10 @@ func describeSides(t *kit.Theme, tag odd) (source, target string) {
 // describeWait changes at most once a minute. With ">", the wait may have begun before this console did.
 func describeWait(tag odd, now time.Time) string {
 	switch age := now.Sub(tag.in.Since); {
-	case tag.in.Since.IsZero(), tag.in.Older && age < time.Minute:
+	case tag.in.Since.IsZero():
 		return "?"
+	case tag.in.Older && age < time.Minute:
+		return ">0m"
 	case tag.in.Older:
 		return ">" + screen.Minutes(tag.in.Since, now)
 	}
