@@ -122,11 +122,15 @@ func (p Problem) Urgency() int {
 	return int(p.Severity)
 }
 
-// Sort orders problems by severity, then newest first, then by subject.
+// Sort orders problems by severity, then by harm, then newest first, then by subject.
 func Sort(p []Problem) {
+	harms := HarmsWithEffects(p)
 	slices.SortStableFunc(p, func(a, b Problem) int {
 		if a.Severity != b.Severity {
 			return int(b.Severity) - int(a.Severity)
+		}
+		if harms[a.ID] != harms[b.ID] {
+			return int(harms[b.ID]) - int(harms[a.ID])
 		}
 		if c := b.Since.Compare(a.Since); c != 0 {
 			return c

@@ -12,13 +12,14 @@ import (
 
 // ec2Troubles is what Amazon reports of an instance. find returns the evidence, or "".
 var ec2Troubles = []struct {
-	id, several string
+	symptom     problem.Symptom
+	several     string
 	brief       string // follows the state in a list
 	find        func(cloud.Instance) string
 	do, command string
 }{
 	{
-		id:      "impaired",
+		symptom: problem.Instances.Symptom("impaired"),
 		brief:   "impaired",
 		several: "instances fail a status check",
 		find:    func(in cloud.Instance) string { return in.Impaired },
@@ -26,7 +27,7 @@ var ec2Troubles = []struct {
 		command: "instances logs",
 	},
 	{
-		id:      "stopped",
+		symptom: problem.Instances.Symptom("stopped"),
 		brief:   "by Amazon",
 		several: "instances were stopped by Amazon",
 		find:    describeStopByAmazon,
@@ -34,7 +35,7 @@ var ec2Troubles = []struct {
 		command: "instances start",
 	},
 	{
-		id:      "retiring",
+		symptom: problem.Instances.Symptom("retiring"),
 		brief:   "retiring",
 		several: "instances are scheduled for retirement",
 		find:    func(in cloud.Instance) string { return in.Retires },
@@ -67,7 +68,7 @@ func findEC2Trouble(c fleet.Cloud, list []cloud.Instance, source string) (out []
 	}
 
 	for _, kind := range ec2Troubles {
-		symptom := problem.Instances.Symptom(kind.id)
+		symptom := kind.symptom
 		var members []problem.Problem
 		var evidence []string
 		for _, in := range list {

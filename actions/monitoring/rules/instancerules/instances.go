@@ -21,7 +21,7 @@ func Problems(f *fleet.Fleet, s *watch.State, now time.Time) []problem.Problem {
 		facts, entry := cloud.Latest(s, c.Name)
 		switch {
 		case entry.Err != nil:
-			p := newProblem(c, "unread", "cannot list its instances", fleet.Reason(entry.Err))
+			p := newProblem(c, problem.Instances.Symptom("unread"), "cannot list its instances", fleet.Reason(entry.Err))
 			p.Since = entry.Since
 			p.Advise("run: %s", advice.Command("check"))
 			out = append(out, p)
@@ -34,9 +34,9 @@ func Problems(f *fleet.Fleet, s *watch.State, now time.Time) []problem.Problem {
 	return out
 }
 
-func newProblem(c fleet.Cloud, symptom, text, why string) problem.Problem {
+func newProblem(c fleet.Cloud, symptom problem.Symptom, text, why string) problem.Problem {
 	return problem.Problem{
-		ID:       problem.Instances.Symptom(symptom).Of(c.Name),
+		ID:       symptom.Of(c.Name),
 		System:   "instances",
 		Severity: problem.Warning,
 		Subject:  fleet.Target{Kind: fleet.KindCloud, Name: c.Name, Site: c.Site, Environment: c.Environment},
@@ -49,17 +49,17 @@ func newProblem(c fleet.Cloud, symptom, text, why string) problem.Problem {
 func findGapsInReading(c fleet.Cloud, facts *cloud.Facts) (out []problem.Problem) {
 	switch {
 	case facts.Instances.Missing != "":
-		p := newProblem(c, "partial", "its list of instances is incomplete", facts.Instances.Missing)
+		p := newProblem(c, problem.Instances.Symptom("partial"), "its list of instances is incomplete", facts.Instances.Missing)
 		p.Advise("see which are unknown: %s", advice.Command("instances list", "state:unknown"))
 		out = append(out, p)
 	case facts.Placement.Unread != "" && !facts.Placement.Denied:
-		p := newProblem(c, "guests", "cannot list the guests of its compute nodes", facts.Placement.Unread)
+		p := newProblem(c, problem.Instances.Symptom("guests"), "cannot list the guests of its compute nodes", facts.Placement.Unread)
 		p.Advise("try again: %s", advice.Command("instances list").WithFlag("all-projects"))
 		out = append(out, p)
 	}
 
 	if facts.ChecksUnread != "" {
-		p := newProblem(c, "checks", "cannot read its status checks", facts.ChecksUnread)
+		p := newProblem(c, problem.Instances.Symptom("checks"), "cannot read its status checks", facts.ChecksUnread)
 		p.Advise("run: %s", advice.Command("check"))
 		out = append(out, p)
 	}
@@ -68,7 +68,7 @@ func findGapsInReading(c fleet.Cloud, facts *cloud.Facts) (out []problem.Problem
 
 // findNeglected reports the instances that have failed, have no owner, or run past their end date.
 func findNeglected(c fleet.Cloud, list []cloud.Instance, now time.Time) (out []problem.Problem) {
-	describe := func(symptom string, names []string, one, several string) problem.Problem {
+	describe := func(symptom problem.Symptom, names []string, one, several string) problem.Problem {
 		p := newProblem(c, symptom, human.Plural(len(names), one, several), human.Some(names))
 		p.Affects = names
 		return p
@@ -76,7 +76,7 @@ func findNeglected(c fleet.Cloud, list []cloud.Instance, now time.Time) (out []p
 
 	hasFailed := func(in cloud.Instance) bool { return in.State == cloud.Failed }
 	if names := namesOf(list, hasFailed); names != nil {
-		p := describe("error", names, "instance has failed", "instances have failed")
+		p := describe(problem.Instances.Symptom("error"), names, "instance has failed", "instances have failed")
 		p.Do = "see the fault on the Instances page"
 		out = append(out, p)
 	}
@@ -89,14 +89,14 @@ func findNeglected(c fleet.Cloud, list []cloud.Instance, now time.Time) (out []p
 	}
 
 	if unowned != nil {
-		p := describe("unowned", namesOf(list, Unowned), "instance has no owner", "instances have no owner")
+		p := describe(problem.Instances.Symptom("unowned"), namesOf(list, Unowned), "instance has no owner", "instances have no owner")
 		p.Advise("set one: %s", advice.Action("instance.assign", unowned...).Needing("owner"))
 		out = append(out, p)
 	}
 
 	isOverdue := func(in cloud.Instance) bool { return Overdue(in, now) && sandbox.OfInstance(in) == nil }
 	if names := namesOf(list, isOverdue); names != nil {
-		p := describe("overdue", names, "instance runs past its end date", "instances run past their end date")
+		p := describe(problem.Instances.Symptom("overdue"), names, "instance runs past its end date", "instances run past their end date")
 		p.Do = "ask the owner, then stop it or extend the date"
 		out = append(out, p)
 	}

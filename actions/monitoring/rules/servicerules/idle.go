@@ -19,9 +19,9 @@ import (
 func idleColourProblems(s *deployed.Service) (out []problem.Problem) {
 	cure := advice.Action("service.retire", s.Target())
 	retire := cure.String()
-	add := func(what string, since time.Time, text, why, do string) {
+	add := func(symptom problem.Symptom, since time.Time, text, why, do string) {
 		out = append(out, problem.Problem{
-			ID:       problem.Services.Symptom(what).Of(s.Name),
+			ID:       symptom.Of(s.Name),
 			Severity: problem.Warning,
 			System:   "services",
 			Subject:  s.Target(),
@@ -38,9 +38,9 @@ func idleColourProblems(s *deployed.Service) (out []problem.Problem) {
 		name := strings.TrimSpace(string(idle.Colour) + " " + r.Name())
 		const twice = "; any scheduler or worker in it is still running too"
 		if idle.Lingers.Failed {
-			add("refused", idle.Lingers.Since, name+" "+cmp.Or(idle.Failed, record.Gate).Verdict()+" and is still running: "+retire, "it gets no users"+twice, retire+" removes it, or deploy another release")
+			add(problem.Services.Symptom("refused"), idle.Lingers.Since, name+" "+cmp.Or(idle.Failed, record.Gate).Verdict()+" and is still running: "+retire, "it gets no users"+twice, retire+" removes it, or deploy another release")
 		} else {
-			add("overdue", idle.Lingers.Since, "idle "+name+" is still running: "+retire,
+			add(problem.Services.Symptom("overdue"), idle.Lingers.Since, "idle "+name+" is still running: "+retire,
 				fmt.Sprintf("its rollback period of %s is over", human.Span(s.Hold))+twice, retire+" removes it; after that you cannot roll back")
 		}
 	}
@@ -55,7 +55,7 @@ func idleColourProblems(s *deployed.Service) (out []problem.Problem) {
 	}
 
 	if len(rivals) > 0 {
-		add("rivals", time.Time{}, "a reboot may bring back a replaced release", "replaced, but still with a restart policy: "+human.Few(rivals, 3),
+		add(problem.Services.Symptom("rivals"), time.Time{}, "a reboot may bring back a replaced release", "replaced, but still with a restart policy: "+human.Few(rivals, 3),
 			"the next deploy fixes this, and so does "+retire)
 	}
 	return out

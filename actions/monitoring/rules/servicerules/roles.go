@@ -23,9 +23,9 @@ func roleProblems(s *deployed.Service) (out []problem.Problem) {
 		remedy = "if a swap or rollback did not finish, resume it; otherwise " + remedy
 	}
 
-	add := func(id string, severity problem.Severity, text, why string) {
+	add := func(symptom problem.Symptom, severity problem.Severity, text, why string) {
 		out = append(out, problem.Problem{
-			ID:       problem.Services.Symptom(id).Of(s.Name),
+			ID:       symptom.Of(s.Name),
 			Severity: severity,
 			System:   "services",
 			Subject:  s.Target(),
@@ -37,14 +37,14 @@ func roleProblems(s *deployed.Service) (out []problem.Problem) {
 	}
 
 	if down != nil && stray != nil {
-		add("role-down", problem.Critical, "background work of the live release is not running: "+human.Some(down), "it belongs to live "+string(s.Live))
+		add(problem.RoleDown, problem.Critical, "background work of the live release is not running: "+human.Some(down), "it belongs to live "+string(s.Live))
 	} else if down != nil {
-		add("role-down", problem.Critical, "background work is not being done: "+human.Some(down), "it belongs to live "+string(s.Live))
+		add(problem.RoleDown, problem.Critical, "background work is not being done: "+human.Some(down), "it belongs to live "+string(s.Live))
 	}
 	if twice := doubledSingletons(s); stray != nil && twice != nil {
-		add("role-idle", problem.Critical, "a singleton runs more than once: "+human.Some(twice), "workers of a release that is not live are running: "+human.Some(stray))
+		add(problem.Services.Symptom("role-idle"), problem.Critical, "a singleton runs more than once: "+human.Some(twice), "workers of a release that is not live are running: "+human.Some(stray))
 	} else if stray != nil {
-		add("role-idle", problem.Warning, "workers of a release that is not live are running: "+human.Some(stray), "a swap did not finish, or someone started them by hand")
+		add(problem.Services.Symptom("role-idle"), problem.Warning, "workers of a release that is not live are running: "+human.Some(stray), "a swap did not finish, or someone started them by hand")
 	}
 	return out
 }

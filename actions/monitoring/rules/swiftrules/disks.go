@@ -146,11 +146,11 @@ func checkFullDisks(c *cluster) {
 		return int(x - y)
 	})
 
-	report := func(list []*swift.DeviceView, id string, s problem.Severity, one func(*swift.DeviceView) string, many string) {
+	report := func(list []*swift.DeviceView, symptom problem.Symptom, s problem.Severity, one func(*swift.DeviceView) string, many string) {
 		const do = "add disks or move weight elsewhere: a full disk returns 507 and writes go to handoffs"
 		for _, d := range list {
 			c.add(problem.Problem{
-				ID:       c.idOf(problem.Swift.Symptom(id), d.Name, d.Node.Name),
+				ID:       c.idOf(symptom, d.Name, d.Node.Name),
 				Severity: s,
 				Subject:  c.overview.Target(d.Node),
 				Text:     "disk " + d.Name + " is " + one(d),
@@ -166,7 +166,7 @@ func checkFullDisks(c *cluster) {
 
 		if len(list) > 1 {
 			c.add(problem.Problem{
-				ID:       c.idOf(problem.Swift.Symptom(id)),
+				ID:       c.idOf(symptom),
 				Severity: s,
 				Text:     fmt.Sprintf("%d disks are %s", len(list), many),
 				Why:      human.Some(ringpush.NameDisks(list)) + "; the first is " + one(list[0]),
@@ -177,12 +177,12 @@ func checkFullDisks(c *cluster) {
 		}
 	}
 
-	report(full, "full", problem.Critical, func(d *swift.DeviceView) string {
+	report(full, problem.Swift.Symptom("full"), problem.Critical, func(d *swift.DeviceView) string {
 		used, _ := d.Fullness()
 		return fmt.Sprintf("%.0f%% full", used*100)
 	}, fmt.Sprintf("over %.0f%% full", ringpush.FullLimit*100))
 
-	report(soon, "filling", problem.Warning, func(d *swift.DeviceView) string {
+	report(soon, problem.Swift.Symptom("filling"), problem.Warning, func(d *swift.DeviceView) string {
 		in, _ := d.Full()
 		return "full in " + human.About(in) + " at this rate"
 	}, "full within "+human.About(ringpush.FullWithin)+" at this rate")

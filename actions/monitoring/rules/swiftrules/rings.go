@@ -57,6 +57,7 @@ func checkRingsAreRead(c *cluster) {
 }
 
 func checkRingsAgree(c *cluster) {
+	missing := problem.Swift.Symptom("missing")
 	for i := range c.overview.Files {
 		file := &c.overview.Files[i]
 		if file.Name == "swift.conf" {
@@ -64,19 +65,23 @@ func checkRingsAgree(c *cluster) {
 		}
 
 		for _, x := range []struct {
-			id, what, why string
-			list          []string
-		}{{"missing", "no " + file.Name + " ring file", "swift-recon reports this as a match", file.Missing}, {"unreadable", "an unreadable " + file.Name + " ring file", "its servers will fail to restart", file.Unreadable}} {
+			symptom   problem.Symptom
+			what, why string
+			list      []string
+		}{
+			{missing, "no " + file.Name + " ring file", "swift-recon reports this as a match", file.Missing},
+			{problem.Swift.Symptom("unreadable"), "an unreadable " + file.Name + " ring file", "its servers will fail to restart", file.Unreadable},
+		} {
 			if len(x.list) > 0 {
 				c.add(problem.Problem{
-					ID:       c.idOf(problem.Swift.Symptom(x.id), file.Name),
+					ID:       c.idOf(x.symptom, file.Name),
 					Severity: problem.Critical,
 					Text:     sayWhoHas(ringpush.NameMembers(c.overview, x.list)) + " " + x.what,
 					Why:      human.Some(ringpush.NameMembers(c.overview, x.list)) + "; " + x.why,
 					Do:       "copy the ring there",
 				})
 				c.setAffected(ringpush.NameMembers(c.overview, x.list))
-				if x.id == "missing" {
+				if x.symptom == missing {
 					c.offer("deliver it", ringpush.AdviseDelivery(c.overview, file.Name))
 				}
 			}
