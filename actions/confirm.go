@@ -1,9 +1,11 @@
 package actions
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
@@ -32,14 +34,7 @@ const ManyTargets = 10
 // confirmation chooses how a plan must be confirmed, based on what it affects. An unnamed
 // environment is treated like a verification environment.
 func confirmation(p *Plan) Confirm {
-	word := strconv.Itoa(len(p.Targets))
-	// A build is only an intermediate step, so the user types the name of the deploy target
-	// instead.
-	if changed := slices.DeleteFunc(slices.Clone(p.Targets), func(t fleet.Target) bool { return t.Kind == fleet.KindBuild }); len(changed) == 1 {
-		word = fleet.Spoken(changed[0].Name)
-	} else if len(p.Targets) == 1 {
-		word = p.Targets[0].Name
-	}
+	word := p.wordToType()
 	warns := 0
 	for _, f := range p.Findings {
 		if f.Level == Warn && !f.Accepted {
@@ -53,8 +48,9 @@ func confirmation(p *Plan) Confirm {
 			all = t.Environment
 		}
 	}
+	needsOnlyAKey := p.Harmless && warns == 0 && len(p.Targets) <= ManyTargets
 	switch {
-	case production && p.Harmless && warns == 0 && len(p.Targets) <= ManyTargets:
+	case production && needsOnlyAKey:
 		return Confirm{Enter, "", "production"}
 	case production:
 		return Confirm{TypeOut, word, "production"}
@@ -64,10 +60,34 @@ func confirmation(p *Plan) Confirm {
 		return Confirm{TypeOut, word, human.Count(warns, "warning")}
 	case all == "development":
 		return Confirm{Enter, "", "development"}
+	case needsOnlyAKey:
+		return Confirm{Enter, "", cmp.Or(all, "unknown environment")}
 	case all == "":
 		return Confirm{Yes, "", "unknown environment"}
 	}
 	return Confirm{Yes, "", all}
+}
+
+// wordToType returns the name of the thing that the plan changes, or the count if there are several.
+func (p *Plan) wordToType() string {
+	if p.Subject != "" {
+		return p.Subject
+	}
+
+	// A build is only an intermediate step, so the user types the name of the deploy target.
+	changed := slices.DeleteFunc(slices.Clone(p.Targets), func(t fleet.Target) bool { return t.Kind == fleet.KindBuild })
+	if len(changed) == 0 {
+		changed = p.Targets
+	}
+	if len(changed) != 1 {
+		return strconv.Itoa(len(p.Targets))
+	}
+
+	if t := changed[0]; t.Kind == fleet.KindContainer {
+		withoutColour, _, _ := strings.Cut(p.Fleet.NameParts(t.Name), " (")
+		return withoutColour
+	}
+	return changed[0].Name
 }
 
 // AddFinding adds to a checked plan what only the caller can know, such as how the targets were
@@ -86,5 +106,5 @@ func (p *Plan) Conclude() {
 
 // ConfirmWithoutWarnings returns the confirmation that the plan's targets alone require.
 func (p *Plan) ConfirmWithoutWarnings() Confirm {
-	return confirmation(&Plan{Targets: p.Targets, Harmless: p.Harmless})
+	return confirmation(&Plan{Targets: p.Targets, Subject: p.Subject, Fleet: p.Fleet, Harmless: p.Harmless})
 }

@@ -22,6 +22,7 @@ type Plan struct {
 	Title    string          // "stop 3 containers on 2 engines"
 	Params   json.RawMessage // everything Rebuild needs; no secrets
 	Targets  []fleet.Target
+	Subject  string // set if the targets are the parts of one thing: its name, which a confirmation asks for
 	Findings []Finding
 	Checks   []Check // what the guards found in order
 	Steps    []Step

@@ -178,6 +178,7 @@ func (a act) plan(env *actions.Env, engines Engines, p params) (*actions.Plan, e
 	plan.Title = a.describe(subject(plan.Targets, "container")+inProject(p.Project), p)
 	if p.Service != "" {
 		plan.Title = a.describe(p.Service, p)
+		plan.Subject = p.Service
 		plan.Outcome = p.describeLiveRelease()
 	}
 	return plan, nil

@@ -9,7 +9,7 @@ import (
 
 // identify controls the front-panel identify light. Not all BMCs report its state.
 var identify = act{
-	verb: "identify", title: "Identify light", does: "turn the identify light of", blind: true, onlyBMC: true,
+	verb: "identify", title: "Identify light", does: "turn the identify light of", blind: true, onlyBMC: true, harmless: true,
 	help:  "Turn the identify light on or off, to find hosts in the rack.",
 	args:  []actions.Arg{{Name: "off", Flag: true, Default: "false", Check: checkBool, Help: "turn it off"}},
 	parse: func(a actions.Args, p *params) error { p.Dark = a["off"] == "true"; return nil },

@@ -87,6 +87,7 @@ type act struct {
 	verb, title, help string
 	menu              actions.Menu              // its group defaults to the hardware's
 	noun              string                    // the first part of its ID; "" means power
+	harmless          bool                      // one key confirms it
 	single            bool                      // takes one host, and so no waves
 	overSSH           bool                      // needs a BMC only for a host that SSH does not reach
 	lane              func(*job) []actions.Step // a host's steps, if there are several
@@ -279,6 +280,7 @@ func (a act) plan(env *actions.Env, c Controllers, p params, off map[string]bool
 
 	a.addDrains(env, p, plan)
 
+	plan.Harmless = a.harmless
 	plan.Title = a.does + " " + subject(plan.Targets)
 	if a.text != nil {
 		plan.Title += a.text(p)
