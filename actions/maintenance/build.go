@@ -287,7 +287,8 @@ func (b *builder) describe(now *picture, s schedule) {
 	if len(now.Clusters) > 0 {
 		count += ", " + b.Rule.String()
 	}
-	if takesAll := len(s.later) == 0 && len(s.Blocked) == 0; takesAll || len(s.Waves) > 1 { // or it would say that all hosts can reboot together
+	takesAllOfSeveral := len(s.later) == 0 && len(s.Blocked) == 0 && len(slices.Concat(s.Waves...)) > 1
+	if takesAllOfSeveral || len(s.Waves) > 1 { // or it would say that all hosts can reboot together
 		count += ": " + s.Limit.String()
 	}
 	b.say("waves", actions.Note, "", "%s; planned again before each wave", count)

@@ -239,7 +239,7 @@ func (h *host) hold(ctx context.Context) error {
 	if there, err := h.holdOn(ctx); there != nil || err != nil {
 		return err
 	}
-	why := "maintenance run " + h.ID
+	why := "maintenance"
 	if h.ByHand {
 		why += "; remove the hold when the work is done"
 	}

@@ -1,11 +1,13 @@
 package command
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"ringside/views/cli"
 )
@@ -73,7 +75,42 @@ var verbsFirst = map[string]string{"get": "list", "list": "list", "describe": "s
 
 // familiar rewrites a command line that is written out of habit. It leaves all others as they are.
 func familiar(root *cobra.Command, args []string) []string {
-	return familiarFlags(root, familiarWords(root, args))
+	return familiarFlags(root, familiarWords(root, separateExecCommand(root, args)))
+}
+
+// separateExecCommand puts "--" into "exec -it shop sh -c true", which Docker takes without it. It leaves a
+// line whose command is followed by a long flag of ours, so that a --dry-run is never passed on.
+func separateExecCommand(root *cobra.Command, args []string) []string {
+	at := firstWord(root, args)
+	if at >= 0 && at+1 < len(args) && args[at+1] == "exec" && child(child(root, args[at]), "exec") != nil {
+		at++
+	}
+	if at < 0 || args[at] != "exec" || slices.Contains(args, "--") {
+		return args
+	}
+
+	flagOfExec := func(word string) *pflag.Flag {
+		name, _, _ := strings.Cut(word, "=")
+		return cmp.Or(flagOf(child(child(root, "containers"), "exec"), name), flagOf(child(child(root, "services"), "exec"), name))
+	}
+	isOurs := func(word string) bool { return strings.HasPrefix(word, "--") && flagOfExec(word) != nil }
+
+	hasName := false
+	for i := at + 1; i < len(args); i++ {
+		switch word := args[i]; {
+		case hasDash(word):
+			if f := flagOfExec(word); f != nil && f.NoOptDefVal == "" && !strings.Contains(word, "=") {
+				i++ // its value
+			}
+		case !hasName:
+			hasName = true
+		case slices.ContainsFunc(args[i:], isOurs):
+			return args
+		default:
+			return slices.Concat(args[:i], []string{"--"}, args[i:])
+		}
+	}
+	return args
 }
 
 // listBareNoun completes a command line that is only a noun, as "docker images" does.

@@ -240,7 +240,7 @@ func QuietHosts(f *fleet.Fleet, holds []actions.Hold, runs []actions.RunRecord, 
 	quiet := SilencedByHolds(f, holds, now)
 	for _, a := range findTurns(holds, runs) {
 		if now.Before(a.deadline) {
-			quiet[a.target.Name] = cmp.Or(quiet[a.target.Name], "maintenance run "+a.run)
+			quiet[a.target.Name] = cmp.Or(quiet[a.target.Name], "maintenance")
 		}
 	}
 	return quiet

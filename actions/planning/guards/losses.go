@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 
 	"ringside/actions"
 	"ringside/actions/planning/impact"
@@ -158,6 +159,9 @@ func checkContainers(env *actions.Env, p *actions.Plan) actions.Answer {
 	for _, down := range together {
 		for _, l := range impact.OutageOf(down).ServiceLoss(env.Fleet, env.State(), impact.MannerText(manner)) {
 			f := l.Finding()
+			if p.Subject == l.Subject { // the plan is for whichever release is live
+				f.Text = strings.TrimSuffix(f.Text, impact.SwapFirst)
+			}
 			if manner == actions.ByRestart { // the outage is brief
 				f.Level = min(f.Level, actions.Warn)
 			}

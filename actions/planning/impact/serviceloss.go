@@ -80,6 +80,9 @@ func (l *Loss) savedLoss(svc *deployed.Service, c fleet.Colour, what string) {
 	*l = l.advise("; first run ", advice.Action("service.settle", svc.Target()))
 }
 
+// SwapFirst ends the text of an outage that a swap would avoid.
+const SwapFirst = "; swap to the idle colour first"
+
 // LiveLoss returns one Loss for each service affected by losing the given containers, keyed
 // by ID. effect describes what happens to them, such as "goes away". drained are those that leave their proxy first.
 func LiveLoss(list []deployed.Service, containers, drained map[string]bool, effect string) (out []Loss) {
@@ -122,7 +125,7 @@ func LiveLoss(list []deployed.Service, containers, drained map[string]bool, effe
 				}
 				l.ID, l.Text = "services/outage", fmt.Sprintf("outage: live %s %s and has no other copy", name, effect)
 				if !svc.HasFailedIdle() && !svc.Colour(c.Colour.Other()).Empty() {
-					l.Text += "; swap to the idle colour first"
+					l.Text += SwapFirst
 				}
 			}
 			out = append(out, l)

@@ -41,6 +41,11 @@ func servicesCommand(a *cli.App) *cobra.Command {
 	c.AddCommand(cli.Grouped("look", servicesList(a), servicesShow(a), servicesHistory(a), logsCommand(a))...)
 	c.AddCommand(a.CommandsOf("service.promote", "service.abort", "service.settle", backup.BackupID, backup.RestoreID, deploy.ReplaceID, removal.ID)...)
 	c.AddCommand(execCommand(a))
+	for _, sub := range c.Commands() {
+		if slices.Contains([]string{"backup", "logs", "show"}, sub.Name()) {
+			defaultToOnlyService(a, sub)
+		}
+	}
 	return c
 }
 
@@ -49,6 +54,9 @@ func releases(a *cli.App) []*cobra.Command {
 	commands := a.CommandsOf("service.deploy", "service.swap", "service.rollback", "service.retire")
 	defaultToCompose(a, commands[0])
 	refuseNamedRollback(commands[2])
+	for _, c := range commands[:3] {
+		defaultToOnlyService(a, c)
+	}
 	commands[0].Long = deployHelp
 	for _, c := range commands[1:3] {
 		c.Long = c.Short + ".\n\nA service with \"strategy: in-place\" is down while its releases are switched."
@@ -92,6 +100,20 @@ func defaultToCompose(a *cli.App, c *cobra.Command) {
 		}
 		if named[0].FromCompose {
 			args = append(args, deployed.ComposeImage)
+		}
+		return run(c, args)
+	}
+}
+
+// defaultToOnlyService lets a command go without the name of a fleet's only service.
+func defaultToOnlyService(a *cli.App, c *cobra.Command) {
+	run := c.RunE
+	c.RunE = func(c *cobra.Command, args []string) error {
+		if len(args) > 0 {
+			return run(c, args)
+		}
+		if f, err := a.Load(); err == nil && len(f.Services) == 1 { // the command reports an error itself
+			args = []string{f.Services[0].Name}
 		}
 		return run(c, args)
 	}
