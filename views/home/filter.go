@@ -12,10 +12,10 @@ import (
 )
 
 // language defines the home filter, which applies to the rows of all panes.
-var language = selector.Language[*summary.Row]{Text: rowText, Name: rowText}
+var language = selector.Language[*summary.Row]{Text: rowText, Name: rowText, Literal: true}
 
 func rowText(r *summary.Row) string {
-	return strings.ToLower(strings.Join(r.Cells, " ") + " " + r.Line + " " + strings.Join(r.Effects, " ") + " " + r.Target.String())
+	return strings.ToLower(strings.Join(r.Cells, " ") + " " + r.Line + " " + r.Why + " " + strings.Join(r.Effects, " ") + " " + r.Target.String())
 }
 
 // fill passes the matching rows to the panes. While filtering, charts and panes without a

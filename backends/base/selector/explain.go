@@ -111,8 +111,9 @@ func (f Filter[T]) Explain(rows []T) (notes []string) {
 
 // Hint returns one line for a list that is being filtered and shows this many rows, or "".
 func (f Filter[T]) Hint(rows []T, shown int) string {
+	isFoundAsText := shown > 0 && !slices.ContainsFunc(f.terms, func(t term[T]) bool { return t.not }) // such as "web:1.9"
 	switch {
-	case f.Unknown != nil:
+	case f.Unknown != nil && !isFoundAsText:
 		return fmt.Sprintf("unknown field %s; fields: %s", strings.Join(f.Unknown, ", "), f.language.Names())
 	case f.foreign != nil && f.Misses(rows) != nil:
 		return f.foreign.Error()

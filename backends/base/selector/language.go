@@ -22,6 +22,8 @@ type Language[T any] struct {
 	Special func(word string) func(T) bool
 	// KeepCase makes letter case count for Strict fields, except in an exclusion.
 	KeepCase bool
+	// Literal lets a term also match where Text has it letter for letter, such as "tag:web" or "~3d".
+	Literal bool
 }
 
 // Field is an attribute that a term can name.
@@ -60,6 +62,27 @@ func Through[T, Part any](fields []Field[Part], part func(T) Part) (out []Field[
 	for _, f := range fields {
 		values := func(row T) []string { return f.Values(part(row)) }
 		out = append(out, Field[T]{f.Name, f.Alias, f.Kind, values, f.Many, f.Extras})
+	}
+	return out
+}
+
+// Wrap returns the language of a part as that of the rows that hold it.
+func Wrap[T, Part any](l Language[Part], part func(T) Part) Language[T] {
+	out := Language[T]{
+		Fields:   Through(l.Fields, part),
+		Text:     func(row T) string { return l.Text(part(row)) },
+		Name:     func(row T) string { return l.Name(part(row)) },
+		Expand:   l.Expand,
+		KeepCase: l.KeepCase,
+		Literal:  l.Literal,
+	}
+	if l.Special != nil {
+		out.Special = func(word string) func(T) bool {
+			if test := l.Special(word); test != nil {
+				return func(row T) bool { return test(part(row)) }
+			}
+			return nil
+		}
 	}
 	return out
 }

@@ -47,7 +47,7 @@ func (t *term[T]) matches(l *Language[T], row T, loosely bool) bool {
 			return true
 		}
 	}
-	return false
+	return t.literal != "" && strings.Contains(l.Text(row), t.literal)
 }
 
 func (c *choice[T]) matches(l *Language[T], row T, loosely bool) bool {

@@ -26,6 +26,7 @@ type Filter[T any] struct {
 type term[T any] struct {
 	text    string
 	not     bool
+	literal string // text in lower case, if that matches besides the choices; see Language.Literal
 	choices []choice[T]
 	query   int // which of several queries it came from
 }
@@ -147,6 +148,12 @@ func (f *Filter[T]) parseTerm(word string) term[T] {
 		} else {
 			f.addList(&t, field, text)
 		}
+	}
+
+	lower := strings.ToLower(t.text)
+	isPlainWord := len(t.choices) == 1 && t.choices[0].value.text == lower && t.choices[0].value.isPlain() && t.choices[0].special == nil
+	if f.language.Literal && !t.not && !isPlainWord {
+		t.literal = lower
 	}
 	return t
 }

@@ -33,10 +33,10 @@ type Column[S any, T Keyed] struct {
 type Kind[S any, T Keyed] struct {
 	Empty     string // shown when the list is empty
 	Columns   []Column[S, T]
-	Orders    []Order[T]       // the first is the default
-	Equal     func(a, b T) int // tie-breaker; nil keeps the load order
-	Groupings []Grouping[S, T] // none is active initially
-	Language  selector.Language[T]
+	Orders    []Order[T]                                // the first is the default
+	Equal     func(a, b T) int                          // tie-breaker; nil keeps the load order
+	Groupings []Grouping[S, T]                          // none is active initially
+	Language  selector.Language[T]                      // a word is searched in the row's cells, and in its Text: what the row does not show
 	Old       func(S, T) bool                           // reports whether an item is stale; optional
 	Hold      func(S, T) string                         // describes an item's hold, or returns ""; optional
 	Foot      func(S, T) (text string, style kit.Style) // footer for the item under the cursor; optional
@@ -84,7 +84,8 @@ type List[S any, T Keyed] struct {
 	group      *Grouping[S, T]
 	folded     map[string]bool
 	query      string
-	filter     selector.Filter[T]
+	language   selector.Language[*entry[T]] // the kind's, over the words of the rows
+	filter     selector.Filter[*entry[T]]
 	filterHint string // what the filter did not understand or find
 
 	whole        Part[T] // used by Load
@@ -100,6 +101,7 @@ type List[S any, T Keyed] struct {
 	marked         []T
 	counted, brief string
 	cells          []kit.Cell
+	buffer         []byte // for searchText
 }
 
 // New returns an empty list for screen s. Call Restyle and Resize before drawing it.
@@ -110,6 +112,9 @@ func New[S any, T Keyed](s S, k *Kind[S, T]) *List[S, T] {
 	}
 	l := &List[S, T]{kind: k, s: s, empty: k.Empty, order: &k.Orders[0], folded: map[string]bool{}, input: kit.NewInput("/ ", hint)}
 	l.table.Sort, l.table.Reverse = l.order.ID, l.descending()
+	l.language = selector.Wrap(k.Language, func(e *entry[T]) T { return e.it })
+	l.language.Text = l.searchText
+	l.language.Literal = true
 	l.SetColumns(k.Columns)
 	return l
 }
@@ -125,28 +130,30 @@ func (l *List[S, T]) SetQuery(query string) {
 
 func (l *List[S, T]) setQuery(query string) {
 	old, hidMinor := l.filter, l.HidesMinor()
-	l.query, l.filter = query, l.kind.Language.Parse(query)
+	if l.query == "" && query != "" {
+		l.forgetTexts()
+	}
+	l.query, l.filter = query, l.language.Parse(query)
 	if !l.filter.Narrows(old) || hidMinor != l.HidesMinor() {
 		l.keep(0, l.ranked, l.all)
-	} else if out := slices.IndexFunc(l.shown, func(it T) bool { return !l.filter.Match(it) }); out >= 0 {
+	} else if out := slices.IndexFunc(l.passed, func(e *entry[T]) bool { return !l.filter.Match(e) }); out >= 0 {
 		l.keep(out, l.passed, l.shown)
 	} else {
-		l.filterHint = l.filter.Hint(l.all, len(l.shown))
+		l.filterHint = l.filter.Hint(l.ranked, len(l.shown))
 		l.fit()
 	}
 }
 
-// keep shows the items that match the filter; the first n are already shown. It avoids
-// dereferencing the entries, which would cost as much as the filter itself.
+// keep shows the items that match the filter; the first n are already shown.
 func (l *List[S, T]) keep(n int, entries []*entry[T], things []T) {
 	f, passed, shown := l.filter, l.passed[:n], l.shown[:n] // in place: writes never overtake reads
 	for i, it := range things[n:] {
-		if f.Match(it) && !l.isFoldedAway(it) {
+		if f.Match(entries[n+i]) && !l.isFoldedAway(it) {
 			passed, shown = append(passed, entries[n+i]), append(shown, it)
 		}
 	}
 	l.passed, l.shown = passed, shown
-	l.filterHint = f.Hint(l.all, len(shown))
+	l.filterHint = f.Hint(l.ranked, len(shown))
 	l.arrange()
 	if l.kind.Shown != nil {
 		l.kind.Shown(l.s)
@@ -270,11 +277,12 @@ func (l *List[S, T]) Find(key string) (it T, ok bool) {
 // group that hides it. It reports whether the item exists.
 func (l *List[S, T]) Show(key string) bool {
 	l.awaited = ""
-	it, ok := l.Find(key)
-	if !ok {
+	at := slices.IndexFunc(l.all, func(it T) bool { return it.Key() == key })
+	if at < 0 {
 		return false
 	}
-	if !l.filter.Match(it) {
+	it := l.all[at]
+	if !l.filter.Match(l.ranked[at]) {
 		l.Unfilter()
 	}
 	if l.isFoldedAway(it) {
@@ -336,7 +344,19 @@ func (l *List[S, T]) Items() []T {
 func (l *List[S, T]) Marked() []T { return slices.Clone(l.marked) }
 
 // HiddenMarks returns the marked items that the filter hides.
-func (l *List[S, T]) HiddenMarks() []T { return slices.DeleteFunc(l.Marked(), l.filter.Match) }
+func (l *List[S, T]) HiddenMarks() []T {
+	if len(l.marked) == 0 {
+		return nil
+	}
+
+	isHidden := map[any]bool{}
+	for _, e := range l.ranked {
+		if l.IsMarked(e.it) && !l.filter.Match(e) {
+			isHidden[e.it] = true
+		}
+	}
+	return slices.DeleteFunc(l.Marked(), func(it T) bool { return !isHidden[it] })
+}
 
 // IsMarked reports whether an item is marked.
 func (l *List[S, T]) IsMarked(it T) bool { return l.table.Marked(it.Key()) }

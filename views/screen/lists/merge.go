@@ -27,6 +27,7 @@ type entry[T Keyed] struct {
 	first  *entry[T] // the group's first entry, if the grouping is AsLoaded
 	text   string
 	number float64
+	words  string // see searchText; "" until a filter needs them
 }
 
 // loaded compares entries by the order in which they were passed to Merge and Set.
