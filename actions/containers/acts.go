@@ -19,7 +19,6 @@ var acts = []act{
 	{
 		verb: "start", title: "Start containers", help: "Start stopped containers.",
 		menu:   actions.Menu{Group: actions.GroupRun, OnlyStarts: true},
-		notes:  noteRepeatedTask,
 		there:  inState("is already running", docker.Running),
 		cannot: not(map[docker.State]string{docker.Paused: "is paused: unpause it", docker.Restarting: "is already restarting", docker.Removing: "is being removed", docker.Dead: "is dead: remove it"}),
 		done: func(c *docker.Container, s seen, _ params) bool {
@@ -41,7 +40,7 @@ var acts = []act{
 		verb: "restart", title: "Restart containers", help: "Stop containers and start them again.",
 		menu: actions.Menu{Group: actions.GroupRun},
 		args: []actions.Arg{timeoutArg}, parse: parseTimeout, limit: stopLimit,
-		there: never, cannot: not(removing), notes: noteRepeatedTask,
+		there: never, cannot: not(removing),
 		done: func(c *docker.Container, s seen, _ params) bool {
 			if c == nil || !c.Started.After(s.Started) {
 				return false

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/reading/deployed"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/human"
 	"ringside/backends/base/safe"
@@ -103,7 +104,11 @@ func (a act) look(ctx context.Context, env *actions.Env, engines Engines, target
 	}
 
 	if a.starts() {
-		findings = append(findings, judgeSingletons(ctx, env.Fleet, engines, planned)...)
+		var standings deployed.Standings
+		if p.Service == "" { // a service's name stands for its live release
+			standings = readStandings(ctx, env, engines, planned)
+		}
+		findings = append(findings, judgeStarts(planned, standings)...)
 	}
 	if reachOf != nil {
 		reaches, err := reachOf(planned)

@@ -12,3 +12,6 @@ func (s *Screen) Inherit(earlier screen.Screen) tea.Cmd {
 	s.list.Inherit(old.list)
 	return nil
 }
+
+// List implements screen.Lister.
+func (s *Screen) List(int) screen.Rows { return s.list }

@@ -20,3 +20,6 @@ func (s *Screen) Inherit(earlier screen.Screen) tea.Cmd {
 	}
 	return cmd
 }
+
+// List implements screen.Lister.
+func (s *Screen) List(int) screen.Rows { return s.changes }

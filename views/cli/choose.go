@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions"
+	"ringside/actions/reading/deployed"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
@@ -54,9 +55,9 @@ func (n *NarrowingFlag) Set(text string) error {
 }
 
 // FindContainer returns the container that arg names, or nil if there is none. It tries the full
-// name, the name without its run suffix, the service with or without its colour, and an ID
+// name, the name without its run suffix or as plans have it, the service with or without its colour, and an ID
 // prefix, in that order.
-func FindContainer(all []*docker.Container, arg string) (*docker.Container, error) {
+func FindContainer(f *fleet.Fleet, all []*docker.Container, arg string) (*docker.Container, error) {
 	engine, name, qualified := strings.Cut(arg, "/")
 	if !qualified {
 		engine, name = "", arg
@@ -64,7 +65,7 @@ func FindContainer(all []*docker.Container, arg string) (*docker.Container, erro
 	var found []*docker.Container
 	for _, means := range []func(*docker.Container) bool{
 		func(c *docker.Container) bool { return c.Name == name },
-		func(c *docker.Container) bool { return fleet.Spoken(c.Name) == name },
+		func(c *docker.Container) bool { return fleet.Spoken(c.Name) == name || deployed.IsCalled(f, c, name) },
 		func(c *docker.Container) bool {
 			service := c.Labels[fleet.LabelService]
 			return service == name || service != "" && service+"-"+c.Labels[fleet.LabelColour] == name

@@ -60,19 +60,20 @@ func (all *generations) start(a *cli.App) (*generation, error) {
 	systems := a.Systems()
 	g := &generation{all: all, app: a, runner: a.NewRunner(env, all.wakeScreen), stop: stop}
 	g.options = &console.Options{
-		Fleet:    a.Fleet,
-		Store:    store,
-		Set:      watch.Run(ctx, store, systems.Sources()...),
-		Env:      env,
-		Registry: a.Actions,
-		Runner:   g,
-		Keys:     keys,
-		Rooms:    rooms(systems, a.Stores.Timeline(), all.wakeScreen),
-		Systems:  systems,
-		Watcher:  watcher.New(a.Stores.Timeline(), env.Ledger, watcher.Console),
-		Dark:     dark(a.Fleet.Theme),
-		Shell:    followingShell{shell{app: a, root: all.commands}, all},
-		Handover: func(ctx context.Context, snap screen.Snapshot) (string, error) { return consoleHandover(ctx, a, &snap) },
+		Fleet:      a.Fleet,
+		Store:      store,
+		Set:        watch.Run(ctx, store, systems.Sources()...),
+		Env:        env,
+		Registry:   a.Actions,
+		Runner:     g,
+		Keys:       keys,
+		Rooms:      rooms(systems, a.Stores.Timeline(), all.wakeScreen),
+		SpareRooms: func() []*screen.Room { return rooms(systems, nil, func() {}) },
+		Systems:    systems,
+		Watcher:    watcher.New(a.Stores.Timeline(), env.Ledger, watcher.Console),
+		Dark:       dark(a.Fleet.Theme),
+		Shell:      followingShell{shell{app: a, root: all.commands}, all},
+		Handover:   func(ctx context.Context, snap screen.Snapshot) (string, error) { return consoleHandover(ctx, a, &snap) },
 	}
 	return g, nil
 }

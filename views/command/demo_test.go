@@ -161,3 +161,40 @@ func TestDeployTakesTheNameThatScreensShow(t *testing.T) {
 		t.Errorf("want an unknown name to be refused, got:\n%s%s", r.out, r.err)
 	}
 }
+
+func TestAServicesContainersHaveOneNameAndOneState(t *testing.T) {
+	t.Parallel()
+	b := startDemoFleet(t, lab.Options{Small: true, Healthy: true})
+	whole := b.change
+	b.change = func(f *fleet.Fleet) {
+		whole(f)
+		f.Services = f.Services[:1]
+	}
+
+	if got := b.onTerminal(t, "ps"); !strings.Contains(got, "shop worker (blue)") || strings.Contains(got, "shop-worker") {
+		t.Errorf("got\n%s\nwant no generated name", got)
+	}
+	if r := b.run(t, "ps", "shop worker (blue)", "-o", "json"); !strings.Contains(r.out, `"name":"shop-worker-blue-`) {
+		t.Errorf("got\n%s%s\nwant the real name", r.out, r.err)
+	}
+	if r := b.run(t, "stop", "shop", "--dry-run"); strings.Contains(r.out+r.err, "swap to the idle") {
+		t.Errorf("got\n%s%s\nwant no advice to swap", r.out, r.err)
+	}
+
+	for line, want := range map[string]string{
+		"restart shop":             `"confirm":"shop"`,
+		"restart shop-worker-blue": `"confirm":"shop worker"`,
+		"deploy --swap":            `"confirm":"shop"`,
+	} {
+		if r := b.run(t, strings.Fields(line+" --dry-run -o json")...); !strings.Contains(r.out, want) || strings.Contains(r.out, "state/") {
+			t.Errorf("%s: got\n%s%s\nwant %s, and no warning of its state", line, r.out, r.err, want)
+		}
+	}
+
+	b.expectLine(t, cli.ExitDone, "deploy shop --swap --start-missing --yes --reason test")
+	for line, want := range map[string]string{"start shop-worker-blue": "state/not-live", "start shop-migrate-green": "state/job"} {
+		if r := b.run(t, strings.Fields(line+" --dry-run -o json")...); !strings.Contains(r.out, want) {
+			t.Errorf("%s: got\n%s%s\nwant %s", line, r.out, r.err, want)
+		}
+	}
+}

@@ -15,7 +15,7 @@ func TestResolveByColour(t *testing.T) {
 	for _, colour := range []string{"blue", "green"} {
 		all = append(all, &docker.Container{Engine: "a", Name: "shop-" + colour, Labels: map[string]string{fleet.LabelService: "web", fleet.LabelColour: colour}})
 	}
-	if c, err := cli.FindContainer(all, "a/web-green"); err != nil || c != all[1] {
+	if c, err := cli.FindContainer(nil, all, "a/web-green"); err != nil || c != all[1] {
 		t.Errorf("%+v, %v", c, err)
 	}
 }

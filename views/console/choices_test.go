@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"ringside/actions"
-	"ringside/actions/containers"
 	"ringside/actions/power"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh/survey"
@@ -36,8 +35,8 @@ func planWithFindings(t *testing.T, environment string, findings ...actions.Find
 
 func TestRepeatingATaskNeedsAWord(t *testing.T) {
 	t.Parallel()
-	for environment, word := range map[string]string{"development": "yes", "production": "web"} {
-		r := planWithFindings(t, environment, actions.NewFinding(containers.RunsAgain, actions.Note, "web", "runs again"))
+	for environment, word := range map[string]string{"development": "web", "production": "web"} {
+		r := planWithFindings(t, environment, actions.NewFinding("state/job", actions.Warn, "web", "runs again"))
 		r.press("enter")
 		unasked := len(r.runner.started)
 		r.press(append(strings.Split(word, ""), "enter")...)

@@ -8,7 +8,6 @@ import (
 	tea "charm.land/bubbletea/v2"
 
 	"ringside/actions"
-	"ringside/actions/containers"
 	"ringside/actions/planning/approval"
 	"ringside/views/kit"
 )
@@ -29,16 +28,8 @@ type confirmField struct {
 	input *kit.Input
 }
 
-// adaptConfirmation lets enter confirm a plan that only starts something, and has no warning. One that
-// repeats a task always needs a word.
+// adaptConfirmation lets enter confirm a plan that only starts something, and has no warning.
 func adaptConfirmation(a actions.Action, p *actions.Plan) {
-	if slices.ContainsFunc(p.Findings, func(f actions.Finding) bool { return f.ID() == containers.RunsAgain }) {
-		if p.Confirm.Kind == actions.Enter {
-			p.Confirm = actions.Confirm{Kind: actions.Yes, Why: "runs again"}
-		}
-		return
-	}
-
 	hasWarning := slices.ContainsFunc(p.Findings, func(f actions.Finding) bool { return f.Level >= actions.Warn })
 	needsColleague := p.Request != nil || approval.BecomesRequest(p)
 	isNewStart := a.Menu.OnlyStarts && p.Order != nil && len(p.Targets) <= actions.ManyTargets

@@ -46,18 +46,19 @@ type Command struct {
 
 // Options configures a console.
 type Options struct {
-	Fleet    *fleet.Fleet
-	Store    *watch.Store
-	Set      *watch.Set // if nil, sources are not notified of what is visible
-	Env      *actions.Env
-	Registry *actions.Registry
-	Runner   Runner
-	Keys     *keymap.Map
-	Rooms    []*screen.Room // the first one is home
-	Systems  screen.Systems
-	Extra    []Command
-	Tour     *tour.Script // if set, the console opens with the "Try this" card
-	Mouse    bool
+	Fleet      *fleet.Fleet
+	Store      *watch.Store
+	Set        *watch.Set // if nil, sources are not notified of what is visible
+	Env        *actions.Env
+	Registry   *actions.Registry
+	Runner     Runner
+	Keys       *keymap.Map
+	Rooms      []*screen.Room        // the first one is home
+	SpareRooms func() []*screen.Room // makes another set, whose lists Go to searches; may be nil
+	Systems    screen.Systems
+	Extra      []Command
+	Tour       *tour.Script // if set, the console opens with the "Try this" card
+	Mouse      bool
 
 	Shell       Shell  // may be nil
 	PromptsFile string // keeps the history of the prompts; may be ""

@@ -19,6 +19,11 @@ import (
 func (fd *finder) foundEntry(system string, f screen.Found) entry {
 	e := newEntry(f.Name, f.Note, fd.goingTo(system, f.Target.Key()))
 	e.target, e.secondary = f.Target, f.Secondary
+	e.screen = system
+	if f.RealName != "" {
+		e.realName = f.RealName
+		e.lower += " " + strings.ToLower(f.RealName)
+	}
 	for _, a := range f.Addresses {
 		if a != "" {
 			e.addresses = append(e.addresses, parseSubject(a))
@@ -30,7 +35,7 @@ func (fd *finder) foundEntry(system string, f screen.Found) entry {
 // runEntries lets the palette find recent runs by ID or title.
 func (fd *finder) runEntries() (out []entry) {
 	for _, r := range fd.overview.snap.Runs {
-		e := newEntry("run "+r.ID, r.Title, fd.goingTo("runs", r.ID))
+		e := fd.newNamedEntry("run "+r.ID, r.Title, fd.goingTo("runs", r.ID))
 		e.target = fleet.Target{Kind: "run", ID: r.ID}
 		out = append(out, e)
 	}
@@ -43,7 +48,7 @@ func (fd *finder) problemEntries() (out []entry) {
 	const word = "certificate"
 	tls := false
 	for _, p := range causes.ListRoots(fd.overview.snap.Problems) {
-		e := newEntry(p.Subject.String()+": "+p.Text, p.Severity.String(), func() tea.Cmd { return fd.request(fd.o.Systems.Inspect(p))() })
+		e := fd.newNamedEntry(p.Subject.String()+": "+p.Text, p.Severity.String(), func() tea.Cmd { return fd.request(fd.o.Systems.Inspect(p))() })
 		if text := p.Text + p.Why; strings.Contains(text, word) || strings.Contains(text, "TLS") {
 			e.lower, tls = e.lower+" certificates tls", true
 		}
@@ -125,7 +130,7 @@ func (fd *finder) directEntries(entries []entry, query string) (out []entry) {
 		}
 		for _, targets := range choices {
 			if (exact || v.loose) && v.fits(targets) {
-				out = append(out, newEntry(v.words[0]+" "+named(targets), "action", func() tea.Cmd { return v.start(targets) }))
+				out = append(out, fd.newNamedEntry(v.words[0]+" "+named(targets), "action", func() tea.Cmd { return v.start(targets) }))
 			}
 		}
 		if rest == "" {

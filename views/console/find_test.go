@@ -237,3 +237,23 @@ func TestReadOnlyRefusesNotes(t *testing.T) {
 		t.Error("a form is open")
 	}
 }
+
+func TestGoToFindsARowOfAnotherRoomByWhatItShows(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, func(o *Options) {
+		o.SpareRooms = func() []*screen.Room { return o.Systems.Rooms(&fakeScreen{name: "home"}, nil, func() {}) }
+		o.Rooms = o.SpareRooms()
+	})
+	r.o.Store.Put(fleet.Reading{Source: docker.SourceOf("tokyo-1"), At: noon, Facts: &docker.Facts{Engine: "tokyo-1", Containers: []*docker.Container{
+		{ID: "1", Engine: "tokyo-1", Name: "api", State: docker.Running, Image: "api", Tag: "1.0"},
+		{ID: "2", Engine: "tokyo-1", Name: "web", State: docker.Running, Image: "web", Tag: "cc0cc5d"},
+	}}})
+	r.tick()
+
+	r.press(":", "c", "c", "0")
+	r.sees("in Containers")
+	r.press("enter")
+	if got := r.nav.selection(); len(got) != 1 || got[0].ID != "2" {
+		t.Errorf("got the selection %v, want web", got)
+	}
+}

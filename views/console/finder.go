@@ -66,10 +66,21 @@ func (fd *finder) searchFor(query string) tea.Cmd {
 		p.command, p.complete = fd.commandEntry, fd.complete
 		p.look()
 	}
-	return fd.dialogs.open(p, func(result any) tea.Cmd {
+	p.rows = fd.newRowIndex()
+	opening := fd.dialogs.open(p, func(result any) tea.Cmd {
 		e, _ := result.(entry)
 		return e.run()
 	})
+	return tea.Batch(opening, p.rows.next())
+}
+
+// newNamedEntry is newEntry for a text that may mention containers. Their real names find it too.
+func (fd *finder) newNamedEntry(title, note string, run func() tea.Cmd) entry {
+	e := newEntry(fd.o.Fleet.NameParts(title), fd.o.Fleet.NameParts(note), run)
+	if e.title != title || e.note != note {
+		e.lower += strings.ToLower(" " + title + " " + note)
+	}
+	return e
 }
 
 // fixedEntries returns the rooms, their pages, actions on the selection and the console's
@@ -88,7 +99,7 @@ func (fd *finder) fixedEntries() []entry {
 	if targets := fd.nav.selection(); len(targets) > 0 {
 		for _, a := range fd.plans.builtIn(targets[0].Kind) {
 			if fd.plans.whyNot(a, targets) == "" {
-				e := newEntry(title(a, targets), "action", func() tea.Cmd {
+				e := fd.newNamedEntry(title(a, targets), "action", func() tea.Cmd {
 					return fd.plans.act(screen.Act{Action: a.ID, Targets: targets})
 				})
 				e.verb = cmp.Or(a.Menu.Spoken, a.Verb)

@@ -26,6 +26,8 @@ type entry struct {
 	target    fleet.Target
 	addresses []subject
 	secondary bool
+	realName  string
+	screen    string // that it opens
 }
 
 func newEntry(title, note string, run func() tea.Cmd) entry {
@@ -48,6 +50,7 @@ func (e entry) actsOnOtherThan(query string) bool {
 type palette struct {
 	entries []entry
 	direct  func(entries []entry, query string) []entry // listed before the search results
+	rows    *rowIndex                                   // may be nil
 	found   []entry
 	at      int
 	query   string
@@ -76,15 +79,25 @@ func (p *palette) look() {
 	direct := p.direct(p.entries, p.query)
 	direct = direct[:min(len(direct), paletteMost)]
 	p.at, p.found = 0, direct
+	words := strings.Fields(strings.ToLower(p.query))
+	var similar []entry
 	for _, i := range search(p.entries, p.query) {
 		e := p.entries[i]
-		if e.actsOnOtherThan(p.query) {
+		isDirect := slices.ContainsFunc(direct, func(d entry) bool { return d.title == e.title && d.target == e.target })
+		if isDirect || e.actsOnOtherThan(p.query) {
 			continue
 		}
-		if !slices.ContainsFunc(direct, func(d entry) bool { return d.title == e.title && d.target == e.target }) {
+		if _, hasAll := match(e.lower, words); hasAll {
 			p.found = append(p.found, e)
+		} else {
+			similar = append(similar, e)
 		}
 	}
+	if p.rows != nil {
+		p.found = append(p.found, p.rows.find(words, p.found)...)
+	}
+	p.found = append(p.found, similar...)
+
 	if p.command != nil && p.query != "" {
 		p.offerCommand(len(direct))
 	}
@@ -128,6 +141,17 @@ func (p *palette) pick() (result any, done bool) {
 	return e, true
 }
 
+// advanceIndex lists the rows once their index is complete, unless the user is choosing already.
+func (p *palette) advanceIndex() tea.Cmd {
+	p.rows.advance()
+	next := p.rows.next()
+	offersCompletions := len(p.found) > 0 && p.found[0].completes != ""
+	if next == nil && p.at == 0 && !offersCompletions {
+		p.look()
+	}
+	return next
+}
+
 func (p *palette) Restyle(t *kit.Theme)    { p.theme = t; p.input.Restyle(t) }
 func (p *palette) Typing() bool            { return true }
 func (p *palette) Question() *kit.Question { return nil }
@@ -141,6 +165,10 @@ func (p *palette) Cursor() *tea.Cursor {
 }
 
 func (p *palette) Update(msg tea.Msg) (cmd tea.Cmd, result any, done bool) {
+	if m, ok := msg.(indexMsg); ok && m.of == p.rows {
+		return p.advanceIndex(), nil, false
+	}
+
 	move := 0
 	if c, ok := msg.(completedMsg); ok && c.query == p.query {
 		if move = 1; c.choices != nil {

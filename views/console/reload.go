@@ -38,6 +38,7 @@ func (o *Options) takeFleet(loaded *Options) {
 	o.Runner = loaded.Runner
 	o.Keys = loaded.Keys
 	o.Rooms = loaded.Rooms
+	o.SpareRooms = loaded.SpareRooms
 	o.Systems = loaded.Systems
 	o.Shell = loaded.Shell
 	o.Watcher = loaded.Watcher

@@ -62,7 +62,9 @@ func (s subject) fit(e *entry) fit {
 	switch {
 	case s.text == "" || e.target.Kind == "":
 		return noFit
-	case strings.EqualFold(e.title, s.text) || s.text != s.address && strings.EqualFold(e.target.String(), s.text):
+	case strings.EqualFold(e.title, s.text), strings.EqualFold(e.realName, s.text):
+		return byName
+	case s.text != s.address && strings.EqualFold(e.target.String(), s.text):
 		return byName
 	case len(s.text) >= minIDPrefix && strings.HasPrefix(e.target.ID, s.text):
 		return byID

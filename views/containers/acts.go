@@ -90,7 +90,7 @@ func (s *Screen) copyMenu(items []*item, first ...screen.Clip) tea.Cmd {
 	if len(items) == 0 {
 		return screen.Error(nothing)
 	}
-	title := items[0].c.Name
+	title := items[0].title()
 	if len(items) > 1 {
 		title = fmt.Sprintf("%d containers", len(items))
 	}

@@ -9,6 +9,7 @@ import (
 	tea "charm.land/bubbletea/v2"
 
 	"ringside/actions/problem"
+	"ringside/actions/reading/deployed"
 	"ringside/backends/base/human"
 	"ringside/backends/docker"
 	"ringside/backends/docker/sharing"
@@ -23,7 +24,8 @@ import (
 func AnswerFor(t *kit.Theme, snap *screen.Snapshot, c *docker.Container) screen.Answer {
 	engine, _ := snap.Fleet.Engine(c.Engine)
 	src := readSource(snap.State, engine)
-	return newItem(c, &src, trouble{}).answer(t, snap)
+	isKept := deployed.StandingsOf(snap.Services...).IsKept(c)
+	return newItem(c, &src, state{isKept: isKept}).answer(t, snap)
 }
 
 func (it *item) answer(t *kit.Theme, snap *screen.Snapshot) screen.Answer {
@@ -32,7 +34,7 @@ func (it *item) answer(t *kit.Theme, snap *screen.Snapshot) screen.Answer {
 		a.Say(summary.Unknown, "Its engine does not answer, so this may be outdated.", fleet.Reason(err))
 	}
 	if a.Points == nil {
-		a.Say(it.describeState())
+		a.Say(signFor(it.c, it.trouble), it.describeState())
 	}
 	if first := &a.Points[0]; first.Sign == summary.Bad || first.Sign == summary.Warn {
 		if suspect := (screen.Systems{}).Suspect(snap, it.target()); suspect.Msg != nil {
@@ -41,8 +43,11 @@ func (it *item) answer(t *kit.Theme, snap *screen.Snapshot) screen.Answer {
 	}
 
 	a.AddVitals(t, it.listVitals(snap.Now)...)
+	if it.shownName != "" {
+		a.AddFact("Real name", it.c.Name)
+	}
 	a.AddFact("Serves", human.Few(sharing.SitesOf(it.c), 4))
-	a.AddFact("Needed by", it.src.nameDependents(it.c))
+	a.AddFact("Needed by", it.src.nameDependents(snap.Fleet, it.c))
 	return a
 }
 
@@ -54,7 +59,7 @@ type dependents struct {
 }
 
 // nameDependents remembers its last answer, which takes a pass over the whole engine.
-func (s *source) nameDependents(c *docker.Container) string {
+func (s *source) nameDependents(f *fleet.Fleet, c *docker.Container) string {
 	if s.facts == nil {
 		return ""
 	}
@@ -63,7 +68,7 @@ func (s *source) nameDependents(c *docker.Container) string {
 		var names []string
 		d := sharing.Of(s.facts).DependentsOf(c)
 		for _, other := range slices.Concat(d.Declared, d.Callers, d.Routed) {
-			names = append(names, fleet.Spoken(other.Name))
+			names = append(names, f.NameParts(other.Name))
 		}
 		s.dependents = dependents{s.facts, c, human.Few(names, 4)}
 	}
@@ -71,28 +76,30 @@ func (s *source) nameDependents(c *docker.Container) string {
 }
 
 // describeState is for a container without a problem.
-func (it *item) describeState() (summary.Sign, string) {
+func (it *item) describeState() string {
 	c := it.c
 	name, isKept := c.Replaced()
 	switch {
 	case isKept && !alive(c.State):
-		return summary.Off, "It is kept, so that " + name + " can be rolled back."
+		return "It is kept, so that " + name + " can be rolled back."
+	case it.isKept && !sharing.IsJob(c):
+		return "It is stopped, because its release is not live."
 	case failed(c):
-		return summary.Warn, fmt.Sprintf("It exited with code %d.", c.ExitCode)
+		return fmt.Sprintf("It exited with code %d.", c.ExitCode)
 	case c.Known && sharing.HasCompleted(c):
-		return summary.Off, "It has completed. Starting it runs its command again."
+		return "It has completed. Starting it runs its command again."
 	case c.State == docker.Exited, c.State == docker.Created:
-		return summary.Off, "It is not running."
+		return "It is not running."
 	case c.State != docker.Running:
-		return summary.Busy, "It is " + string(c.State) + "."
+		return "It is " + string(c.State) + "."
 	case c.Health == docker.Unhealthy:
-		return summary.Bad, "It fails its health check."
+		return "It fails its health check."
 	case c.Health == docker.Starting:
-		return summary.Busy, "It has not passed its health check yet."
+		return "It has not passed its health check yet."
 	case c.Health == docker.Healthy:
-		return summary.Good, "It runs, and passes its health check."
+		return "It runs, and passes its health check."
 	}
-	return summary.Good, "It runs, and has no health check."
+	return "It runs, and has no health check."
 }
 
 func (it *item) listVitals(now time.Time) []string {
@@ -124,7 +131,7 @@ func preview(s *Screen, it *item, w, h int) lists.Preview {
 	}
 
 	lines := it.answer(s.look.Theme, &s.snap).Lines(s.look, s.now(), w, max(2, h/2))
-	return lists.Preview{Title: it.c.Name, Note: it.src.spec.Name, Lines: append(lines, s.list().lastLines(w, h-len(lines))...)}
+	return lists.Preview{Title: it.title(), Note: it.src.spec.Name, Lines: append(lines, s.list().lastLines(w, h-len(lines))...)}
 }
 
 // overview is the first tab: the answer, a failing check's output, and the end of the log.

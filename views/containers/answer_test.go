@@ -8,7 +8,6 @@ import (
 
 	tea "charm.land/bubbletea/v2"
 
-	"ringside/actions/monitoring/rules/containerrules"
 	"ringside/actions/reading/deployed"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -19,15 +18,14 @@ import (
 func onOneEngine(t *testing.T, e engine, list ...*docker.Container) *robot {
 	w := newWorld()
 	w.fleet.Engines = w.fleet.Engines[:1]
-	w.fleet.Services = []fleet.Service{{Name: "shop"}}
+	w.fleet.Services = []fleet.Service{{Name: "shop", Engines: []string{"tokyo-1"}, Roles: []fleet.Role{{Name: "worker", Kind: fleet.Worker}}}}
 	w.put("tokyo-1", list...)
 
 	r := &robot{world: w, screen: newScreen(func(string) (engine, bool) { return e, e != nil }, func() {})}
 	r.screen.later = func(time.Duration, tea.Msg) tea.Cmd { return nil }
 	r.Start(t, r, r.screen, func() screen.Snapshot {
 		snap := w.snapshot()
-		snap.Problems = new(containerrules.Memo).Problems(w.fleet, snap.State, w.now)
-		snap.Services = []deployed.Service{{Service: fleet.Service{Name: "shop"}, Live: fleet.Green}}
+		snap.Services = deployed.Services(w.fleet, snap.State)
 		return snap
 	}, 80, 21)
 	return r
@@ -40,7 +38,10 @@ func complete(c *docker.Container) {
 func storefront() []*docker.Container {
 	worker := func(colour string) *docker.Container {
 		return container("shop-worker-"+colour+"-1mba9vw78bhm8", "shop", "1.9.2", func(c *docker.Container) {
-			c.Labels = map[string]string{fleet.LabelService: "shop", fleet.LabelRole: "worker", fleet.LabelRoleColour: colour}
+			c.Labels = map[string]string{fleet.LabelService: "shop", fleet.LabelRole: "worker", fleet.LabelRoleColour: colour, fleet.LabelRoleKind: string(fleet.Worker)}
+			if colour == "green" { // without a proxy, the colour that started last is live
+				c.Started = c.Started.Add(time.Nanosecond)
+			}
 		})
 	}
 	return []*docker.Container{

@@ -27,12 +27,12 @@ func (s *Screen) attach(items []*item) tea.Cmd {
 	case s.ReadOnly:
 		return screen.Error("cannot attach: Ringside is read-only")
 	case it.c.State != docker.Running:
-		return screen.Error(fmt.Sprintf("%s is %s: attach needs a running container", it.c.Name, it.c.State))
+		return screen.Error(fmt.Sprintf("%s is %s: attach needs a running container", it.title(), it.c.State))
 	case !fleet.IsProduction(it.c.Environment) || it.c.Known && !it.c.TTY:
 		return s.runAttach(it)
 	}
 	ask := kit.NewAsk("Attach in production", fmt.Sprintf("%s on %s is in production. What you type goes to its main process: no plan, no checks, no record.",
-		it.c.Name, it.src.spec.Name), "attach", "cancel")
+		it.title(), it.src.spec.Name), "attach", "cancel")
 	return screen.Send(screen.Overlay{Dialog: ask, Answer: func(result any) tea.Msg {
 		if result == true {
 			return attachWanted{it}
@@ -46,14 +46,14 @@ func (s *Screen) runAttach(it *item) tea.Cmd {
 	if !ok {
 		return screen.Error("engine " + it.src.spec.Name + " is not in the fleet any more")
 	}
-	run := &serial.Attachment{Context: context.Background(), Engine: e, ID: it.c.ID, Name: it.c.Name + " on " + it.src.spec.Name}
+	run := &serial.Attachment{Context: context.Background(), Engine: e, ID: it.c.ID, Name: it.title() + " on " + it.src.spec.Name}
 	return screen.Send(screen.Borrow{Run: run, Done: func(err error) tea.Msg {
 		if err != nil {
-			return screen.Toast{Bad: true, Text: "cannot attach to " + it.c.Name + ": " + fleet.Reason(err)}
+			return screen.Toast{Bad: true, Text: "cannot attach to " + it.title() + ": " + fleet.Reason(err)}
 		}
 		if run.Cut {
 			return screen.Toast{Bad: true, Text: run.Ended()}
 		}
-		return screen.Toast{Text: "detached from " + it.c.Name}
+		return screen.Toast{Text: "detached from " + it.title()}
 	}})
 }

@@ -39,7 +39,7 @@ func BenchmarkKeyAndView(b *testing.B) {
 
 // Typing and deleting one filter character, with the frame after each.
 func BenchmarkFilterKey(b *testing.B) {
-	for _, c := range []struct{ name, before, key string }{{"narrower", "repl", "i"}, {"wider", "repli", "backspace"}, {"first", "", "w"}, {"fuzzy", "~s1", "7"}, {"field", "project:", "1"}} {
+	for _, c := range []struct{ name, before, key string }{{"narrower", "repl", "i"}, {"wider", "repli", "backspace"}, {"first", "", "w"}, {"first without a match", "", "q"}, {"fuzzy", "~s1", "7"}, {"field", "project:", "1"}} {
 		b.Run(c.name, func(b *testing.B) {
 			r, _ := crowd(b)
 			r.Press("/")

@@ -10,6 +10,7 @@ import (
 	"ringside/actions/reading/deployed"
 	"ringside/backends/base/human"
 	"ringside/backends/docker"
+	"ringside/backends/docker/sharing"
 	"ringside/views/kit"
 	"ringside/views/screen/lists"
 )
@@ -66,42 +67,28 @@ type sign struct {
 	style       kit.Style
 }
 
-// signOf returns the container's state, with the sign of its problem if it has one.
 func signOf(t *kit.Theme, it *item) sign {
-	s := stateSign(t, it.c)
-	if it.trouble.known {
-		s.glyph, s.style = it.trouble.sign.Look(t)
-	}
-	if it.trouble.loop {
-		s.word = looping
+	s := sign{word: stateWord(it)}
+	s.glyph, s.style = signFor(it.c, it.trouble).Look(t)
+	if it.c.State == docker.Paused && !it.trouble.known {
+		s.glyph = t.Glyph.Paused
 	}
 	return s
 }
 
-func stateSign(t *kit.Theme, c *docker.Container) sign {
+func stateWord(it *item) string {
+	c := it.c
 	switch {
-	case c.State == docker.Running && c.Health == docker.Unhealthy:
-		return sign{t.Glyph.Bad, "running", t.Bad}
-	case c.State == docker.Running:
-		return sign{t.Glyph.Good, "running", t.Good}
-	case c.State == docker.Restarting:
-		return sign{t.Glyph.Busy, "restarting", t.Warn}
-	case c.State == docker.Removing:
-		return sign{t.Glyph.Busy, "removing", t.Busy}
-	case c.State == docker.Paused:
-		return sign{t.Glyph.Paused, "paused", t.Busy}
-	case c.State == docker.Dead:
-		return sign{t.Glyph.Bad, "dead", t.Bad}
-	case failed(c) && c.OOM:
-		return sign{t.Glyph.Bad, "out of mem", t.Bad}
-	case failed(c):
-		return sign{t.Glyph.Warn, "exit " + strconv.Itoa(c.ExitCode), t.Warn}
-	case c.State == docker.Exited:
-		return sign{t.Glyph.Off, "exited", t.Off}
-	case c.State == docker.Created:
-		return sign{t.Glyph.Off, "created", t.Off}
+	case it.trouble.loop:
+		return looping
+	case isFinishedOrKept(it) && !sharing.IsJob(c):
+		return "kept"
+	case c.State != docker.Exited || !failed(c):
+		return string(c.State)
+	case c.OOM:
+		return "out of mem"
 	}
-	return sign{t.Glyph.Unknown, string(c.State), t.Unknown}
+	return "exit " + strconv.Itoa(c.ExitCode)
 }
 
 func stateCell(s *Screen, it *item) kit.Cell {

@@ -19,12 +19,27 @@ var Language = selector.Language[*docker.Container]{
 	Expand: fleet.Expand,
 }
 
-// language is the same for the list, whose items keep their text.
+// language is the same for the list, which also searches what its rows show.
 var language = selector.Language[*item]{
 	Text:   func(it *item) string { return it.text },
-	Name:   func(it *item) string { return it.name },
-	Fields: selector.Through(fields, func(it *item) *docker.Container { return it.c }),
+	Name:   realAndShownName,
+	Fields: listFields(),
 	Expand: fleet.Expand,
+}
+
+func realAndShownName(it *item) string {
+	if it.shownName == "" {
+		return it.name
+	}
+	return it.name + " " + strings.ToLower(it.c.Name)
+}
+
+func listFields() []selector.Field[*item] {
+	all := selector.Through(fields, func(it *item) *docker.Container { return it.c })
+	name := &all[slices.IndexFunc(all, func(f selector.Field[*item]) bool { return f.Name == "name" })]
+	realNames := name.Values
+	name.Values = func(it *item) []string { return append(realNames(it), it.title()) }
+	return all
 }
 
 var fields = []selector.Field[*docker.Container]{
@@ -45,7 +60,7 @@ var fields = []selector.Field[*docker.Container]{
 	{Name: "label", Kind: selector.Pairs, Many: true, Values: spellLabels},
 }
 
-// searchText returns what a bare word is searched in. It begins with the name.
+// searchText returns what a bare word is searched in.
 func searchText(c *docker.Container) string {
 	parts := []string{c.Name, c.Image + ":" + c.Tag, c.Project + "/" + c.Service, c.Engine, c.Site, string(c.State), string(c.Health)}
 	return strings.ToLower(strings.Join(parts, "\x00"))

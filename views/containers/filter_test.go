@@ -9,9 +9,10 @@ import (
 	"ringside/backends/docker"
 )
 
-// Promise (data): A filter selects the same containers in the console and in a command, and an exclusion never adds one.
+// Promise (data): A filter selects the same containers in the console and in a command, except that the console also finds a bare word in what a row shows. An exclusion never adds one.
 func TestFilterMeansTheSameInCommands(t *testing.T) {
 	l := listOf(newWorld())
+	l.SetColumns(nil) // TestEveryWordOfARowFindsIt covers what they add
 	var all []*docker.Container
 	for _, it := range l.Shown() {
 		all = append(all, it.c)

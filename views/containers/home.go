@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
+	"ringside/actions/reading/deployed"
 	"ringside/backends/base/human"
 	"ringside/backends/docker"
-	"ringside/backends/docker/sharing"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
 	"ringside/views/kit"
@@ -101,27 +101,12 @@ func (t *census) add(c *docker.Container, p trouble) {
 	t.strip[signFor(c, p)]++
 }
 
-func signFor(c *docker.Container, p trouble) summary.Sign {
-	switch {
-	case p.known:
-		return p.sign
-	case c.State == docker.Dead, c.Health == docker.Unhealthy, c.Known && c.OOM && c.State == docker.Exited:
-		return summary.Bad
-	case c.State == docker.Restarting:
-		return summary.Warn
-	case c.State == docker.Paused, c.State == docker.Removing:
-		return summary.Busy
-	case c.State == docker.Running:
-		return summary.Good
-	}
-	return summary.Off
-}
-
 // engines returns a row per engine, in fleet order: name, site, containers up, problems,
 // container strip, version, size and data age.
 func engines(s screen.Snapshot) ([]summary.Row, census) {
 	var total census
-	troubled := troubles(s.Problems)
+	troubled := troubles(&s)
+	standings := deployed.StandingsOf(s.Services...)
 	out := make([]summary.Row, 0, len(s.Fleet.Engines))
 	for _, e := range s.Fleet.Engines {
 		target := e.Target()
@@ -132,7 +117,7 @@ func engines(s screen.Snapshot) ([]summary.Row, census) {
 		version, size, up := "", "", ""
 		if facts != nil {
 			for _, c := range facts.Containers {
-				if !sharing.IsLeftover(c) {
+				if !standings.IsKept(c) {
 					n.add(c, mine[c.ID])
 				}
 			}

@@ -74,3 +74,6 @@ func (s *Screen) continueLog(old *logs) tea.Cmd {
 	}
 	return s.open(l)
 }
+
+// List implements screen.Lister.
+func (s *Screen) List(int) screen.Rows { return s.list() }

@@ -7,6 +7,7 @@ import (
 
 	tea "charm.land/bubbletea/v2"
 
+	"ringside/actions/reading/deployed"
 	"ringside/backends/base/human"
 	"ringside/backends/base/selector"
 	"ringside/backends/docker"
@@ -60,8 +61,9 @@ const headingRoom = 28
 // list is the view of all containers.
 type list struct {
 	*lists.List[*Screen, *item]
-	s     *Screen
-	parts []*part
+	s         *Screen
+	parts     []*part
+	standings deployed.Standings
 
 	side     sideLog
 	followed identity // the container under the cursor
@@ -151,7 +153,7 @@ func (l *list) show(subject string) bool {
 }
 
 func (l *list) refresh() tea.Cmd {
-	l.read(l.s.snap.Fleet, l.s.snap.State, l.s.snap.Problems)
+	l.read(&l.s.snap)
 	l.followReplacement()
 	if l.side.logs != nil {
 		l.side.logs.refresh()

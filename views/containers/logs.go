@@ -84,18 +84,18 @@ func (s *Screen) newLogsWithTail(items []*item, tail int) *logs {
 	for _, it := range items {
 		l.streams = append(l.streams, &stream{item: it, chosen: identityOf(it), silent: it.src.entry.Err != nil})
 	}
-	for i, name := range tellApart(items) {
+	for i, name := range tellApart(s.snap.Fleet, items) {
 		l.streams[i].name = name
 	}
 	l.follow()
 	return l
 }
 
-// tellApart returns the shortest names that distinguish the containers.
-func tellApart(items []*item) (names []string) {
+// tellApart returns the shortest names that distinguish the containers. They outlast a swap, so they do not say what is live.
+func tellApart(f *fleet.Fleet, items []*item) (names []string) {
 	for _, name := range []func(*item) string{
-		func(it *item) string { return fleet.Spoken(it.c.Name) },
-		func(it *item) string { return it.src.spec.Name + "/" + fleet.Spoken(it.c.Name) },
+		func(it *item) string { return f.NameParts(it.c.Name) },
+		func(it *item) string { return it.src.spec.Name + "/" + f.NameParts(it.c.Name) },
 		func(it *item) string { return it.src.spec.Name + "/" + it.c.Name },
 	} {
 		names = names[:0]
@@ -403,7 +403,7 @@ func headline(theme *kit.Theme, it *item, gone bool, now time.Time, w int) strin
 		state += "  " + theme.Bad.Paint("production")
 	}
 	room := max(0, w-kit.Width(state)-3)
-	name := kit.Cut(it.c.Name, room, theme.Glyph.Ellipsis)
+	name := kit.Cut(it.title(), room, theme.Glyph.Ellipsis)
 	where := kit.Cut("  "+it.src.spec.Name, room-kit.Width(name), theme.Glyph.Ellipsis)
 	return kit.Fit(" "+theme.Title.Paint(name)+theme.Dim.Paint(where)+"  "+state, w, false, "")
 }

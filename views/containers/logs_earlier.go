@@ -109,7 +109,7 @@ func (l *logs) ask(since time.Time, read func(ctx context.Context, e engine, it 
 		defer cancel()
 		answer.err = readEach(engines, items, func(i int, e engine) (err error) {
 			if answer.parts[i], err = read(ctx, e, items[i], until[i]); err != nil {
-				return fmt.Errorf("%s: %s", items[i].c.Name, fleet.Reason(err))
+				return fmt.Errorf("%s: %s", items[i].title(), fleet.Reason(err))
 			}
 			return nil
 		})

@@ -47,7 +47,7 @@ func (l *logs) followService() {
 		return
 	}
 
-	earlier, names := l.streams, tellApart(items)
+	earlier, names := l.streams, tellApart(l.s.snap.Fleet, items)
 	l.streams = nil
 	for i, it := range items {
 		st := &stream{item: it, name: names[i]}

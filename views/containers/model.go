@@ -4,13 +4,14 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 	"time"
 
 	"ringside/actions/problem"
+	"ringside/actions/reading/deployed"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
-	"ringside/backends/watch"
 	"ringside/views/kit"
 	"ringside/views/screen"
 	"ringside/views/screen/lists"
@@ -21,12 +22,16 @@ import (
 type item struct {
 	c    *docker.Container
 	src  *source
-	name string // in lower case, as is item.text
-	text string // the text that plain filter words are matched against
-	role string // see nameByRole
-	rank uint8  // as returned by attention
+	name string // its title in lower case
+	text string // see searchText
+	state
+}
 
-	trouble trouble
+// state is what an item takes from the whole snapshot.
+type state struct {
+	shownName string // "" if it goes by its real name
+	isKept    bool   // see deployed.Standings
+	trouble   trouble
 }
 
 // trouble is what Attention reports about a container. Its state alone does not show it: a
@@ -42,25 +47,50 @@ func troubleOf(p problem.Problem) trouble {
 	return trouble{known: true, loop: p.ID.Has(problem.CrashLoop), sign: screen.SignOf(p)}
 }
 
-// troubles returns the containers' problems, by engine and ID.
-func troubles(problems []problem.Problem) map[string]map[string]trouble {
+// troubles returns the containers' problems, by engine and ID. A service reports its own parts, so a
+// stopped one has the problem of its service.
+func troubles(snap *screen.Snapshot) map[string]map[string]trouble {
 	out := map[string]map[string]trouble{}
-	for _, p := range problems {
-		if on := p.Subject; on.Kind == fleet.KindContainer {
-			if out[on.Scope] == nil {
-				out[on.Scope] = map[string]trouble{}
-			}
-			if out[on.Scope][on.ID].sign != summary.Bad {
-				out[on.Scope][on.ID] = troubleOf(p)
+	add := func(on fleet.Target, p problem.Problem) {
+		if out[on.Scope] == nil {
+			out[on.Scope] = map[string]trouble{}
+		}
+		if out[on.Scope][on.ID].sign != summary.Bad {
+			out[on.Scope][on.ID] = troubleOf(p)
+		}
+	}
+
+	for _, p := range snap.Problems {
+		switch {
+		case p.Subject.Kind == fleet.KindContainer:
+			add(p.Subject, p)
+		case p.IsServiceFailure(), p.ID.Has(problem.RoleDown):
+			for _, c := range findStoppedParts(snap.Services, p.Subject.Name) {
+				add(c.Target(), p)
 			}
 		}
 	}
 	return out
 }
 
-func newItem(c *docker.Container, src *source, p trouble) *item {
-	text := searchText(c)
-	return &item{c: c, src: src, text: text, name: text[:strings.IndexByte(text, 0)], rank: uint8(attention(c, p)), trouble: p}
+// findStoppedParts returns the containers that a service's live release needs, and that do not run.
+func findStoppedParts(services []deployed.Service, name string) []*docker.Container {
+	at := slices.IndexFunc(services, func(s deployed.Service) bool { return s.Name == name })
+	if at < 0 {
+		return nil
+	}
+
+	parts := services[at].LiveContainers("")
+	for _, part := range services[at].Stopped {
+		parts = append(parts, part.Container)
+	}
+	return slices.DeleteFunc(parts, func(c *docker.Container) bool { return c == nil || c.State == docker.Running })
+}
+
+func newItem(c *docker.Container, src *source, st state) *item {
+	it := &item{c: c, src: src, text: searchText(c), state: st}
+	it.name = strings.ToLower(it.title())
+	return it
 }
 
 // target returns the container as an action target.
@@ -79,8 +109,13 @@ type part struct {
 }
 
 // read loads a new snapshot. It rebuilds and sorts items only for engines with new facts.
-func (l *list) read(f *fleet.Fleet, state *watch.State, problems []problem.Problem) {
-	troubled := troubles(problems)
+func (l *list) read(snap *screen.Snapshot) {
+	f := snap.Fleet
+	troubled := troubles(snap)
+	standings := deployed.StandingsOf(snap.Services...)
+	haveReleasesMoved := !maps.Equal(standings, l.standings)
+	l.standings = standings
+
 	old := map[string]*part{}
 	for _, p := range l.parts {
 		old[p.spec.Name] = p
@@ -95,13 +130,13 @@ func (l *list) read(f *fleet.Fleet, state *watch.State, problems []problem.Probl
 		}
 		delete(old, e.Name)
 		was := p.source
-		p.source = readSource(state, e)
+		p.source = readSource(snap.State, e)
 		p.dependents = was.dependents
 		silenced := (was.entry.Err != nil) != (p.entry.Err != nil)
 		switch {
-		case p.facts != was.facts || !maps.Equal(p.troubles, troubled[e.Name]):
+		case p.facts != was.facts, haveReleasesMoved, !maps.Equal(p.troubles, troubled[e.Name]):
 			p.troubles = troubled[e.Name]
-			p.items = p.read()
+			p.items = p.read(f, standings)
 			fallthrough
 		case live[l.SortedBy()] && (silenced || p.stats != was.stats):
 			p.Set(p.items)
@@ -117,10 +152,11 @@ func (l *list) read(f *fleet.Fleet, state *watch.State, problems []problem.Probl
 
 // read builds items from new facts, reusing those whose container is unchanged. Leases are
 // left out: the Sandboxes page shows what they hold.
-func (p *part) read() []*item {
+func (p *part) read(f *fleet.Fleet, standings deployed.Standings) []*item {
 	if p.facts == nil {
 		return nil
 	}
+	names := standings.NameContainers(f, p.facts.Containers)
 	old, items := p.items, make([]*item, 0, len(p.facts.Containers))
 	for _, c := range p.facts.Containers { // both are sorted by name, then ID
 		if c.IsLease() {
@@ -129,13 +165,13 @@ func (p *part) read() []*item {
 		for len(old) > 0 && old[0].c != c && cmp.Or(strings.Compare(old[0].c.Name, c.Name), strings.Compare(old[0].c.ID, c.ID)) < 0 {
 			old = old[1:]
 		}
-		if len(old) > 0 && old[0].c == c && old[0].trouble == p.troubles[c.ID] {
+		st := state{shownName: names[c.ID], isKept: standings.IsKept(c), trouble: p.troubles[c.ID]}
+		if len(old) > 0 && old[0].c == c && old[0].state == st {
 			items = append(items, old[0])
 		} else {
-			items = append(items, newItem(c, &p.source, p.troubles[c.ID]))
+			items = append(items, newItem(c, &p.source, st))
 		}
 	}
-	nameByRole(items)
 	return items
 }
 
@@ -144,24 +180,34 @@ type tally [len(tallyWords)]int
 
 var tallyWords = [...]string{"up", "unhealthy", "restarting", "failed", "paused", "exited", "stale"}
 
-// tallyOf maps an attention rank to its index in a tally.
-var tallyOf = [...]int{2, 3, 1, 3, 4, 0, 0, 5}
-
+// The indexes of tallyWords.
 const (
-	tallyUp     = 0
-	tallyExited = 5
-	tallyStale  = 6
+	tallyUp = iota
+	tallyUnhealthy
+	tallyRestarting
+	tallyFailed
+	tallyPaused
+	tallyExited
+	tallyStale
 )
 
 func count(items []*item) (t tally) {
 	for _, it := range items {
-		switch {
+		switch c := it.c; {
 		case it.src.entry.Err != nil:
 			t[tallyStale]++
-		case it.c.State == docker.Exited && !it.trouble.known: // the header counts only problems too
-			t[tallyExited]++
+		case c.State == docker.Restarting, it.trouble.loop:
+			t[tallyRestarting]++
+		case c.State == docker.Running && c.Health == docker.Unhealthy:
+			t[tallyUnhealthy]++
+		case c.State == docker.Running:
+			t[tallyUp]++
+		case c.State == docker.Paused:
+			t[tallyPaused]++
+		case it.trouble.known: // the header counts only problems too
+			t[tallyFailed]++
 		default:
-			t[tallyOf[it.rank]]++
+			t[tallyExited]++
 		}
 	}
 	return t

@@ -3,15 +3,17 @@ package containers
 import (
 	"cmp"
 	"math"
+	"slices"
 	"strings"
 
 	"ringside/backends/docker"
 	"ringside/views/kit"
 	"ringside/views/screen/lists"
+	"ringside/views/screen/summary"
 )
 
 var orders = []lists.Order[*item]{
-	{ID: "attention", Letter: "a", Title: "problems first", Number: func(it *item) float64 { return float64(it.rank) }},
+	{ID: "attention", Letter: "a", Title: "problems first", Number: attention},
 	{ID: "name", Letter: "n", Title: "name", Text: func(it *item) string { return it.name }},
 	{ID: "state", Letter: "t", Title: "state", Text: func(it *item) string { return string(it.c.State) }},
 	{ID: "health", Letter: "l", Title: "health", Number: func(it *item) float64 { return float64(healthRank[it.c.Health]) }},
@@ -37,25 +39,28 @@ func equal(a, b *item) int {
 	return cmp.Or(strings.Compare(a.src.spec.Name, b.src.spec.Name), strings.Compare(a.c.ID, b.c.ID))
 }
 
-// attention ranks containers, worst first.
-func attention(c *docker.Container, p trouble) int {
-	switch {
-	case c.State == docker.Restarting, p.loop:
-		return 0
-	case c.State == docker.Dead:
-		return 1
-	case c.State == docker.Running && c.Health == docker.Unhealthy:
-		return 2
-	case failed(c):
-		return 3
-	case c.State == docker.Paused:
-		return 4
-	case (p.known || c.Health == docker.Starting) && c.State == docker.Running:
-		return 5
-	case c.State == docker.Running:
-		return 6
+// signOrder has the signs, worst first.
+var signOrder = []summary.Sign{summary.Bad, summary.Warn, summary.Busy, summary.Unknown, summary.Good, summary.Off}
+
+// attention ranks a container by its sign. What is kept comes last.
+func attention(it *item) float64 {
+	if isFinishedOrKept(it) {
+		return float64(len(signOrder))
 	}
-	return 7
+	return float64(slices.Index(signOrder, signFor(it.c, it.trouble)))
+}
+
+// signFor returns a container's sign on every page. Only a problem makes it a warning or worse.
+func signFor(c *docker.Container, p trouble) summary.Sign {
+	switch {
+	case p.known:
+		return p.sign
+	case c.State == docker.Running && c.Health != docker.Unhealthy:
+		return summary.Good
+	case ended(c.State), c.State == docker.Created:
+		return summary.Off
+	}
+	return summary.Busy
 }
 
 // failed reports whether a container exited with an error.

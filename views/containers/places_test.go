@@ -306,11 +306,11 @@ func TestLogNames(t *testing.T) {
 	}
 	for want, items := range map[string][]*item{
 		"web db":                 {at("one", "web"), at("one", "db")},
-		"web-green web-blue":     {at("one", "web-green-1ma19wa4wxwbr"), at("two", "web-blue-1ma19wa4wxwbr")},
+		"web (green) web (blue)": {at("one", "web-green-1ma19wa4wxwbr"), at("two", "web-blue-1ma19wa4wxwbr")},
 		"one/web two/web one/db": {at("one", "web"), at("two", "web"), at("one", "db")},
 		"one/web-blue-1ma19wa4wxwbr one/web-blue-1ma29wa4wxwbr": {at("one", "web-blue-1ma19wa4wxwbr"), at("one", "web-blue-1ma29wa4wxwbr")},
 	} {
-		if got := strings.Join(tellApart(items), " "); got != want {
+		if got := strings.Join(tellApart(new(fleet.Fleet), items), " "); got != want {
 			t.Errorf("%s, want %s", got, want)
 		}
 	}

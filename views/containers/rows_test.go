@@ -122,7 +122,7 @@ func TestOrders(t *testing.T) {
 		reverse      bool
 		want         string // the first names in the list
 	}{
-		{"attention", "none", false, "worker api migrate"},
+		{"attention", "none", false, "api migrate worker"},
 		{"cpu", "none", false, "api web-blue cron"}, // unknown ones last
 		{"cpu", "none", true, "web-blue api cron"},
 		{"memory", "none", false, "web-blue api"},

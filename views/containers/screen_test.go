@@ -15,6 +15,7 @@ import (
 
 	tea "charm.land/bubbletea/v2"
 
+	"ringside/actions/monitoring/rules/containerrules"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
@@ -27,6 +28,7 @@ var noon = time.Date(2026, 11, 23, 12, 0, 0, 0, time.UTC)
 // world is a hand-built fleet of three engines: one per site, and one that became
 // unreachable 12 seconds ago.
 type world struct {
+	memo  containerrules.Memo
 	fleet *fleet.Fleet
 	store *watch.Store
 	now   time.Time
@@ -100,7 +102,8 @@ func (w *world) fail(name string, err error) {
 }
 
 func (w *world) snapshot() screen.Snapshot {
-	return screen.Snapshot{Fleet: w.fleet, State: w.store.State(), Now: w.now}
+	state := w.store.State()
+	return screen.Snapshot{Fleet: w.fleet, State: state, Now: w.now, Problems: w.memo.Problems(w.fleet, state, w.now)}
 }
 
 // robot drives a screen as the console does, commands included.
@@ -125,7 +128,7 @@ func TestTheListOpensWithTroubleFirst(t *testing.T) {
 	s := newScreen(func(string) (engine, bool) { return nil, false }, func() {})
 	s.Resize(80, 21)
 	s.Refresh(newWorld().snapshot())
-	if got := shownNames(s.list()); !strings.HasPrefix(got, "worker api migrate ") {
+	if got := shownNames(s.list()); !strings.HasPrefix(got, "api migrate worker ") {
 		t.Errorf("the list shows %q", got)
 	}
 }

@@ -43,12 +43,12 @@ func (s *Screen) shell(items []*item) tea.Cmd {
 	case it.src.entry.Err != nil:
 		return screen.Error("engine " + it.src.spec.Name + " does not answer: " + fleet.Reason(it.src.entry.Err))
 	case it.c.State != docker.Running:
-		return screen.Error(fmt.Sprintf("%s is %s: a shell needs a running container", it.c.Name, it.c.State))
+		return screen.Error(fmt.Sprintf("%s is %s: a shell needs a running container", it.title(), it.c.State))
 	case !fleet.IsProduction(it.c.Environment):
 		return s.runShell(it)
 	}
 	ask := kit.NewAsk("Shell in production", fmt.Sprintf("%s on %s is in production. What you type runs immediately: no plan, no checks, no record.",
-		it.c.Name, it.src.spec.Name), "open shell", "cancel")
+		it.title(), it.src.spec.Name), "open shell", "cancel")
 	return screen.Send(screen.Overlay{Dialog: ask, Answer: func(result any) tea.Msg {
 		if result == true {
 			return shellWanted{it}
@@ -63,7 +63,7 @@ func (s *Screen) runShell(it *item) tea.Cmd {
 	if !ok {
 		return screen.Error("engine " + it.src.spec.Name + " is not in the fleet any more")
 	}
-	run := &shellRun{engine: e, id: it.c.ID, name: it.c.Name, where: it.src.spec.Name}
+	run := &shellRun{engine: e, id: it.c.ID, name: it.title(), where: it.src.spec.Name}
 	return screen.Send(screen.Borrow{Run: run, Done: func(err error) tea.Msg { return shellEnded{run.name, run.code, err} }})
 }
 

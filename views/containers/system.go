@@ -7,6 +7,7 @@ import (
 	plans "ringside/actions/containers"
 	"ringside/actions/monitoring/rules/containerrules"
 	"ringside/actions/problem"
+	"ringside/actions/reading/deployed"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
@@ -52,14 +53,29 @@ func find(s *screen.Snapshot) (out []screen.Found) {
 	for _, e := range s.Fleet.Engines {
 		out = append(out, screen.Found{Name: e.Name, Note: strings.TrimSpace("engine " + e.Site), Target: e.Target(), Addresses: addresses(s.Fleet, e)})
 	}
+
+	var last []screen.Found
+	standings := deployed.StandingsOf(s.Services...)
 	for _, f := range watch.Latest[*docker.Facts](s.State) {
+		names := standings.NameContainers(s.Fleet, f.Containers)
 		for _, c := range f.Containers {
-			if !c.IsLease() {
-				out = append(out, screen.Found{Name: c.Name, Note: f.Engine, Target: c.Target()})
+			found := screen.Found{Name: c.Name, Note: f.Engine, Target: c.Target()}
+			if name := names[c.ID]; name != "" {
+				found.Name = name
+				found.RealName = c.Name
+				found.Note = deployed.ReleaseOf(c).Name() + " on " + f.Engine
+			}
+
+			switch {
+			case c.IsLease():
+			case standings.IsKept(c), standings[c.ID].IsOutOfService():
+				last = append(last, found)
+			default:
+				out = append(out, found)
 			}
 		}
 	}
-	return out
+	return append(out, last...)
 }
 
 // addresses returns the addresses by which an alert may refer to an engine. If its host has

@@ -13,3 +13,6 @@ func (s *Screen) Inherit(earlier screen.Screen) tea.Cmd {
 	s.list.Inherit(old.list)
 	return s.Refresh(s.snap)
 }
+
+// List implements screen.Lister.
+func (s *Screen) List(int) screen.Rows { return s.list }

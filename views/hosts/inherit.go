@@ -27,3 +27,6 @@ func (s *Screen) Inherit(earlier screen.Screen) tea.Cmd {
 	}
 	return nil
 }
+
+// List implements screen.Lister.
+func (s *Screen) List(page int) screen.Rows { return screen.ListOf(s.Screen, page) }

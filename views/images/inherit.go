@@ -16,3 +16,6 @@ func (s *Screen) Inherit(earlier screen.Screen) tea.Cmd {
 	}
 	return nil
 }
+
+// List implements screen.Lister.
+func (s *Screen) List(int) screen.Rows { return s.list }

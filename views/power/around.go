@@ -1,14 +1,15 @@
 package power
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
 	"ringside/actions/planning/impact"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/vms"
 	"ringside/backends/base/human"
 	"ringside/backends/docker"
-	"ringside/backends/docker/sharing"
 	"ringside/backends/fleet"
 	"ringside/views/kit"
 	"ringside/views/screen"
@@ -61,17 +62,19 @@ func listContainers(s *kit.Sheet, snap *screen.Snapshot, e fleet.Engine) {
 		s.Dim("not read yet")
 		return
 	}
+	standings := deployed.StandingsOf(snap.Services...)
+	names := standings.NameContainers(snap.Fleet, facts.Containers)
 	up, all := 0, 0
 	var lines []string
 	for _, c := range facts.Containers {
-		if !sharing.IsLeftover(c) {
+		if !standings.IsKept(c) {
 			all++
 		}
 		if c.State != docker.Running {
 			continue
 		}
 		up++
-		lines = append(lines, "  "+snap.Fleet.NameParts(c.Name)+s.Theme.Dim.Paint("  "+strings.TrimSuffix(c.Image+":"+c.Tag, ":")))
+		lines = append(lines, "  "+cmp.Or(names[c.ID], c.Name)+s.Theme.Dim.Paint("  "+strings.TrimSuffix(c.Image+":"+c.Tag, ":")))
 	}
 	head := fmt.Sprintf("Engine %s: %d of %s up", e.Name, up, human.Count(all, "container"))
 	if entry.Err != nil {

@@ -3,8 +3,8 @@ package power
 import (
 	"fmt"
 
+	"ringside/actions/reading/deployed"
 	"ringside/backends/docker"
-	"ringside/backends/docker/sharing"
 	"ringside/backends/ssh/survey"
 	"ringside/views/kit"
 	"ringside/views/screen"
@@ -113,11 +113,12 @@ func countContainers(s *screen.Snapshot, host string) string {
 		}
 
 		hasEngine = true
+		standings := deployed.StandingsOf(s.Services...)
 		for _, c := range facts.Containers {
 			if c.State == docker.Running {
 				running++
 			}
-			if !sharing.IsLeftover(c) {
+			if !standings.IsKept(c) {
 				all++
 			}
 		}

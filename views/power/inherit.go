@@ -28,3 +28,6 @@ func (s *Screen) Inherit(earlier screen.Screen) tea.Cmd {
 	s.detail.resize(s.w, s.h)
 	return s.detail.start()
 }
+
+// List implements screen.Lister.
+func (s *Screen) List(int) screen.Rows { return s.list }

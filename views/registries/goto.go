@@ -68,3 +68,14 @@ func (s *Screen) showPair(name string) bool {
 	s.Turn(syncsPage) // do this after moving the cursor, because the panel follows it
 	return ok
 }
+
+// List implements screen.Lister.
+func (s *Screen) List(page int) screen.Rows {
+	switch page {
+	case syncsPage:
+		return s.pairs
+	case tagsPage:
+		return s.tags
+	}
+	return nil
+}

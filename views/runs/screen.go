@@ -361,3 +361,6 @@ func (s *Screen) IdleKeys() (idle []keymap.ID) {
 	slices.Sort(idle)
 	return slices.Compact(idle)
 }
+
+// List implements screen.Lister.
+func (s *Screen) List(int) screen.Rows { return s.list }

@@ -8,6 +8,8 @@ type Found struct {
 	Note   string // kind and location: "host tokyo r12"
 	Target fleet.Target
 
+	// RealName is set if Name is only what screens call it.
+	RealName string
 	// Addresses are other ways to refer to it: host names, IP addresses, host:port
 	// pairs or URLs. Empty strings are ignored.
 	Addresses []string

@@ -39,6 +39,7 @@ type Room struct {
 	screens []Screen
 	joined  map[string]string // the screen of each system that has none of its own
 	sizes   map[Screen][2]int // the size last passed to each screen
+	loaded  Screen            // see LoadList
 	look    Look
 	snap    Snapshot
 	w, h    int

@@ -326,3 +326,6 @@ func (s *Screen) IdleKeys() []keymap.ID {
 func (s *Screen) ShowsOutcome() bool {
 	return s.releases == nil && s.detail != nil && s.detail.stageHeight() > 0
 }
+
+// List implements screen.Lister.
+func (s *Screen) List(int) screen.Rows { return s.list }

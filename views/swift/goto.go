@@ -9,6 +9,7 @@ import (
 	"ringside/actions/problem"
 	"ringside/backends/fleet"
 	"ringside/backends/swift"
+	"ringside/views/screen"
 )
 
 // Show jumps to the cluster, node or disk with the given target key.
@@ -60,4 +61,15 @@ func (s *Screen) goTo(subject string) bool {
 		}
 	}
 	return false
+}
+
+// List implements screen.Lister.
+func (s *Screen) List(page int) screen.Rows {
+	switch page {
+	case nodesPage:
+		return s.nodes
+	case disksPage:
+		return s.disks
+	}
+	return nil
 }

@@ -7,10 +7,14 @@ import (
 	"ringside/actions/reading/deployed"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
+	"ringside/backends/traffic"
 )
 
 func TestOnlyTheLiveReleaseIsAdvisedToStart(t *testing.T) {
-	shop := deployed.Service{Live: fleet.Blue}
+	shop := deployed.Service{Live: fleet.Blue, Proxies: []deployed.ProxyState{{View: &traffic.View{Live: fleet.Blue}}}}
+	shop.Traffic = []fleet.Traffic{{}}
+	shop.Blue.Colour = fleet.Blue
+	shop.Green.Colour = fleet.Green
 	shop.Blue.Engines = []deployed.EngineColour{{Container: &docker.Container{ID: "live"}}}
 	shop.Green.Engines = []deployed.EngineColour{{Container: &docker.Container{ID: "web"}, Roles: []deployed.Role{{Container: &docker.Container{ID: "worker"}}}}}
 

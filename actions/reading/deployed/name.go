@@ -21,7 +21,11 @@ func OwnTag(at time.Time) string { return at.UTC().Format(tagLayout) }
 
 // IsOwnTag reports whether a tag is from OwnTag. It may end with the name of its build.
 func IsOwnTag(tag string) bool {
-	stamp := tag[:min(len(tag), len(tagLayout))]
+	if len(tag) < len(tagLayout) {
+		return false
+	}
+
+	stamp := tag[:len(tagLayout)]
 	_, err := time.Parse(tagLayout, stamp)
 	return err == nil && (tag == stamp || tag[len(stamp)] == '-')
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"ringside/actions/reading/deployed"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/human"
 	"ringside/backends/base/safe"
@@ -149,9 +150,13 @@ func printMerged(ctx context.Context, a *cli.App, picked []*docker.Container, fl
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	names := cli.Titles(picked)
+	shown := deployed.Standings{}.NameContainers(a.Names(), picked)
 	var tails []*tail
 	for i, c := range picked {
 		window := flags.windowOn(ctx, a, c.Engine)
+		if shown[c.ID] != "" {
+			names[i] = a.Names().NameParts(c.Target().String())
+		}
 		tails = append(tails, &tail{c: c, name: names[i], window: window, last: window.Since})
 	}
 	show := func(t *tail, l docker.LogLine) error { return logLine(a, t, l, len(tails) > 1, flags.timestamps) }

@@ -74,7 +74,8 @@ type following struct {
 
 func (f *following) addTail(ctx context.Context, c *docker.Container) *tail {
 	window := f.options.windowOn(ctx, f.a, c.Engine)
-	f.tails[c.ID] = &tail{c: c, name: c.Engine + "/" + fleet.Spoken(c.Name), window: window, last: window.Since}
+	name := fleet.Spoken(f.a.Names().NameParts(c.Target().String()))
+	f.tails[c.ID] = &tail{c: c, name: name, window: window, last: window.Since}
 	return f.tails[c.ID]
 }
 

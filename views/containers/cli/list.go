@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions/planning/livestate"
+	"ringside/actions/reading/deployed"
 	"ringside/backends/base/safe"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -49,13 +51,18 @@ func listCommand(a *cli.App) *cobra.Command {
 		if *stats {
 			sample(ctx, a, w, picked)
 		}
-		if err := cli.Emit(a.Output, containerRows(w, picked), containerColumns(a, *stats)); err != nil {
+		if err := cli.Emit(a.Output, containerRows(w, picked), containerColumns(a, *stats, nameContainers(a, w))); err != nil {
 			return err
 		}
 		cli.MentionHolds(ctx, a, picked, (*docker.Container).Target)
 		return w.Partial()
 	})
 	return c
+}
+
+// nameContainers returns the names for a person at a terminal. The command reads no proxy, so they do not say what is live.
+func nameContainers(a *cli.App, w *cli.Engines) map[string]string {
+	return deployed.Standings{}.NameContainers(a.Names(), w.Containers())
 }
 
 // containerRows returns the rows for the selected containers.
@@ -103,11 +110,11 @@ func sample(ctx context.Context, a *cli.App, w *cli.Engines, picked []*docker.Co
 	w.State = store.State()
 }
 
-func containerColumns(a *cli.App, stats bool) []cli.Column[containers.Row] {
+func containerColumns(a *cli.App, stats bool, names map[string]string) []cli.Column[containers.Row] {
 	out := []cli.Column[containers.Row]{
 		{Title: "ENGINE", Cell: cli.TextCell(func(r containers.Row) string { return r.Engine })},
 		{Title: "PROJECT", Drop: 4, Cell: cli.TextCell(func(r containers.Row) string { return strings.Trim(r.Project+"/"+r.Service, "/") })},
-		{Title: "NAME", Cell: cli.TextCell(func(r containers.Row) string { return r.Name })},
+		{Title: "NAME", Cell: cli.TextCell(func(r containers.Row) string { return cmp.Or(names[r.ID], r.Name) })},
 		{Title: "IMAGE", Drop: 1, Flex: true, Cell: cli.TextCell(func(r containers.Row) string { return strings.TrimSuffix(r.Image+":"+r.Tag, ":") })},
 		{Title: "STATE", Cell: func(r containers.Row) cli.Cell {
 			state := r.State

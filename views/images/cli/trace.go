@@ -111,7 +111,7 @@ func traceOne(ctx context.Context, a *cli.App, ref string) error {
 		for _, c := range w.Containers() {
 			containers = append(containers, c.Container)
 		}
-		c, err := cli.FindContainer(containers, ref)
+		c, err := cli.FindContainer(a.Fleet, containers, ref)
 		switch {
 		case err != nil:
 			return err

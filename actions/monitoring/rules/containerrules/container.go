@@ -177,10 +177,12 @@ func findStartCause(message string) string {
 // caused by a signal are ignored, because "docker stop" causes them without changing the
 // restart policy.
 func hasExitedByItself(c *docker.Container, now time.Time) bool {
-	stopped := c.ExitCode == 130 || c.ExitCode == 137 || c.ExitCode == 143
-	isErrorCode := c.ExitCode != 0 && !stopped
+	isErrorCode := c.ExitCode != 0 && !sharing.WasStopped(c)
 	failed := c.State == docker.Exited && c.Known && isErrorCode
 	restarts := c.Policy != "no" && c.Policy != ""
+	if c.IsKeptUp() && IsManaged(c) {
+		return false // the engine would have restarted it, so it was stopped; its service reports it if it should run
+	}
 
 	// Whoever ran a one-off container has seen it fail, and a service reports its own parts.
 	seenElsewhere := strings.EqualFold(c.Labels["com.docker.compose.oneoff"], "true") || c.TTY || c.Labels[fleet.LabelService] != ""
