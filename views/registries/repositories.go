@@ -10,7 +10,6 @@ import (
 	"ringside/backends/base/human"
 	"ringside/backends/registry"
 	"ringside/views/kit"
-	"ringside/views/screen"
 )
 
 // repositoryTags is what one sync knows of a repository.
@@ -211,18 +210,7 @@ func describeSides(t *kit.Theme, tag odd) (source, target string) {
 	return name, t.Unknown.Paint("unknown")
 }
 
-// describeWait changes at most once a minute. With ">", the wait may have begun before this console did.
-func describeWait(tag odd, now time.Time) string {
-	switch age := now.Sub(tag.in.Since); {
-	case tag.in.Since.IsZero():
-		return "?"
-	case tag.in.Older && age < time.Minute:
-		return ">0m"
-	case tag.in.Older:
-		return ">" + screen.Minutes(tag.in.Since, now)
-	}
-	return screen.Minutes(tag.in.Since, now)
-}
+func describeWait(tag odd, now time.Time) string { return sinceText(tag.in.Since, tag.in.Older, now) }
 
 // layOutRepositories gives each column the width of its cells, up to a quarter of the whole.
 func layOutRepositories(t *kit.Theme, table []repositoryRow, w int) (lines []string) {

@@ -234,13 +234,15 @@ func (s *Screen) unread(t *tag) bool {
 
 // sinceText formats how long a state has lasted, prefixed with ">" if it may be longer.
 func sinceText(since time.Time, older bool, now time.Time) string {
-	if since.IsZero() {
+	switch {
+	case since.IsZero():
 		return ""
+	case older && now.Sub(since) < time.Minute:
+		return ">0m"
+	case older:
+		return ">" + screen.Minutes(since, now)
 	}
-	if older {
-		return ">" + screen.Since(since, now)
-	}
-	return screen.Since(since, now)
+	return screen.Minutes(since, now)
 }
 
 // checked returns when the tag was last compared. With several syncs, it returns the oldest
