@@ -181,6 +181,8 @@ func TestAServicesContainersHaveOneNameAndOneState(t *testing.T) {
 		t.Errorf("got\n%s%s\nwant no advice to swap", r.out, r.err)
 	}
 
+	b.expectLine(t, cli.ExitDone, "services logs --tail 1")
+
 	for line, want := range map[string]string{
 		"restart shop":             `"confirm":"shop"`,
 		"restart shop-worker-blue": `"confirm":"shop worker"`,

@@ -78,8 +78,8 @@ func familiar(root *cobra.Command, args []string) []string {
 	return familiarFlags(root, familiarWords(root, separateExecCommand(root, args)))
 }
 
-// separateExecCommand puts "--" into "exec -it shop sh -c true", which Docker takes without it. It leaves a
-// line whose command is followed by a long flag of ours, so that a --dry-run is never passed on.
+// separateExecCommand puts "--" into "exec -it shop sh -c true", which Docker takes without it. If a long
+// flag of ours follows the command, nobody can tell whose it is, and a --dry-run must never be passed on.
 func separateExecCommand(root *cobra.Command, args []string) []string {
 	at := firstWord(root, args)
 	if at >= 0 && at+1 < len(args) && args[at+1] == "exec" && child(child(root, args[at]), "exec") != nil {
@@ -105,7 +105,7 @@ func separateExecCommand(root *cobra.Command, args []string) []string {
 		case !hasName:
 			hasName = true
 		case slices.ContainsFunc(args[i:], isOurs):
-			return args
+			return args[:i+1] // exec then asks for the "--"
 		default:
 			return slices.Concat(args[:i], []string{"--"}, args[i:])
 		}

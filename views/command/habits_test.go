@@ -17,7 +17,7 @@ func TestHabits(t *testing.T) {
 		"exec -it shop sh -c true":            "containers exec -it shop -- sh -c true",
 		"exec shop --part db psql -l":         "services exec shop --part db -- psql -l",
 		"containers exec --engine e api ls":   "containers exec --engine e api -- ls",
-		"exec api rm x --dry-run":             "containers exec api rm x --dry-run",
+		"exec api rm x --dry-run":             "containers exec api rm",
 		"get hosts":                           "hosts list",
 		"describe service web":                "service show web",
 		"rollout undo web":                    "rollback web",

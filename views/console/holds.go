@@ -135,7 +135,7 @@ func (f *noteForms) askHold(selected []fleet.Target) tea.Cmd {
 	}
 
 	span := kit.Field{Name: "for", Title: "for", Value: "2h", Help: "such as 30m or 48h; empty: until removed", Check: checkSpan}
-	what := named(targets)
+	what := f.o.Env.Fleet.NameParts(named(targets))
 	return f.dialogs.open(kit.NewForm("Hold "+what, about, []kit.Field{reason, span}), func(result any) tea.Cmd {
 		values, _ := result.(map[string]string)
 		h := actions.Hold{By: f.o.Env.Actor.User, Why: sanitize.Line(values["reason"]), Since: f.o.Env.Now(), Role: role, Loud: loud}

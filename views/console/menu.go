@@ -71,7 +71,7 @@ func (ms *menus) open(targets []fleet.Target) tea.Cmd {
 	items, reboots := ms.foldReboots(slices.DeleteFunc(items, doesNotFit), targets)
 
 	options := kit.MenuOptions{Width: 60, Unlisted: slices.Concat(reboots, unfit)} // the key of an unfit one says why
-	return ms.dialogs.open(kit.NewMenu("Actions for "+named(targets), items, options), func(result any) tea.Cmd {
+	return ms.dialogs.open(kit.NewMenu("Actions for "+ms.o.Fleet.NameParts(named(targets)), items, options), func(result any) tea.Cmd {
 		item, _ := result.(kit.Item)
 		if item.ID == otherReboots {
 			return ms.openReboots(reboots, targets)

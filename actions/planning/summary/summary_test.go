@@ -138,6 +138,7 @@ func TestTheFirstSentenceIsAboutUsers(t *testing.T) {
 		{alone, "Ringside cannot rule out harm to users. web1: no working peer serves port 5432."},
 		{with("daemons/unread", actions.Note), "Ringside cannot rule out harm to users."},
 		{with("rollback/harmful", actions.Warn), "Ringside cannot rule out harm to users."},
+		{&actions.Plan{Steps: backup.Steps, Outcome: "It starts.", Findings: with("state/job", actions.Warn).Findings}, "Ringside cannot rule out harm to users."},
 		{unread, "Ringside cannot rule out harm to users."},
 		{with("daemons/running", actions.Note), "Ringside knows of no harm to users."},
 		{reboot(true, "web1"), "Ringside knows of no harm to users."},

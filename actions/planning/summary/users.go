@@ -53,11 +53,15 @@ func describeUsers(p *actions.Plan, steps []actions.Step) []string {
 	runsCommands := slices.ContainsFunc(objects, func(o *object) bool { return o.fate == commanded })
 	interrupts := slices.ContainsFunc(objects, func(o *object) bool { return o.fate < started && o.Kind != fleet.KindImage })
 	isDoubted := interrupts && slices.ContainsFunc(p.Findings, raisesDoubt)
-	if runsCommands || isDoubted || actions.HasFinding(p.Findings, "rollback/harmful") || slices.ContainsFunc(p.Findings, saysUnknown) {
+	mayHarm := slices.ContainsFunc(p.Findings, func(f actions.Finding) bool { return slices.Contains(harmsWithoutOutage, f.ID()) })
+	if runsCommands || isDoubted || mayHarm || slices.ContainsFunc(p.Findings, saysUnknown) {
 		return []string{harmUnknown}
 	}
 	return []string{noHarmKnown}
 }
+
+// harmsWithoutOutage are the findings that put users at risk, although nothing goes down.
+var harmsWithoutOutage = []string{"rollback/harmful", "state/job", "state/not-live"}
 
 // OfOutage says what users meet while something is down, given what the guards would find.
 func OfOutage(findings []actions.Finding) string {

@@ -2,6 +2,7 @@ package lists
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
 	"github.com/charmbracelet/x/ansi"
@@ -52,9 +53,14 @@ func (l *List[S, T]) TextOf(row int) string { return l.searchText(l.ranked[row])
 func (l *List[S, T]) Describe(row int) screen.Row {
 	it := l.all[row]
 	r := screen.Row{Key: it.Key()}
+	name := slices.IndexFunc(l.columns, func(c Column[S, T]) bool { return c.Key == cmp.Or(l.kind.NameColumn, "name") })
+	if name < 0 {
+		name = slices.IndexFunc(l.columns, func(c Column[S, T]) bool { return c.Flex })
+	}
+
 	for i, c := range l.columns {
 		switch text := strings.TrimSpace(l.plainCell(i, it)); {
-		case c.Key == cmp.Or(l.kind.NameColumn, "name"):
+		case i == name:
 			r.Name = text
 		case !c.Right && text != "":
 			r.Cells = append(r.Cells, text)

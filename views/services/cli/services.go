@@ -107,15 +107,20 @@ func defaultToCompose(a *cli.App, c *cobra.Command) {
 
 // defaultToOnlyService lets a command go without the name of a fleet's only service.
 func defaultToOnlyService(a *cli.App, c *cobra.Command) {
-	run := c.RunE
-	c.RunE = func(c *cobra.Command, args []string) error {
+	complete := func(args []string) []string {
 		if len(args) > 0 {
-			return run(c, args)
+			return args
 		}
-		if f, err := a.Load(); err == nil && len(f.Services) == 1 { // the command reports an error itself
-			args = []string{f.Services[0].Name}
+		if f, err := a.Load(); err == nil && len(f.Services) == 1 { // without a name, the command fails anyway
+			return []string{f.Services[0].Name}
 		}
-		return run(c, args)
+		return nil
+	}
+
+	run, check := c.RunE, c.Args
+	c.RunE = func(c *cobra.Command, args []string) error { return run(c, complete(args)) }
+	if check != nil {
+		c.Args = func(c *cobra.Command, args []string) error { return check(c, complete(args)) }
 	}
 }
 
