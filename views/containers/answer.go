@@ -82,7 +82,7 @@ func (it *item) describeState() string {
 	switch {
 	case isKept && !alive(c.State):
 		return "It is kept, so that " + name + " can be rolled back."
-	case it.isKept && !sharing.IsJob(c):
+	case it.isKept && !sharing.MayBeJob(c):
 		return "It is stopped, because its release is not live."
 	case failed(c):
 		return fmt.Sprintf("It exited with code %d.", c.ExitCode)

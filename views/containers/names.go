@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"ringside/backends/docker"
+	"ringside/backends/docker/sharing"
 	"ringside/backends/fleet"
 	"ringside/keymap"
 	"ringside/views/kit"
@@ -21,7 +22,13 @@ func nameCell(_ *Screen, it *item) kit.Cell { return kit.Cell{Text: it.title()} 
 
 // isFinishedOrKept reports whether the list leaves a container out until it is asked for.
 func isFinishedOrKept(it *item) bool {
-	return it.isKept && !it.trouble.known
+	if !it.isKept || it.trouble.known {
+		return false
+	}
+
+	_, isKeptByUpdate := it.c.Replaced()
+	mayBeStoppedServer := sharing.MayBeJob(it.c) && !sharing.IsJob(it.c) // it has no restart policy, but ran for long
+	return isKeptByUpdate || !mayBeStoppedServer
 }
 
 func describeFolded(s *Screen, hidden int) string {

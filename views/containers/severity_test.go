@@ -6,7 +6,9 @@ import (
 	"time"
 
 	"ringside/actions/monitoring/rules/containerrules"
+	"ringside/actions/monitoring/rules/servicerules"
 	"ringside/backends/docker"
+	"ringside/backends/fleet"
 	"ringside/views/kit/kittest"
 	"ringside/views/screen"
 )
@@ -30,4 +32,31 @@ func TestACrashLoopIsNeverAHealthyRow(t *testing.T) {
 			t.Errorf("after %v the first row is %q, want %q", step.after, first, step.want)
 		}
 	}
+}
+
+func TestOnlyAProblemMarksAStoppedPart(t *testing.T) {
+	t.Parallel()
+	worker := func(colour string, code int) *docker.Container {
+		return container("shop-worker-"+colour+"-1mba9vw78bhm8", "shop", "1", func(c *docker.Container) {
+			c.Labels = map[string]string{fleet.LabelService: "shop", fleet.LabelRole: "worker", fleet.LabelRoleColour: colour, fleet.LabelRoleKind: string(fleet.Worker)}
+			c.Policy = "unless-stopped"
+			if code != 0 {
+				c.State, c.ExitCode, c.Finished = docker.Exited, code, noon
+			}
+		})
+	}
+
+	for _, code := range []int{1, 137, 143} {
+		r := onOneEngine(t, nil, worker("green", 0), worker("blue", code))
+		r.See("1 finished or kept").Press(".").See("○ kept", "shop worker (blue, idle)")
+		if _, n := engines(r.screen.snap); n.up != 1 || n.all != 1 {
+			t.Errorf("exit %d: Home counts %d of %d, want 1 of 1", code, n.up, n.all)
+		}
+	}
+
+	r := onOneEngine(t, nil, worker("green", 1))
+	snap := r.screen.snap
+	snap.Problems = servicerules.Problems(snap.Services)
+	r.screen.Refresh(snap)
+	r.See("✗ exit 1")
 }

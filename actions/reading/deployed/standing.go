@@ -81,7 +81,7 @@ func (all Standings) IsKept(c *docker.Container) bool {
 	}
 
 	_, isKeptByUpdate := c.Replaced()
-	isEndedJob := sharing.IsDeclaredJob(c) || (sharing.IsJob(c) && c.ExitCode == 0)
+	isEndedJob := sharing.IsDeclaredJob(c) || sharing.HasCompleted(c)
 	return isKeptByUpdate || isEndedJob || c.IsLease() || all[c.ID].IsOutOfService()
 }
 
