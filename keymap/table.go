@@ -21,6 +21,7 @@ const (
 	Sandboxes   Scope = "sandboxes"
 	Detail      Scope = "container detail"
 	Logs        Scope = "logs"
+	Found       Scope = "search of logs"
 	Images      Scope = "images"
 	Trace       Scope = "image trace"
 	Volumes     Scope = "volumes"
@@ -80,6 +81,7 @@ var ScopeSets = [][]Scope{
 	{Sandboxes, List, Movement, Pages},
 	{Detail, Movement},
 	{Logs, Movement},
+	{Found, Movement},
 	{Images, List, Movement, Pages},
 	{Trace, Movement},
 	{Volumes, List, Movement, Pages},
@@ -259,6 +261,13 @@ const (
 
 	Hold         ID = "hold"
 	ShowHistory  ID = "timeline"
+	SearchLogs   ID = "search"
+	ShowPatterns ID = "search.patterns"
+	ShowGaps     ID = "search.gaps"
+	OnlySource   ID = "search.source"
+	EarlierBar   ID = "search.earlier"
+	LaterBar     ID = "search.later"
+	Level        ID = "search.level"
 	Release      ID = "hold.release"
 	Acknowledge  ID = "acknowledge"
 	FollowAdvice ID = "follow_advice"
@@ -283,6 +292,7 @@ var Table = []Binding{
 	{Zoom, Global, []string{"+"}, "zoom", "give the preview the whole screen", 0},
 	{Hold, Global, []string{"="}, "hold", "put the selection on hold", 0},
 	{ShowHistory, Global, []string{"<"}, "history", "show what happened to the selection", 0},
+	{SearchLogs, Global, []string{`\`}, "search logs", "search the logs of the fleet, or of the selection", 0},
 	{Refresh, Global, []string{"r"}, "refresh", "refresh everything now", 0},
 	{Redraw, Global, []string{"ctrl+l"}, "redraw", "redraw the screen", 0},
 	{Suspend, Global, []string{"ctrl+z"}, "suspend", "suspend Ringside; fg brings it back", 0},
@@ -559,6 +569,21 @@ var Table = []Binding{
 	{Since, Logs, []string{"@"}, "since", "jump to a time: 10m, 2h, 14:05 or a date", 60},
 	{Save, Logs, []string{">"}, "save", "save the loaded lines to a file", 0},
 	{Copy, Logs, []string{"c"}, "copy", "copy the match, or the visible lines", 0},
+
+	{Open, Found, []string{"enter"}, "context", "show the line among its neighbours, or a pattern's lines", 10},
+	{ShowPatterns, Found, []string{"p"}, "patterns", "group the lines into patterns", 20},
+	{OnlySource, Found, []string{"o"}, "source", "show only this line's source, or all", 30},
+	{EarlierBar, Found, []string{"["}, "bar", "show only the lines of an earlier bar", 40},
+	{LaterBar, Found, []string{"]"}, "", "show only the lines of a later bar", 0},
+	{Follow, Found, []string{"f"}, "follow", "add new lines, or stop following", 50},
+	{Search, Found, []string{"/"}, "change", "change the text; tab changes the targets", 15},
+	{Since, Found, []string{"@"}, "since", "search from a time on: 10m, 2d, 03:12 or a date", 60},
+	{Level, Found, []string{"L"}, "level", "search only errors, warnings too, or all", 70},
+	{ShowGaps, Found, []string{"m"}, "", "show what was not searched, and why", 0},
+	{Wrap, Found, []string{"w"}, "wrap", "wrap long lines", 80},
+	{RawLog, Found, []string{"v"}, "", "show JSON log lines raw, or as text", 0},
+	{Copy, Found, []string{"c"}, "", "copy the line", 0},
+	{Save, Found, []string{">"}, "save", "save the listed lines to a file", 90},
 
 	{ActSync, Registries, []string{"y"}, "sync", "copy the missing tags, or just this tag", 35},
 	{CancelRun, Registries, []string{"x"}, "cancel", "cancel the run", 45},

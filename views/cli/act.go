@@ -138,7 +138,7 @@ func (a *App) Act(ctx context.Context, x actions.Action, targets []fleet.Target,
 		return actions.ErrReadOnly
 	}
 	if a.HandsOver() {
-		return a.handOver(screen.Act{Action: x.ID, Targets: targets, Args: values})
+		return a.HandOver(screen.Act{Action: x.ID, Targets: targets, Args: values})
 	}
 	if err := a.Stores.NeedLedger(ctx); err != nil && !x.Urgent && !guards.NeedsNoLedger(x.ID) {
 		return err

@@ -61,7 +61,7 @@ func (a *App) CheckWouldStart(p *actions.Plan) error {
 // CarryOut shows a plan, confirms it, runs it and reports progress and results.
 func (a *App) CarryOut(ctx context.Context, env *actions.Env, j Job) error {
 	if a.HandsOver() {
-		return a.handOver(j.forConsole())
+		return a.HandOver(j.forConsole())
 	}
 	blocked := a.isBlocked(j.Plan)
 	if a.Flags.DryRun {
@@ -304,7 +304,7 @@ func (a *App) Review(ctx context.Context, q actions.Request) error {
 	j := Job{Plan: approval.AsPlan(q)}
 	switch {
 	case a.HandsOver():
-		return a.handOver(screen.RunAct{Run: q.ID, What: "review"})
+		return a.HandOver(screen.RunAct{Run: q.ID, What: "review"})
 	case a.Flags.DryRun:
 		if err := a.printDryRun(j); err != nil {
 			return err

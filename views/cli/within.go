@@ -59,8 +59,8 @@ func (j Job) forConsole() any {
 // HandsOver reports whether a console confirms and runs the command's plan.
 func (w *Output) HandsOver() bool { return w.pane != nil && !w.flags.DryRun }
 
-// handOver ends the command, and leaves its plan to the console.
-func (w *Output) handOver(plan any) error {
+// HandOver ends the command, and leaves its plan or its search to the console.
+func (w *Output) HandOver(plan any) error {
 	w.pane.Request = screen.Request{Plan: plan, Reason: w.flags.Reason, Override: w.flags.Override}
 	w.pane.Stop()
 	return ExitQuietly(ExitCancelled)

@@ -16,6 +16,7 @@ import (
 	"ringside/views/cli"
 	"ringside/views/console"
 	"ringside/views/screen"
+	searchcli "ringside/views/search/cli"
 )
 
 // A generation is all that a console has made from one reading of its files. Sources, screens and
@@ -72,6 +73,7 @@ func (all *generations) start(a *cli.App) (*generation, error) {
 		Systems:    systems,
 		Watcher:    watcher.New(a.Stores.Timeline(), env.Ledger, watcher.Console),
 		Dark:       dark(a.Fleet.Theme),
+		Searcher:   searchcli.NewSearcher(a),
 		Shell:      followingShell{shell{app: a, root: all.commands}, all},
 		Handover:   func(ctx context.Context, snap screen.Snapshot) (string, error) { return consoleHandover(ctx, a, &snap) },
 	}

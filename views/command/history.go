@@ -1,9 +1,7 @@
 package command
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"slices"
 	"strings"
 	"time"
@@ -57,7 +55,7 @@ or 2026-03-01T03:12. If the timeline is incomplete, stderr says why.`,
 	}
 
 	c.RunE = a.Handle(func(ctx context.Context, args []string) error {
-		q, err := parseRange(*since, *until, *around, time.Now())
+		q, err := timeline.ParseRange(*since, *until, *around, shift, time.Now())
 		if err != nil {
 			return cli.Usagef("%w", err)
 		}
@@ -119,31 +117,6 @@ func readTimeline(ctx context.Context, a *cli.App, q timeline.Query) (timeline.A
 		answer.LimitGapsToAccount()
 	}
 	return answer, err
-}
-
-func parseRange(since, until, around string, now time.Time) (q timeline.Query, err error) {
-	const window = 30 * time.Minute
-	if around != "" {
-		if since != "" || until != "" {
-			return q, errors.New("--around cannot be combined with --since or --until")
-		}
-		middle, err := timeline.ParseTime(around, now)
-		return timeline.Query{Since: middle.Add(-window), Until: middle.Add(window)}, err
-	}
-
-	if until != "" {
-		if q.Until, err = timeline.ParseTime(until, now); err != nil {
-			return q, err
-		}
-	}
-	end := cmp.Or(q.Until, now)
-	if q.Since = end.Add(-shift); since != "" {
-		q.Since, err = timeline.ParseTime(since, now)
-	}
-	if err == nil && q.Since.After(end) {
-		err = errors.New("--since is after --until")
-	}
-	return q, err
 }
 
 // findSubjects returns the timeline's subjects for names, or nil without any. It asks no system,

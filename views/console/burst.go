@@ -9,6 +9,7 @@ import (
 	tea "charm.land/bubbletea/v2"
 
 	"ringside/keymap"
+	searchview "ringside/views/search"
 )
 
 // A burst is a few keys that arrive together without the terminal's marks of a paste. They may have
@@ -57,7 +58,7 @@ func (m *model) replay(keys string) tea.Cmd {
 
 var burstBindings = []keymap.ID{
 	keymap.Up, keymap.Down, keymap.PageUp, keymap.PageDown, keymap.First, keymap.Last,
-	keymap.NextPage, keymap.NextPane, keymap.NextTab, keymap.Open, keymap.Filter, keymap.Search, keymap.Palette,
+	keymap.NextPage, keymap.NextPane, keymap.NextTab, keymap.Open, keymap.Filter, keymap.Search, keymap.SearchLogs, keymap.Palette,
 }
 
 func (m *model) onlyMovesOrFilters(key string) bool {
@@ -68,7 +69,7 @@ func (m *model) onlyMovesOrFilters(key string) bool {
 
 	if top := m.dialogs.top(); top != nil {
 		switch top.Overlay.(type) {
-		case *outputDialog, *journalDialog: // their prompts only search
+		case *outputDialog, *journalDialog, *searchview.Page: // their prompts only search
 			id, _ = m.o.Keys.Lookup([]keymap.Scope{keymap.Logs, keymap.Movement}, key)
 			return top.Typing() || slices.Contains(burstBindings, id) && id != keymap.Palette
 		}

@@ -19,6 +19,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/monitoring/watcher"
 	"ringside/actions/running/runner"
+	logsearch "ringside/actions/search"
 	"ringside/backends/base/proc"
 	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
@@ -60,8 +61,9 @@ type Options struct {
 	Tour       *tour.Script // if set, the console opens with the "Try this" card
 	Mouse      bool
 
-	Shell       Shell  // may be nil
-	PromptsFile string // keeps the history of the prompts; may be ""
+	Searcher    logsearch.Searcher // may be zero
+	Shell       Shell           // may be nil
+	PromptsFile string          // keeps the history of the prompts; may be ""
 
 	Watcher  *watcher.Watcher                                                    // may be nil
 	Handover func(context.Context, screen.Snapshot) (markdown string, err error) // may be nil

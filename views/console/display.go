@@ -8,6 +8,7 @@ import (
 
 	"ringside/views/kit"
 	"ringside/views/screen"
+	searchview "ringside/views/search"
 )
 
 // display is what the terminal can show.
@@ -49,7 +50,8 @@ func (d *display) drawTooSmall() string {
 
 // place renders a dialog and returns its centred position.
 func (d *display) place(overlay kit.Overlay) (box []string, x, y int) {
-	if _, isPage := overlay.(*journalDialog); isPage {
+	switch overlay.(type) {
+	case *journalDialog, *searchview.Page:
 		return strings.Split(overlay.View(d.w, d.h-above), "\n"), 0, above
 	}
 

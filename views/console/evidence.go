@@ -11,6 +11,7 @@ import (
 	"ringside/backends/fleet"
 	"ringside/keymap"
 	"ringside/views/screen"
+	searchview "ringside/views/search"
 )
 
 // This file lets the user act on the hosts or daemons whose output a dialog shows.
@@ -145,7 +146,7 @@ func (m *model) findSuspect() screen.NextStep {
 func (s *dialogStack) closeOutputs() {
 	s.list = slices.DeleteFunc(s.list, func(d dialog) bool {
 		switch d.Overlay.(type) {
-		case *outputDialog, *journalDialog:
+		case *outputDialog, *journalDialog, *searchview.Page:
 			return true
 		}
 		return false

@@ -30,7 +30,7 @@ const (
 	// slow link can deliver two keys together, and a held key repeats one character.
 	pasteKeys = 3
 	// typeAhead lists the keys that open a text field; what follows is input for that field.
-	typeAhead = "/:"
+	typeAhead = `/:\`
 	// A paste of pasteLong bytes or more may arrive in pieces, up to pasteGap apart.
 	pasteLong = 1000
 	pasteGap  = 500 * time.Millisecond

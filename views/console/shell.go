@@ -18,6 +18,7 @@ import (
 	"ringside/backends/base/sanitize"
 	"ringside/backends/base/shellquote"
 	"ringside/views/screen"
+	searchview "ringside/views/search"
 )
 
 // Shell is the command line, as the console uses it. Words never include the program's name. Only
@@ -45,8 +46,9 @@ type Usage struct {
 
 // typedCommands runs command lines, also those behind a key: logs, and the user's own commands.
 type typedCommands struct {
-	life    context.Context // cancelled when the console exits
-	outputs []*outputDialog // of the commands that may still run
+	life     context.Context // cancelled when the console exits
+	outputs  []*outputDialog // of the commands that may still run
+	searches []*searchview.Page
 
 	o        *Options
 	display  *display
@@ -104,6 +106,7 @@ func (tc *typedCommands) run(words []string) tea.Cmd {
 
 // stopClosed ends the commands whose output is no longer shown, whichever key closed it.
 func (tc *typedCommands) stopClosed() {
+	tc.stopClosedSearches()
 	tc.outputs = slices.DeleteFunc(tc.outputs, func(d *outputDialog) bool {
 		closed := !slices.ContainsFunc(tc.dialogs.list, func(shown dialog) bool {
 			journal, isJournal := shown.Overlay.(*journalDialog)

@@ -8,6 +8,7 @@ import (
 	tea "charm.land/bubbletea/v2"
 	uv "github.com/charmbracelet/ultraviolet"
 
+	logsearch "ringside/actions/search"
 	"ringside/backends/base/safe"
 	"ringside/keymap"
 	"ringside/views/screen"
@@ -105,6 +106,9 @@ func (m *model) handle(msg tea.Msg) tea.Cmd {
 	case screen.Command:
 		return m.typed.run(msg)
 	case screen.Request:
+		if r, isSearch := msg.Plan.(logsearch.Request); isSearch {
+			return m.typed.search(r)
+		}
 		return m.plans.openRequest(msg)
 	case screen.Logs:
 		return m.typed.showLogs(msg)
@@ -305,6 +309,7 @@ func init() { // set here to avoid an initialisation cycle
 		keymap.Help:        func(m *model) tea.Cmd { return m.menus.openHelp() },
 		keymap.Palette:     func(m *model) tea.Cmd { return m.finder.openPalette() },
 		keymap.ShowHistory: func(m *model) tea.Cmd { return m.nav.showHistory(m.nav.selection()) },
+		keymap.SearchLogs:  func(m *model) tea.Cmd { return m.typed.askSearch() },
 		keymap.HostLogs:    func(m *model) tea.Cmd { return m.typed.showLogs(m.nav.selection()) },
 		keymap.Hold:        func(m *model) tea.Cmd { return holdNote.start(m.notes, m.nav.selection()) },
 		keymap.Cause:       func(m *model) tea.Cmd { return followSuspect(m.findSuspect()) },

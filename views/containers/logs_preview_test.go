@@ -9,19 +9,6 @@ import (
 	"ringside/backends/watch"
 )
 
-func TestFormatJSON(t *testing.T) {
-	for line, want := range map[string]string{
-		`{"time":"12:00","level":"warn","msg":"slow","ms":812}`: "WARN  slow  ms=812",
-		`{"level":50,"message":"a\nb \u001b[2Jc"}`:              "ERROR a b c",
-		`{"status":200}`: `{"status":200}`,
-		`{"msg":"cut`:    `{"msg":"cut`,
-	} {
-		if got := formatJSON(line); got != want {
-			t.Errorf("%s: got %q, want %q", line, got, want)
-		}
-	}
-}
-
 func TestTheSideLogFollowsCursorAndReplacement(t *testing.T) {
 	w := newWorld()
 	r := newRobot(t, w, &fake{log: []docker.LogLine{{At: noon, Text: `{"level":"info","msg":"ready"}`}}}, 180, 30)

@@ -204,3 +204,46 @@ func (p *LogPane) ViewFrom(isWanted func(text string) bool, most int) string {
 	defer p.SetFollow(true)
 	return p.View()
 }
+
+// Select puts the cursor on the i-th shown line, and scrolls as little as shows it.
+func (p *LogPane) Select(i int) {
+	count := p.buf.count()
+	if i < 0 || i >= count {
+		return
+	}
+	p.hit = p.buf.nth(i)
+	top, last := p.start(), place{line: i, row: p.rows(i) - 1}
+
+	switch {
+	case i == count-1:
+		p.SetFollow(true)
+	case (place{line: i}).above(top):
+		p.follow = false
+		p.set(place{line: i})
+	case top.down(max(0, p.h-1), count, p.rows).above(last):
+		p.follow = false
+		p.set(last.up(max(0, p.h-1), p.rows))
+	}
+}
+
+// SelectInRow is like Select, but puts the line in a row of the screen.
+func (p *LogPane) SelectInRow(i, row int) {
+	if i >= 0 && i < p.buf.count() {
+		p.hit = p.buf.nth(i)
+		p.follow = false
+		p.fitLayouts()
+		p.set(place{line: i}.up(row, p.rows))
+	}
+}
+
+// SelectedRow returns the row of the screen in which the selected line begins.
+func (p *LogPane) SelectedRow() (row int) {
+	if p.hit < p.buf.base {
+		return 0
+	}
+	top := p.start()
+	for i := top.line; i < min(p.buf.rank(p.hit), top.line+p.h); i++ {
+		row += p.rows(i)
+	}
+	return max(0, row-top.row)
+}

@@ -27,6 +27,7 @@ const (
 	TimesClock       // 15:04:05
 	TimesFull        // 2006-01-02 15:04:05.000
 	TimesAge         // 3m
+	TimesDay         // Jan  2 15:04:05
 )
 
 // Streams selects whether a log pane shows stdout, stderr or both.

@@ -13,14 +13,14 @@ const (
 	leastText = 24 // minimum text width before time and source are dropped
 )
 
-var timesW = map[Times]int{TimesNone: 0, TimesClock: 9, TimesFull: 24, TimesAge: 5}
+var timesW = map[Times]int{TimesNone: 0, TimesClock: 9, TimesFull: 24, TimesAge: 5, TimesDay: 16}
 
 // columns returns the widths of the time and source columns, including trailing spaces. If
 // the text would be too narrow, it drops the time and then the source.
 func (p *LogPane) columns() (when, name int) {
 	when = timesW[p.times]
 	if p.buf.nameW > 0 {
-		name = min(p.buf.nameW, mostNameW) + 1
+		name = min(p.buf.nameW, max(mostNameW, p.w/4)) + 1
 	}
 	if p.w-signW-when-name < leastText {
 		when = 0
@@ -112,6 +112,8 @@ func (p *LogPane) when(at int64) string {
 	switch p.times {
 	case TimesClock:
 		return t.Format("15:04:05")
+	case TimesDay:
+		return t.Format(time.Stamp)
 	case TimesFull:
 		return t.Format("2006-01-02 15:04:05.000")
 	}

@@ -151,7 +151,7 @@ type Command []string
 
 // Request is the plan that a typed command has led to.
 type Request struct {
-	Plan             any    // Act or RunAct; nil if there is none
+	Plan             any    // Act, RunAct or a search.Request; nil if there is none
 	Reason, Override string // from its flags
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"ringside/backends/base/evidence"
 	"ringside/backends/base/lazyregexp"
+	"ringside/backends/base/logline"
 	"ringside/backends/base/redact"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/docker"
@@ -85,7 +86,7 @@ func quoteError(log []docker.LogLine, i int) docker.LogLine {
 
 	i = skipTraceback(log, i)
 	quote := log[i]
-	text := strings.TrimSpace(redact.Free(quote.Text))
+	text := strings.TrimSpace(redact.Free(logline.Format(quote.Text)))
 	for _, next := range log[i+1 : min(len(log), i+maxLines)] {
 		continues := strings.HasSuffix(text, ":") || isIndented(next.Text)
 		isFrame := evidence.IsStackFrame(next.Text) || evidence.IsTracebackFrame(next.Text)

@@ -1,6 +1,8 @@
 package timeline
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -42,4 +44,30 @@ func Clock(t, now time.Time) string {
 		return t.Local().Format(time.TimeOnly)
 	}
 	return t.Local().Format("2 Jan 15:04")
+}
+
+// ParseRange reads the flags --since, --until and --around. length is that of a range without a start.
+func ParseRange(since, until, around string, length time.Duration, now time.Time) (q Query, err error) {
+	const window = 30 * time.Minute
+	if around != "" {
+		if since != "" || until != "" {
+			return q, errors.New("--around cannot be combined with --since or --until")
+		}
+		middle, err := ParseTime(around, now)
+		return Query{Since: middle.Add(-window), Until: middle.Add(window)}, err
+	}
+
+	if until != "" {
+		if q.Until, err = ParseTime(until, now); err != nil {
+			return q, err
+		}
+	}
+	end := cmp.Or(q.Until, now)
+	if q.Since = end.Add(-length); since != "" {
+		q.Since, err = ParseTime(since, now)
+	}
+	if err == nil && q.Since.After(end) {
+		err = errors.New("--since is after --until")
+	}
+	return q, err
 }

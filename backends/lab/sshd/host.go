@@ -32,6 +32,7 @@ type Host struct {
 	Files             map[string]string
 	Now               func() time.Time
 	Machine           Machine // nil if the host never reboots
+	Chatter           []Chatter
 
 	// Asked, if set, is called with the name and the arguments of each script, before it runs.
 	Asked func(script string, args []string)
@@ -54,6 +55,15 @@ type job struct {
 
 var quoted = regexp.MustCompile(`^ '((?:[^']|'\\'')*)'`)
 
+// splitArgs returns the quoted words with which a text begins.
+func splitArgs(text string) (args []string) {
+	for m := quoted.FindStringSubmatch(text); m != nil; m = quoted.FindStringSubmatch(text) {
+		args = append(args, strings.ReplaceAll(m[1], `'\''`, "'"))
+		text = text[len(m[0]):]
+	}
+	return args
+}
+
 // Serve answers one session.
 func (h *Host) Serve(_ context.Context, s Session) int {
 	if s.Command == "" {
@@ -62,10 +72,9 @@ func (h *Host) Serve(_ context.Context, s Session) int {
 	name := s.Command[strings.LastIndexByte(s.Command, ' ')+1:]
 	in := bufio.NewReader(io.LimitReader(s, 16<<20))
 	line, _ := in.ReadString('\n')
-	var args []string
-	rest := strings.TrimPrefix(strings.NewReplacer(`\\`, `\`, `\n`, "\n").Replace(line), "set --")
-	for m := quoted.FindStringSubmatch(rest); m != nil; m = quoted.FindStringSubmatch(rest) {
-		args, rest = append(args, strings.ReplaceAll(m[1], `'\''`, "'")), rest[len(m[0]):]
+	args := splitArgs(strings.TrimPrefix(strings.NewReplacer(`\\`, `\`, `\n`, "\n").Replace(line), "set --"))
+	if name == "ringside-logs" && len(args) > 0 {
+		return h.serveLogs(args[0], in, s)
 	}
 	input, _ := io.ReadAll(in)
 	if h.Asked != nil {

@@ -91,13 +91,16 @@ func (l *Log) Back() bool {
 // Save writes the loaded lines to a new file in the working directory.
 func (l *Log) Save(name string) tea.Cmd {
 	lines := l.Pane.Lines()
-	return func() tea.Msg {
-		path, err := WriteLog(name, lines)
-		if err != nil {
-			return screen.Toast{Bad: true, Text: "could not save the log: " + err.Error()}
-		}
-		return screen.Toast{Text: fmt.Sprintf("%s saved to %s", human.Count(len(lines), "line"), path)}
+	return func() tea.Msg { return SaveLog(name, lines) }
+}
+
+// SaveLog is WriteLog, and returns the message that says how it went.
+func SaveLog(name string, lines []kit.LogLine) screen.Toast {
+	path, err := WriteLog(name, lines)
+	if err != nil {
+		return screen.Toast{Bad: true, Text: "could not save the log: " + err.Error()}
 	}
+	return screen.Toast{Text: fmt.Sprintf("%s saved to %s", human.Count(len(lines), "line"), path)}
 }
 
 // WriteLog creates a file that only its owner can read. If the name is taken, it picks

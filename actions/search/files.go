@@ -1,0 +1,59 @@
+package search
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"ringside/backends/fleet"
+	"ringside/backends/logs"
+)
+
+// logFiles are files that a search reads, beside those that it knows.
+type logFiles struct {
+	Files []string `key:"files" need:"yes" doc:"Absolute paths, with wildcards. Their rotations are included."`
+	Hosts []string `key:"hosts" doc:"Names, ranges or selectors such as tag:web. Default: all hosts."`
+	Where fleet.Position
+}
+
+var section = fleet.NewSection[logFiles]("logs", "Log files to search, beside those of web servers and Swift.", `logs:
+  - {files: ["/var/log/shop/*.log"]}`)
+
+func checkPattern(pattern string) error {
+	if !path.IsAbs(pattern) || strings.ContainsAny(pattern, "\n\x00") {
+		return fmt.Errorf("%q is no absolute path, such as /var/log/app/*.log", pattern)
+	}
+	if strings.HasSuffix(pattern, "/") {
+		return fmt.Errorf("%s is a folder; name its files, as in %[1]s*.log", pattern)
+	}
+	return nil
+}
+
+// listConfiguredFiles returns the patterns of each host. An entry that cannot apply is a gap.
+func listConfiguredFiles(f *fleet.Fleet, found *logs.Results) map[string][]string {
+	byHost := map[string][]string{}
+	for _, entry := range section.Of(f) {
+		selection, err := f.Select(entry.Hosts...)
+		for _, pattern := range entry.Files {
+			err = cmp.Or(err, checkPattern(pattern))
+		}
+		isChosen := func(h fleet.Host) bool { return len(entry.Hosts) == 0 || selection.Has(h) }
+		if err == nil && !slices.ContainsFunc(f.Hosts, isChosen) {
+			err = errors.New("it selects no host")
+		}
+		if err != nil {
+			found.NoteGap(fmt.Sprint("the entry of logs: at ", entry.Where), "%v", err)
+			continue
+		}
+
+		for _, h := range f.Hosts {
+			if isChosen(h) {
+				byHost[h.Name] = append(byHost[h.Name], entry.Files...)
+			}
+		}
+	}
+	return byHost
+}

@@ -1,0 +1,147 @@
+package logs
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"ringside/backends/base/logline"
+	"ringside/backends/docker"
+)
+
+// Engine reads the logs of its containers. *docker.Engine implements it.
+type Engine interface {
+	Logs(ctx context.Context, id string, o docker.LogOptions, line func(docker.LogLine)) error
+	RotatesLog(ctx context.Context, id string) bool
+	KnownClockAhead() (ahead time.Duration, isRead bool)
+	Now(ctx context.Context) (time.Time, error)
+}
+
+// Container is the source of one container's output.
+type Container struct {
+	Title     string
+	Engine    Engine
+	Container *docker.Container
+}
+
+// An engine scans a log from its start to find a time, but counts lines from its end. So a search asks
+// for ever more lines, until they reach back far enough.
+const (
+	firstTail = 200
+	maxTail   = 1_000_000
+)
+
+// Name implements Source.
+func (c Container) Name() string { return c.Title }
+
+// Search implements Source.
+func (c Container) Search(ctx context.Context, f *Filter, found *Results) error {
+	ahead := c.findClockAhead(ctx, found)
+	since, until := f.Since.Add(ahead), f.Until.Add(ahead)
+	hasEndedBefore := c.Container.State == docker.Exited && c.Container.Known && c.Container.Finished.Before(since.Add(-clockSlack))
+	if hasEndedBefore || c.Container.Created.After(until) {
+		return nil
+	}
+
+	log := &Log{Name: c.Title, Kind: KindContainer, Of: c.Container.Target(), Source: c}
+	matches := sieve{query: f.Query, emit: func(l Line) { found.Add(withoutOwnTime(l)) }}
+	first, isCut, err := c.readSince(ctx, since.Add(-f.contextSlack()), until.Add(f.contextSlack()), func(l docker.LogLine) {
+		matches.add(Line{At: l.At.Add(-ahead), Log: log, Text: l.Text, Cut: l.Cut}, f.Matches(l.Text))
+	})
+	if err != nil {
+		return err
+	}
+	found.NoteSearched(log)
+
+	const silentStart = time.Minute // most programs print something by then
+	beginsLate := first.After(since) && first.After(c.Container.Created.Add(silentStart))
+	switch {
+	case isCut:
+		found.NoteGap(c.Title, "only its last %d lines were searched, from %s on", maxTail, describeStart(first.Add(-ahead)))
+	case beginsLate && c.Engine.RotatesLog(ctx, c.Container.ID):
+		found.NoteGap(c.Title, "its engine rotates it, and has no line from before %s", describeStart(first.Add(-ahead)))
+	}
+	return nil
+}
+
+// withoutOwnTime keeps a time that a program has printed out of a line's body, since the engine's is shown.
+func withoutOwnTime(l Line) Line {
+	if stamp, hasTime := (logline.Clock{Zone: time.UTC, Written: l.At, OnlyLeading: true}).Find(l.Text); hasTime {
+		l.messageAt = len(l.Text) - len(strings.TrimLeft(l.Text[stamp.Length:], " "))
+	}
+	return l
+}
+
+func (c Container) findClockAhead(ctx context.Context, found *Results) time.Duration {
+	if ahead, isRead := c.Engine.KnownClockAhead(); isRead && ahead.Abs() < clockSlack {
+		return 0
+	}
+	asked := time.Now()
+	shown, err := c.Engine.Now(ctx)
+	if err != nil { // reading the log reports an engine that does not answer
+		return 0
+	}
+	return found.compareClock(c.Container.Engine, shown, asked)
+}
+
+// readSince passes on at least the lines of a range, and returns the time of the first line that it has seen.
+func (c Container) readSince(ctx context.Context, since, until time.Time, each func(docker.LogLine)) (first time.Time, isCut bool, _ error) {
+	var last []docker.LogLine
+	err := c.Engine.Logs(ctx, c.Container.ID, docker.LogOptions{Tail: firstTail}, func(l docker.LogLine) { last = append(last, l) })
+	if err != nil || len(last) == 0 {
+		return first, false, err
+	}
+
+	first = last[0].At
+	isWhole := len(last) < firstTail && !hasLongLine(last) // an engine counts each 16 KB of one
+	if isWhole || first.Before(since) {
+		for _, l := range last {
+			each(l)
+		}
+		return first, false, nil
+	}
+
+	end := last[len(last)-1].At
+	for tail := firstTail; ; {
+		atThatRate := float64(tail) * end.Sub(since).Seconds() / max(end.Sub(first).Seconds(), 0.001)
+		tail = int(min(max(1.25*atThatRate, float64(4*tail)), float64(50*tail), maxTail))
+
+		reachedBefore := first
+		isEnough := func(t time.Time) bool { return t.Before(since) || t.Equal(reachedBefore) || tail == maxTail }
+		if first, err = c.readTail(ctx, tail, until, isEnough, each); err != nil || first.IsZero() || isEnough(first) {
+			return first, tail == maxTail && first.After(since) && !first.Equal(reachedBefore), err
+		}
+	}
+}
+
+func hasLongLine(lines []docker.LogLine) bool {
+	for _, l := range lines {
+		if len(l.Text)+l.Cut >= 8<<10 {
+			return true
+		}
+	}
+	return false
+}
+
+// readTail gives up after the first line unless its time is early enough, and returns that time.
+func (c Container) readTail(ctx context.Context, tail int, until time.Time, isEnough func(time.Time) bool, each func(docker.LogLine)) (first time.Time, _ error) {
+	reading, stop := context.WithCancel(ctx)
+	defer stop()
+
+	hasStopped := false
+	err := c.Engine.Logs(reading, c.Container.ID, docker.LogOptions{Tail: tail}, func(l docker.LogLine) {
+		if first.IsZero() {
+			first = l.At
+			hasStopped = !isEnough(first)
+		}
+		if hasStopped = hasStopped || l.At.After(until.Add(clockSlack)); hasStopped {
+			stop()
+		} else {
+			each(l)
+		}
+	})
+	if hasStopped {
+		return first, nil
+	}
+	return first, err
+}

@@ -1,0 +1,151 @@
+package logs
+
+import (
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"ringside/backends/base/lazyregexp"
+	"ringside/backends/base/logline"
+)
+
+// file is one of a host's log files. Its times are by the host's clock.
+type file struct {
+	path     string
+	size     int64
+	modified time.Time
+
+	clock logline.Clock
+	first time.Time // of its first line; zero if it has no times, or was not probed
+}
+
+// rotation matches what logrotate adds to a name: ".1", "-20270107", ".2.gz".
+var rotation = lazyregexp.New(`(\.\d+|-\d{8,10}(-\d+)?|-\d{4}-\d\d-\d\d)?(\.(gz|xz|bz2|zst))?$`)
+
+var unpackers = map[string]string{".gz": "gzip", ".xz": "xz", ".bz2": "bzip2", ".zst": "zstd"}
+
+// family returns the path that a file had before it was rotated.
+func (f *file) family() string { return f.path[:len(f.path)-len(rotation.FindString(f.path))] }
+
+// unpacker returns the program that reads a compressed file, or "".
+func (f *file) unpacker() string { return unpackers[path.Ext(f.path)] }
+
+// listing is the answer of "list".
+type listing struct {
+	files  []*file
+	denied []string // files, and folders with a slash at their end
+}
+
+// parseListing reads "5120 1799362800 2049:131 /var/log/syslog". A file with two names counts once.
+func parseListing(lines []string) (l listing) {
+	isListed := map[string]bool{}
+	for _, line := range lines {
+		if name, isDenied := strings.CutPrefix(line, "denied "); isDenied {
+			l.denied = append(l.denied, name)
+			continue
+		}
+
+		var size, modified int64
+		fields := strings.SplitN(line, " ", 4)
+		if _, err := fmt.Sscan(line, &size, &modified); err == nil && len(fields) == 4 && !isListed[fields[2]] {
+			isListed[fields[2]] = true
+			l.files = append(l.files, &file{path: fields[3], size: size, modified: time.Unix(modified+1, 0)})
+		}
+	}
+	return l
+}
+
+func (s *hostSearch) nameFile(path string) string {
+	return s.Name() + " " + strings.TrimPrefix(path, "/var/log/")
+}
+
+const deniedAdvice = `the SSH user may not read it; add the user to its group, usually adm, or set "sudo: true" in the host's ssh settings`
+
+func (s *hostSearch) searchFiles(l listing) {
+	families := map[string][]*file{}
+	var recent []*file
+	for _, f := range l.files {
+		families[f.family()] = append(families[f.family()], f)
+		if f.size > 0 && !f.modified.Before(s.since) && !slices.Contains(l.denied, f.path) {
+			recent = append(recent, f)
+		}
+	}
+	for _, name := range l.denied {
+		at := slices.IndexFunc(l.files, func(f *file) bool { return f.path == name })
+		if at < 0 {
+			s.found.NoteGap(s.nameFile(name), deniedAdvice)
+		} else if f := l.files[at]; f.size > 0 && !f.modified.Before(s.since) {
+			s.found.NoteGap(s.nameFile(f.family()), deniedAdvice)
+		}
+	}
+
+	s.probeStarts(recent)
+	for _, name := range slices.Sorted(maps.Keys(families)) {
+		family := families[name]
+		slices.SortStableFunc(family, byAge)
+		isUnread := func(f *file) bool { return slices.Contains(l.denied, f.path) }
+		if slices.ContainsFunc(family, func(f *file) bool { return !isUnread(f) }) {
+			s.searchFamily(name, family, recent)
+		}
+	}
+}
+
+// byAge puts the oldest first. Within one second, that is "log.2" before "log.1" before "log".
+func byAge(a, b *file) int {
+	if order := a.modified.Compare(b.modified); order != 0 {
+		return order
+	}
+	return strings.Compare(b.path, a.path)
+}
+
+func (s *hostSearch) searchFamily(name string, family, recent []*file) {
+	log := &Log{Name: s.nameFile(name), Kind: KindFile, Of: s.Shell.Spec().Target(), Path: name}
+	log.Source = Host{Shell: s.Shell, Files: []string{quoteGlob(name)}}
+
+	for _, f := range family {
+		if slices.Contains(recent, f) && !f.first.After(s.until.Add(orderSlack)) {
+			s.searchFile(log, f)
+		}
+	}
+	if s.err != nil {
+		return
+	}
+	s.found.NoteSearched(log)
+
+	// Unless a file was rotated, it has all that was ever written.
+	if oldest := family[0]; oldest.path != name && oldest.first.After(s.since) {
+		s.found.NoteGap(log.Name, "it was rotated, and has no line from before %s", describeStart(oldest.first.Add(-s.ahead)))
+	}
+}
+
+func quoteGlob(path string) string {
+	return strings.NewReplacer("*", "[*]", "?", "[?]", "[", "[[]").Replace(path)
+}
+
+func (s *hostSearch) searchFile(log *Log, f *file) {
+	lines := scan{hostSearch: s, log: log, clock: f.clock, isMatch: s.filter.Matches}
+	from, to := int64(0), f.size
+	switch {
+	case f.first.IsZero():
+		lines.fixed = slices.MinFunc([]time.Time{f.modified, s.until}, time.Time.Compare)
+		s.found.Remarkf("%s has no times that Ringside knows, so all of it was searched, and its lines have the time of its last change", s.nameFile(f.path))
+	case f.unpacker() == "":
+		from, to = s.findRange(f)
+	}
+
+	const block = 64 << 10
+	blocks := (to - from + block - 1) / block
+	if to == f.size {
+		blocks = 0
+	}
+	lines.call = func(each func(string, int), before, after int) *call {
+		if f.unpacker() != "" {
+			return newCall(each, "scan_packed", f.path, f.unpacker(), before, after, maxFileBytes)
+		}
+		return newCall(each, "scan", f.path, from, blocks, before, after, maxFileBytes)
+	}
+	lines.run(s.nameFile(f.path))
+}

@@ -1,0 +1,111 @@
+package logs
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"ringside/backends/docker"
+	"ringside/backends/fleet"
+)
+
+var noon = time.Date(2027, 1, 8, 12, 0, 0, 0, time.UTC)
+
+func TestEveryMatchOfAnExpressionHasANeedle(t *testing.T) {
+	for expression, want := range map[string][]string{
+		`order=\d+`:           {"order="},
+		`(refused|timed out)`: {"refused", "timed out"},
+		`a(bcd)?`:             {"a"},
+		`x|\d`:                nil,
+		`(?i)größer`:          {"GR"},
+		`a\nbc`:               {"bc"},
+	} {
+		if f, err := (Query{Text: expression, IsRegexp: true}).Compile(); err != nil || !slices.Equal(f.needles, want) {
+			t.Errorf("%s: got %q and %v, want %q", expression, f.needles, err, want)
+		}
+	}
+	if _, err := (Query{Text: "timeout\n"}).Compile(); err == nil {
+		t.Error("a line break is accepted, with which grep would match everything")
+	}
+}
+
+func TestResultsKeepTheNewestAndCountAll(t *testing.T) {
+	found := NewResults(Query{Since: noon, Until: noon.Add(time.Hour)}, 3, nil)
+	log := &Log{Name: "web"}
+	for i := range 1000 {
+		second := i * 7 % 1000
+		found.Add(Line{At: noon.Add(time.Duration(second) * time.Second), Log: log, Text: fmt.Sprint("order ", second)})
+		if kept := len(found.answer.Lines); kept > 6 {
+			t.Fatalf("it holds %d lines for a limit of 3", kept)
+		}
+	}
+
+	a := found.Answer()
+	got := fmt.Sprintln(a.Lines[0].Text, len(a.Lines), a.Dropped, a.Matches, a.Bars[0], a.Groups[0].Pattern, a.Groups[0].Count)
+	if want := "order 997 3 997 1000 5 order # 1000\n"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+// fakeEngine has a line for each second up to noon.
+type fakeEngine struct {
+	lines, read int
+	rotates     bool
+}
+
+func (e *fakeEngine) Logs(ctx context.Context, _ string, o docker.LogOptions, each func(docker.LogLine)) error {
+	for i := min(o.Tail, e.lines) - 1; i >= 0 && ctx.Err() == nil; i-- {
+		e.read++
+		each(docker.LogLine{At: noon.Add(-time.Duration(i) * time.Second), Text: "x"})
+	}
+	return ctx.Err()
+}
+
+func (e *fakeEngine) RotatesLog(context.Context, string) bool { return e.rotates }
+func (e *fakeEngine) KnownClockAhead() (time.Duration, bool)  { return 0, true }
+func (e *fakeEngine) Now(context.Context) (time.Time, error)  { return time.Now(), nil }
+
+func TestAContainersLogIsReadOnlyAsFarBackAsNeeded(t *testing.T) {
+	for _, c := range []struct {
+		engine        fakeEngine
+		matches, gaps int
+	}{
+		{fakeEngine{lines: 500_000, rotates: true}, 3601, 0},
+		{fakeEngine{lines: 1000, rotates: true}, 1000, 1},
+		{fakeEngine{lines: 1000}, 1000, 0},
+		{fakeEngine{lines: 200}, 200, 0},
+		{fakeEngine{lines: 0}, 0, 0},
+	} {
+		f, _ := Query{Since: noon.Add(-time.Hour), Until: noon}.Compile()
+		found := NewResults(f.Query, 10, nil)
+		err := Container{Engine: &c.engine, Container: &docker.Container{Created: noon.AddDate(0, -1, 0)}}.Search(t.Context(), f, found)
+		if a := found.Answer(); err != nil || a.Matches != c.matches || len(a.Gaps) != c.gaps || c.engine.read > 5000 {
+			t.Errorf("%+v: got %d matches, %v and %v; want %d, %d gaps, and at most 5000 lines read", c.engine, a.Matches, a.Gaps, err, c.matches, c.gaps)
+		}
+	}
+}
+
+func TestASwiftRequestIsToldFromItsLines(t *testing.T) {
+	const id = "tx424f74b54a1948c09f3c9-006b41246f"
+	start := time.Date(2027, 1, 8, 18, 1, 19, 0, time.UTC)
+	if since, until, isID := TransactionRange(id); !isID || !(Query{Since: since, Until: until}).Covers(start) {
+		t.Errorf("got %v to %v, want a range around %v", since, until, start)
+	}
+
+	a := Answer{Query: Query{Text: id}}
+	for _, l := range [][2]string{
+		{"h2", `object-server: ::1 - - [08/Jan/2027:18:01:39 +0000] "PUT /d1/26/AUTH_shop/live/a%20b" 201 - "PUT http://x" "` + id + `" "proxy-server 61" 20.0 "-" 120 0`},
+		{"h3", `container-server: ::1 - - [08/Jan/2027:18:01:39 +0000] "PUT /d2/4/AUTH_shop/live/a%20b" 201 - "PUT http://x" "` + id + `" "object-server 7" 0.1 "-" 9 0`},
+		{"h5", `object-server: ::1 - - [08/Jan/2027:18:01:57 +0000] "PUT /d2/26/AUTH_shop/live/a%20b" 499 - "PUT http://x" "` + id + `" "proxy-server 61" 0.0 "-" 120 0`},
+		{"h6", `proxy-server: - - 08/Jan/2027/18/01/19 HEAD /v1/AUTH_shop/live HTTP/1.0 204 - Swift - - - - ` + id + ` - 0.0100 RL - 1799431279.7 1799431279.8 0`},
+		{"h6", `proxy-server: ::1 ::1 08/Jan/2027/18/01/40 PUT /v1/AUTH_shop/live/a%2520b%3Fx%3D1 HTTP/1.0 201 - curl AUTH_tk18c2837fe... 3000 - - ` + id + ` - 20.7178 - - 1799431279.7 1799431300.4 0`},
+	} {
+		a.Lines = append(a.Lines, Line{Log: &Log{Of: fleet.Target{Name: l[0]}}, Text: l[1]})
+	}
+	want := []string{"The client got 201 for PUT /v1/AUTH_shop/live/a b after 20.72 s, from h6.", "Disks: h2/d1 201, h5/d2 499."}
+	if got := DescribeTransaction(a); !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

@@ -1,0 +1,302 @@
+package logs
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"ringside/backends/base/human"
+	"ringside/backends/base/logline"
+	"ringside/backends/base/safe"
+	"ringside/backends/base/sanitize"
+	"ringside/backends/fleet"
+)
+
+// Bounds of a search.
+const (
+	// Bars is the number of equal periods in which matches are counted. Many widths divide it.
+	Bars = 720
+
+	maxPatterns  = 2000
+	maxKeptBytes = 64 << 20
+)
+
+// Gap is a log, or a part of one, that was not searched.
+type Gap struct{ Log, Why string }
+
+// Mark is a run or the start of a problem, for the time axis.
+type Mark struct {
+	At        time.Time
+	Text      string
+	IsProblem bool
+}
+
+// Group is the matches that have one pattern.
+type Group struct {
+	Key     string
+	Pattern string // not masked
+	Count   int
+	First   time.Time
+	Logs    []string // sorted
+}
+
+// Answer is what a search has found so far.
+type Answer struct {
+	Query   Query
+	Lines   []Line // the newest, in time order
+	Dropped int    // older lines, beyond the limit
+
+	// These count the dropped matches too.
+	Matches int
+	Bars    [Bars]int
+	Groups  []Group // the largest first
+
+	Searched, Matched int // logs
+	Pending           int // sources
+	Gaps              []Gap
+	Remarks           []string // such as a wrong clock; nothing is missing because of them
+	Marks             []Mark
+}
+
+// Results gathers an Answer from several sources at once.
+type Results struct {
+	limit   int
+	changed func()
+
+	mu       sync.Mutex
+	answer   Answer
+	bytes    int
+	oldest   time.Time // of the lines that can still be kept
+	groups   map[string]*group
+	matched  map[string]bool // by log
+	searched map[string]bool
+
+	unmatched map[string][]string // hosts, by pattern
+}
+
+type group struct {
+	pattern logline.Pattern
+	count   int
+	first   time.Time
+	logs    map[string]bool
+}
+
+// NewResults keeps the newest lines, up to a limit. changed is called whenever a source has ended, and may be nil.
+func NewResults(q Query, limit int, changed func()) *Results {
+	return &Results{
+		limit:     limit,
+		changed:   changed,
+		answer:    Answer{Query: q},
+		groups:    map[string]*group{},
+		matched:   map[string]bool{},
+		searched:  map[string]bool{},
+		unmatched: map[string][]string{},
+	}
+}
+
+// Search returns once all sources have ended. It asks so many at once, and gives each at most the given time.
+func (r *Results) Search(ctx context.Context, f *Filter, sources []Source, atOnce int, limit time.Duration) {
+	r.update(func(a *Answer) { a.Pending += len(sources) })
+
+	safe.Each("search a log", sources, atOnce, func(_ int, s Source) {
+		limited, cancel := context.WithTimeout(ctx, limit)
+		defer cancel()
+
+		err := limited.Err()
+		if err == nil {
+			err = s.Search(limited, f, r)
+		}
+		switch {
+		case err == nil:
+		case errors.Is(limited.Err(), context.DeadlineExceeded):
+			r.NoteGap(s.Name(), "its search has not ended within %s; narrow the range, or raise --read-timeout", human.Span(limit))
+		case ctx.Err() != nil:
+			r.NoteGap(s.Name(), "the search was stopped")
+		default:
+			r.NoteGap(s.Name(), "%s", fleet.Reason(err))
+		}
+
+		r.update(func(a *Answer) { a.Pending-- })
+		if r.changed != nil {
+			r.changed()
+		}
+	})
+}
+
+func (r *Results) update(change func(*Answer)) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	change(&r.answer)
+}
+
+// NoteSearched counts a log.
+func (r *Results) NoteSearched(l *Log) { r.update(func(*Answer) { r.searched[l.Name] = true }) }
+
+// NoteGap says why a log, or a part of it, was not searched.
+func (r *Results) NoteGap(log, format string, args ...any) {
+	gap := Gap{Log: sanitize.Line(log), Why: sanitize.Line(fmt.Sprintf(format, args...))}
+	r.update(func(a *Answer) {
+		if !slices.Contains(a.Gaps, gap) {
+			a.Gaps = append(a.Gaps, gap)
+		}
+	})
+}
+
+// Remarkf adds a sentence to the answer.
+func (r *Results) Remarkf(format string, args ...any) {
+	text := sanitize.Line(fmt.Sprintf(format, args...))
+	r.update(func(a *Answer) {
+		if !slices.Contains(a.Remarks, text) {
+			a.Remarks = append(a.Remarks, text)
+		}
+	})
+}
+
+// noteUnmatched says that a host has no file for a pattern of the user's.
+func (r *Results) noteUnmatched(pattern, host string) {
+	r.update(func(*Answer) {
+		if !slices.Contains(r.unmatched[pattern], host) {
+			r.unmatched[pattern] = append(r.unmatched[pattern], host)
+		}
+	})
+}
+
+// AddMark adds one to the time axis.
+func (r *Results) AddMark(m Mark) { r.update(func(a *Answer) { a.Marks = append(a.Marks, m) }) }
+
+// Extend moves the range on by whole bars, until it includes a time.
+func (r *Results) Extend(until time.Time) {
+	r.update(func(a *Answer) {
+		bar := max(a.Query.Until.Sub(a.Query.Since)/Bars, time.Millisecond)
+		if behind := until.Sub(a.Query.Until); behind > 0 {
+			steps := behind/bar + 1
+			clear(a.Bars[copy(a.Bars[:], a.Bars[min(int(steps), Bars):]):])
+			a.Query.Since = a.Query.Since.Add(steps * bar)
+			a.Query.Until = a.Query.Until.Add(steps * bar)
+			a.Marks = slices.DeleteFunc(a.Marks, func(m Mark) bool { return m.At.Before(a.Query.Since) })
+		}
+	})
+}
+
+// Add takes a match, or a line of its context.
+func (r *Results) Add(l Line) {
+	var pattern logline.Pattern
+	if !l.IsContext {
+		pattern = logline.PatternOf(l.Message())
+	}
+
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if !l.IsContext {
+		l.Pattern = r.count(l, pattern)
+	}
+	if l.At.Before(r.oldest) {
+		r.answer.Dropped++
+		return
+	}
+
+	r.answer.Lines = append(r.answer.Lines, l)
+	r.bytes += len(l.Text)
+	if len(r.answer.Lines) > 2*r.limit || r.bytes > 2*maxKeptBytes {
+		r.trim()
+	}
+}
+
+func (r *Results) count(l Line, pattern logline.Pattern) (key string) {
+	a := &r.answer
+	a.Matches++
+	a.Bars[a.Query.BarOf(l.At)]++
+	r.matched[l.Log.Name] = true
+
+	if r.groups[pattern.Key] == nil && len(r.groups) >= maxPatterns {
+		pattern = logline.PatternOf("(other patterns)")
+	}
+	g := r.groups[pattern.Key]
+	if g == nil {
+		g = &group{pattern: pattern, first: l.At, logs: map[string]bool{}}
+		r.groups[pattern.Key] = g
+	}
+	g.pattern.Merge(pattern)
+	g.count++
+	g.logs[l.Log.Name] = true
+	if l.At.Before(g.first) {
+		g.first = l.At
+	}
+	return g.pattern.Key
+}
+
+// BarOf returns the bar that a time belongs to.
+func (q Query) BarOf(t time.Time) int {
+	share := t.Sub(q.Since).Seconds() / max(q.Until.Sub(q.Since), time.Second).Seconds()
+	return min(max(int(share*Bars), 0), Bars-1)
+}
+
+// trim sorts the lines, and drops the oldest. Those of one log and one time keep their order.
+func (r *Results) trim() {
+	a := &r.answer
+	slices.SortStableFunc(a.Lines, func(x, y Line) int {
+		return cmp.Or(x.At.Compare(y.At), strings.Compare(x.Log.Name, y.Log.Name))
+	})
+
+	excess := 0
+	for len(a.Lines)-excess > r.limit || r.bytes > maxKeptBytes {
+		r.bytes -= len(a.Lines[excess].Text)
+		r.oldest = a.Lines[excess].At
+		excess++
+	}
+	a.Dropped += excess
+	a.Lines = slices.Delete(a.Lines, 0, excess)
+}
+
+// Answer returns a copy of what has been found.
+func (r *Results) Answer() Answer {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.trim()
+
+	a := r.answer
+	a.Lines = slices.Clone(a.Lines)
+	a.Marks = slices.Clone(a.Marks)
+	a.Remarks = slices.Clone(a.Remarks)
+	for pattern, hosts := range r.unmatched {
+		a.Remarks = append(a.Remarks, sanitize.Line(fmt.Sprintf("no file matches %s on %s", pattern, human.Few(slices.Sorted(slices.Values(hosts)), 5))))
+	}
+	slices.Sort(a.Remarks)
+	a.Gaps = slices.SortedFunc(slices.Values(a.Gaps), func(x, y Gap) int { return strings.Compare(x.Log, y.Log) })
+	a.Matched = len(r.matched)
+	a.Searched = len(r.searched)
+
+	for key, g := range r.groups {
+		a.Groups = append(a.Groups, Group{Key: key, Pattern: g.pattern.String(), Count: g.count, First: g.first, Logs: slices.Sorted(maps.Keys(g.logs))})
+	}
+	slices.SortFunc(a.Groups, func(x, y Group) int { return cmp.Or(y.Count-x.Count, strings.Compare(x.Key, y.Key)) })
+	return a
+}
+
+// clockSlack is how far a clock may be off without a correction. Hosts tell only whole seconds.
+const clockSlack = 2 * time.Second
+
+// compareClock returns how far a machine's clock is ahead, or 0. It was read at some time since asked, so
+// a slow answer never makes it look wrong.
+func (r *Results) compareClock(machine string, shown, asked time.Time) (ahead time.Duration) {
+	answered := time.Now()
+	if shown.Before(answered.Add(clockSlack)) && shown.After(asked.Add(-clockSlack)) {
+		return 0
+	}
+
+	ahead = shown.Sub(answered).Round(time.Second)
+	direction := "ahead of"
+	if ahead < 0 {
+		direction = "behind"
+	}
+	r.Remarkf("the clock of %s is %s %s this machine's; its times are corrected", machine, ahead.Abs(), direction)
+	return ahead
+}
+
+func describeStart(t time.Time) string { return t.Local().Format("2 Jan 15:04:05") }
