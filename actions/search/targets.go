@@ -11,6 +11,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/planning/livestate"
+	"ringside/actions/reading/deployed"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/human"
 	"ringside/backends/base/safe"
@@ -238,7 +239,7 @@ func (c *chooser) addRunning(ctx context.Context, target string) (isFound bool) 
 	isCalled := func(x *docker.Container) bool {
 		for _, prefix := range []string{"", x.Engine + "/"} {
 			name, hasPrefix := strings.CutPrefix(container, prefix)
-			isContainer := hasPrefix && name != "" && (x.Is(name) || x.Service == name || c.Fleet.NameParts(x.Name) == name)
+			isContainer := hasPrefix && name != "" && (x.Is(name) || x.Service == name || deployed.IsCalled(c.Fleet, x, name))
 			if isContainer || (x.Project != "" && project == prefix+x.Project) {
 				return true
 			}

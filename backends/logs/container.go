@@ -66,7 +66,7 @@ func (c Container) Search(ctx context.Context, f *Filter, found *Results) error 
 
 // withoutOwnTime keeps a time that a program has printed out of a line's body, since the engine's is shown.
 func withoutOwnTime(l Line) Line {
-	if stamp, hasTime := (logline.Clock{Zone: time.UTC, Written: l.At, OnlyLeading: true}).Find(l.Text); hasTime {
+	if stamp, hasTime := (logline.Clock{Zone: time.UTC, Written: l.At, OnlyLeading: true}).Find(l.Text); hasTime && stamp.Length > 0 {
 		l.messageAt = len(l.Text) - len(strings.TrimLeft(l.Text[stamp.Length:], " "))
 	}
 	return l

@@ -46,8 +46,10 @@ func (all Systems) NextStep(f *fleet.Fleet, p problem.Problem) NextStep {
 	if a := p.Advice; a != nil && (!IsForOneKey(a) || changesFixedRings(f, a)) {
 		return NextStep{Looks, all.Inspect(p)}
 	}
-	prefersLogView := p.IsCrashLoop() // to the command that prints its log
-	if a := p.Advice; a != nil && !prefersLogView && (a.Action != "" || a.Needs == nil) {
+	if view := findLogView(f, p.Advice); view != nil {
+		return NextStep{"logs", view}
+	}
+	if a := p.Advice; a != nil && (a.Action != "" || a.Needs == nil) {
 		does := a.Command[strings.LastIndex(a.Command, " ")+1:]
 		if a.Action == "" {
 			return NextStep{does, Command(a.Argv())}
@@ -84,6 +86,27 @@ func (all Systems) NextStep(f *fleet.Fleet, p problem.Problem) NextStep {
 		return NextStep{"logs", Logs{p.Subject}}
 	}
 	return NextStep{Looks, all.Inspect(p)}
+}
+
+// findLogView returns the message that opens the log which some advice would print, or nil.
+func findLogView(f *fleet.Fleet, a *actions.Advice) any {
+	if a == nil || len(a.Words) != 1 {
+		return nil
+	}
+	scope, name, _ := strings.Cut(a.Words[0], "/")
+	switch a.Command {
+	case "services logs":
+		if s, isKnown := f.Service(a.Words[0]); isKnown {
+			return Logs{s.Target()}
+		}
+	case "containers logs":
+		return Logs{{Kind: fleet.KindContainer, Scope: scope, Name: name}}
+	case "units logs":
+		return Logs{{Kind: fleet.KindUnit, Scope: scope, Name: name}}
+	case "projects logs":
+		return Command{"search", "", "project:" + a.Words[0]}
+	}
+	return nil
 }
 
 // evidenceFor returns what to look at, for a problem whose cure depends on an unknown cause.

@@ -14,7 +14,7 @@ type Clock struct {
 	Zone    *time.Location
 	Written time.Time // the file's last change, which gives the year
 
-	// OnlyLeading ignores a time within a line. If a log's times lead, that one is part of a message.
+	// OnlyLeading ignores a time within a line, unless that is JSON. If a log's times lead, that one is part of a message.
 	OnlyLeading bool
 }
 
@@ -63,7 +63,7 @@ func (c Clock) Find(line string) (_ Stamp, isFound bool) {
 			return stamp, true
 		}
 	}
-	if c.OnlyLeading {
+	if c.OnlyLeading && line[0] != '{' {
 		return Stamp{}, false
 	}
 
