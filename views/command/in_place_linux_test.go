@@ -1,10 +1,12 @@
 package command
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"testing"
 )
 
@@ -69,13 +71,14 @@ func TestRealSiteInPlace(t *testing.T) {
 	for _, shape := range []struct {
 		name, flags, edit string
 		ask, answer       string // what else must follow the release
+		accept            string // a warning of the first deploy
 		byDefault         bool
 		staysOpen         bool // users can write before the test
 		upgrades          bool
 	}{
 		{name: "mastodon", flags: "--route /streaming=streaming:4000", ask: visitSite + "streaming/", answer: "stream %d", byDefault: true},
 		{name: "ghost", flags: "--dir caddy=ship", ask: visitSite + "edition", answer: "edition %d", byDefault: true},
-		{name: "gitea", ask: "ssh ops@server 'docker port gitea 22 | grep -q :222 && docker exec gitea env'", answer: "VERSION=%d", staysOpen: true},
+		{name: "gitea", ask: "ssh ops@server 'docker port gitea 22 | grep -q :222 && docker exec gitea env'", answer: "VERSION=%d", accept: "exposure/other-port", staysOpen: true},
 		{name: "laravel", edit: "s/service: web/&, disposable: [assets]/", ask: visitSite + "edition", answer: "edition %d"},
 		{name: "nextcloud", ask: "ringside services exec shop --part cron --yes -- env", answer: "VERSION=%d", upgrades: true},
 		{name: "n8n", ask: `ssh ops@server "docker exec shop-runner-1 sh -c 'cat /run/secrets/token; wget -qO- \$BROKER'"`, answer: "secret%dversion %[1]d"},
@@ -95,7 +98,7 @@ func TestRealSiteInPlace(t *testing.T) {
 
 			b.setVersion(1)
 			t.Log(b.initShape(shape.flags))
-			b.shell("sed -i '" + shape.edit + "' ringside.yaml && " + deployInPlace)
+			b.shell("sed -i '" + shape.edit + "' ringside.yaml && " + strings.Replace(deployInPlace, "none", cmp.Or(shape.accept, "none"), 1))
 			b.addRow()
 			expectRelease(1, 1)
 
@@ -157,7 +160,7 @@ func TestRealSiteInPlaceInterrupted(t *testing.T) {
 	needsAllTests(t)
 	b := startShape(t, "n8n")
 	b.initShape("")
-	b.shell(deployInPlace)
+	b.shell("sed -i /strict_warnings/d ringside.yaml; " + deployInPlace) // every other release is a downgrade, which warns
 
 	const cut = "ss -K dport = :22"
 	live, rows := 1, 0
