@@ -295,7 +295,7 @@ func (s Searcher) listContainers(ctx context.Context, engine string) ([]*docker.
 
 func nameEngine(name string) string { return "containers of " + name }
 
-// NameTargets returns how a search is told the things that a page has selected, as far as they have logs.
+// NameTargets returns the targets of a search for what a page has selected, as far as that has logs.
 func (s Searcher) NameTargets(selection []fleet.Target) (names []string) {
 	for _, t := range selection {
 		switch t.Kind {

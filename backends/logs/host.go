@@ -77,7 +77,7 @@ func (h Host) Search(ctx context.Context, f *Filter, found *Results) error {
 		return s.err
 	}
 	if s.since.IsZero() {
-		return errors.New("its date command does not tell the time")
+		return errors.New("its date command does not print the time")
 	}
 	if list.failure != "" {
 		found.NoteGap(h.Name(), "%s", list.failure)

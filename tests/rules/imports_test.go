@@ -19,7 +19,7 @@ type layer struct {
 
 var layers = []layer{
 	{"keymap", nil},
-	{"views/kit", []string{"."}},
+	{"views/kit", []string{".", "backends/base/logline"}},
 	{"views/console", []string{".", "actions", "backends", "keymap", "views/kit", "views/screen"}},
 	{"views/command", []string{".", "actions", "backends", "keymap", "views"}},
 	{"views/demo", []string{".", "actions", "backends", "views/cli", "views/console", "views/screen"}},
@@ -39,6 +39,7 @@ var layers = []layer{
 	{"backends/sitecheck", []string{"backends/base", "backends/fleet"}},
 	{"backends/endpoint", []string{".", "backends/base", "backends/fleet", "backends/watch", "backends/sitecheck"}},
 	{"backends/webserver", []string{".", "backends/base", "backends/fleet", "backends/watch", "backends/ssh", "backends/sitecheck"}},
+	{"backends/logs", []string{"backends/base", "backends/fleet", "backends/ssh", "backends/docker", "backends/webserver"}},
 	{"backends/traffic", []string{".", "backends/base", "backends/fleet", "backends/watch", "backends/ssh", "backends/sitecheck"}},
 	{"backends/swift", []string{".", "backends/base", "backends/fleet", "backends/watch", "backends/ssh"}},
 	{"backends", []string{".", "backends/base", "backends/fleet", "backends/watch"}},

@@ -9,7 +9,7 @@ import (
 	tea "charm.land/bubbletea/v2"
 
 	"ringside/keymap"
-	searchview "ringside/views/search"
+	"ringside/views/screen/logview"
 )
 
 // A burst is a few keys that arrive together without the terminal's marks of a paste. They may have
@@ -69,7 +69,7 @@ func (m *model) onlyMovesOrFilters(key string) bool {
 
 	if top := m.dialogs.top(); top != nil {
 		switch top.Overlay.(type) {
-		case *outputDialog, *journalDialog, *searchview.Page: // their prompts only search
+		case *outputDialog, *journalDialog, *logview.Page: // their prompts only search
 			id, _ = m.o.Keys.Lookup([]keymap.Scope{keymap.Logs, keymap.Movement}, key)
 			return top.Typing() || slices.Contains(burstBindings, id) && id != keymap.Palette
 		}

@@ -62,8 +62,8 @@ type Options struct {
 	Mouse      bool
 
 	Searcher    logsearch.Searcher // may be zero
-	Shell       Shell           // may be nil
-	PromptsFile string          // keeps the history of the prompts; may be ""
+	Shell       Shell              // may be nil
+	PromptsFile string             // keeps the history of the prompts; may be ""
 
 	Watcher  *watcher.Watcher                                                    // may be nil
 	Handover func(context.Context, screen.Snapshot) (markdown string, err error) // may be nil

@@ -8,7 +8,7 @@ import (
 
 	"ringside/views/kit"
 	"ringside/views/screen"
-	searchview "ringside/views/search"
+	"ringside/views/screen/logview"
 )
 
 // display is what the terminal can show.
@@ -51,7 +51,7 @@ func (d *display) drawTooSmall() string {
 // place renders a dialog and returns its centred position.
 func (d *display) place(overlay kit.Overlay) (box []string, x, y int) {
 	switch overlay.(type) {
-	case *journalDialog, *searchview.Page:
+	case *journalDialog, *logview.Page:
 		return strings.Split(overlay.View(d.w, d.h-above), "\n"), 0, above
 	}
 

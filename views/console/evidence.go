@@ -11,7 +11,7 @@ import (
 	"ringside/backends/fleet"
 	"ringside/keymap"
 	"ringside/views/screen"
-	searchview "ringside/views/search"
+	"ringside/views/screen/logview"
 )
 
 // This file lets the user act on the hosts or daemons whose output a dialog shows.
@@ -146,7 +146,7 @@ func (m *model) findSuspect() screen.NextStep {
 func (s *dialogStack) closeOutputs() {
 	s.list = slices.DeleteFunc(s.list, func(d dialog) bool {
 		switch d.Overlay.(type) {
-		case *outputDialog, *journalDialog, *searchview.Page:
+		case *outputDialog, *journalDialog, *logview.Page:
 			return true
 		}
 		return false

@@ -9,7 +9,7 @@ import (
 
 	logsearch "ringside/actions/search"
 	"ringside/views/screen"
-	searchview "ringside/views/search"
+	"ringside/views/screen/logview"
 )
 
 // askSearch opens the prompt of a search, which offers the selection as its targets.
@@ -17,23 +17,23 @@ func (tc *typedCommands) askSearch() tea.Cmd {
 	if tc.o.Searcher.Fleet == nil {
 		return screen.Error("this console cannot search logs")
 	}
-	return tc.openSearch(searchview.NewPrompt(tc.searchOptions(), tc.o.Searcher.NameTargets(tc.nav.selection())))
+	return tc.openSearch(logview.NewPrompt(tc.searchOptions(), tc.o.Searcher.NameTargets(tc.nav.selection())))
 }
 
 // search opens the search that a typed command has asked for.
 func (tc *typedCommands) search(r logsearch.Request) tea.Cmd {
-	return tc.openSearch(searchview.NewPage(tc.searchOptions(), r))
+	return tc.openSearch(logview.NewPage(tc.searchOptions(), r))
 }
 
-func (tc *typedCommands) searchOptions() searchview.Options {
-	return searchview.Options{
+func (tc *typedCommands) searchOptions() logview.Options {
+	return logview.Options{
 		Life:     cmp.Or(tc.life, context.Background()),
 		Searcher: func() logsearch.Searcher { return tc.o.Searcher },
 		Keys:     tc.o.Keys,
 	}
 }
 
-func (tc *typedCommands) openSearch(page *searchview.Page) tea.Cmd {
+func (tc *typedCommands) openSearch(page *logview.Page) tea.Cmd {
 	tc.dialogs.closeOutputs()
 	tc.searches = append(tc.searches, page)
 	return tc.dialogs.open(page, nil)
@@ -41,7 +41,7 @@ func (tc *typedCommands) openSearch(page *searchview.Page) tea.Cmd {
 
 // stopClosedSearches ends those that are no longer shown, whichever key closed them.
 func (tc *typedCommands) stopClosedSearches() {
-	tc.searches = slices.DeleteFunc(tc.searches, func(page *searchview.Page) bool {
+	tc.searches = slices.DeleteFunc(tc.searches, func(page *logview.Page) bool {
 		isClosed := !slices.ContainsFunc(tc.dialogs.list, func(shown dialog) bool { return shown.Overlay == page })
 		if isClosed {
 			page.Close()

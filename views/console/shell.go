@@ -18,7 +18,7 @@ import (
 	"ringside/backends/base/sanitize"
 	"ringside/backends/base/shellquote"
 	"ringside/views/screen"
-	searchview "ringside/views/search"
+	"ringside/views/screen/logview"
 )
 
 // Shell is the command line, as the console uses it. Words never include the program's name. Only
@@ -48,7 +48,7 @@ type Usage struct {
 type typedCommands struct {
 	life     context.Context // cancelled when the console exits
 	outputs  []*outputDialog // of the commands that may still run
-	searches []*searchview.Page
+	searches []*logview.Page
 
 	o        *Options
 	display  *display

@@ -10,7 +10,7 @@ type Pattern struct {
 
 const (
 	blank         = "\x00"
-	patternWithin = 400 // bytes; a longer line is told by its start
+	patternWithin = 400 // bytes; of a longer line, only the start counts
 )
 
 // PatternOf takes out each word that has a digit, except the status of a request.

@@ -15,7 +15,7 @@ import (
 	"ringside/backends/logs"
 	"ringside/views/cli"
 	"ringside/views/kit"
-	"ringside/views/search"
+	"ringside/views/screen/logview"
 )
 
 // lineRow is one line. With --output json, each is an object on a line of its own.
@@ -92,7 +92,7 @@ func (p printer) newTextFormat() func(logs.Line) string {
 	for _, l := range p.answer.Lines {
 		width = min(max(width, kit.Width(l.Log.Name)), widest)
 	}
-	layout := search.TimeLayout(p.answer.Query, time.Now())
+	layout := logview.TimeLayout(p.answer.Query, time.Now())
 	return func(l logs.Line) string {
 		head := fmt.Sprintf("%s %-*s", l.At.Local().Format(layout), width, l.Log.Name)
 		if p.Colours() {
@@ -129,8 +129,8 @@ func (p printer) printHead() {
 	}
 
 	t := p.Theme()
-	lines := search.Histogram{Answer: a, Columns: search.FitColumns(p.Width())}.Draw(t, 2)
-	if legend := search.DescribeMarks(t, a.Marks); legend != "" {
+	lines := logview.Histogram{Answer: a, Columns: logview.FitColumns(p.Width())}.Draw(t, 2)
+	if legend := logview.DescribeMarks(t, a.Marks); legend != "" {
 		lines = append(lines, kit.Cut(legend, p.Width(), t.Glyph.Ellipsis))
 	}
 	for _, line := range lines {
@@ -150,11 +150,11 @@ func (p printer) printGroups() error {
 		return p.finish()
 	}
 
-	layout := search.TimeLayout(p.answer.Query, time.Now())
+	layout := logview.TimeLayout(p.answer.Query, time.Now())
 	err := cli.Emit(p.Output, rows, []cli.Column[groupRow]{
 		{Title: "LINES", Cell: cli.NumberCell(func(r groupRow) int { return r.Count })},
 		{Title: "FIRST", Cell: cli.TextCell(func(r groupRow) string { return r.First.Local().Format(layout) })},
-		{Title: "SOURCES", Cell: cli.TextCell(func(r groupRow) string { return search.DescribeLogs(r.Sources) })},
+		{Title: "SOURCES", Cell: cli.TextCell(func(r groupRow) string { return logview.DescribeLogs(r.Sources) })},
 		{Title: "PATTERN", Flex: true, Wrap: true, Cell: cli.TextCell(func(r groupRow) string { return r.Pattern })},
 	})
 	if err != nil {
@@ -173,13 +173,13 @@ func (p printer) finish() error {
 		}
 	}
 	if isForPeople || a.Matches == 0 {
-		p.Complain("%s, %s", search.DescribeCount(a), search.DescribeRange(a.Query, time.Now()))
+		p.Complain("%s, %s", logview.DescribeCount(a), logview.DescribeRange(a.Query, time.Now()))
 	}
 	for _, remark := range a.Remarks {
 		p.Complain("note: %s", remark)
 	}
 
-	for _, gap := range search.DescribeGaps(a.Gaps, len(a.Gaps)) {
+	for _, gap := range logview.DescribeGaps(a.Gaps, len(a.Gaps)) {
 		p.Complain("incomplete: %s", gap)
 	}
 	if len(a.Gaps) > 0 {

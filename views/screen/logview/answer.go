@@ -1,5 +1,5 @@
-// Package search draws what a search of logs has found, for the console and the command line.
-package search
+// Package logview draws what a search of logs has found, for the console and the command line.
+package logview
 
 import (
 	"fmt"
