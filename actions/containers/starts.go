@@ -38,7 +38,7 @@ func describeJobStart(c *docker.Container) string {
 	case lives(c):
 		return "is a job; this interrupts it, and runs its command again"
 	}
-	return "has " + describe(c) + ", and nothing restarts it; this runs its command again"
+	return "is a job that has " + describe(c) + "; this runs its command again"
 }
 
 func describeIdleStart(c *docker.Container) string {

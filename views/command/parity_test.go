@@ -84,7 +84,7 @@ func TestContainersExec(t *testing.T) {
 	}
 	b.run(t, "hold", "add", "dev/web", "--reason", "why")
 	for line, code := range map[string]int{
-		"prod/api --yes -- true": cli.ExitUsage, "dev/db --yes": cli.ExitUsage, "dev/db --yes true": cli.ExitUsage,
+		"prod/api --yes -- true": cli.ExitUsage, "dev/db --yes": cli.ExitUsage, "dev/db --yes true": cli.ExitDone, "dev/db --yes true --dry-run": cli.ExitUsage,
 		"dev/web --yes -- true": cli.ExitBlocked, "dev/db --read-only -- true": cli.ExitBlocked, "dev/db --dry-run -- true": cli.ExitPlanned,
 	} {
 		if r := b.run(t, strings.Fields("containers exec "+line)...); r.code != code {

@@ -7,6 +7,7 @@ import (
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
+	"ringside/views/screen"
 )
 
 // crowd creates 10,000 containers on ten engines.
@@ -51,6 +52,15 @@ func BenchmarkFilterKey(b *testing.B) {
 				_ = r.screen.View()
 			}
 		})
+	}
+}
+
+// Loading the list that Go to searches, which is the longest that its index holds up a key.
+func BenchmarkLoadForGoTo(b *testing.B) {
+	r, _ := crowd(b)
+	snap := r.world.snapshot()
+	for b.Loop() {
+		screen.NewRoom("containers", newScreen(nil, nil)).LoadList(0, snap)
 	}
 }
 

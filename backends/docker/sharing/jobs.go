@@ -55,15 +55,10 @@ func HasCompleted(c *docker.Container) bool {
 const longestJob = 10 * time.Minute
 
 // IsJob reports whether a container is a declared job, or has behaved like one: nothing keeps it up, and
-// it has ended by itself soon after its start.
+// it has succeeded soon after its start.
 func IsJob(c *docker.Container) bool {
-	hasEndedSoon := c.State == docker.Exited && c.Known && !WasStopped(c) && c.Finished.Sub(c.Started) < longestJob
-	return IsDeclaredJob(c) || (hasEndedSoon && MayBeJob(c))
-}
-
-// WasStopped reports whether a container's exit code is that of a signal, as after "docker stop".
-func WasStopped(c *docker.Container) bool {
-	return c.ExitCode == 130 || c.ExitCode == 137 || c.ExitCode == 143
+	hasCompletedSoon := c.Known && HasCompleted(c) && c.Finished.Sub(c.Started) < longestJob
+	return IsDeclaredJob(c) || hasCompletedSoon
 }
 
 // IsFinishedTask reports whether c has ended by itself, and nothing in its project depends on it. A server

@@ -177,7 +177,8 @@ func findStartCause(message string) string {
 // caused by a signal are ignored, because "docker stop" causes them without changing the
 // restart policy.
 func hasExitedByItself(c *docker.Container, now time.Time) bool {
-	isErrorCode := c.ExitCode != 0 && !sharing.WasStopped(c)
+	stopped := c.ExitCode == 130 || c.ExitCode == 137 || c.ExitCode == 143
+	isErrorCode := c.ExitCode != 0 && !stopped
 	failed := c.State == docker.Exited && c.Known && isErrorCode
 	restarts := c.Policy != "no" && c.Policy != ""
 	if c.IsKeptUp() && IsManaged(c) {
