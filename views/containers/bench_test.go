@@ -40,7 +40,7 @@ func BenchmarkKeyAndView(b *testing.B) {
 
 // Typing and deleting one filter character, with the frame after each.
 func BenchmarkFilterKey(b *testing.B) {
-	for _, c := range []struct{ name, before, key string }{{"narrower", "repl", "i"}, {"wider", "repli", "backspace"}, {"first", "", "w"}, {"first without a match", "", "q"}, {"fuzzy", "~s1", "7"}, {"field", "project:", "1"}} {
+	for _, c := range []struct{ name, before, key string }{{"narrower", "repl", "i"}, {"wider", "repli", "backspace"}, {"fuzzy", "~s1", "7"}, {"field", "project:", "1"}} {
 		b.Run(c.name, func(b *testing.B) {
 			r, _ := crowd(b)
 			r.Press("/")
@@ -50,6 +50,25 @@ func BenchmarkFilterKey(b *testing.B) {
 				b.StartTimer()
 				r.Press(c.key)
 				_ = r.screen.View()
+			}
+		})
+	}
+}
+
+// Opening the filter and typing its first letter, the two keys that read every row's cells.
+func BenchmarkFirstFilterKeys(b *testing.B) {
+	for _, timed := range []string{"/", "q"} {
+		b.Run(timed, func(b *testing.B) {
+			r, _ := crowd(b)
+			for b.Loop() {
+				for _, key := range []string{"/", "q", "esc"} {
+					if key != timed {
+						b.StopTimer()
+					}
+					r.Press(key)
+					_ = r.screen.View()
+					b.StartTimer()
+				}
 			}
 		})
 	}

@@ -130,9 +130,6 @@ func (l *List[S, T]) SetQuery(query string) {
 
 func (l *List[S, T]) setQuery(query string) {
 	old, hidMinor := l.filter, l.HidesMinor()
-	if l.query == "" && query != "" {
-		l.forgetTexts()
-	}
 	l.query, l.filter = query, l.language.Parse(query)
 	if !l.filter.Narrows(old) || hidMinor != l.HidesMinor() {
 		l.keep(0, l.ranked, l.all)
@@ -237,6 +234,7 @@ func (l *List[S, T]) Do(id keymap.ID) bool {
 		}
 	case id == keymap.Filter:
 		l.input.Focus()
+		l.beginSearch()
 	case id == keymap.Reverse:
 		l.reverse = !l.reverse
 		l.sort()

@@ -30,10 +30,17 @@ func (l *List[S, T]) searchText(e *entry[T]) string {
 	return e.words
 }
 
-// forgetTexts lets a new search see the cells that change without a load, such as an age.
-func (l *List[S, T]) forgetTexts() {
-	for _, e := range l.ranked {
+// beginSearch lets a new search see the cells that change without a load, such as an age. It reads half of
+// the rows, so that in a long list the key that opens the filter shares that work with the first letter.
+func (l *List[S, T]) beginSearch() {
+	if l.query != "" {
+		return
+	}
+	for i, e := range l.ranked {
 		e.words = ""
+		if i < len(l.ranked)/2 {
+			l.searchText(e)
+		}
 	}
 }
 
