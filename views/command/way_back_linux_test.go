@@ -6,7 +6,8 @@ import (
 	"testing"
 )
 
-// wayBackCompose is a site whose releases each fail on demand: "/" with /data/home-N, the worker with /data/worker-N.
+// wayBackCompose is a site whose releases each fail on demand: "/" with /data/home-N, /cgi-bin/order with
+// /data/order-N, the worker with /data/worker-N.
 const wayBackCompose = `cat >compose.yaml <<'END'
 services:
   web:
@@ -19,8 +20,9 @@ services:
       RELEASE: $RELEASE
       PAGE: |
         #!/bin/sh
-        if [ -e /data/home-$$RELEASE ]; then printf 'HTTP/1.0 500 Error\r\n\r\n'; else echo; echo "release $$RELEASE"; fi
-    command: sh -c 'mkdir -p /www/cgi-bin; cd /www; echo up >up; echo "$$PAGE" >cgi-bin/index.cgi; chmod +x cgi-bin/*; exec httpd -f -p 8000'
+        case $$0 in *order) page=order ;; *) page=home ;; esac
+        if [ -e /data/$$page-$$RELEASE ]; then printf 'HTTP/1.0 500 Error\r\n\r\n'; else echo; echo "release $$RELEASE"; fi
+    command: sh -c 'mkdir -p /www/cgi-bin; cd /www; echo up >up; echo "$$PAGE" | tee cgi-bin/order >cgi-bin/index.cgi; chmod +x cgi-bin/*; exec httpd -f -p 8000'
   worker:
     image: busybox
     restart: "no"
@@ -185,6 +187,35 @@ func TestRealSiteIsTestedAfterTheLastStep(t *testing.T) {
 			b.shell(`echo RELEASE=2 >.env
 echo '    hooks: {after_swap: [ssh, ops@server, "docker run --rm -v shop_data:/data busybox touch /data/home-2"]}' >>ringside.yaml`)
 			b.expect("ringside deploy shop --swap --yes --reason test 2>&1; echo exit $?", "the site does not work: GET / returns 500\nexit 3")
+		})
+	}
+}
+
+// The old release passes every request of Ringside's, and fails only the page that its few users need.
+func TestRealSiteReturnsToTheReleaseThatItsUsersCanUse(t *testing.T) {
+	needsAllTests(t)
+	const deploy = "ringside deploy shop --swap --start-missing --yes --reason test"
+	const order = "curl -ks -m 5 https://shop.example/cgi-bin/order"
+	const visitors = "(while :; do " + order + "; sleep 0.7; done) >/dev/null 2>&1 & trap \"kill $!\" EXIT; "
+	touch := func(files string) string {
+		return "ssh ops@server 'docker run --rm -v shop_data:/data -w /data busybox touch " + files + "'; "
+	}
+
+	for _, strategy := range []string{"blue-green", "in-place"} {
+		t.Run(strategy, func(t *testing.T) {
+			b := startShape(t, "ghost")
+			b.shell("rm -r ./*; echo RELEASE=1 >.env; " + wayBackCompose)
+			b.initShape("--strategy " + strategy)
+			b.shell(`sed -i 's|path: /[a-z]*|path: /up|' ringside.yaml; grep -q 'path: /up' ringside.yaml || echo '    gate: {path: /up}' >>ringside.yaml
+` + deploy + "; echo RELEASE=2 >.env; " + deploy)
+
+			b.expect(touch("order-1")+visitors+"! ringside rollback shop --yes --reason test", "NOT ROLLED BACK")
+			b.expect(order, "release 2")
+
+			b.expect(visitors+`echo RELEASE=3 >.env; sed -i 's/verify: .*/verify: 20s/' ringside.yaml; `+deploy+` >../log 2>&1 & pid=$!
+until `+order+` | grep -qx 'release 3'; do kill -0 $pid || { cat ../log; exit 1; }; sleep 0.2; done; sleep 3
+`+touch("order-2 worker-3")+"wait $pid || cat ../log", "NOT ROLLED BACK")
+			b.expect(order, "release 3")
 		})
 	}
 }

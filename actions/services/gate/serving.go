@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/planning/livestate"
 	"ringside/backends/base/retry"
 	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
@@ -36,6 +35,9 @@ type Serving struct {
 	Gate      fleet.Gate
 	SkipsHome bool
 	Limit     time.Duration // for the first request to a release; PageLimit if zero
+
+	// AwaitsUsers is for a release that users have just been given. On a quiet site, a moment has no request.
+	AwaitsUsers bool
 
 	countsLonger bool // the counts decide, so a moment without errors is not enough
 }
@@ -144,6 +146,11 @@ func (r Result) usersMayFail() bool {
 	return lost > 0 && 2*lost >= r.users.Responses+r.abandoned
 }
 
+// servesSome is also true of a release that fails most users, as long as others get their pages.
+func (r Result) servesSome() bool {
+	return works(r.Gate) && r.serverError() == "" && r.users.Responses > r.users.Errors
+}
+
 // Test tests a release as it is now.
 func (t Serving) Test(ctx context.Context, r Release) Result {
 	users := r.LastUsers
@@ -181,7 +188,7 @@ func (t Serving) Await(ctx context.Context, r Release) Result {
 	}
 }
 
-// Compare is WhyStay for two releases that run at once. It waits for a starting old one only while the live one serves.
+// Compare is WhyStay for two releases that run at once. It waits for a starting old one only while the live one serves somebody.
 func (t Serving) Compare(ctx context.Context, old, live Release) (whyStay string) {
 	began := time.Now()
 	for isConfirming := false; ; isConfirming = true {
@@ -194,7 +201,12 @@ func (t Serving) Compare(ctx context.Context, old, live Release) (whyStay string
 		}
 
 		t.countsLonger = found.serverError() == "" && found.otherFault() != ""
-		why := WhyStay(found, t.Test(ctx, live))
+		foundLive := t.Test(ctx, live)
+		why := WhyStay(found, foundLive)
+		isLesserHarm := found.serverError() != "" && foundLive.servesSome()
+		if why == "" && isLesserHarm && t.waitsFor(ctx, old, found, began) {
+			continue
+		}
 		if why == "" || ctx.Err() != nil {
 			return ""
 		}
@@ -244,34 +256,6 @@ func bestStatus(a, b int) int {
 		return max(a, b)
 	}
 	return min(a, b)
-}
-
-// countUsers returns the responses that a release's users get within a moment. It counts for longer if some are errors.
-func (t Serving) countUsers(ctx context.Context, r Release) (users sitecheck.Counts, abandoned int64) {
-	first := livestate.ReadProxies(ctx, r.Proxies)
-	isCounted := func(v *traffic.View) bool { return v != nil && v.Uncounted() == "" }
-	if !slices.ContainsFunc(first, isCounted) {
-		return users, 0
-	}
-
-	for _, pause := range []time.Duration{300 * time.Millisecond, 3 * time.Second} {
-		if retry.Sleep(ctx, pause) != nil {
-			break
-		}
-		users, abandoned = sitecheck.Counts{}, 0
-		for i, v := range livestate.ReadProxies(ctx, r.Proxies) {
-			if isCounted(first[i]) && isCounted(v) {
-				before, now := first[i].Side(r.Colour), v.Side(r.Colour)
-				users.Responses += max(0, now.Requests-before.Requests)
-				users.Errors += max(0, now.Errors-before.Errors)
-				abandoned += max(0, now.Abandoned-before.Abandoned)
-			}
-		}
-		if users.Errors == 0 && !t.countsLonger {
-			break
-		}
-	}
-	return users, abandoned
 }
 
 // VisitAsUser returns the response of each proxy that takes test requests, and has given one.

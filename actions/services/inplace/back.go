@@ -53,7 +53,7 @@ func (b *wayBack) hasReturned(now state) bool {
 	case "":
 		return !b.plan.isLive(now)
 	default:
-		return b.plan.checkAsPlanned(b.service, now) == nil || c.To == b.plan.Was.Run
+		return b.plan.checkAsPlanned(b.service, now) == nil || (c.To == b.plan.Was.Run && c.Phase != record.Returned)
 	}
 }
 

@@ -41,6 +41,7 @@ func (r *run) closeSite(ctx context.Context, pr actions.Progress) error {
 		return actions.NothingDone(fmt.Errorf("nothing was stopped: %w", err))
 	}
 
+	r.countLeavingUsers(ctx)
 	begun := r.beginChange(now)
 	if begun.LastGood != "" && !r.plan.isRollback() && r.liveServes(ctx, now) { // somebody has fixed the site
 		begun.LastGood = ""
@@ -264,12 +265,16 @@ func (r *run) openNew(ctx context.Context, pr actions.Progress) error {
 		return err
 	}
 	opened := time.Now()
-	return r.journal.amend(ctx, func(c *record.Change) {
+	err := r.journal.amend(ctx, func(c *record.Change) {
 		c.Phase = record.Opened
 		if r.plan.Was.Run != "" {
 			pr.Note(actions.Notes{actions.NoteVerdict: {describeDowntime(r.wayBack.earlierDowntime, opened.Sub(c.Since))}})
 		}
 	})
+	if err != nil {
+		return err
+	}
+	return r.tryWithUsers(ctx, pr)
 }
 
 // describeDowntime counts from the first closing. The time between two closings, when the site was up, is left out.

@@ -65,7 +65,37 @@ func (l launch) testOpened(ctx context.Context, now state) gate.Result {
 	release := l.asUsersGetIt(l.colour)
 	release.HomeWorked = l.plan.homeWorkedIn(now, l.release)
 	release.IsStarting = l.answers
-	return l.plan.servingTest(l.service).Await(ctx, release)
+	test := l.plan.servingTest(l.service)
+	test.AwaitsUsers = true
+	return test.Await(ctx, release)
+}
+
+// countLeavingUsers is for a person's rollback, just before it closes a release to which it could return.
+func (r *run) countLeavingUsers(ctx context.Context) {
+	keepsData := r.plan.Restore == "" && !r.plan.Ends
+	if r.plan.isRollback() && keepsData && r.plan.Live.Serves() && !actions.IsOverridden(ctx) {
+		r.leavingUsers = gate.CountUsers(ctx, r.world.Proxies(r.service.Name), r.plan.From)
+	}
+}
+
+// tryWithUsers follows the opening of an older release. If that fails most users, and those of the
+// release that they have left did better, they get that one again.
+func (r *run) tryWithUsers(ctx context.Context, pr actions.Progress) error {
+	if r.leavingUsers == (gate.Users{}) {
+		return nil
+	}
+	users := gate.CountUsers(ctx, r.world.Proxies(r.service.Name), r.plan.To)
+	if users.Fault() == "" || !r.leavingUsers.FareBetterThan(users) {
+		return nil
+	}
+
+	r.wayBack.hasFailed = true
+	if err := r.wayBack.goBack(ctx, pr); err != nil {
+		return err
+	}
+	pr.Note(verdict.NoteUsersStay(r.service.Name, r.plan.oldName()))
+	err := services.NotRolledBack(r.plan.oldName(), r.plan.newName(), users.Fault())
+	return actions.NothingDone(actions.Stale(fmt.Errorf("%w; to go back anyway, add --override", err)))
 }
 
 // testLast tells the verdict if users get errors at the end of a run, as after a hook that has broken the site.

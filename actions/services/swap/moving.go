@@ -12,7 +12,6 @@ import (
 	"ringside/actions"
 	"ringside/actions/planning/livestate"
 	"ringside/actions/reading/deployed"
-	"ringside/actions/running/verdict"
 	"ringside/actions/services"
 	"ringside/actions/services/gate"
 	"ringside/backends/base/bound"
@@ -134,19 +133,20 @@ func (m *moving) switchStep(x *traffic.Proxy) actions.Step {
 			return actions.LeftOut(err)
 		}
 	}
+	do, undo := move(m.p.From, m.p.To, free), move(m.p.To, m.p.From, true)
+	if m.p.Back {
+		do = m.switchBack(do)
+	}
 	return actions.Step{
 		Target: x.Target(m.s.Environment), Key: services.StepSwitch, Name: fmt.Sprintf("switch %s to %s", name, m.p.To), Together: together,
-		Timeout: x.Allow(switchLimit) + m.testLimit(),
-		Done:    at(m.p.To, free), Do: move(m.p.From, m.p.To, free),
+		Timeout: 3*x.Allow(switchLimit) + m.testLimit(), // see tryWithUsers
+		Done:    at(m.p.To, free), Do: do,
 		Undone: at(m.p.From, true),
 		Undo: func(ctx context.Context, pr actions.Progress) error {
-			if silent == nil {
-				if err := m.worseOff(ctx, x); err != nil {
-					pr.Note(verdict.NoteUsersStay(m.s.Name, m.p.Will.Name()))
-					return actions.NothingDone(err)
-				}
+			if silent != nil {
+				return undo(ctx, pr)
 			}
-			return move(m.p.To, m.p.From, true)(ctx, pr)
+			return m.undoSwitch(ctx, pr, x, undo)
 		},
 	}
 }

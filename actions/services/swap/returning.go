@@ -67,10 +67,14 @@ func (m *moving) checkWorthReturning(ctx context.Context, x *traffic.Proxy, v *t
 	test := m.p.servingTest(m.s)
 	test.Limit = returnLimit
 	if why := m.p.whyStay(ctx, test, pageReader{m.p.reachable(m.World), m.s, x, v}, m.p.To); why != "" {
-		anyway := advice.Action("service.rollback", m.s.Target())
-		return actions.Stale(advice.Errorf("%w. To go back anyway, run: %s --override REASON", services.NotRolledBack(labelled(m.p.From, m.p.Was), labelled(m.p.To, m.p.Will), why), anyway))
+		return m.refuseReturn(why)
 	}
 	return nil
+}
+
+func (m *moving) refuseReturn(why string) error {
+	anyway := advice.Action("service.rollback", m.s.Target())
+	return actions.Stale(advice.Errorf("%w. To go back anyway, run: %s --override REASON", services.NotRolledBack(labelled(m.p.From, m.p.Was), labelled(m.p.To, m.p.Will), why), anyway))
 }
 
 // judgeReturn asks the same for the rollback of a run. Its plan does not wait for a starting release; its steps do.
@@ -105,7 +109,9 @@ func (p Params) testAsUser(ctx context.Context, w services.World, s fleet.Servic
 		}
 		return newPageReader(ctx, w, s).read(ctx, c, path)
 	}
-	return p.servingTest(s).Test(ctx, gate.Release{Read: read, Proxies: counting, Colour: c, HomeWorked: p.homeWorkedIn(c)})
+	test := p.servingTest(s)
+	test.AwaitsUsers = true
+	return test.Test(ctx, gate.Release{Read: read, Proxies: counting, Colour: c, HomeWorked: p.homeWorkedIn(c)})
 }
 
 // reportUsers tests the colour on which a run that has ended early leaves its users, and tells the verdict.

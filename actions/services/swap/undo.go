@@ -64,7 +64,7 @@ func (m *moving) worseOff(ctx context.Context, x *traffic.Proxy) error {
 		ready, why := v.Side(m.p.From).Ready()
 		if ready || v.Side(m.p.From).Serves() {
 			m.tested.Do(func() {
-				if isForced := actions.IsOverridden(ctx) && !m.hasGoneForward.Load(); !isForced {
+				if !m.isForcedBack(ctx) {
 					known := m.p
 					known.LastUsers = listLastUsers(m.seen)
 					m.whyStay = known.whyStay(ctx, m.p.servingTest(m.s), pageReader{m.p.reachable(m.World), m.s, x, v}, m.p.From)
@@ -86,7 +86,7 @@ func (m *moving) worseOff(ctx context.Context, x *traffic.Proxy) error {
 	}
 }
 
-// notingForward returns a step's Do, which now sets hasGoneForward. The override of a deploy is none for its way back.
+// notingForward returns a step's Do, which now sets hasGoneForward.
 func (m *moving) notingForward(do func(context.Context, actions.Progress) error) func(context.Context, actions.Progress) error {
 	return func(ctx context.Context, pr actions.Progress) error {
 		m.hasGoneForward.Store(true)
