@@ -13,6 +13,7 @@ func TestEffectsOfCommands(t *testing.T) {
 	const reboots, powersOff, unknown = "takes down h1 restart", "takes down h1", "runs a command h1"
 	for command, want := range map[string]string{
 		"reboot":                                   reboots,
+		"((reboot) && (reboot))":                   reboots,
 		"sudo -n /sbin/reboot -f":                  reboots,
 		"shutdown -r +1 'new kernel; sorry'":       reboots,
 		"systemctl --no-block reboot":              reboots,

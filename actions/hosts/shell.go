@@ -16,6 +16,9 @@ type simpleCommand struct {
 // listSimpleCommands returns the parts of a command, also those in substitutions.
 func listSimpleCommands(command string) ([]simpleCommand, error) {
 	script, err := syntax.NewParser().Parse(strings.NewReader(command), "")
+	if err != nil { // Bash's parser takes "((cd /srv; true) && reboot)" for arithmetic
+		script, err = syntax.NewParser(syntax.Variant(syntax.LangPOSIX)).Parse(strings.NewReader(command), "")
+	}
 	if err != nil {
 		return nil, err
 	}

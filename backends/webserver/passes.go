@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"net/url"
+	"path"
 	"strconv"
 	"strings"
 
@@ -22,17 +23,36 @@ type Pass struct {
 // PassesIn reads the text of all of a program's files, one after another, as "nginx -T" prints them.
 func PassesIn(program, text string) []Pass {
 	c := &config{Server: Server{Args: []string{"-f", "/"}}, known: map[string][]string{}}
-	c.Files = func(context.Context, string) ([]string, error) {
-		if isInclude := len(c.known) > 0; isInclude {
-			return nil, nil
+	names, texts := splitDump(text)
+	if names != nil {
+		c.Args = []string{"-c", names[0]}
+	}
+	c.Files = func(_ context.Context, pattern string) (found []string, _ error) {
+		if isMain := len(c.known) == 0; isMain && names == nil {
+			return []string{text}, nil
 		}
-		return []string{text}, nil
+		for i, name := range names {
+			if isIncluded, _ := path.Match(pattern, name); isIncluded {
+				found = append(found, texts[i])
+			}
+		}
+		return found, nil
 	}
 
 	if read := readers[program]; read != nil {
 		read(c)
 	}
 	return c.passes
+}
+
+// splitDump returns the files of "nginx -T", each of which begins with "# configuration file /etc/nginx/nginx.conf:".
+func splitDump(text string) (names, texts []string) {
+	for _, part := range strings.Split("\n"+text, "\n# configuration file ")[1:] {
+		name, content, _ := strings.Cut(part, ":\n")
+		names = append(names, name)
+		texts = append(texts, content)
+	}
+	return names, texts
 }
 
 func (c *config) addPass(p Pass, address string) {

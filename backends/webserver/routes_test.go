@@ -54,3 +54,15 @@ func TestASiteHasOnlyItsOwnUpstreams(t *testing.T) {
 		}
 	}
 }
+
+func TestPassesFollowTheIncludesOfADump(t *testing.T) {
+	const dump = `# configuration file /etc/nginx/nginx.conf:
+http { server { server_name a.test; include snippets/*; } }
+
+# configuration file /etc/nginx/snippets/app:
+location / { proxy_pass http://app:8000; }
+`
+	if got := PassesIn("nginx", dump); len(got) != 1 || fmt.Sprint(got[0].Sites, got[0].Port) != "[a.test] 8000" {
+		t.Errorf("got %+v, want the pass of a.test to port 8000", got)
+	}
+}

@@ -53,6 +53,9 @@ var configurations = []struct {
 		"/c": `{"apps":{"http":{"servers":{"a":{"listen":[":443"],"routes":[{"match":[{"host":["a.test"]}]}]},"b":{"listen":[":81"]}}}}}`}},
 	{"traefik --entryPoints.web.address=:443 --entrypoints.db.address=:3306 --providers.file.directory=/d", "[https://a.test http://label.test:443]", map[string]string{
 		"/d/a.yml": "http: {routers: {a: {rule: 'Host(`a.test`) && !Host(`no.test`)', tls: {}}}}\ntcp: {routers: {db: {rule: 'HostSNI(`*`)', entryPoints: [db]}}}\n"}},
+	{"traefik --entryPoints.web.address=:80 --providers.file.directory=/d", "[http://a.test http://b.test http://c.test http://label.test]", map[string]string{
+		"/d/a.toml": "[http.routers.a]\nrule = 'Host(`a.test`)'\n{{ if env \"X\" }}\npriority = {{ add 1 2 }}\n{{ else }}\npriority = 2\n[http.routers.b]\nrule = 'Host(`b.test`)'\n{{ end }}\n",
+		"/d/c.yml":  "http:\n  routers:\n{{ range $i := until 2 }}\n    c{{ $i }}:\n      rule: Host(`c.test`)\n      priority: {{ $i }}\n{{ end }}\n"}},
 	{"traefik", "[http://label.test]", map[string]string{"/etc/traefik/traefik.toml": "[entryPoints]\n  [entryPoints.web]\n    address = \":80\" # users\n"}},
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/proxyconf"
+	"ringside/backends/base/sanitize"
 	"ringside/backends/sitecheck"
 )
 
@@ -61,7 +62,9 @@ func readTraefikSettings(c *config) settings {
 			return
 		}
 		for _, text := range c.read("/", pattern) {
-			s.addFile(text)
+			if !s.addFile(text) {
+				c.err = cmp.Or(c.err, fmt.Errorf("a file of %s is neither YAML nor TOML", sanitize.Line(pattern)))
+			}
 		}
 	}
 	if s.namesUnder("entrypoints.") == nil {
@@ -82,17 +85,17 @@ func readTraefikSettings(c *config) settings {
 	return s
 }
 
-var (
-	serverURL      = lazyregexp.New(`\w+://[^\s,}]+`)
-	templateAction = lazyregexp.New(`\{\{.*?\}\}`) // Traefik runs its files as Go templates
-)
+var serverURL = lazyregexp.New(`\w+://[^\s,}]+`)
 
-// addFile takes YAML or TOML.
-func (s settings) addFile(text string) {
-	var tree map[string]any
-	if toml.Unmarshal([]byte(templateAction.ReplaceAllString(text, "")), &tree) == nil || yaml.Unmarshal([]byte(text), &tree) == nil {
-		s.addTree("", tree)
+// addFile takes YAML or TOML, which Traefik runs as a Go template.
+func (s settings) addFile(text string) (isRead bool) {
+	for _, expanded := range slices.Backward(expandTemplate(text)) {
+		var tree map[string]any
+		if isRead = toml.Unmarshal([]byte(expanded), &tree) == nil || yaml.Unmarshal([]byte(expanded), &tree) == nil; isRead {
+			s.addTree("", tree)
+		}
 	}
+	return isRead
 }
 
 func (s settings) addTree(prefix string, tree map[string]any) {
