@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"ringside/backends/base/logline"
+	"ringside/backends/ssh/survey"
 	"ringside/backends/webserver"
 )
 
@@ -53,7 +54,8 @@ type hostSearch struct {
 	offset       time.Duration
 	zone         *time.Location
 
-	inJournal map[echo]int // see isInJournal
+	inJournal map[echo]int          // see isInJournal
+	masks     []func(string) string // of its Units
 }
 
 // Search implements Source.
@@ -81,6 +83,14 @@ func (h Host) Search(ctx context.Context, f *Filter, found *Results) error {
 	}
 	if list.failure != "" {
 		found.NoteGap(h.Name(), "%s", list.failure)
+	}
+
+	for _, unit := range h.Units {
+		mask, err := survey.UnitMask(ctx, h.Shell.Output, h.Shell.Spec().SSH.Sudo, unit)
+		if err != nil {
+			return err
+		}
+		s.masks = append(s.masks, mask)
 	}
 
 	var further []string

@@ -321,3 +321,11 @@ func TestAJournalThatTheUserMayNotReadIsAGap(t *testing.T) {
 		t.Errorf("got %v after %d logs, want the advice on the group", a.Gaps, a.Searched)
 	}
 }
+
+func TestAUnitsOwnSecretsAreMasked(t *testing.T) {
+	t.Parallel()
+	h := startHost(t)
+	h.farm.Script("web1", "systemctl", "echo Environment=API_TOKEN=quince4711x")
+	h.farm.Script("web1", "journalctl", `case $* in *export*) echo __REALTIME_TIMESTAMP=1 ;; *) echo 1767225700.000000 web1 'app[7]: bad quince4711x'; esac`)
+	expectTexts(t, searchIn(t, Query{Since: newYear, Until: time.Now()}, Host{Shell: h.shell, Units: []string{"app.service"}}), "app[7]: bad ********")
+}

@@ -155,9 +155,13 @@ type echo struct {
 }
 
 func (s *scan) emit(l Line) {
-	if !s.isInJournal(l) {
-		s.found.Add(l.cleaned())
+	if s.isInJournal(l) {
+		return
 	}
+	for _, mask := range s.masks {
+		l.Text = l.Text[:l.messageAt] + mask(l.Text[l.messageAt:])
+	}
+	s.found.Add(l.cleaned())
 }
 
 // isInJournal remembers a line of the journal, and reports whether a file's line is the copy of one.

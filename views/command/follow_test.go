@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"ringside/backends/lab"
 	"ringside/views/cli"
 )
 
@@ -72,5 +73,36 @@ func TestCompleteOnEngine(t *testing.T) {
 		if r := b.run(t, "__complete", "containers", "stop", begun); !strings.Contains("\n"+r.out, want) {
 			t.Errorf("%q: %s", begun, r.out)
 		}
+	}
+}
+
+func TestALogIsFollowedByItsName(t *testing.T) {
+	t.Parallel()
+	b := newBench(t)
+	e := b.lab.Engine("dev")
+	e.Add(lab.ContainerSpec{Name: "followed", Policy: "always"})
+
+	var out stream
+	a, signals, done := b.app(nil, nil, "", "containers", "logs", "-f", "dev/followed"), make(chan os.Signal), make(chan int, 1)
+	a.Out, a.Err, a.Shutdown.Signals = &out, &out, signals
+	go func() { done <- execute(t, a) }()
+	await := func(text string) {
+		t.Helper()
+		for end := time.Now().Add(time.Minute); !strings.Contains(out.String(), text); time.Sleep(20 * time.Millisecond) {
+			e.Log("followed", "stdout", text)
+			if time.Now().After(end) {
+				t.Fatalf("no %q in:\n%s", text, out.String())
+			}
+		}
+	}
+
+	await("from the first")
+	e.Remove("followed")
+	e.Add(lab.ContainerSpec{Name: "followed", Policy: "always"})
+	await("from its replacement")
+
+	signals <- os.Interrupt
+	if code := <-done; code != cli.ExitCancelled {
+		t.Errorf("exit %d, want %d", code, cli.ExitCancelled)
 	}
 }

@@ -148,7 +148,7 @@ func (h *Host) script(name string, args []string, input string) (out string, cod
 		}
 	case "serial":
 		out = "ringside:disk " + bmc.DriveSerial(h.Name, path.Base(args[0])) + "\n"
-	case "stage", "reboot", "dependants":
+	case "stage", "reboot", "dependants", "unit-settings":
 	case "flag":
 		h.Files[args[0]] = text
 	case "unflag":

@@ -94,10 +94,14 @@ func CutJournalTime(line string) (at time.Time, rest string, hasTime bool) {
 // assignment matches one variable of a unit's Environment, which has quotes if it has spaces.
 var assignment = lazyregexp.New(`"(\\.|[^"\\])*"|\S+`)
 
-// maskSettings takes the output of unitSettings off a journal, and masks its secrets in the rest.
-func maskSettings(out []byte) []byte {
-	settings, journal, _ := strings.Cut("\n"+string(out), "\nringside:\n")
+// UnitMask returns what hides the secrets among a unit's variables, as far as the SSH user may read those.
+func UnitMask(ctx context.Context, output func(context.Context, ssh.Script) ([]byte, error), sudo bool, unit string) (func(string) string, error) {
+	settings, err := output(ctx, ssh.Script{Name: "unit-settings", Text: unitSettings + "true", Args: []string{"--unit=" + unit}, Limit: 16 << 20, Sudo: sudo})
+	return maskOf(string(settings)), err
+}
 
+// maskOf takes the output of unitSettings.
+func maskOf(settings string) func(string) string {
 	var hidden []string
 	for line := range strings.Lines(settings) {
 		list, isList := strings.CutPrefix(strings.TrimSpace(line), "Environment=")
@@ -111,7 +115,13 @@ func maskSettings(out []byte) []byte {
 		}
 	}
 
-	mask, masked := secrets.Own(hidden), []byte("ringside:\n")
+	return secrets.Own(hidden)
+}
+
+// maskSettings takes the output of unitSettings off a journal, and masks its secrets in the rest.
+func maskSettings(out []byte) []byte {
+	settings, journal, _ := strings.Cut("\n"+string(out), "\nringside:\n")
+	mask, masked := maskOf(settings), []byte("ringside:\n")
 	for line := range strings.Lines(journal) {
 		if !strings.HasPrefix(line, "-- cursor: ") {
 			line = mask(line)

@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -21,6 +22,8 @@ type journalLine struct {
 	Host string `json:"host"`
 	Unit string `json:"unit"`
 	Text string `json:"text"`
+
+	at time.Time // of a line that continues a message, that of its start
 }
 
 const mostJournalLines = 10000
@@ -99,7 +102,7 @@ func openJournals(ctx context.Context, a *cli.App, args []string, query survey.J
 	return journals, err
 }
 
-// printJournals prints what is new in the journals. Each line names its host.
+// printJournals prints what is new in the journals, in time order. Each line names its host.
 func printJournals(ctx context.Context, a *cli.App, journals []*journal) error {
 	limited, cancel := a.Flags.WithReadLimit(ctx, survey.ReadLimit)
 	defer cancel()
@@ -126,10 +129,16 @@ func printJournals(ctx context.Context, a *cli.App, journals []*journal) error {
 			a.Complain("%s: these are only the last %d lines", j.unit, mostJournalLines)
 		}
 		j.failing = errs[i] != nil
+
+		var at time.Time
 		for _, text := range texts[i] {
-			lines = append(lines, journalLine{j.unit.Scope, j.unit.Name, text})
+			if own, _, hasTime := survey.CutJournalTime(text); hasTime && own.After(at) { // a journal keeps its order if its clock goes back
+				at = own
+			}
+			lines = append(lines, journalLine{Host: j.unit.Scope, Unit: j.unit.Name, Text: text, at: at})
 		}
 	}
+	slices.SortStableFunc(lines, func(x, y journalLine) int { return x.at.Compare(y.at) })
 
 	if a.Flags.Output == "table" {
 		for _, line := range lines {

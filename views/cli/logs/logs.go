@@ -17,6 +17,7 @@ import (
 	"ringside/backends/base/human"
 	"ringside/backends/base/safe"
 	"ringside/backends/docker"
+	"ringside/backends/logs"
 	"ringside/views/cli"
 )
 
@@ -43,7 +44,7 @@ type logRow struct {
 // Flags adds the flags to a command.
 func (o *Options) Flags(c *cobra.Command) {
 	f := c.Flags()
-	f.BoolVarP(&o.follow, "follow", "f", false, "follow new lines")
+	f.BoolVarP(&o.follow, "follow", "f", false, "follow new lines, also through a restart or an update")
 	f.IntVarP(&o.tail, "tail", "n", -1, "only the last `LINES` of each container; -1 for all")
 	f.StringVar(&o.since, "since", "", "only lines since this time: 10m, 2h, 2026-11-23 or 2026-11-23T14:05:00+09:00")
 	f.StringVar(&o.until, "until", "", "only lines up to this time")
@@ -195,12 +196,17 @@ func readLog(ctx context.Context, a *cli.App, t *tail, o docker.LogOptions) {
 	e, _ := a.Docker.Engine(t.c.Engine)
 	safe.Go("log of "+t.name, func() {
 		defer close(lines)
-		t.err = e.Logs(ctx, t.c.ID, o, func(l docker.LogLine) {
+		pass := func(l docker.LogLine) {
 			select {
 			case lines <- l:
 			case <-ctx.Done():
 			}
-		})
+		}
+		if o.Follow {
+			t.err = logs.FollowByName(ctx, e, t.c, o, pass)
+		} else {
+			t.err = e.Logs(ctx, t.c.ID, o, pass)
+		}
 	})
 }
 
