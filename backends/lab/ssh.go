@@ -54,6 +54,9 @@ func (l *Lab) startSSH() (err error) {
 		if l.opts.Small {
 			l.opts.fitSmallHost(i, h)
 		}
+		if l.cluster != nil {
+			h.FailedDisks = func() []string { return l.cluster.ListFailedDisks(spec.Name) }
+		}
 		l.systems[spec.Name] = h
 	}
 	l.sshd, err = sshd.Start(l.opts.Dir, func(host string) bool { return l.systems[host] != nil && l.BMC(host).Running() },

@@ -31,8 +31,8 @@ type Host struct {
 	Plain             bool      // it has no daemon of its own
 	Files             map[string]string
 	Now               func() time.Time
-	Machine           Machine // nil if the host never reboots
-	Chatter           []Chatter
+	Machine           Machine         // nil if the host never reboots
+	FailedDisks       func() []string // of its Swift node; may be nil
 
 	// Asked, if set, is called with the name and the arguments of each script, before it runs.
 	Asked func(script string, args []string)

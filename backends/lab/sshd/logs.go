@@ -11,12 +11,11 @@ import (
 	"time"
 )
 
-// Chatter is a line that a host's journal gets again and again. Each # in it becomes a number.
-type Chatter struct {
+// chatter is a line that a host's journal gets again and again. Each # in it becomes a number.
+type chatter struct {
 	Unit  string // "" for the kernel
 	Text  string // with its tag: "sshd[#]: Accepted publickey"
 	Every time.Duration
-	Since time.Time // zero for always
 }
 
 // journalReach bounds the work for a long range.
@@ -75,20 +74,27 @@ func (h *Host) answerLogs(function string, args []string) string {
 }
 
 // listChatter returns what any host logs, and what its faults add.
-func (h *Host) listChatter() []Chatter {
-	all := append([]Chatter{
+func (h *Host) listChatter() []chatter {
+	all := []chatter{
 		{Unit: "ssh", Text: "sshd[#]: Accepted publickey for monitor from 10.0.0.9 port # ssh2", Every: 20 * time.Minute},
 		{Unit: "cron", Text: "CRON[#]: (root) CMD (run-parts --report /etc/cron.hourly)", Every: time.Hour},
-	}, h.Chatter...)
+	}
 
 	if !h.Plain && !h.Started.IsZero() {
-		all = append(all, Chatter{Unit: daemon, Text: daemon + "[812]: replication pass done: # partitions, 0 failures", Every: 5 * time.Minute})
+		all = append(all, chatter{Unit: daemon, Text: daemon + "[812]: replication pass done: # partitions, 0 failures", Every: 5 * time.Minute})
 	}
 	if h.LegDown {
-		all = append(all, Chatter{Text: "kernel: bond0: (slave eth1): link status definitely down, disabling slave", Every: 30 * time.Minute})
+		all = append(all, chatter{Text: "kernel: bond0: (slave eth1): link status definitely down, disabling slave", Every: 30 * time.Minute})
 	}
 	if h.Disk >= 90 {
-		all = append(all, Chatter{Unit: "rsyslog", Text: fmt.Sprintf("rsyslogd[498]: WARNING /var/log is %d %% full", h.Disk), Every: 10 * time.Minute})
+		all = append(all, chatter{Unit: "rsyslog", Text: fmt.Sprintf("rsyslogd[498]: WARNING /var/log is %d %% full", h.Disk), Every: 10 * time.Minute})
+	}
+	if h.FailedDisks != nil {
+		for _, disk := range h.FailedDisks() {
+			all = append(all,
+				chatter{Text: "kernel: XFS (" + disk + "): metadata I/O error at daddr # len 32 error 5", Every: 4 * time.Minute},
+				chatter{Unit: daemon, Text: "object-replicator: WARNING Skipping: /srv/node/" + disk + " is not mounted", Every: time.Minute})
+		}
 	}
 	return all
 }
@@ -105,7 +111,7 @@ func (h *Host) printJournal(unit string, since, until time.Time) string {
 		}
 		phase := time.Duration(crc32.ChecksumIEEE([]byte(h.Name+c.Text))) * time.Millisecond % c.Every
 		for at := since.Truncate(c.Every).Add(phase); at.Before(until) && at.Before(now); at = at.Add(c.Every) {
-			if !at.Before(since) && !at.Before(c.Since) {
+			if !at.Before(since) {
 				text := strings.ReplaceAll(c.Text, "#", fmt.Sprint(1024+at.UnixMilli()%50021))
 				lines = append(lines, fmt.Sprintf("%d.%06d %s %s\n", at.Unix(), at.Nanosecond()/1000, h.Name, text))
 			}

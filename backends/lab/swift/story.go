@@ -93,6 +93,20 @@ func (c *Cluster) Break(node, disk string) { c.setDisk(node, disk, broken) }
 // Mount restores a disk with its previous contents.
 func (c *Cluster) Mount(node, disk string) { c.setDisk(node, disk, mounted) }
 
+// ListFailedDisks returns those of a node that are unmounted or return errors. The node may be unknown.
+func (c *Cluster) ListFailedDisks(node string) (names []string) {
+	c.change(func() {
+		for _, n := range c.nodes {
+			for _, d := range n.disks {
+				if n.name == node && d.at(c.now()).state != mounted {
+					names = append(names, d.name)
+				}
+			}
+		}
+	})
+	return names
+}
+
 func (c *Cluster) setDisk(node, name string, s diskState) {
 	d := c.must(node).disk(name)
 	c.change(func() { d.state = s })
