@@ -36,7 +36,7 @@ func readNginx(c *config) []sitecheck.Site {
 	file, text := c.readMain("-c", "/etc/nginx/nginx.conf", "/usr/local/nginx/conf/nginx.conf", "/usr/local/openresty/nginx/conf/nginx.conf")
 	n := &nginx{config: c, dir: path.Dir(file), encrypted: map[int]bool{}, uncheckable: map[int]bool{}}
 	n.scope.Path = "/"
-	n.follow(proxyconf.ParseNginx(text))
+	n.follow(n.parse(text, nil))
 	n.expandUpstreams()
 	n.resolvePasses()
 
@@ -44,6 +44,27 @@ func readNginx(c *config) []sitecheck.Site {
 		n.sites[i].TLS = n.encrypted[site.Port]
 	}
 	return withoutPorts(n.sites, n.uncheckable)
+}
+
+// parse puts the directives of included files in the place of each include. blocks are those that the text is in.
+func (n *nginx) parse(text string, blocks []string) []*proxyconf.Directive {
+	return n.expandIncludes(proxyconf.ParseNginx(text), blocks)
+}
+
+func (n *nginx) expandIncludes(directives []*proxyconf.Directive, blocks []string) (expanded []*proxyconf.Directive) {
+	// On a host, each include takes a request, and those in a location add no site.
+	isWanted := n.hasAllFiles || len(blocks) == 0 || slices.Contains([]string{"http", "server", "upstream", "stream"}, blocks[len(blocks)-1])
+	for _, d := range directives {
+		if d.Name != "include" || len(d.Args) == 0 {
+			d.Children = n.expandIncludes(d.Children, append(slices.Clip(blocks), d.Name))
+			expanded = append(expanded, d)
+		} else if isWanted && path.Base(d.Args[0]) != "mime.types" {
+			for _, text := range n.read(n.dir, d.Args[0]) {
+				expanded = append(expanded, n.parse(text, blocks)...)
+			}
+		}
+	}
+	return expanded
 }
 
 func (n *nginx) follow(directives []*proxyconf.Directive) {
@@ -81,13 +102,7 @@ func (n *nginx) openBlock(d *proxyconf.Directive) {
 func (n *nginx) isInServer() bool { return slices.Equal(n.blocks, []string{"http", "server"}) }
 
 func (n *nginx) apply(directive string, args []string) {
-	mayAddSites := len(n.blocks) == 0 || slices.Equal(n.blocks, []string{"http"}) || n.isInServer()
-	mayAddPools := slices.Contains(n.blocks, "upstream") || slices.Contains(n.blocks, "stream")
 	switch {
-	case directive == "include" && (mayAddSites || mayAddPools) && path.Base(args[0]) != "mime.types":
-		for _, text := range n.read(n.dir, args[0]) {
-			n.follow(proxyconf.ParseNginx(text))
-		}
 	case directive == "access_log":
 		n.logs = append(n.logs, args[0])
 	case directive == "error_log":

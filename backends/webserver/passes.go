@@ -5,6 +5,7 @@ import (
 	"context"
 	"net/url"
 	"path"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -22,8 +23,14 @@ type Pass struct {
 
 // PassesIn reads the text of all of a program's files, one after another, as "nginx -T" prints them.
 func PassesIn(program, text string) []Pass {
-	c := &config{Server: Server{Args: []string{"-f", "/"}}, known: map[string][]string{}}
+	read := readers[program]
+	if read == nil {
+		return nil
+	}
 	names, texts := splitDump(text)
+	unread := slices.Clone(texts)
+
+	c := &config{Server: Server{Args: []string{"-f", "/"}}, known: map[string][]string{}, hasAllFiles: true}
 	if names != nil {
 		c.Args = []string{"-c", names[0]}
 	}
@@ -32,27 +39,30 @@ func PassesIn(program, text string) []Pass {
 			return []string{text}, nil
 		}
 		for i, name := range names {
-			if isIncluded, _ := path.Match(pattern, name); isIncluded {
+			if isIncluded, _ := path.Match(strings.ReplaceAll(pattern, "[!", "[^"), path.Clean(name)); isIncluded || pattern == name {
 				found = append(found, texts[i])
+				unread[i] = ""
 			}
 		}
 		return found, nil
 	}
+	read(c)
 
-	if read := readers[program]; read != nil {
-		read(c)
+	// nginx has included every file that it prints. One whose include was not understood still has its passes.
+	if rest := strings.Join(unread, ""); rest != "" {
+		return append(c.passes, PassesIn(program, rest)...)
 	}
 	return c.passes
 }
 
-// splitDump returns the files of "nginx -T", each of which begins with "# configuration file /etc/nginx/nginx.conf:".
+var fileHeader = lazyregexp.New(`(?m)^# configuration file (/.*):\n`)
+
+// splitDump returns the files of "nginx -T".
 func splitDump(text string) (names, texts []string) {
-	for _, part := range strings.Split("\n"+text, "\n# configuration file ")[1:] {
-		name, content, _ := strings.Cut(part, ":\n")
-		names = append(names, name)
-		texts = append(texts, content)
+	for _, header := range fileHeader.FindAllStringSubmatch(text, -1) {
+		names = append(names, header[1])
 	}
-	return names, texts
+	return names, fileHeader.Split(text, -1)[1:]
 }
 
 func (c *config) addPass(p Pass, address string) {

@@ -57,12 +57,23 @@ func TestASiteHasOnlyItsOwnUpstreams(t *testing.T) {
 
 func TestPassesFollowTheIncludesOfADump(t *testing.T) {
 	const dump = `# configuration file /etc/nginx/nginx.conf:
-http { server { server_name a.test; include snippets/*; } }
+# configuration file for a.test
+http { server { include names; location /api/ { include snippets/[!_]*; } } include [[:alpha:]]dd; }
+
+# configuration file /etc/nginx/names:
+server_name a.test;
 
 # configuration file /etc/nginx/snippets/app:
-location / { proxy_pass http://app:8000; }
+proxy_pass http://app:8000;
+
+# configuration file /etc/nginx/odd:
+server { server_name b.test; location / { proxy_pass http://other:81; } }
 `
-	if got := PassesIn("nginx", dump); len(got) != 1 || fmt.Sprint(got[0].Sites, got[0].Port) != "[a.test] 8000" {
-		t.Errorf("got %+v, want the pass of a.test to port 8000", got)
+	var got []string
+	for _, p := range PassesIn("nginx", dump) {
+		got = append(got, fmt.Sprintln(p.Sites, p.Path, p.Host, p.Port))
+	}
+	if want := "[a.test] /api/ app 8000\n[b.test] / other 81\n"; strings.Join(got, "") != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

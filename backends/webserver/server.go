@@ -129,6 +129,8 @@ type config struct {
 	includes int
 	err      error // the first
 
+	hasAllFiles bool // so reading one costs nothing
+
 	// What the reader has found besides sites.
 	routes                   []Route
 	pools                    []Pool
@@ -145,7 +147,7 @@ func (c *config) read(dir, pattern string) []string {
 
 	texts, known := c.known[pattern]
 	c.includes += max(1, len(texts))
-	if c.includes > mostIncludes || (!known && len(c.known) >= mostPatterns) {
+	if c.includes > mostIncludes || (!known && !c.hasAllFiles && len(c.known) >= mostPatterns) {
 		c.err = cmp.Or(c.err, errors.New("its configuration has too many includes"))
 		return nil
 	}

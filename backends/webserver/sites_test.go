@@ -56,6 +56,10 @@ var configurations = []struct {
 	{"traefik --entryPoints.web.address=:80 --providers.file.directory=/d", "[http://a.test http://b.test http://c.test http://label.test]", map[string]string{
 		"/d/a.toml": "[http.routers.a]\nrule = 'Host(`a.test`)'\n{{ if env \"X\" }}\npriority = {{ add 1 2 }}\n{{ else }}\npriority = 2\n[http.routers.b]\nrule = 'Host(`b.test`)'\n{{ end }}\n",
 		"/d/c.yml":  "http:\n  routers:\n{{ range $i := until 2 }}\n    c{{ $i }}:\n      rule: Host(`c.test`)\n      priority: {{ $i }}\n{{ end }}\n"}},
+	{"traefik --entryPoints.web.address=:80 --providers.file.directory=/d", "[http://dev.test http://prod.test http://label.test]", map[string]string{
+		"/d/a.toml": "{{ $x := 1 }}\n[http.routers.a]\nentryPoints = {{ list \"web\" | toJson }}\npriority = {{ $x }}000\n" +
+			"{{ if env \"DEV\" }}rule = 'Host(`dev.test`)'{{ else }}rule = 'Host(`prod.test`) || Host(`www.{{ env \"D\" }}`)'{{ end }}\n",
+		"/d/stray.html": "<p>: ["}},
 	{"traefik", "[http://label.test]", map[string]string{"/etc/traefik/traefik.toml": "[entryPoints]\n  [entryPoints.web]\n    address = \":80\" # users\n"}},
 }
 

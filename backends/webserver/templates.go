@@ -3,6 +3,8 @@ package webserver
 import (
 	"strings"
 	"text/template/parse"
+
+	"ringside/backends/base/lazyregexp"
 )
 
 // expandTemplate returns what a Go template may give, whose values are unknown here: the text with the first
@@ -17,7 +19,20 @@ func expandTemplate(text string) []string {
 	var first, other strings.Builder
 	writeNodes(&first, tree.Root, func(b parse.BranchNode) *parse.ListNode { return b.List })
 	writeNodes(&other, tree.Root, func(b parse.BranchNode) *parse.ListNode { return b.ElseList })
-	return []string{first.String(), other.String()}
+	return []string{emptyUnknownValues(first.String()), emptyUnknownValues(other.String())}
+}
+
+// unknownValue stands for what an action prints. It is valid in a key, and in a string.
+const unknownValue = "x-template-x"
+
+var (
+	unknownLine = lazyregexp.New(`(?m)^[ \t]*` + unknownValue + `\s*$`)
+	// unknownBareValue matches a value that is no string, and so may be of any type: `priority = {{ add 1 2 }}000`.
+	unknownBareValue = lazyregexp.New(`(?m)^([^#=:\n]+(?:=|: )[ \t]*)[^"'` + "`" + `\n]*` + unknownValue + `.*$`)
+)
+
+func emptyUnknownValues(text string) string {
+	return unknownBareValue.ReplaceAllString(unknownLine.ReplaceAllString(text, ""), `$1""`)
 }
 
 func writeNodes(out *strings.Builder, list *parse.ListNode, choose func(parse.BranchNode) *parse.ListNode) {
@@ -35,9 +50,8 @@ func writeNodes(out *strings.Builder, list *parse.ListNode, choose func(parse.Br
 		case *parse.RangeNode:
 			writeNodes(out, choose(n.BranchNode), choose)
 		case *parse.ActionNode:
-			before := out.String()
-			if isWholeValue := strings.HasSuffix(strings.TrimRight(before, " "), "=") || strings.HasSuffix(before, ": "); isWholeValue {
-				out.WriteString("0")
+			if prints := len(n.Pipe.Decl) == 0; prints {
+				out.WriteString(unknownValue)
 			}
 		}
 	}

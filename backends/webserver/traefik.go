@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -37,11 +38,12 @@ func readTraefik(c *config) (sites []sitecheck.Site) {
 
 	for _, router := range s.namesUnder("http.routers.") {
 		router = "http.routers." + router
+		hosts := slices.DeleteFunc(proxyconf.RuleHosts(s[router+".rule"]), func(name string) bool { return strings.Contains(name, unknownValue) })
 		for _, name := range entryPoints {
 			site, isTCP := parseListener(strings.TrimSuffix(s["entrypoints."+name+".address"], "/tcp"))
 			if isTCP && s.uses(router, name) && s.isOnlyForHTTP(name) {
 				site.TLS = s.isOn(router+".tls") || s.isOn("entrypoints."+name+".http.tls")
-				sites = append(sites, withNames([]sitecheck.Site{site}, proxyconf.RuleHosts(s[router+".rule"]))...)
+				sites = append(sites, withNames([]sitecheck.Site{site}, hosts)...)
 			}
 		}
 	}
@@ -72,7 +74,7 @@ func readTraefikSettings(c *config) settings {
 	}
 	load(s["providers.file.filename"])
 	if dir := s["providers.file.directory"]; dir != "" {
-		load(path.Join(dir, "*ml"))
+		load(path.Join(dir, "*.[yt]*ml"))
 	}
 
 	for _, labels := range c.Labels {
@@ -89,13 +91,34 @@ var serverURL = lazyregexp.New(`\w+://[^\s,}]+`)
 
 // addFile takes YAML or TOML, which Traefik runs as a Go template.
 func (s settings) addFile(text string) (isRead bool) {
-	for _, expanded := range slices.Backward(expandTemplate(text)) {
+	own := settings{}
+	for i, expanded := range expandTemplate(text) {
 		var tree map[string]any
-		if isRead = toml.Unmarshal([]byte(expanded), &tree) == nil || yaml.Unmarshal([]byte(expanded), &tree) == nil; isRead {
-			s.addTree("", tree)
+		if toml.Unmarshal([]byte(expanded), &tree) == nil || yaml.Unmarshal([]byte(expanded), &tree) == nil {
+			isRead = isRead || i == 0
+			branch := settings{}
+			branch.addTree("", tree)
+			own.unite(branch)
 		}
 	}
+	maps.Copy(s, own)
 	return isRead
+}
+
+// unite adds what another branch of a template says, since either may apply.
+func (s settings) unite(other settings) {
+	for key, value := range other {
+		own, isSet := s[key]
+		switch {
+		case !isSet:
+			s[key] = value
+		case own == value:
+		case strings.HasSuffix(key, ".rule"):
+			s[key] = own + " || " + value
+		case strings.HasSuffix(key, ".entrypoints"), strings.HasSuffix(key, ".servers"):
+			s[key] = own + "," + value
+		}
+	}
 }
 
 func (s settings) addTree(prefix string, tree map[string]any) {
