@@ -2,21 +2,24 @@ package search
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
 
+	"ringside/actions/reading/deployed"
 	"ringside/actions/store/timeline"
 	"ringside/backends/base/human"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/bmc"
 	"ringside/backends/docker"
+	"ringside/backends/fleet"
 	"ringside/backends/logs"
 )
 
 // listSources begins with the timeline, whose marks are drawn while the others are searched.
 func (s Searcher) listSources(c choice, files []string, found *logs.Results) []logs.Source {
-	history := timelineSource{store: s.Timeline}
+	history := timelineSource{fleet: s.Fleet, store: s.Timeline}
 	if !c.isWholeFleet {
 		history.subjects = timeline.Around(s.Fleet, c.subjects)
 	}
@@ -99,22 +102,39 @@ func (s engineSource) Search(ctx context.Context, f *logs.Filter, found *logs.Re
 	_, _ = e.Now(ctx) // once for all containers; reading a log reports an engine that does not answer
 
 	var sources []logs.Source
+	names := s.nameContainers(all)
 	for _, c := range all {
 		isChosen := slices.ContainsFunc(s.tests, func(test containerTest) bool { return test(c) })
 		if hasRun := c.State != docker.Created; isChosen && hasRun && !c.IsScratch() {
-			sources = append(sources, logs.Container{Title: s.nameContainer(c), Engine: e, Container: c})
+			sources = append(sources, logs.Container{Title: names[c.ID], Engine: e, Container: c})
 		}
 	}
 	found.Search(ctx, f, sources, atOnce, s.limit())
 	return nil
 }
 
-func (s Searcher) nameContainer(c *docker.Container) string {
-	name := s.Fleet.NameParts(c.Name)
-	if len(s.Fleet.Engines) > 1 {
-		return c.Engine + "/" + name
+// nameContainers returns, by ID, what the console calls the containers of one engine. No two are alike.
+func (s Searcher) nameContainers(all []*docker.Container) map[string]string {
+	names, uses, isTaken := map[string]string{}, map[string]int{}, map[string]bool{}
+	for _, c := range all {
+		uses[s.Fleet.NameParts(c.Name)]++
 	}
-	return name
+
+	for _, c := range all {
+		name := s.Fleet.NameParts(c.Name)
+		if uses[name] > 1 && c.State != docker.Running {
+			name += " " + deployed.ReleaseOf(c).Name()
+		}
+		if len(s.Fleet.Engines) > 1 {
+			name = c.Engine + "/" + name
+		}
+		if isTaken[name] {
+			name += fmt.Sprintf(" %.6s", c.ID)
+		}
+		isTaken[name] = true
+		names[c.ID] = name
+	}
+	return names
 }
 
 // bmcSource is a BMC's event log.
@@ -159,6 +179,7 @@ func (s bmcSource) Search(ctx context.Context, f *logs.Filter, found *logs.Resul
 
 // timelineSource is Ringside's own history. It also marks runs and problems on the time axis.
 type timelineSource struct {
+	fleet    *fleet.Fleet
 	store    timeline.Store
 	subjects []string // nil for all
 }
@@ -178,7 +199,7 @@ func (s timelineSource) Search(ctx context.Context, f *logs.Filter, found *logs.
 		text := sanitize.Line(describeEvent(e))
 		beginsProblem := e.Kind == timeline.Problem && e.Verb == timeline.Opened
 		if beginsProblem || (e.Kind == timeline.Run && e.Verb != timeline.Ended) {
-			found.AddMark(logs.Mark{At: e.At, Text: sanitize.Line(e.Text), IsProblem: beginsProblem})
+			found.AddMark(logs.Mark{At: e.At, Text: sanitize.Line(s.fleet.NameParts(e.Text)), IsProblem: beginsProblem})
 		}
 		if e.Kind != timeline.Gap && f.Covers(e.At) && f.Matches(text) {
 			found.Add(logs.Line{At: e.At, Log: log, Text: text})

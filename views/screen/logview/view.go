@@ -88,7 +88,7 @@ func (p *Page) describeRequest() string {
 		parts = append(parts, level)
 	}
 
-	parts = append(parts, describeTargets(r.Targets))
+	parts = append(parts, p.describeTargets(r.Targets))
 	if p.run != nil {
 		r.Query = p.progress.answer.Query
 	}
@@ -100,7 +100,7 @@ func (p *Page) describeRequest() string {
 	return sanitize.Line(strings.Join(parts, " "+p.theme.Glyph.Bullet+" "))
 }
 
-func describeTargets(targets []string) string {
+func (p *Page) describeTargets(targets []string) string {
 	if len(targets) == 0 {
 		return "whole fleet"
 	}
@@ -109,7 +109,7 @@ func describeTargets(targets []string) string {
 		for _, kind := range []string{"host:", "container:", "unit:", "service:"} {
 			target = strings.TrimPrefix(target, kind)
 		}
-		names = append(names, target)
+		names = append(names, p.Searcher().Fleet.NameParts(target))
 	}
 	return human.Few(names, 2)
 }
@@ -211,7 +211,7 @@ func (p *Page) describeList() string {
 func (p *Page) listHints() (pairs []string) {
 	switch {
 	case p.Typing() && len(p.selection) > 0 && len(p.request.Targets) == 0:
-		return []string{"enter", "search", "tab", "only " + sanitize.Line(describeTargets(p.selection)), "esc", "cancel"}
+		return []string{"enter", "search", "tab", "only " + sanitize.Line(p.describeTargets(p.selection)), "esc", "cancel"}
 	case p.Typing() && len(p.request.Targets) > 0:
 		return []string{"enter", "search", "tab", "whole fleet", "esc", "cancel"}
 	case p.Typing():

@@ -1,0 +1,63 @@
+package search
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"testing"
+
+	"ringside/backends/docker"
+	"ringside/backends/fleet"
+	"ringside/backends/logs"
+)
+
+func parseFleet(t *testing.T, text string) *fleet.Fleet {
+	t.Helper()
+	f, err := fleet.Parse("ringside.yaml", []byte(text))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return f
+}
+
+func TestWhatATargetMeans(t *testing.T) {
+	s := Searcher{Fleet: parseFleet(t, `
+hosts:
+  - {name: web1, rack: r1, ssh: {address: web1.example}}
+  - {name: web2, rack: r1, ssh: {address: web2.example}}
+  - {name: db1, rack: r2, ssh: {address: db1.example}}
+units:
+  - {name: app, hosts: [web1], systemd: app.service}
+`)}
+	for _, c := range []struct {
+		targets []string
+		want    string // hosts; those with their BMCs; units
+	}{
+		{nil, "[db1 web1 web2] [] []"},
+		{[]string{"web[1-2]"}, "[web1 web2] [web1 web2] []"},
+		{[]string{"rack:r1", "!web2"}, "[web1] [] []"},
+		{[]string{"r1", "!web2"}, "[web1] [] []"},
+		{[]string{"r2"}, "[db1] [] []"},
+		{[]string{"app"}, "[] [] [web1]"},
+		{[]string{"db1/postgresql"}, "[] [] [db1]"},
+	} {
+		chosen, err := s.choose(t.Context(), c.targets, logs.NewResults(logs.Query{}, 1, nil))
+		maps.DeleteFunc(chosen.named, func(_ string, isNamed bool) bool { return !isNamed })
+		got := fmt.Sprint(slices.Sorted(maps.Keys(chosen.hosts)), slices.Sorted(maps.Keys(chosen.named)), slices.Sorted(maps.Keys(chosen.units)))
+		if err != nil || got != c.want {
+			t.Errorf("%q: got %s and %v, want %s", c.targets, got, err, c.want)
+		}
+	}
+}
+
+func TestTwoReleasesOfAPartAreTwoLogs(t *testing.T) {
+	s := Searcher{Fleet: &fleet.Fleet{Services: []fleet.Service{{Name: "shop"}}}}
+	names := s.nameContainers([]*docker.Container{
+		{ID: "a", Name: "shop-blue-1mbxqx39xnwtc", State: docker.Running},
+		{ID: "b", Name: "shop-blue-1mbxqwt57kkhc", State: docker.Exited},
+		{ID: "c", Name: "shop-blue-1mbxqwt57kkha", State: docker.Exited},
+	})
+	if unique := slices.Compact(slices.Sorted(maps.Values(names))); len(unique) != 3 || names["a"] != "shop web (blue)" {
+		t.Errorf("got %q, want three names, and the usual one for the container that runs", names)
+	}
+}
