@@ -28,8 +28,8 @@ type MenuOptions struct {
 	Unlisted []Item // only their keys pick them
 
 	// Typed, if non-nil, creates an item from the typed text, for values that are not in the
-	// list. That item comes first unless an existing one matches exactly, so that a new
-	// value is not mistaken for a similar one.
+	// list. That item comes first unless an existing one matches exactly. See findMeant for
+	// which is selected.
 	Typed func(text string) Item
 }
 
@@ -115,6 +115,7 @@ type MoreItems struct {
 // add inserts new items before the last one, preserving the selection.
 func (m *Menu) add(items []Item) {
 	at := m.current()
+	followsText := m.input.Value() != "" && m.o.Typed != nil && m.cursor == m.findMeant()
 	typed := m.items[m.known:]
 	old := m.items[:m.known]
 	items = slices.DeleteFunc(slices.Clone(items), func(it Item) bool {
@@ -126,6 +127,36 @@ func (m *Menu) add(items []Item) {
 	m.measure()
 	m.filter()
 	m.cursor = max(0, slices.IndexFunc(m.shown, func(s match) bool { return m.items[s.item] == at }))
+	if followsText {
+		m.cursor = m.findMeant()
+	}
+}
+
+// isVersionNumber reports whether a text is like "1.9.2" or "v12". Four digits in a row may begin a commit.
+func isVersionNumber(text string) bool {
+	number := strings.TrimPrefix(text, "v")
+	isNumeric := number != "" && strings.Trim(number, "0123456789.") == ""
+	return isNumeric && (len(number) < 4 || strings.Contains(number, "."))
+}
+
+// findMeant returns the index in shown of what the typed text means: the item with that value, else one whose
+// title contains it, else the first. A version number is only itself, since 1.9.2 is not 1.9.2-rc1.
+func (m *Menu) findMeant() int {
+	text := strings.TrimSpace(m.input.Value())
+	if m.o.Typed == nil || text == "" || m.input.Altered() != nil {
+		return 0
+	}
+	find := func(fits func(Item) bool) int {
+		return max(0, slices.IndexFunc(m.shown, func(s match) bool { return s.item < m.known && fits(m.items[s.item]) }))
+	}
+
+	isExact := func(it Item) bool { return it.ID == text || it.Title == text }
+	if slices.ContainsFunc(m.items[:m.known], isExact) || isVersionNumber(text) {
+		return find(isExact)
+	}
+	return find(func(it Item) bool {
+		return it.Why == "" && strings.Contains(strings.ToLower(it.Title), strings.ToLower(text))
+	})
 }
 
 // Update handles the arrow keys and enter, and treats letters as filter text or shortcuts.
@@ -166,7 +197,7 @@ func (m *Menu) Update(msg tea.Msg) (cmd tea.Cmd, result any, done bool) {
 		m.input.Update(msg)
 		if m.input.Value() != before || m.input.Altered() != altered {
 			m.filter()
-			m.cursor, m.top = 0, 0
+			m.cursor, m.top = m.findMeant(), 0
 		}
 	}
 	return nil, nil, false
