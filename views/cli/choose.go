@@ -55,17 +55,20 @@ func (n *NarrowingFlag) Set(text string) error {
 }
 
 // FindContainer returns the container that arg names, or nil if there is none. It tries the full
-// name, the name without its run suffix or as plans have it, the service with or without its colour, and an ID
-// prefix, in that order.
+// name, the name without its run suffix or as lists and plans have it, the service with or
+// without its colour, and an ID prefix, in that order.
 func FindContainer(f *fleet.Fleet, all []*docker.Container, arg string) (*docker.Container, error) {
 	engine, name, qualified := strings.Cut(arg, "/")
 	if !qualified {
 		engine, name = "", arg
 	}
+	printed := NameContainers(f, all)
 	var found []*docker.Container
 	for _, means := range []func(*docker.Container) bool{
 		func(c *docker.Container) bool { return c.Name == name },
-		func(c *docker.Container) bool { return fleet.Spoken(c.Name) == name || deployed.IsCalled(f, c, name) },
+		func(c *docker.Container) bool {
+			return printed[c.ID] == name || fleet.Spoken(c.Name) == name || deployed.IsCalled(f, c, name)
+		},
 		func(c *docker.Container) bool {
 			service := c.Labels[fleet.LabelService]
 			return service == name || service != "" && service+"-"+c.Labels[fleet.LabelColour] == name

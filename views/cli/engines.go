@@ -3,10 +3,12 @@ package cli
 import (
 	"cmp"
 	"context"
+	"sync"
 	"time"
 
 	"ringside/actions/planning/livestate"
 	"ringside/actions/problem"
+	"ringside/actions/reading/deployed"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -19,6 +21,8 @@ type Engines struct {
 	List   []fleet.Engine // the engines that were read
 	State  *watch.State
 	Failed int // number of engines that did not answer
+
+	readStandings func() deployed.Standings
 }
 
 // ReadEngines reads the named engines, or all engines, in parallel, each with its own timeout. An
@@ -45,6 +49,7 @@ func (l *Loader) ReadEngines(ctx context.Context, names []string) (*Engines, err
 	}
 
 	w.State = l.clients.Reader().ReadEngines(ctx, w.List)
+	w.readStandings = sync.OnceValue(func() deployed.Standings { return l.readStandings(ctx, w) })
 	w.TellFailed(l.out)
 	return w, ctx.Err()
 }

@@ -12,7 +12,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"ringside/actions/reading/deployed"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/human"
 	"ringside/backends/base/safe"
@@ -151,12 +150,12 @@ func printMerged(ctx context.Context, a *cli.App, picked []*docker.Container, fl
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	names := cli.Titles(picked)
-	shown := deployed.Standings{}.NameContainers(a.Names(), picked)
+	shown := cli.NameContainers(a.Names(), picked)
 	var tails []*tail
 	for i, c := range picked {
 		window := flags.windowOn(ctx, a, c.Engine)
 		if shown[c.ID] != "" {
-			names[i] = a.Names().NameParts(c.Target().String())
+			names[i] = strings.Replace(a.Names().NameParts(c.Target().String()), a.Names().NameParts(c.Name), shown[c.ID], 1)
 		}
 		tails = append(tails, &tail{c: c, name: names[i], window: window, last: window.Since})
 	}

@@ -11,7 +11,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions/planning/livestate"
-	"ringside/actions/reading/deployed"
 	"ringside/backends/base/safe"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -51,18 +50,13 @@ func listCommand(a *cli.App) *cobra.Command {
 		if *stats {
 			sample(ctx, a, w, picked)
 		}
-		if err := cli.Emit(a.Output, containerRows(w, picked), containerColumns(a, *stats, nameContainers(a, w))); err != nil {
+		if err := cli.Emit(a.Output, containerRows(w, picked), containerColumns(a, *stats, cli.NameContainers(a.Names(), w.Containers()))); err != nil {
 			return err
 		}
 		cli.MentionHolds(ctx, a, picked, (*docker.Container).Target)
 		return w.Partial()
 	})
 	return c
-}
-
-// nameContainers returns the names for a person at a terminal. The command reads no proxy, so they do not say what is live.
-func nameContainers(a *cli.App, w *cli.Engines) map[string]string {
-	return deployed.Standings{}.NameContainers(a.Names(), w.Containers())
 }
 
 // containerRows returns the rows for the selected containers.

@@ -103,7 +103,7 @@ func (p *Picking) Pick(w *cli.Engines, args []string) ([]*docker.Container, erro
 	}
 	var out []*docker.Container
 	for _, arg := range args {
-		c, err := cli.FindContainer(w.Fleet, all, arg)
+		c, err := w.FindContainer(arg)
 		if c == nil && err == nil && w.Failed > 0 {
 			err = cli.Exitf(cli.ExitFailed, "no reachable engine has a container %q", arg)
 		} else if c == nil && err == nil {
