@@ -211,6 +211,23 @@ func TestFilter(t *testing.T) {
 	}
 }
 
+func TestASyncIsFoundByItsRepositories(t *testing.T) {
+	r := newRobot(t, troubled(), 80, 21)
+	for query, want := range map[string]int{"team/web": 2, "team/jobs": 1} {
+		r.screen.pairs.SetQuery(query)
+		if got := len(r.screen.pairs.Shown()); got != want {
+			t.Errorf("%q shows %d syncs, want %d", query, got, want)
+		}
+	}
+}
+
+func TestAZoomedSyncScrolls(t *testing.T) {
+	r := newRobot(t, troubled(), 80, 21)
+	r.screen.pairs.SharePreviews(&screen.Previews{Zoomed: true})
+	r.See("lines 1-").Miss("Last copies", "more: press enter")
+	r.Press("G").See("Last copies")
+}
+
 func (r *robot) lastLine() string {
 	lines := strings.Split(r.Frame(), "\n")
 	return lines[len(lines)-1]

@@ -25,13 +25,19 @@ var pairKind lists.Kind[*Screen, *pair]
 
 func init() { // set here to avoid an initialization cycle
 	pairKind = lists.Kind[*Screen, *pair]{
-		Empty: "A sync keeps the images of two registries equal. None is configured.\n\nAdd registries: and syncs: to ringside.yaml, and then run:\nringside check", Columns: pairColumns, Orders: pairOrders, Counts: countPairs, Foot: pairFoot, Preview: previewSync, NameColumn: "sync",
+		Empty: "A sync keeps the images of two registries equal. None is configured.\n\nAdd registries: and syncs: to ringside.yaml, and then run:\nringside check", Columns: pairColumns, Orders: pairOrders, Counts: countPairs, Foot: pairFoot, Preview: previewSync, ZoomScrolls: true, NameColumn: "sync",
 		Old: func(_ *Screen, p *pair) bool {
 			return p.Facts != nil && !p.Status.Current() && p.Status.Kind != syncs.Unread
 		},
 		Language: selector.Language[*pair]{
 			Text: func(p *pair) string {
-				return strings.ToLower(strings.Join([]string{p.Spec.Name, p.Spec.From, p.Spec.To, p.Status.Word, p.Spec.Environment}, "\x00"))
+				words := append([]string{p.Spec.Name, p.Spec.From, p.Spec.To, p.Status.Word, p.Spec.Environment}, p.Spec.Repositories...)
+				if p.Facts != nil {
+					for _, r := range p.Facts.Repositories {
+						words = append(words, r.Name)
+					}
+				}
+				return strings.ToLower(strings.Join(words, "\x00"))
 			},
 			Name: func(p *pair) string { return strings.ToLower(p.Spec.Name) },
 			Fields: []selector.Field[*pair]{

@@ -44,6 +44,8 @@ type Kind[S any, T Keyed] struct {
 	Warnings  func(S) []string                          // lines to show above the table; optional
 	Shown     func(S)                                   // called when the shown items change; optional
 
+	ZoomScrolls bool // a zoomed preview is drawn whole, and the movement keys scroll it
+
 	// Preview describes the item under the cursor in w×h cells. It takes the place of Foot; optional.
 	Preview    func(s S, it T, w, h int) Preview
 	BesideFrom int          // the width from which the preview stands beside the table; 0 for never
@@ -228,6 +230,7 @@ func (l *List[S, T]) Unfilter() bool {
 func (l *List[S, T]) Do(id keymap.ID) bool {
 	l.awaited = ""
 	switch {
+	case l.scrollPreview(id):
 	case move(&l.table, id):
 		if id == keymap.Mark || id == keymap.MarkTo || id == keymap.MarkAll {
 			l.collect()

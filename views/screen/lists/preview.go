@@ -1,8 +1,10 @@
 package lists
 
 import (
+	"fmt"
 	"strings"
 
+	"ringside/keymap"
 	"ringside/views/kit"
 	"ringside/views/screen"
 )
@@ -17,6 +19,7 @@ type Preview struct {
 const (
 	leastForPreview = 12 // of the whole list
 	mostTaken       = 13 // by a preview, from a table that could use them
+	mostScrolled    = 400
 )
 
 // previewPane keeps the drawn preview, so that a moving cursor neither computes nor sends one.
@@ -26,6 +29,8 @@ type previewPane struct {
 	key     string
 	lines   []string
 	isFresh bool
+
+	top, lastTop int // of one that scrolls
 }
 
 // SharePreviews gives the list the console's state of previews.
@@ -42,6 +47,24 @@ func (l *List[S, T]) HasPreview() bool {
 // IsZoomed reports whether the preview takes the place of the table.
 func (l *List[S, T]) IsZoomed() bool {
 	return l.kind.Preview != nil && l.preview.state.IsZoomed() && rows[S, T]{l}.Len() > 0
+}
+
+func (l *List[S, T]) isScrolling() bool { return l.kind.ZoomScrolls && l.IsZoomed() }
+
+// scrollPreview reports whether a key is one that scrolls the zoomed preview.
+func (l *List[S, T]) scrollPreview(id keymap.ID) bool {
+	if !l.isScrolling() {
+		return false
+	}
+
+	p := &l.preview
+	page := max(1, p.h-2)
+	by, isMove := map[keymap.ID]int{keymap.Up: -1, keymap.Down: 1, keymap.PageUp: -page, keymap.PageDown: page, keymap.First: -p.lastTop, keymap.Last: p.lastTop}[id]
+	if isMove {
+		p.top = max(0, min(p.top+by, p.lastTop))
+		p.lines = nil
+	}
+	return isMove
 }
 
 // RedrawPreview is for a change that does not come with new items.
@@ -112,6 +135,24 @@ func (l *List[S, T]) drawPreview() string {
 		return ""
 	}
 
-	p := l.kind.Preview(l.s, it, max(1, l.preview.w-2), l.preview.h-1)
+	rows := l.preview.h - 1
+	var p Preview
+	if l.isScrolling() {
+		p = l.preview.scrolled(l.kind.Preview(l.s, it, max(1, l.preview.w-2), mostScrolled), rows)
+	} else {
+		l.preview.top = 0
+		p = l.kind.Preview(l.s, it, max(1, l.preview.w-2), rows)
+	}
 	return Rule(l.theme, p.Title, p.Note, l.preview.w) + "\n " + strings.Join(p.Lines, "\n ")
+}
+
+// scrolled returns the part of a whole preview that is in view.
+func (pane *previewPane) scrolled(p Preview, rows int) Preview {
+	pane.lastTop = max(0, len(p.Lines)-max(1, rows))
+	pane.top = min(pane.top, pane.lastTop)
+	if pane.lastTop > 0 {
+		p.Note = fmt.Sprintf("lines %d-%d of %d", pane.top+1, pane.top+rows, len(p.Lines))
+	}
+	p.Lines = p.Lines[pane.top:]
+	return p
 }
