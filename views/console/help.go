@@ -15,14 +15,20 @@ import (
 // openHelp shows the keys for the current view.
 func (ms *menus) openHelp() tea.Cmd {
 	scopes := ms.nav.room().Scopes()
-	rows := helpRows(slices.DeleteFunc(ms.o.Keys.In(scopes...), func(b keymap.Binding) bool { return !fleetCanUse(ms.o.Fleet, b) }), ms.plans.whyDisabled)
+	isUseless := func(b keymap.Binding) bool { return len(b.Keys) == 0 || !fleetCanUse(ms.o.Fleet, b) }
+	rows := helpRows(slices.DeleteFunc(ms.o.Keys.In(scopes...), isUseless), ms.plans.whyDisabled)
+	others := slices.DeleteFunc(slices.Clone(ms.o.Keys.All()), func(b keymap.Binding) bool {
+		return isUseless(b) || b.Scope == keymap.Global || slices.Contains(scopes, b.Scope)
+	})
+	elsewhere := helpRows(others, func(keymap.ID) string { return "" })
+
 	for i, c := range ms.typed.ownCommands(ms.nav.selection()) {
 		if i == 0 {
 			rows = slices.Insert(rows, 0, helpRow{text: "your commands"})
 		}
 		rows = slices.Insert(rows, i+1, helpRow{keys: cmp.Or(c.Key, ms.o.Keys.Key(keymap.Acts)), text: c.Title})
 	}
-	return ms.dialogs.open(&helpDialog{title: "Keys: " + ms.nav.room().Title, rows: rows, search: kit.NewInput("/ ", "words, or a key")}, nil)
+	return ms.dialogs.open(&helpDialog{title: "Keys: " + ms.nav.room().Title, rows: rows, elsewhere: elsewhere, search: kit.NewInput("/ ", "words, or a key")}, nil)
 }
 
 // helpRow is a heading (no keys) or a binding.
@@ -85,6 +91,7 @@ func searchHelp(rows []helpRow, query string) (found []helpRow) {
 type helpDialog struct {
 	title     string
 	rows      []helpRow
+	elsewhere []helpRow // the keys of other pages
 	search    *kit.Input
 	theme     *kit.Theme
 	top, most int
@@ -134,6 +141,21 @@ func (d *helpDialog) Update(msg tea.Msg) (cmd tea.Cmd, result any, done bool) {
 	return nil, nil, false
 }
 
+// find returns the matching keys of this page, or else those of other pages.
+func (d *helpDialog) find() []helpRow {
+	if found := searchHelp(d.rows, d.search.Value()); found != nil {
+		return found
+	}
+
+	found := searchHelp(d.elsewhere, d.search.Value())
+	for i, r := range found {
+		if r.keys == "" {
+			found[i].text = "on another page: " + r.text
+		}
+	}
+	return found
+}
+
 func (d *helpDialog) isSearching() bool { return d.Typing() || d.search.Value() != "" }
 
 // Help widths: each of two columns, a single column, and the key labels.
@@ -156,7 +178,7 @@ func (d *helpDialog) View(w, h int) string {
 		room = max(1, min(room, len(lines))-1) // the dialog keeps its size
 		head = []string{d.search.View(columns * width)}
 		keys = []string{"esc", "clear"}
-		lines = d.layOut(searchHelp(d.rows, d.search.Value()), 1, width)
+		lines = d.layOut(d.find(), 1, width)
 		if len(lines) == 0 {
 			lines = []string{d.theme.Dim.Paint("no match")}
 		}

@@ -51,6 +51,9 @@ func TestTheHelpCanBeSearched(t *testing.T) {
 
 	r.press("x")
 	r.sees("no match")
+
+	r.press("esc", "/", "r", "e", "s", "u", "m", "e", "space", "r", "u", "n")
+	r.sees("on another page: ")
 	r.press("esc", "esc")
 	r.misses("Keys:")
 }
