@@ -172,7 +172,7 @@ func (s *Screen) previewDamage(w, h int) lists.Preview {
 
 	var reasons []string
 	for _, f := range s.outage.findings {
-		lines := report.Page{Theme: t, Width: w}.Finding(f)
+		lines := report.Page{Theme: t, Width: w, Fleet: s.snap.Fleet}.Finding(f)
 		if f.Level > actions.Note && len(p.Lines)+1+len(reasons)+len(lines) <= h {
 			reasons = append(reasons, lines...)
 		}
@@ -185,12 +185,18 @@ func (s *Screen) previewDamage(w, h int) lists.Preview {
 func (d *detail) overview(w int) []string {
 	const most = 4
 	s := kit.Sheet{Theme: d.s.look.Theme, Lines: d.s.answerFor(d.item).Lines(d.s.look, d.s.snap.Now, w, 0)}
-	if !d.item.isReadOverSSH() || d.item.report.Entry.Err != nil {
-		return s.Lines
+	addDaemonsAndDisks(&s, d.item, d.pageWidth(), d.h-3, most)
+	return s.Lines
+}
+
+// addDaemonsAndDisks fills a sheet up to h rows, with no more than most entries of each kind.
+func addDaemonsAndDisks(s *kit.Sheet, it *item, w, h, most int) {
+	if !it.answersSSH() {
+		return
 	}
 
 	addSection := func(title string, lines []string) {
-		if free := d.h - 3 - len(s.Lines) - 2; free > 0 && lines != nil {
+		if free := h - len(s.Lines) - 2; free > 0 && lines != nil {
 			shown := min(len(lines), free, most)
 			if shown < len(lines) {
 				title += fmt.Sprintf(", %d of %d", shown, len(lines))
@@ -201,14 +207,12 @@ func (d *detail) overview(w int) []string {
 	}
 
 	var daemons, disks []string
-	rows, _ := d.daemonRows()
-	for _, row := range rows {
+	for _, row := range listDaemons(it, w) {
 		daemons = append(daemons, row.text)
 	}
-	for _, disk := range d.item.report.Facts.Disks {
+	for _, disk := range it.report.Facts.Disks {
 		disks = append(disks, drawMeter(s.Theme, disk.Full()).String()+"  "+disk.Mount)
 	}
 	addSection("Daemons", daemons)
 	addSection("Disks", disks)
-	return s.Lines
 }

@@ -61,7 +61,9 @@ func powerCell(s *Screen, it *item) kit.Cell {
 
 func healthCell(s *Screen, it *item) kit.Cell {
 	word := healthWord(it)
-	switch {
+	switch health := it.overall().Health; {
+	case health != it.Status.Health:
+		return kit.Cell{Text: string(health), Style: healthStyle(s.look.Theme, health)}
 	case word == "unknown", !it.Status.Readable():
 		return s.unknown()
 	case word == "none":

@@ -28,26 +28,29 @@ func (d *detail) daemonRows() (rows []daemonRow, at int) {
 		return nil, 0
 	}
 
-	units := d.item.report.Facts.AllUnits()
+	rows = slices.DeleteFunc(listDaemons(d.item, d.pageWidth()), func(r daemonRow) bool { return len(d.page.Matching([]string{r.text})) == 0 })
+	return rows, max(0, slices.IndexFunc(rows, func(r daemonRow) bool { return r.Name == d.daemon }))
+}
+
+// listDaemons returns the daemons of a host that has been read, the failed ones first.
+func listDaemons(it *item, w int) []daemonRow {
+	units := it.report.Facts.AllUnits()
 	width := 0
 	for _, u := range units {
-		width = max(width, min(kit.Width(u.Name), d.pageWidth()/2))
+		width = max(width, min(kit.Width(u.Name), w/2))
 	}
 
 	var failed, others []daemonRow
 	for _, u := range units {
 		row := daemonRow{u, fmt.Sprintf("%-*s  %s", width, u.Name, u.Status())}
-		switch {
-		case len(d.page.Matching([]string{row.text})) == 0:
-		case needsAttention(u):
+		if needsAttention(u) {
 			failed = append(failed, row)
-		default:
+		} else {
 			others = append(others, row)
 		}
 	}
 
-	rows = append(failed, others...)
-	return rows, max(0, slices.IndexFunc(rows, func(r daemonRow) bool { return r.Name == d.daemon }))
+	return append(failed, others...)
 }
 
 // daemonList draws the rows around the cursor.

@@ -51,10 +51,10 @@ var readFields = []selector.Field[*item]{
 // spellState returns the states shown in the list and its counts, such as silent, unreadable and faulty.
 func spellState(it *item) []string {
 	states := []string{it.Status.Word, hosts.Word(it.Status.Kind)}
-	if it.Status.Health != "" {
+	if it.overall().Health != "" {
 		states = append(states, "faulty")
 	}
-	if it.Status.Health == bmcstate.Critical {
+	if it.overall().Health == bmcstate.Critical {
 		states = append(states, "critical")
 	}
 	return states

@@ -30,11 +30,15 @@ func readMap(s screen.Snapshot) summary.Content {
 		return summary.Content{None: true}
 	}
 
-	asked := askedNow(s.Asked)
+	asked, states := askedNow(s.Asked), s.States()
+	rows := notable(list, asked, s.Now)
+	for i, h := range list {
+		list[i].Status = h.Status.With(states.SignOf(h.Spec.Target()))
+	}
 	return summary.Content{
-		More:   notable(list, asked, s.Now),
+		More:   rows,
 		Notes:  hosts.CountAll(list).Notes,
-		Chart:  newHostMap(list, asked, s.States()),
+		Chart:  newHostMap(list, asked, states),
 		Census: countBMCs(list, s.Now),
 	}
 }

@@ -58,7 +58,7 @@ func draw(of []*item) string {
 
 func count(items []*item) (t hosts.Tally) {
 	for _, it := range items {
-		t.Add(it.Status)
+		t.Add(it.overall())
 	}
 	return t
 }
@@ -88,7 +88,7 @@ func newList(s *Screen) *list {
 		Count: func(g int) string {
 			var t hosts.Tally
 			for _, i := range l.heat.Items(g) {
-				t.Add(l.items[i].Status)
+				t.Add(l.items[i].overall())
 			}
 			return t.Legend(s.look.Theme, s.w-12)
 		}}

@@ -9,6 +9,7 @@ import (
 	"ringside/actions/reading/powerlog"
 	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
+	"ringside/backends/ssh/survey"
 	"ringside/views/kit"
 	"ringside/views/screen"
 	"ringside/views/screen/hosts"
@@ -48,6 +49,21 @@ func (it *item) state() summary.Sign {
 		return summary.Good
 	}
 	return screen.SignOf(*it.worst)
+}
+
+// overall returns the host's status as the map shows it.
+func (it *item) overall() hosts.Status { return it.Status.With(it.state()) }
+
+// severity returns the level of the worst that is known of the host, from any system.
+func (it *item) severity() survey.Level {
+	ofProblem := map[summary.Sign]survey.Level{summary.Warn: survey.Warning, summary.Bad: survey.Critical}[it.state()]
+	return max(ofProblem, it.ownSeverity())
+}
+
+// ownSeverity is like severity, but only for what the host and its BMC report.
+func (it *item) ownSeverity() survey.Level {
+	ofBMC := map[bmcstate.Health]survey.Level{bmcstate.Warning: survey.Warning, bmcstate.Critical: survey.Critical}[it.Status.Health]
+	return max(it.level(), ofBMC)
 }
 
 // bmcAddress returns "" for a host without a BMC.

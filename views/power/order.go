@@ -4,7 +4,6 @@ import (
 	"math"
 	"strings"
 
-	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/ssh/survey"
 	"ringside/views/screen/hosts"
 	"ringside/views/screen/lists"
@@ -15,7 +14,7 @@ var orders = []lists.Order[*item]{
 	{ID: "fleet", Letter: "f", Title: "as configured, site by site", Number: func(it *item) float64 { return float64(it.place) }},
 	{ID: "host", Letter: "n", Title: "name", Text: func(it *item) string { return it.name }},
 	{ID: "power", Letter: "p", Title: "power", Text: func(it *item) string { return it.Status.Word }},
-	{ID: "health", Letter: "l", Title: "health, worst first", Number: func(it *item) float64 { return min(healthRank[it.Status.Health], levelRank[it.level()]) }},
+	{ID: "health", Letter: "l", Title: "health, worst first", Number: func(it *item) float64 { return levelRank[it.severity()] }},
 	{ID: "change", Letter: "c", Title: "power event, newest first", Number: func(it *item) float64 {
 		if !it.changed {
 			return math.NaN()
@@ -46,22 +45,20 @@ var orders = []lists.Order[*item]{
 	}},
 }
 
-var healthRank = map[bmcstate.Health]float64{bmcstate.Critical: 0, bmcstate.Warning: 1, "": 2}
-
 var levelRank = map[survey.Level]float64{survey.Critical: 0, survey.Warning: 1, survey.Note: 2, 0: 2}
 
 // attention ranks hosts, worst first.
 func attention(it *item) int {
 	switch {
-	case it.changed && it.last.failed:
+	case it.severity() == survey.Critical:
 		return 0
-	case it.unasked():
+	case it.changed && it.last.failed:
 		return 1
-	case it.Status.Health == bmcstate.Critical, it.level() == survey.Critical:
+	case it.unasked():
 		return 2
 	}
 	rank := [...]int{hosts.On: 9, hosts.Off: 8, hosts.Turning: 6, hosts.Unknown: 5, hosts.Silent: 3, hosts.Unreadable: 4, hosts.Unread: 7, hosts.NoBMC: 9}[it.Status.Kind]
-	if it.Status.Health == bmcstate.Warning || it.level() == survey.Warning {
+	if it.severity() == survey.Warning {
 		rank = min(rank, 5)
 	}
 	return rank

@@ -99,7 +99,7 @@ func preview(s *Screen, it *item, w, h int) lists.Preview {
 	return p
 }
 
-// drawHost draws the answer and, in the rows that it leaves, what runs on the host.
+// drawHost draws the answer and, in the rows that it leaves, what runs on the host, its disks and its links.
 func (s *Screen) drawHost(it *item, w, h int) []string {
 	a := s.answerFor(it)
 	isJudged := s.outage.isKnown && slices.Equal(s.outage.hosts, []string{it.Spec.Name})
@@ -116,6 +116,13 @@ func (s *Screen) drawHost(it *item, w, h int) []string {
 		return sheet.Lines
 	}
 	listWorkloads(&sheet, &s.snap, it.Spec.Name)
+	addDaemonsAndDisks(&sheet, it, w, h, max(3, (h-len(sheet.Lines))/2))
+	if it.answersSSH() {
+		withBonds := sheet
+		if hosts.AddBonds(&withBonds, it.report.Facts); len(withBonds.Lines) <= h {
+			return withBonds.Lines
+		}
+	}
 	return cutToRows(sheet.Theme, sheet.Lines, h)
 }
 

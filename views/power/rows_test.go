@@ -163,7 +163,7 @@ func TestOrders(t *testing.T) {
 	}{
 		{"fleet", "none", false, "sw001 sw002"},
 		{"fleet", "none", true, "東京-踏み台-with-a-long-name sw040"},
-		{"attention", "none", false, "sw015 sw002 sw006 sw010 sw011 sw012 sw005 sw007 sw004"},
+		{"attention", "none", false, "sw006 sw015 sw002 sw010 sw011 sw012 sw005 sw007 sw004"},
 		{"host", "none", true, "東京-踏み台-with-a-long-name sw040"},
 		{"health", "none", false, "sw006 sw007 sw001"},
 		{"change", "none", false, "sw015 sw002 sw003 sw001"},

@@ -15,7 +15,6 @@ import (
 	"ringside/views/kit"
 	"ringside/views/screen/hosts"
 	"ringside/views/screen/lists"
-	"ringside/views/screen/summary"
 )
 
 // byFinding is the grouping that puts hosts with the same worst finding together.
@@ -89,6 +88,8 @@ func (it *item) brief() hosts.Brief {
 // findingName is the heading of the host's group.
 func (it *item) findingName() string {
 	switch g := it.finding; {
+	case it.hasWorseProblem():
+		return it.worst.Text
 	case it.Status.Health.Faulty() && it.level() < survey.Critical:
 		return "faulty hardware"
 	case g != nil && g.Rack != "":
@@ -105,11 +106,8 @@ func (it *item) findingName() string {
 	return ""
 }
 
-// findingRank puts the worst groups first, by what the host or its BMC reports.
-func (it *item) findingRank() int {
-	ofBMC := map[bmcstate.Health]survey.Level{bmcstate.Warning: survey.Warning, bmcstate.Critical: survey.Critical}[it.Status.Health]
-	return int(max(it.level(), ofBMC))
-}
+// findingRank puts the worst groups first.
+func (it *item) findingRank() int { return int(it.severity()) }
 
 // advice describes the host's worst finding and what to do about it, for a footer of width w.
 // Half a command is of no use, so advice that does not fit is left to the host's page.
@@ -130,20 +128,8 @@ func (it *item) advice(w int) string {
 
 const footLines = 2
 
-// hasWorseProblem reports whether a running host has a problem that is worse than what it and its BMC report.
-func (it *item) hasWorseProblem() bool {
-	if it.Status.Kind != hosts.On && it.Status.Kind != hosts.NoBMC {
-		return false
-	}
-
-	switch it.state() {
-	case summary.Bad:
-		return it.level() < survey.Critical && it.Status.Health != bmcstate.Critical
-	case summary.Warn:
-		return it.level() < survey.Warning && it.Status.Health == ""
-	}
-	return false
-}
+// hasWorseProblem reports whether a host has a problem that is worse than what it and its BMC report.
+func (it *item) hasWorseProblem() bool { return it.severity() > it.ownSeverity() }
 
 func (it *item) answersSSH() bool {
 	return it.report != nil && it.report.Facts != nil && it.report.Entry.Err == nil
@@ -153,7 +139,7 @@ func (it *item) answersSSH() bool {
 func findingCell(s *Screen, it *item) kit.Cell {
 	t, health := s.look.Theme, it.Status.Health
 	switch hold := s.snap.HoldOn(it.target()); {
-	case hold != "" && health == "" && it.level() < survey.Warning:
+	case hold != "" && it.severity() < survey.Warning:
 		return kit.Cell{Text: hold}
 	case it.hasWorseProblem():
 		glyph, style := it.state().Look(t)

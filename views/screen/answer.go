@@ -23,7 +23,7 @@ type Answer struct {
 	Facts  []Fact   // what it runs, and what depends on it
 	Lately []Change // newest first
 
-	Fleet *fleet.Fleet // if set, it names the containers in points and changes
+	Fleet *fleet.Fleet // if set, it names the containers in points, facts and changes
 }
 
 // A Point is one statement of an Answer.

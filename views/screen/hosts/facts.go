@@ -139,18 +139,7 @@ func addDetails(s kit.Sheet, r *hostrules.Report, runs []string, now time.Time) 
 		}
 		s.Add(u.Name, text)
 	}
-	for _, b := range f.Bonds {
-		s.Head(b.Name + "  " + b.Mode)
-		for _, l := range b.Legs {
-			state, style := "up", t.Text
-			if !l.Up {
-				state, style = "down", t.Warn
-			} else if l.Name == b.Active {
-				state = "up, active"
-			}
-			s.Paint(l.Name, state+", "+human.Count(l.Failures, "link failure")+" since boot", style)
-		}
-	}
+	AddBonds(&s, f)
 	if len(f.Disks) > 0 {
 		s.Head("Disks")
 	}
@@ -176,4 +165,20 @@ func ago(t, now time.Time) string {
 		return "just now"
 	}
 	return cmp.Or(screen.Since(t, now), "?") + " ago"
+}
+
+// AddBonds adds a section for each bond, with the state of its links.
+func AddBonds(s *kit.Sheet, f *survey.Facts) {
+	for _, b := range f.Bonds {
+		s.Head(b.Name + "  " + b.Mode)
+		for _, l := range b.Legs {
+			state, style := "up", s.Theme.Text
+			if !l.Up {
+				state, style = "down", s.Theme.Warn
+			} else if l.Name == b.Active {
+				state = "up, active"
+			}
+			s.Paint(l.Name, state+", "+human.Count(l.Failures, "link failure")+" since boot", style)
+		}
+	}
 }

@@ -91,10 +91,23 @@ func (s Status) Look(t *kit.Theme) kit.HeatSign {
 	return s.Kind.Look(t)
 }
 
+func (s Status) mayRun() bool { return s.Kind == On || s.Kind == NoBMC }
+
+// With returns the status to count, in which a running host's health is no better than its worst problem.
+func (s Status) With(state summary.Sign) Status {
+	switch {
+	case !s.mayRun():
+	case state == summary.Bad:
+		s.Health = bmcstate.Critical
+	case state == summary.Warn && s.Health == "":
+		s.Health = bmcstate.Warning
+	}
+	return s
+}
+
 // LookWith is like Look, but a running host takes the sign of its worst problem.
 func (s Status) LookWith(t *kit.Theme, state summary.Sign) kit.HeatSign {
-	mayRun := s.Kind == On || s.Kind == NoBMC
-	if !mayRun || state == summary.Good || s.Health == bmcstate.Critical {
+	if !s.mayRun() || state == summary.Good || s.Health == bmcstate.Critical {
 		return s.Look(t)
 	}
 

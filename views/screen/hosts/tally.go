@@ -83,11 +83,12 @@ func (t Tally) Legend(theme *kit.Theme, w int) string {
 }
 
 func (t Tally) join(theme *kit.Theme, between string, text func(int, kit.HeatSign, string) string) string {
+	var parts []string
 	if n := t.Kinds[NoBMC]; n > 0 && t.Kinds == [kinds]int{NoBMC: n} {
-		return human.Count(n, "host")
+		parts = append(parts, human.Count(n, "host"))
+		t.Kinds[NoBMC] = 0
 	}
 
-	var parts []string
 	add := func(n int, sign kit.HeatSign, word string) {
 		if n > 0 {
 			parts = append(parts, text(n, sign, word))
