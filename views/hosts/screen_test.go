@@ -72,9 +72,9 @@ func TestDemo(t *testing.T) {
 		for _, p := range snapshot().Problems {
 			got = append(got, p.Subject.String()+": "+p.Text)
 		}
-		if want := `sw[021-024]: swiftd is using an old configuration: restart due
-sw033: marker says verification, should be production
-sw[101-114]: 14 hosts in rack t06 lost the same link: check its switch`; strings.Join(got, "\n") != want {
+		if want := `sw[101-114]: 14 hosts in rack t06 lost the same link: check its switch
+sw[021-024]: swiftd is using an old configuration: restart due
+sw033: marker says verification, should be production`; strings.Join(got, "\n") != want {
 			t.Error(strings.Join(got, "\n"))
 		}
 	})
