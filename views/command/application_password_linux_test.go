@@ -12,6 +12,6 @@ func TestRealApplicationWarnsOfARollbackToAnOldPassword(t *testing.T) {
 
 	b.shell("sed -i '/PGPASSWORD\\|POSTGRES_PASSWORD/s/hunter2/hunter3/' compose.yaml")
 	b.expect("! "+deploy+" --accept none", "db has another password than your files")
-	b.shell("ringside services replace shop db --yes --reason test && " + deploy)
+	b.shell("ringside services replace shop db --yes --accept replace/locks-out --reason test && " + deploy)
 	b.expect("! ringside rollback shop --yes --accept none", "has an old password for db")
 }

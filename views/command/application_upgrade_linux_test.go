@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-const replaceDB = "ringside services replace shop db --yes --reason test"
+const replaceDB = "ringside services replace shop db --yes --accept replace/upgrade,replace/locks-out --reason test"
 
 // Promise (data): A database reaches its next major version with every row, and no later deploy takes it back.
 func TestRealApplicationUpgradesItsDatabase(t *testing.T) {

@@ -212,6 +212,10 @@ func TestRealSiteReturnsToTheReleaseThatItsUsersCanUse(t *testing.T) {
 			b.expect(touch("order-1")+visitors+"! ringside rollback shop --yes --reason test", "NOT ROLLED BACK")
 			b.expect(order, "release 2")
 
+			const rareVisitors = "(while :; do " + order + "; sleep 4; done) >/dev/null 2>&1 & trap \"kill $!\" EXIT; "
+			b.expect(rareVisitors+"sed -i 's/verify: .*/verify: 20s/' ringside.yaml; ! ringside rollback shop --yes --reason test", "NOT ROLLED BACK")
+			b.expect(order, "release 2")
+
 			b.expect(visitors+`echo RELEASE=3 >.env; sed -i 's/verify: .*/verify: 20s/' ringside.yaml; `+deploy+` >../log 2>&1 & pid=$!
 until `+order+` | grep -qx 'release 3'; do kill -0 $pid || { cat ../log; exit 1; }; sleep 0.2; done; sleep 3
 `+touch("order-2 worker-3")+"wait $pid || cat ../log", "NOT ROLLED BACK")

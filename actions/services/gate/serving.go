@@ -88,6 +88,14 @@ func (r Result) DescribeUnreached(release string) string {
 	return fmt.Sprintf("Not checked whether %s serves users: no request from here gets an answer.", release)
 }
 
+// DescribeUnseen returns the verdict's sentence on a release that has passed without any user's request, or "".
+func (r Result) DescribeUnseen() string {
+	if !r.Serves() || r.users.Responses > 0 {
+		return ""
+	}
+	return "Not checked: the pages that users request, since the proxy has counted none in the last moments."
+}
+
 // Fault says how the release fails its users, or returns "". No answer proves nothing by itself: the way there may be at fault.
 func (r Result) Fault() string { return cmp.Or(r.serverError(), r.otherFault()) }
 

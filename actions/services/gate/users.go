@@ -7,7 +7,6 @@ import (
 
 	"ringside/actions/planning/livestate"
 	"ringside/backends/base/retry"
-	"ringside/backends/fleet"
 	"ringside/backends/sitecheck"
 	"ringside/backends/traffic"
 )
@@ -39,19 +38,20 @@ func (t Serving) countUsers(ctx context.Context, r Release) (users sitecheck.Cou
 				abandoned += max(0, now.Abandoned-before.Abandoned)
 			}
 		}
-		if time.Since(began) >= t.chooseCountLimit(users) {
+		if time.Since(began) >= t.chooseCountLimit(users, abandoned) {
 			break
 		}
 	}
 	return users, abandoned
 }
 
-func (t Serving) chooseCountLimit(users sitecheck.Counts) time.Duration {
+func (t Serving) chooseCountLimit(users sitecheck.Counts, abandoned int64) time.Duration {
+	haveFailed := users.Errors > 0 || (t.AwaitsUsers && abandoned > 0)
 	areFew := t.AwaitsUsers && users.Responses < enoughUsers
 	switch {
-	case users.Errors > 0 && areFew:
+	case haveFailed && areFew:
 		return fewLimit
-	case users.Errors > 0, t.countsLonger:
+	case haveFailed, t.countsLonger:
 		return failingLimit
 	case areFew:
 		return quietLimit
@@ -59,23 +59,28 @@ func (t Serving) chooseCountLimit(users sitecheck.Counts) time.Duration {
 	return 0
 }
 
-// Users is what a release's users have got.
-type Users struct {
-	counts    sitecheck.Counts
-	abandoned int64
-}
+// Users is what a release's users have got. A request that its user has given up counts as an error.
+type Users sitecheck.Counts
 
-// CountUsers sends no request of its own.
-func CountUsers(ctx context.Context, proxies []*traffic.Proxy, c fleet.Colour) (u Users) {
-	u.counts, u.abandoned = Serving{AwaitsUsers: true}.countUsers(ctx, Release{Proxies: proxies, Colour: c})
-	return u
+// warmUp is how long users may get errors from a release that has just started, before that counts against it.
+const warmUp = 10 * time.Second
+
+// CountUsers sends no request of its own. If they fail, it counts again while the release may be warming up.
+func CountUsers(ctx context.Context, r Release) Users {
+	for began := time.Now(); ; {
+		counts, abandoned := Serving{AwaitsUsers: true}.countUsers(ctx, r)
+		users := Users(counts.Plus(sitecheck.Counts{Responses: abandoned, Errors: abandoned}))
+		if users.Fault() == "" || time.Since(began) >= warmUp || r.IsStarting == nil || !r.IsStarting(ctx) {
+			return users
+		}
+	}
 }
 
 // Fault is like that of a Result.
-func (u Users) Fault() string { return Result{users: u.counts}.otherFault() }
+func (u Users) Fault() string { return Result{users: sitecheck.Counts(u)}.otherFault() }
 
-// FareBetterThan reports whether these users were seen, and at most half as many of their requests were lost.
+// FareBetterThan reports whether less than half as many of these users' requests have failed. That is also
+// true if none was seen.
 func (u Users) FareBetterThan(other Users) bool {
-	lost := u.counts.Plus(sitecheck.Counts{Responses: u.abandoned, Errors: u.abandoned})
-	return u.counts.Responses > 0 && 2*lost.ErrorPercent() < other.counts.ErrorPercent()
+	return 2*sitecheck.Counts(u).ErrorPercent() < sitecheck.Counts(other).ErrorPercent()
 }

@@ -178,6 +178,9 @@ func (b *wayBack) reopenAndTest(ctx context.Context, pr actions.Progress, now st
 	found := launch{launcher: b.launcher, release: b.plan.Was.Run, colour: b.plan.From}.testOpened(ctx, now)
 	b.fault = found.Fault()
 	b.unreached = found.DescribeUnreached(b.plan.oldName())
+	if line := found.DescribeUnseen(); line != "" && b.hadUsers {
+		pr.Note(actions.Notes{actions.NoteVerdict: {line}})
+	}
 	return nil
 }
 

@@ -291,7 +291,10 @@ func (r *run) watchNew(ctx context.Context, pr actions.Progress) error {
 		return nil
 	}
 
-	err := r.launchOfNew().watch(ctx, pr)
+	users, err := r.launchOfNew().watch(ctx, pr)
+	if returned := r.returnIfWorse(ctx, pr, users); returned != nil {
+		return returned
+	}
 	if r.hasInherited {
 		r.recordInheritedWatch(ctx, err)
 	}

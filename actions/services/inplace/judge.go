@@ -183,18 +183,18 @@ func (l launch) awaitPart(ctx context.Context, c part) error {
 	return fmt.Errorf("%w%s", err, services.LastWords(ctx, l.engine, c.ID))
 }
 
-// watch judges the release under its users, and then every part.
-func (l launch) watch(ctx context.Context, pr actions.Progress) (err error) {
+// watch judges the release under its users, and then every part. It returns what those users have got.
+func (l launch) watch(ctx context.Context, pr actions.Progress) (users gate.Users, err error) {
 	if l.plan.Ways != nil && !l.plan.isRollback() { // the whole sample, for which there was no time before
 		test := gate.Gate{World: l.world, Service: l.service, Colour: l.plan.To, Times: l.service.Gate.Times, Ways: l.plan.Ways}
 		test.Service.Gate.Command = nil
 		if err := test.Step(0).Do(ctx, pr); err != nil {
-			return err
+			return users, err
 		}
 	}
 
 	if err := l.watchRoutes(ctx); err != nil {
-		return err
+		return users, err
 	}
 
 	if l.service.Traffic != nil {
@@ -202,7 +202,7 @@ func (l launch) watch(ctx context.Context, pr actions.Progress) (err error) {
 		if !actions.IsOverridden(ctx) { // failing now would leave the old release on migrated data
 			watched.FrontPageAt = l.plan.FrontAt
 		}
-		err = swap.Watch(ctx, pr, l.world, l.service, watched)
+		users, err = swap.Watch(ctx, pr, l.world, l.service, watched)
 	} else {
 		err = l.watchOwnProxy(ctx, pr)
 	}
@@ -210,11 +210,11 @@ func (l launch) watch(ctx context.Context, pr actions.Progress) (err error) {
 		err = l.watchRoutes(ctx)
 	}
 	if err != nil {
-		return err
+		return users, err
 	}
 
 	// A database that was paused counts as unhealthy until its next check.
-	return l.awaitParts(ctx, func(record.Member) bool { return true })
+	return users, l.awaitParts(ctx, func(record.Member) bool { return true })
 }
 
 func (l launch) watchOwnProxy(ctx context.Context, pr actions.Progress) error {

@@ -22,7 +22,7 @@ type run struct {
 	finisher *finisher
 	wayBack  *wayBack
 
-	leavingUsers gate.Users // see countLeavingUsers
+	leavingUsers *gate.Users // see countLeavingUsers
 	unproven     unproven
 	hasInherited bool      // see inheritChange
 	downSince    time.Time // set if the site has stayed down since an unfinished change

@@ -74,18 +74,23 @@ func (l launch) testOpened(ctx context.Context, now state) gate.Result {
 func (r *run) countLeavingUsers(ctx context.Context) {
 	keepsData := r.plan.Restore == "" && !r.plan.Ends
 	if r.plan.isRollback() && keepsData && r.plan.Live.Serves() && !actions.IsOverridden(ctx) {
-		r.leavingUsers = gate.CountUsers(ctx, r.world.Proxies(r.service.Name), r.plan.From)
+		r.leavingUsers = new(gate.CountUsers(ctx, r.asUsersGetIt(r.plan.From)))
 	}
 }
 
-// tryWithUsers follows the opening of an older release. If that fails most users, and those of the
-// release that they have left did better, they get that one again.
+// tryWithUsers follows the opening of an older release.
 func (r *run) tryWithUsers(ctx context.Context, pr actions.Progress) error {
-	if r.leavingUsers == (gate.Users{}) {
+	if r.leavingUsers == nil {
 		return nil
 	}
-	users := gate.CountUsers(ctx, r.world.Proxies(r.service.Name), r.plan.To)
-	if users.Fault() == "" || !r.leavingUsers.FareBetterThan(users) {
+	older := r.asUsersGetIt(r.plan.To)
+	older.IsStarting = hasJustStarted
+	return r.returnIfWorse(ctx, pr, gate.CountUsers(ctx, older))
+}
+
+// returnIfWorse gives users the release that they have left again, if the older one fails most of them, and that did not.
+func (r *run) returnIfWorse(ctx context.Context, pr actions.Progress, users gate.Users) error {
+	if r.leavingUsers == nil || ctx.Err() != nil || users.Fault() == "" || !r.leavingUsers.FareBetterThan(users) {
 		return nil
 	}
 

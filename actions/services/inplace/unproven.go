@@ -67,7 +67,7 @@ func (r *run) watchUnproven(ctx context.Context, pr actions.Progress, now state)
 	if earlier.plan.Ways != nil {
 		_ = l.askWeb(ctx) // only to see whether it wants a login
 	}
-	fault := l.watch(ctx, pr)
+	_, fault := l.watch(ctx, pr)
 	if fault != nil && provesNothing(ctx, fault) {
 		return fault
 	}

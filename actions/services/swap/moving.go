@@ -35,6 +35,8 @@ type moving struct {
 
 	hasGoneForward atomic.Bool // so an undo is automatic, and no person has asked for it
 
+	hasCompared atomic.Bool // tryWithUsers has found the old colour failing, and has decided
+
 	engines sync.Once // populates the seen field before the first switch is undone
 	seen    deployed.Service
 

@@ -138,6 +138,9 @@ func (p Params) reportUsers(ctx context.Context, pr actions.Progress, w services
 	case result.HomeFails():
 		return describeHomeFailure(s, result.Home)
 	}
+	if hasGoneBack := live[0] == p.From && !p.Back; hasGoneBack && result.DescribeUnseen() != "" {
+		pr.Note(actions.Notes{actions.NoteVerdict: {result.DescribeUnseen()}})
+	}
 	return result.DescribeUnreached(string(live[0]))
 }
 

@@ -72,7 +72,11 @@ func Steps(env *actions.Env, w services.World, s fleet.Service, p Params, stage 
 	}
 	v := &verifying{World: w, s: s, p: p, there: m.there}
 	if !p.Headless || !p.Back {
-		add(v.step())
+		watch := v.watch
+		if p.Back {
+			watch = m.watchReturn(v)
+		}
+		add(v.step(watch))
 	}
 	for _, x := range proxies {
 		if slices.Contains(p.Silent, x.Spec().Name) {

@@ -40,8 +40,8 @@ var errUnchecked = errors.New(unchecked)
 
 // step watches the new colour under live traffic. It is grouped with the switches, so they
 // are undone if it fails.
-func (v *verifying) step() actions.Step {
-	st := services.Check(actions.Step{Target: v.s.Target(), Key: services.StepWatch, Name: fmt.Sprintf("watch %s for %s", v.p.To, human.Span(v.p.Verify)), Timeout: v.p.Verify + watchSlack + v.restartLimit()}, v.watch)
+func (v *verifying) step(watch stepFunc) actions.Step {
+	st := services.Check(actions.Step{Target: v.s.Target(), Key: services.StepWatch, Name: fmt.Sprintf("watch %s for %s", v.p.To, human.Span(v.p.Verify)), Timeout: v.p.Verify + watchSlack + v.restartLimit()}, watch)
 	if st.Together = together; len(v.p.Blind) > 0 {
 		st.Name += " (" + unchecked + ")"
 		st.Unchecked = "users' errors at " + strings.Join(v.p.Blind, " and ")
@@ -488,11 +488,13 @@ func (v *verifying) summary(ctx context.Context) string {
 }
 
 // Watch is the watch of a swap, for a release in place. The old colour's counters include its downtime, so
-// gate.errors alone is the limit.
-func Watch(ctx context.Context, pr actions.Progress, w services.World, s fleet.Service, p Params) error {
+// gate.errors alone is the limit. It also returns what users have got.
+func Watch(ctx context.Context, pr actions.Progress, w services.World, s fleet.Service, p Params) (gate.Users, error) {
 	v := &verifying{World: w, s: s, p: p, there: func() []*traffic.Proxy { return w.Proxies(s.Name) }}
-	if err := v.watch(ctx, pr); err != nil || !p.Back {
-		return err
+	err := v.watch(ctx, pr)
+	users, _ := v.countUsers()
+	if err == nil && p.Back {
+		err = v.ill
 	}
-	return v.ill
+	return users, err
 }

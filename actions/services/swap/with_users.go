@@ -33,25 +33,65 @@ func (m *moving) tryWithUsers(ctx context.Context, pr actions.Progress, back fle
 		}
 	}
 
-	users := gate.CountUsers(ctx, proxies, back)
+	isStarting := func(ctx context.Context) bool {
+		return pageReader{world: m.p.reachable(m.World), service: m.s}.isStarting(ctx, back)
+	}
+	users := gate.CountUsers(ctx, gate.Release{Proxies: proxies, Colour: back, IsStarting: isStarting})
 	if users.Fault() == "" {
 		return ""
 	}
-	left := newPageReader(ctx, m.p.reachable(m.World), m.s).release(back.Other())
-	left.HomeWorked = m.p.homeWorkedIn(back.Other())
-	if !m.p.servingTest(m.s).Test(ctx, left).Serves() {
+	m.hasCompared.Store(true)
+	if !m.hasWorkingPages(ctx, back.Other()) {
 		return ""
 	}
 
 	pr.Log("on %s, %s; trying %s with them", back, users.Fault(), back.Other())
 	err := switchAll(ctx, proxies, back.Other())
-	if err == nil && gate.CountUsers(ctx, proxies, back.Other()).FareBetterThan(users) {
-		return users.Fault()
+	if err == nil {
+		if other := gate.CountUsers(ctx, gate.Release{Proxies: proxies, Colour: back.Other()}); other.Responses > other.Errors && other.FareBetterThan(users) {
+			return users.Fault()
+		}
 	}
 	if err := errors.Join(err, switchAll(ctx, proxies, back)); err != nil {
 		pr.Log("warning: %v", err) // the step then finds where its proxy is
 	}
 	return ""
+}
+
+func (m *moving) hasWorkingPages(ctx context.Context, c fleet.Colour) bool {
+	release := newPageReader(ctx, m.p.reachable(m.World), m.s).release(c)
+	release.HomeWorked = m.p.homeWorkedIn(c)
+	return m.p.servingTest(m.s).Test(ctx, release).Serves()
+}
+
+// watchReturn is the watch of a person's rollback. On a quiet site, or if pages hang, only that shows how users
+// fare. It fails, and so is undone, if most of their requests fail, and did not in the release that they have left.
+func (m *moving) watchReturn(v *verifying) stepFunc {
+	return func(ctx context.Context, pr actions.Progress) error {
+		if err := v.watch(ctx, pr); err != nil || actions.IsOverridden(ctx) || m.hasCompared.Load() {
+			return err
+		}
+		now, before := v.countUsers()
+		if now.Fault() == "" || !before.FareBetterThan(now) || !m.hasWorkingPages(ctx, m.p.From) {
+			return nil
+		}
+		return m.stayAfterAll(pr, now.Fault())
+	}
+}
+
+// countUsers returns what they have got during the watch, and from the other colour just before.
+func (v *verifying) countUsers() (now, before gate.Users) {
+	var during, earlier asked
+	for name, m := range v.meters {
+		during = during.plus(v.requests(name))
+		earlier = earlier.plus(m.baseline)
+	}
+	return gate.Users(during.lost()), gate.Users(earlier.lost())
+}
+
+func (m *moving) stayAfterAll(pr actions.Progress, why string) error {
+	pr.Note(verdict.NoteUsersStay(m.s.Name, m.p.Was.Name()))
+	return m.refuseReturn(why)
 }
 
 // switchAll ends its work even if the run is cancelled, so that the proxies agree.
@@ -74,7 +114,7 @@ func (m *moving) switchBack(move stepFunc) stepFunc {
 			return err
 		}
 		if why := m.tryWithUsers(ctx, pr, m.p.To); why != "" {
-			return actions.NothingDone(m.refuseReturn(why))
+			return actions.NothingDone(m.stayAfterAll(pr, why))
 		}
 		return nil
 	}
