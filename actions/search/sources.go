@@ -14,6 +14,7 @@ import (
 	"ringside/backends/bmc"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 	"ringside/backends/logs"
 )
 
@@ -168,7 +169,7 @@ func (s bmcSource) Search(ctx context.Context, f *logs.Filter, found *logs.Resul
 		switch {
 		case !f.Matches(text):
 		case e.At.IsZero():
-			found.NoteGap(s.Name(), "a matching entry has no time; to see it, run: ringside power sel %s", s.controller.Host().Name)
+			found.NoteGap(s.Name(), "a matching entry has no time; to see it, run: %s", advice.Command("power sel", s.controller.Host().Name))
 		case f.Covers(at):
 			found.Add(logs.Line{At: at, Log: log, Text: text})
 		}

@@ -11,7 +11,7 @@ import (
 // singleFlags take one text, so the last one wins. An entry is a name, or COMMAND/NAME.
 var singleFlags = strings.Fields(`after around as by ca canary cluster conf config cpus daemons device devices disable-path
 	disable-wait dump-time environment error-suppression every for format from health-path hours image junit keep
-	keep-images kernel listen log max-failures memory month name nameserver older-than output override parallel pause per-rack
+	keep-images kernel level listen log max-failures memory month name nameserver older-than output override parallel pause per-rack
 	policy profile proxy purpose reason rings rule signal since ssh-config storage-policy timeout to until used verify wait wave web
 	services.exec/engine services.exec/part sandbox.up/engine sandbox.up/job sandbox.up/owner instances.assign/owner
 	overload stall step weight

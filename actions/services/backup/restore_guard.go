@@ -36,7 +36,8 @@ func RestoreGuard(w services.World) actions.Guard {
 				usesData := func(target fleet.Target) bool { return usesRestoredData(target, name, has, on) }
 				mutex, _ := p.Mutex.(lock.Lock)
 				completesIt := mutex.Service.InPlace && mutex.Moves && !has.History.Restore.Unfinished
-				if !completesIt && slices.ContainsFunc(started[engine], usesData) {
+				isTheRestore := has.History.Restore.Unfinished && has.History.Restore.Run == p.ID
+				if !completesIt && !isTheRestore && slices.ContainsFunc(started[engine], usesData) {
 					t.Include(services.CheckRestore(fleet.Service{Name: name}, has.History))
 				}
 			}
