@@ -49,7 +49,7 @@ func (t Serving) chooseCountLimit(users sitecheck.Counts, abandoned int64) time.
 	haveFailed := users.Errors > 0 || (t.AwaitsUsers && abandoned > 0)
 	areFew := t.AwaitsUsers && users.Responses < enoughUsers
 	switch {
-	case haveFailed && areFew:
+	case haveFailed && areFew, t.expectsUsers && users.Responses == 0:
 		return fewLimit
 	case haveFailed, t.countsLonger:
 		return failingLimit
@@ -68,12 +68,20 @@ const warmUp = 10 * time.Second
 // CountUsers sends no request of its own. If they fail, it counts again while the release may be warming up.
 func CountUsers(ctx context.Context, r Release) Users {
 	for began := time.Now(); ; {
-		counts, abandoned := Serving{AwaitsUsers: true}.countUsers(ctx, r)
-		users := Users(counts.Plus(sitecheck.Counts{Responses: abandoned, Errors: abandoned}))
+		users := newUsers(Serving{AwaitsUsers: true}.countUsers(ctx, r))
 		if users.Fault() == "" || time.Since(began) >= warmUp || r.IsStarting == nil || !r.IsStarting(ctx) {
 			return users
 		}
 	}
+}
+
+// AwaitUsers is CountUsers for a site that is known to have some, however few.
+func AwaitUsers(ctx context.Context, r Release) Users {
+	return newUsers(Serving{AwaitsUsers: true, expectsUsers: true}.countUsers(ctx, r))
+}
+
+func newUsers(counts sitecheck.Counts, abandoned int64) Users {
+	return Users(counts.Plus(sitecheck.Counts{Responses: abandoned, Errors: abandoned}))
 }
 
 // Fault is like that of a Result.

@@ -35,7 +35,7 @@ type moving struct {
 
 	hasGoneForward atomic.Bool // so an undo is automatic, and no person has asked for it
 
-	hasCompared atomic.Bool // tryWithUsers has found the old colour failing, and has decided
+	hasCompared atomic.Bool // tryWithUsers has seen both colours with users
 
 	engines sync.Once // populates the seen field before the first switch is undone
 	seen    deployed.Service

@@ -40,7 +40,6 @@ func (m *moving) tryWithUsers(ctx context.Context, pr actions.Progress, back fle
 	if users.Fault() == "" {
 		return ""
 	}
-	m.hasCompared.Store(true)
 	if !m.hasWorkingPages(ctx, back.Other()) {
 		return ""
 	}
@@ -48,7 +47,9 @@ func (m *moving) tryWithUsers(ctx context.Context, pr actions.Progress, back fle
 	pr.Log("on %s, %s; trying %s with them", back, users.Fault(), back.Other())
 	err := switchAll(ctx, proxies, back.Other())
 	if err == nil {
-		if other := gate.CountUsers(ctx, gate.Release{Proxies: proxies, Colour: back.Other()}); other.Responses > other.Errors && other.FareBetterThan(users) {
+		other := gate.AwaitUsers(ctx, gate.Release{Proxies: proxies, Colour: back.Other()})
+		m.hasCompared.Store(other.Responses > 0)
+		if other.Responses > 0 && other.FareBetterThan(users) {
 			return users.Fault()
 		}
 	}
