@@ -17,6 +17,8 @@ type nginx struct {
 	blocks []string // those that are open
 	scope  Pass     // what they say of a pass
 
+	snippets *config // see readSnippet
+
 	// Of the open server.
 	listens   bool
 	listeners []sitecheck.Site
@@ -52,19 +54,35 @@ func (n *nginx) parse(text string, blocks []string) []*proxyconf.Directive {
 }
 
 func (n *nginx) expandIncludes(directives []*proxyconf.Directive, blocks []string) (expanded []*proxyconf.Directive) {
-	// On a host, each include takes a request, and those in a location add no site.
-	isWanted := n.hasAllFiles || len(blocks) == 0 || slices.Contains([]string{"http", "server", "upstream", "stream"}, blocks[len(blocks)-1])
+	addsSites := len(blocks) == 0 || slices.Contains([]string{"http", "server", "upstream", "stream"}, blocks[len(blocks)-1])
+	hasPass := slices.ContainsFunc(directives, func(d *proxyconf.Directive) bool { return strings.HasSuffix(d.Name, "_pass") })
+
 	for _, d := range directives {
-		if d.Name != "include" || len(d.Args) == 0 {
+		var texts []string
+		switch {
+		case d.Name != "include" || len(d.Args) == 0:
 			d.Children = n.expandIncludes(d.Children, append(slices.Clip(blocks), d.Name))
 			expanded = append(expanded, d)
-		} else if isWanted && path.Base(d.Args[0]) != "mime.types" {
-			for _, text := range n.read(n.dir, d.Args[0]) {
-				expanded = append(expanded, n.parse(text, blocks)...)
-			}
+		case path.Base(d.Args[0]) == "mime.types":
+		case addsSites || n.hasAllFiles:
+			texts = n.read(n.dir, d.Args[0])
+		case blocks[len(blocks)-1] == "location" && !hasPass:
+			texts = n.readSnippet(d.Args[0])
+		}
+		for _, text := range texts {
+			expanded = append(expanded, n.parse(text, blocks)...)
 		}
 	}
 	return expanded
+}
+
+// readSnippet reads an include that may hold a location's pass. On a host each takes a request, so they have a
+// bound of their own, and never keep a site's file from being read.
+func (n *nginx) readSnippet(pattern string) []string {
+	if n.snippets == nil {
+		n.snippets = &config{Server: n.Server, ctx: n.ctx, known: map[string][]string{}}
+	}
+	return n.snippets.read(n.dir, pattern)
 }
 
 func (n *nginx) follow(directives []*proxyconf.Directive) {

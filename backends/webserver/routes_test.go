@@ -77,3 +77,13 @@ server { server_name b.test; location / { proxy_pass http://other:81; } }
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestAPassInALocationsSnippetIsFoundOnAHost(t *testing.T) {
+	setup, err := serverWith("nginx", filesOf(map[string]string{
+		"/etc/nginx/nginx.conf":   "http { server { server_name a.test; location / { include snippets/app; } } }",
+		"/etc/nginx/snippets/app": "proxy_pass http://127.0.0.1:8000;",
+	})).ReadSetup(t.Context())
+	if got := fmt.Sprint(setup.LocalPorts); got != "[8000]" || err != nil {
+		t.Errorf("got the ports %s and %v, want 8000", got, err)
+	}
+}

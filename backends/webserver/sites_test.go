@@ -60,6 +60,9 @@ var configurations = []struct {
 		"/d/a.toml": "{{ $x := 1 }}\n[http.routers.a]\nentryPoints = {{ list \"web\" | toJson }}\npriority = {{ $x }}000\n" +
 			"{{ if env \"DEV\" }}rule = 'Host(`dev.test`)'{{ else }}rule = 'Host(`prod.test`) || Host(`www.{{ env \"D\" }}`)'{{ end }}\n",
 		"/d/stray.html": "<p>: ["}},
+	{"traefik --entryPoints.web.address=:80 --providers.file.directory=/d", "[http://a.test http://c.test http://b.test http://label.test]", map[string]string{
+		"/d/a.toml": "{{ define \"r\" }}rule = 'Host(`c.test`)'{{ end }}[http.routers.a]\nentryPoints = [{{ quote .A }}, \"{{ .B }}\", {{ quote .C }}]\n" +
+			"{{ if .X }}rule = 'Host(`a.test`)'{{ else if .Y }}{{ template \"r\" }}{{ else }}rule = 'Host(`b.test`)'{{ end }}\n"}},
 	{"traefik", "[http://label.test]", map[string]string{"/etc/traefik/traefik.toml": "[entryPoints]\n  [entryPoints.web]\n    address = \":80\" # users\n"}},
 }
 

@@ -92,10 +92,10 @@ var serverURL = lazyregexp.New(`\w+://[^\s,}]+`)
 // addFile takes YAML or TOML, which Traefik runs as a Go template.
 func (s settings) addFile(text string) (isRead bool) {
 	own := settings{}
-	for i, expanded := range expandTemplate(text) {
+	for _, expanded := range expandTemplate(text) {
 		var tree map[string]any
 		if toml.Unmarshal([]byte(expanded), &tree) == nil || yaml.Unmarshal([]byte(expanded), &tree) == nil {
-			isRead = isRead || i == 0
+			isRead = true
 			branch := settings{}
 			branch.addTree("", tree)
 			own.unite(branch)
@@ -164,10 +164,11 @@ func (s settings) isOn(key string) bool {
 	return value != "false" && (isSet || s.namesUnder(key+".") != nil)
 }
 
-// uses reports whether a router is on an entry point. One that names none is on all but Traefik's own.
+// uses reports whether a router is on an entry point. One that names none, or an unknown one, is on all but Traefik's own.
 func (s settings) uses(router, entryPoint string) bool {
 	named := strings.Fields(strings.ToLower(strings.ReplaceAll(s[router+".entrypoints"], ",", " ")))
-	return slices.Contains(named, entryPoint) || (len(named) == 0 && entryPoint != "traefik")
+	isUnknown := strings.Contains(s[router+".entrypoints"], unknownValue)
+	return slices.Contains(named, entryPoint) || ((len(named) == 0 || isUnknown) && entryPoint != "traefik")
 }
 
 // isOnlyForHTTP is false where a TCP router would pass any bytes on, perhaps to a database.
