@@ -1,6 +1,7 @@
+# shellcheck shell=sh
 # Answers a search's requests, each of which is one line of calls to these functions. It only reads.
 # Arguments: the mark that ends each answer; the texts to look for, one on each line; "-i" or "".
-mark=$1 needles=$2 fold=$3 deadline= stops_at_nul=
+mark=$1 needles=$2 fold=$3 deadline='' stops_at_nul=''
 export LC_ALL=C
 exec 3<&0 5>&1 2>/dev/null
 
@@ -31,6 +32,7 @@ list() (
 		for dir in ${pattern%/*}/; do
 			[ ! -d "$dir" ] || { [ -r "$dir" ] && [ -x "$dir" ]; } || printf 'denied %s\n' "$dir"
 		done
+		# shellcheck disable=SC2231 # its wildcards are wanted, and IFS is empty
 		for file in $pattern $pattern.[0-9]* $pattern-[0-9]* $pattern.gz; do
 			[ -f "$file" ] || continue
 			case $file in *'
@@ -52,6 +54,7 @@ probe() { dd if="$1" bs=4096 skip="$2" count="$3"; }
 probe_packed() { "$2" -dc <"$1" | head -c $(($3 * 4096)); }
 
 find_needles() {
+	# shellcheck disable=SC2086 # each is some options, or none
 	guarded grep -aF $fold $context -e "$needles"
 	[ $? -le 1 ] || failed "grep has failed, or has taken too long"
 }
