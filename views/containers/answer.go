@@ -44,7 +44,7 @@ func (it *item) answer(t *kit.Theme, snap *screen.Snapshot) screen.Answer {
 
 	a.AddVitals(t, it.listVitals(snap.Now)...)
 	if it.shownName != "" {
-		a.AddFact("Real name", it.c.Name)
+		a.AddFact(screen.RealName, it.c.Name)
 	}
 	a.AddFact("Serves", human.Few(sharing.SitesOf(it.c), 4))
 	a.AddFact("Needed by", it.src.nameDependents(snap.Fleet, it.c))

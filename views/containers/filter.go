@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"ringside/actions/reading/deployed"
 	"ringside/backends/base/selector"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -64,6 +65,17 @@ var fields = []selector.Field[*docker.Container]{
 func searchText(c *docker.Container) string {
 	parts := []string{c.Name, c.Image + ":" + c.Tag, c.Project + "/" + c.Service, c.Engine, c.Site, string(c.State), string(c.Health)}
 	return strings.ToLower(strings.Join(parts, "\x00"))
+}
+
+// spellOtherNames returns what plans and commands print for the row "shop web (blue, live)": its colour alone, or
+// with its release.
+func spellOtherNames(c *docker.Container, shownName string) string {
+	stem, isInBrackets := strings.CutSuffix(shownName, ")")
+	if !isInBrackets {
+		return ""
+	}
+	stem, _, _ = strings.Cut(stem, ",")
+	return strings.ToLower("\x00" + stem + ")\x00" + stem + ", " + deployed.ReleaseOf(c).Name() + ")")
 }
 
 // spellImage returns "registry/team/web", "team/web" and "web", each with and without the tag.

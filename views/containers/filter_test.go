@@ -50,3 +50,13 @@ func TestFilterMeansTheSameInCommands(t *testing.T) {
 		t.Errorf("only %d exclusions had an effect, want at least 50", narrowed)
 	}
 }
+
+func TestARowIsFoundByTheNamesThatPlansAndCommandsPrint(t *testing.T) {
+	c := &docker.Container{Name: "shop-worker-green-1mbgkcq0v67g4", Image: "shop", Tag: "3.0"}
+	text := newItem(c, &source{}, state{shownName: "shop worker (green, live)"}).text
+	for _, name := range []string{"shop worker (green)", "shop worker (green, 3.0)"} {
+		if !strings.Contains(text, name) {
+			t.Errorf("%q is not among what the filter searches: %q", name, text)
+		}
+	}
+}

@@ -88,7 +88,7 @@ func findStoppedParts(services []deployed.Service, name string) []*docker.Contai
 }
 
 func newItem(c *docker.Container, src *source, st state) *item {
-	it := &item{c: c, src: src, text: searchText(c), state: st}
+	it := &item{c: c, src: src, text: searchText(c) + spellOtherNames(c, st.shownName), state: st}
 	it.name = strings.ToLower(it.title())
 	return it
 }

@@ -62,11 +62,12 @@ func (r *repositoryTags) add(t odd) {
 	}
 }
 
-// pickTags returns n of its tags: those that differ, then those that run, then the newest.
+// pickTags returns n of its tags: those that differ, the newest, those that run, and then the next newest.
 func (r *repositoryTags) pickTags(n int) []odd {
 	picked := map[*tag]bool{}
 	for _, matters := range []func(odd) bool{
 		func(t odd) bool { return behind(t.in.State) },
+		func(t odd) bool { return t.tag == r.tags[0].tag },
 		func(t odd) bool { return len(t.Running) > 0 },
 		func(odd) bool { return true },
 	} {

@@ -37,6 +37,9 @@ type Point struct {
 // A Fact is a labelled line.
 type Fact struct{ Label, Text string }
 
+// RealName labels the one fact in which a generated name stays as it is.
+const RealName = "Real name"
+
 // A Change is a run, or something that happened without one.
 type Change struct {
 	At   time.Time

@@ -111,7 +111,11 @@ func (a Answer) Lines(look Look, now time.Time, w, rows int) []string {
 
 	page.startParagraph(len(a.Facts) + len(a.Lately))
 	for _, f := range a.Facts {
-		page.hang(rankFact, t.Dim.Paint(kit.Fit(f.Label, labelWidth, false, "")), a.Fleet.NameParts(sanitize.Line(f.Text)), "")
+		text := sanitize.Line(f.Text)
+		if f.Label != RealName {
+			text = a.Fleet.NameParts(text)
+		}
+		page.hang(rankFact, t.Dim.Paint(kit.Fit(f.Label, labelWidth, false, "")), text, "")
 	}
 	label := "Lately"
 	for _, c := range a.Lately {
