@@ -114,6 +114,10 @@ func (n *nginx) openBlock(d *proxyconf.Directive) {
 		if !strings.HasPrefix(n.scope.Path, "/") {
 			n.scope.Path = ""
 		}
+		rewrites := slices.ContainsFunc(d.Children, func(child *proxyconf.Directive) bool { return child.Name == "rewrite" })
+		if isPattern := strings.HasPrefix(match, "~"); isPattern || (rewrites && n.scope.Path != "") { // its paths are unknown
+			n.scope.Path = "/"
+		}
 	}
 }
 

@@ -17,7 +17,7 @@ type Pass struct {
 	Member
 
 	Sites     []string // by name
-	Path      string   // what the server is asked for; "" for a pattern, or a single address such as a webhook's
+	Path      string   // what the server is asked for; "" if that is unknown, or a single address such as a webhook's
 	IsPartial bool     // the directive applies to less than a whole site
 }
 

@@ -13,6 +13,8 @@ func TestPagesAreAskedAsTheProxyWould(t *testing.T) {
 		"server {\n location /api/\n {\n proxy_pass http://web/v1/; } }":                                  "[{ 80 /v1/}]",
 		"upstream pool { server web:82 weight=2; } server { location / { proxy_pass http://pool; } }":     "[{ 82 /}]",
 		"location = /hook { proxy_pass http://web; } location / { proxy_pass http://other; }":             "[]",
+		"location /a { rewrite ^/a(.*) /$1 break; proxy_pass http://web; }":                               "[{ 80 /}]",
+		"location ~ ^/a/ { proxy_pass http://web; }":                                                      "[{ 80 /}]",
 		"stream { server { proxy_pass web:3306; } }":                                                      "[]",
 		"location / { fastcgi_pass web:9000; proxy_pass https://web; }":                                   "[]",
 		"a.test {\n handle_path /api/* {\n reverse_proxy web:81\n }\n reverse_proxy /b/* web\n}":          "[{a.test 81 /} {a.test 80 /b/}]",
