@@ -21,6 +21,7 @@ services:
       PAGE: |
         #!/bin/sh
         case $$0 in *order) page=order ;; *) page=home ;; esac
+        [ ! -e /data/$$page-hangs-$$RELEASE ] || sleep 20
         if [ -e /data/$$page-$$RELEASE ]; then printf 'HTTP/1.0 500 Error\r\n\r\n'; else echo; echo "release $$RELEASE"; fi
     command: sh -c 'mkdir -p /www/cgi-bin; cd /www; echo up >up; echo "$$PAGE" | tee cgi-bin/order >cgi-bin/index.cgi; chmod +x cgi-bin/*; exec httpd -f -p 8000'
   worker:
@@ -220,6 +221,11 @@ func TestRealSiteReturnsToTheReleaseThatItsUsersCanUse(t *testing.T) {
 until `+order+` | grep -qx 'release 3'; do kill -0 $pid || { cat ../log; exit 1; }; sleep 0.2; done; sleep 3
 `+touch("order-2 worker-3")+"wait $pid || cat ../log", "NOT ROLLED BACK")
 			b.expect(order, "release 3")
+
+			const impatient = "(while :; do curl -ks https://shop.example/; for _ in 1 2 3; do " + order + " -m 2 & done; sleep 0.5; done) >/dev/null 2>&1 & trap \"kill $!\" EXIT; "
+			b.shell("echo RELEASE=4 >.env; " + deploy + " --override test")
+			b.expect(touch("order-hangs-3")+impatient+"! ringside runs rollback "+newestRunID+" --yes --reason test", "NOT ROLLED BACK")
+			b.expect(order, "release 4")
 		})
 	}
 }

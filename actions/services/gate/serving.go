@@ -39,8 +39,9 @@ type Serving struct {
 	// AwaitsUsers is for a release that users have just been given. On a quiet site, a moment has no request.
 	AwaitsUsers bool
 
-	expectsUsers bool // see AwaitUsers
-	countsLonger bool // the counts decide, so a moment without errors is not enough
+	countsAtLeast time.Duration // see ObserveUsers
+	expectsUsers  bool          // see AwaitUsers
+	countsLonger  bool          // the counts decide, so a moment without errors is not enough
 }
 
 // Release is how that test reaches one release.

@@ -17,6 +17,8 @@ const (
 	quietLimit   = 2 * time.Second  // if none has failed; see AwaitsUsers
 	failingLimit = 3 * time.Second  // if some have
 	fewLimit     = 10 * time.Second // if they are too few to tell how many
+	rareLimit    = 30 * time.Second // if all have failed, but are too few for a verdict
+	observeLimit = 15 * time.Second // see ObserveUsers
 	enoughUsers  = 5
 )
 
@@ -46,17 +48,25 @@ func (t Serving) countUsers(ctx context.Context, r Release) (users sitecheck.Cou
 }
 
 func (t Serving) chooseCountLimit(users sitecheck.Counts, abandoned int64) time.Duration {
-	haveFailed := users.Errors > 0 || (t.AwaitsUsers && abandoned > 0)
-	areFew := t.AwaitsUsers && users.Responses < enoughUsers
-	switch {
-	case haveFailed && areFew, t.expectsUsers && users.Responses == 0:
-		return fewLimit
-	case haveFailed, t.countsLonger:
-		return failingLimit
-	case areFew:
-		return quietLimit
+	if t.AwaitsUsers {
+		users = sitecheck.Counts(newUsers(users, abandoned))
 	}
-	return 0
+	areFew := t.AwaitsUsers && users.Responses < enoughUsers
+	haveAllFailed := users.Errors > 0 && users.Errors == users.Responses
+
+	switch {
+	case MostFail(users):
+		return failingLimit
+	case areFew && haveAllFailed:
+		return rareLimit
+	case areFew && users.Errors > 0, t.expectsUsers && users.Responses == 0:
+		return max(fewLimit, t.countsAtLeast)
+	case users.Errors > 0, t.countsLonger:
+		return max(failingLimit, t.countsAtLeast)
+	case areFew:
+		return max(quietLimit, t.countsAtLeast)
+	}
+	return t.countsAtLeast
 }
 
 // Users is what a release's users have got. A request that its user has given up counts as an error.
@@ -66,9 +76,14 @@ type Users sitecheck.Counts
 const warmUp = 10 * time.Second
 
 // CountUsers sends no request of its own. If they fail, it counts again while the release may be warming up.
-func CountUsers(ctx context.Context, r Release) Users {
+func CountUsers(ctx context.Context, r Release) Users { return ObserveUsers(ctx, r, 0) }
+
+// ObserveUsers is CountUsers for a way back that has no watch. It takes a part of a watch's time, since a page
+// that hangs shows only once its users give up, and a quiet site has few.
+func ObserveUsers(ctx context.Context, r Release, watch time.Duration) Users {
+	test := Serving{AwaitsUsers: true, countsAtLeast: min(watch, observeLimit)}
 	for began := time.Now(); ; {
-		users := newUsers(Serving{AwaitsUsers: true}.countUsers(ctx, r))
+		users := newUsers(test.countUsers(ctx, r))
 		if users.Fault() == "" || time.Since(began) >= warmUp || r.IsStarting == nil || !r.IsStarting(ctx) {
 			return users
 		}

@@ -12,6 +12,7 @@ import (
 	"ringside/actions/reading/record"
 	"ringside/actions/running/verdict"
 	"ringside/actions/services"
+	"ringside/actions/services/gate"
 	"ringside/backends/base/human"
 	"ringside/backends/base/network"
 	"ringside/backends/docker"
@@ -40,8 +41,9 @@ type wayBack struct {
 
 	// What an attempt has found or done before it lost its connection.
 	hadUsers, hasRestored bool
-	newServes             bool // see mayStay
-	lacksRoom             bool // so the data has stayed as it is
+	newServes             bool       // see mayStay
+	newUsers              gate.Users // what they have got from the new release
+	lacksRoom             bool       // so the data has stayed as it is
 }
 
 // hasReturned is also true if the run never closed the site, or another has ended what it left unfinished.
@@ -136,6 +138,9 @@ func (b *wayBack) goBack(ctx context.Context, pr actions.Progress) error {
 	}
 	if b.unreached != "" && b.newServes { // the same requests have reached the new release
 		b.fault = "GET " + b.service.Gate.Path + " gets no answer"
+	}
+	if err == nil && b.fault == "" && b.newServes && b.hadUsers {
+		b.fault = b.observeOldRelease(ctx)
 	}
 	if oldFails := err != nil || b.fault != ""; oldFails && b.newServes {
 		if b.bringUp(ctx, pr, launch{launcher: b.launcher, release: b.plan.Will.Run, colour: b.plan.To}) == nil {

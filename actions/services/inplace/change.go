@@ -292,6 +292,7 @@ func (r *run) watchNew(ctx context.Context, pr actions.Progress) error {
 	}
 
 	users, err := r.launchOfNew().watch(ctx, pr)
+	r.wayBack.newUsers = users
 	if returned := r.returnIfWorse(ctx, pr, users); returned != nil {
 		return returned
 	}

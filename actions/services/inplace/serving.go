@@ -217,7 +217,19 @@ func (b *wayBack) mayStay(ctx context.Context, now state) bool {
 	release.HomeWorked = b.plan.homeWorkedIn(now, b.plan.Will.Run) || b.plan.homeWorkedIn(now, b.plan.Was.Run) // both take the same test
 	release.Proxies = b.world.Proxies(b.service.Name)
 	found := b.plan.servingTest(b.service).Test(ctx, release)
+	if found.Serves() && b.hadUsers && !b.hasFailed { // otherwise the watch has counted them
+		b.newUsers = gate.CountUsers(ctx, release)
+	}
 	return found.Serves() && (b.hadUsers || b.service.Gate.Accepts(found.Gate))
+}
+
+// observeOldRelease says how it fails the users who are back on it, if the new one has not.
+func (b *wayBack) observeOldRelease(ctx context.Context) string {
+	users := gate.ObserveUsers(ctx, b.asUsersGetIt(b.plan.From), b.service.Verify)
+	if !b.newUsers.FareBetterThan(users) {
+		return ""
+	}
+	return users.Fault()
 }
 
 func (now state) haveJobsSucceeded() bool {

@@ -141,7 +141,7 @@ func (m *moving) switchStep(x *traffic.Proxy) actions.Step {
 	}
 	return actions.Step{
 		Target: x.Target(m.s.Environment), Key: services.StepSwitch, Name: fmt.Sprintf("switch %s to %s", name, m.p.To), Together: together,
-		Timeout: 3*x.Allow(switchLimit) + m.testLimit(), // see tryWithUsers
+		Timeout: 5*x.Allow(switchLimit) + m.testLimit(), // see tryWithUsers
 		Done:    at(m.p.To, free), Do: do,
 		Undone: at(m.p.From, true),
 		Undo: func(ctx context.Context, pr actions.Progress) error {

@@ -466,7 +466,7 @@ func (v *verifying) summary(ctx context.Context) string {
 	}
 	span, seen := human.Span(v.p.Verify), human.Count(sum.Requests, "request")+", "+human.Count(sum.Errors, "error")
 	switch {
-	case v.p.Back && sum.exceeds(v.allowed(), true):
+	case v.p.Back && (sum.exceeds(v.allowed(), true) || gate.MostFail(sum.asCounts())):
 		v.ill = fmt.Errorf("users are back on %s, but it is unhealthy too: %.0f %% errors (%d of %d requests)", v.p.To, sum.percent(), sum.Errors, sum.Requests)
 		return v.ill.Error()
 	case v.p.Headless:

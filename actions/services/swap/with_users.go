@@ -33,14 +33,18 @@ func (m *moving) tryWithUsers(ctx context.Context, pr actions.Progress, back fle
 		}
 	}
 
-	isStarting := func(ctx context.Context) bool {
-		return pageReader{world: m.p.reachable(m.World), service: m.s}.isStarting(ctx, back)
-	}
-	users := gate.CountUsers(ctx, gate.Release{Proxies: proxies, Colour: back, IsStarting: isStarting})
-	if users.Fault() == "" {
+	if !m.hasWorkingPages(ctx, back.Other()) { // so there is nothing to choose
 		return ""
 	}
-	if !m.hasWorkingPages(ctx, back.Other()) {
+	old := pageReader{world: m.p.reachable(m.World), service: m.s}.release(back)
+	old.Proxies = proxies
+	watch := m.p.Verify
+	if back == m.p.To { // a person's rollback has a watch of its own
+		watch = 0
+	}
+	pr.Detail("users are back on %s; counting their responses", back)
+	users := gate.ObserveUsers(ctx, old, watch)
+	if users.Fault() == "" {
 		return ""
 	}
 
