@@ -52,10 +52,10 @@ func TestReleases(t *testing.T) {
 		{"services list", cli.ExitDone, ""},
 		{"services show nope", cli.ExitUsage, `unknown service "nope"; the fleet has web`},
 		{"deploy web", cli.ExitUsage, "deploy needs --image"},
-		{"deploy", cli.ExitUsage, "which service?"},
+		{"deploy", cli.ExitUsage, "deploy needs --image"},
 		{"deploy web team/web:2@x", cli.ExitUsage, "a digest must be sha256:"},
 		{"deploy web team/other:2", cli.ExitUsage, "service web is deployed from team/web, not from team/other"},
-		{"swap", cli.ExitUsage, "which service? See ringside services list"},
+		{"swap --yes --reason x", cli.ExitBlocked, "nothing to swap to"}, // the only service needs no name
 		{"swap web --yes --reason x", cli.ExitBlocked, "nothing to swap to; nothing was changed: users are on blue, and green is empty"},
 		{"rollback web --yes --reason x", cli.ExitBlocked, "nothing to roll back to; nothing was changed: users are on blue, and green is empty"},
 		{"deploy web 2", cli.ExitUsage, "needs confirmation (production)"},
