@@ -37,7 +37,7 @@ func TestRealApplicationUpgradesItsDatabase(t *testing.T) {
 	b.expectOnServer("rm "+serverDisk+"/ballast; "+dbStart, started)
 
 	run := b.killUpgrade()
-	b.expect("! "+replaceDB, "runs resume "+run)
+	b.expect("! "+replaceDB, "resume that run, or roll it back: ringside runs rollback "+run)
 	b.expect("ringside runs resume "+run+" --yes --reason test", "The old files stay in shop_rows")
 	const versionAndRows = `docker exec -e PGPASSWORD=a shop-db-1 psql -At -U app shop -c "SELECT substr(version(), 12, 2), count(*) FROM t"`
 	b.expectOnServer("pg 'INSERT INTO t VALUES (2)'; "+versionAndRows, "18|2")
