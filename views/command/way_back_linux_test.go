@@ -229,3 +229,20 @@ until `+order+` | grep -qx 'release 3'; do kill -0 $pid || { cat ../log; exit 1;
 		})
 	}
 }
+
+func TestRealQuietSiteDoesNotReturnToAReleaseThatFailedItsUsers(t *testing.T) {
+	needsAllTests(t)
+	const deploy = "ringside deploy shop --swap --start-missing --yes --reason test"
+	const site = "curl -ks -m 5 https://shop.example/"
+	const rareVisitors = "(while :; do " + site + "cgi-bin/order; sleep 2; done) >/dev/null 2>&1 & trap \"kill $!\" EXIT; "
+
+	b := startShape(t, "ghost")
+	b.shell("rm -r ./*; echo RELEASE=1 >.env; " + wayBackCompose)
+	b.initShape("--strategy in-place")
+	b.shell(`sed -i 's|path: /[a-z]*|path: /up|' ringside.yaml; grep -q 'path: /up' ringside.yaml || echo '    gate: {path: /up}' >>ringside.yaml
+` + deploy + `; echo RELEASE=2 >.env; sed -i 's/verify: .*/verify: 30s/' ringside.yaml
+ssh ops@server 'docker run --rm -v shop_data:/data -w /data busybox touch order-1 order-2'`)
+
+	b.expect(rareVisitors+"! "+deploy, "but the site does not work")
+	b.expect(site, "release 1")
+}

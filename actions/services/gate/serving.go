@@ -232,7 +232,11 @@ func (t Serving) Compare(ctx context.Context, old, live Release) (whyStay string
 func (t Serving) waitsFor(ctx context.Context, r Release, found Result, began time.Time) bool {
 	limit := t.Gate.Within
 	if works(found.Gate) && found.Home <= http.StatusInternalServerError && !found.homeHangs {
-		limit = min(limit, homeWarmUp)
+		if found.HomeFails() {
+			limit = min(limit, homeWarmUp)
+		} else {
+			limit = min(limit, warmUp)
+		}
 	}
 	if time.Since(began) >= limit || r.IsStarting == nil || !r.IsStarting(ctx) {
 		return false

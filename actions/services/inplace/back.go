@@ -32,6 +32,7 @@ type wayBack struct {
 	finisher *finisher
 
 	earlierDowntime time.Duration // from an unfinished change, after which the site was opened again
+	reopenedAt      time.Time     // when the old release was last opened to users
 
 	hasFailed   bool   // a step has failed, and not because the run was stopped
 	hasGoneBack bool   // or has tried to
@@ -180,6 +181,7 @@ func (b *wayBack) reopenAndTest(ctx context.Context, pr actions.Progress, now st
 	if err := b.reopenOldRelease(ctx, pr, now.layoutOf(b.plan.Was.Run)); err != nil || b.plan.Was.Run == "" {
 		return err
 	}
+	b.reopenedAt = time.Now()
 	found := launch{launcher: b.launcher, release: b.plan.Was.Run, colour: b.plan.From}.testOpened(ctx, now)
 	b.fault = found.Fault()
 	b.unreached = found.DescribeUnreached(b.plan.oldName())

@@ -3,7 +3,6 @@ package inplace
 import (
 	"context"
 	"fmt"
-	"time"
 
 	"ringside/actions"
 	"ringside/actions/reading/record"
@@ -66,7 +65,7 @@ func (b *wayBack) describeReturn(change record.Change, hasStarted, restored bool
 		return "There is no previous release, so the site is down. The stopped containers have their logs."
 	}
 
-	text := fmt.Sprintf("Users are on %s, after %s of downtime.", b.plan.oldName(), human.Span(b.earlierDowntime+time.Since(change.Since)))
+	text := fmt.Sprintf("Users are on %s, after %s of downtime.", b.plan.oldName(), human.Span(b.earlierDowntime+b.reopenedAt.Sub(change.Since)))
 	if b.fault != "" {
 		text = fmt.Sprintf("Users are on %s, but the site does not work: %s.", b.plan.oldName(), b.fault)
 	}

@@ -209,7 +209,8 @@ func (p params) hasLateApplication(s fleet.Service) bool {
 func (b *wayBack) mayStay(ctx context.Context, now state) bool {
 	isForcedBack := !b.hasFailed && actions.IsOverridden(ctx)
 	isReady := b.hasFailed && !b.plan.isRollback() && now.Change.Phase == record.Started && now.haveJobsSucceeded() && b.service.Gate.Command == nil
-	if isForcedBack || b.plan.Was.Run == "" || (!b.hadUsers && !isReady) {
+	hasFailedUsers := b.newUsers.Fault() != "" // in its watch; on a quiet site, the test below sees no request
+	if isForcedBack || hasFailedUsers || b.plan.Was.Run == "" || (!b.hadUsers && !isReady) {
 		return false
 	}
 
