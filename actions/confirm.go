@@ -28,7 +28,8 @@ type Confirm struct {
 	Why  string      `json:"Why"`  // "production", "14 targets", "2 warnings"
 }
 
-// ManyTargets is the number of targets above which the user must type the count to confirm.
+// ManyTargets is the number of targets above which the user must type the count to confirm,
+// unless the plan is harmless.
 const ManyTargets = 10
 
 // confirmation chooses how a plan must be confirmed, based on what it affects. An unnamed
@@ -48,13 +49,13 @@ func confirmation(p *Plan) Confirm {
 			all = t.Environment
 		}
 	}
-	needsOnlyAKey := p.Harmless && warns == 0 && len(p.Targets) <= ManyTargets
+	needsOnlyAKey := p.Harmless && warns == 0
 	switch {
 	case production && needsOnlyAKey:
 		return Confirm{Enter, "", "production"}
 	case production:
 		return Confirm{TypeOut, word, "production"}
-	case len(p.Targets) > ManyTargets:
+	case len(p.Targets) > ManyTargets && !needsOnlyAKey:
 		return Confirm{TypeOut, word, fmt.Sprintf("%d targets", len(p.Targets))}
 	case warns > 0:
 		return Confirm{TypeOut, word, human.Count(warns, "warning")}

@@ -60,7 +60,7 @@ type Plan struct {
 	Pace    string // how they do, in a few words that take the place of Parallel
 
 	// Harmless means that the plan affects nothing in use and cleans up after itself. Unless
-	// a guard warns, a single key confirms it, even in production.
+	// a guard warns, a single key confirms it, even in production and for many targets.
 	Harmless bool
 
 	// SpansEnvironments means that the plan is meant to: it reaches production only after the others
