@@ -72,7 +72,7 @@ var meanings = []struct {
 var onlyLook = []ID{Quit, Interrupt, Suspend, Back, Help, Palette, Refresh, Redraw, Zoom, Acts, Up, Down, PageUp, PageDown, First, Last, Left, Right,
 	Open, Mark, MarkTo, MarkAll, Sort, Reverse, Group, Fold, Copy, ShowTrace, ShowMap, Preview, WhatIf, SafeSet, Locate, PickCluster,
 	Reveal, Follow, Wrap, Times, Streams, Search, Previous, Earlier, Since, Save, ShowHistory,
-	SearchLogs, ShowPatterns, ShowGaps, OnlySource, EarlierBar, LaterBar, Level,
+	SearchLogs, ShowPatterns, ShowGaps, OnlySource, LaterBar, Level,
 	SideLog, ShowReleases, ShowEnded, HalfDown, HalfUp, RawLog, ProjectActs, CheckImages}
 
 // meaning returns a binding's effect, and the key that it must have.

@@ -21,7 +21,6 @@ const (
 	Sandboxes   Scope = "sandboxes"
 	Detail      Scope = "container detail"
 	Logs        Scope = "logs"
-	Found       Scope = "search of logs"
 	Images      Scope = "images"
 	Trace       Scope = "image trace"
 	Volumes     Scope = "volumes"
@@ -81,7 +80,6 @@ var ScopeSets = [][]Scope{
 	{Sandboxes, List, Movement, Pages},
 	{Detail, Movement},
 	{Logs, Movement},
-	{Found, Movement},
 	{Images, List, Movement, Pages},
 	{Trace, Movement},
 	{Volumes, List, Movement, Pages},
@@ -265,7 +263,6 @@ const (
 	ShowPatterns ID = "search.patterns"
 	ShowGaps     ID = "search.gaps"
 	OnlySource   ID = "search.source"
-	EarlierBar   ID = "search.earlier"
 	LaterBar     ID = "search.later"
 	Level        ID = "search.level"
 	Release      ID = "hold.release"
@@ -545,8 +542,8 @@ var Table = []Binding{
 	{ActRestart, Detail, []string{"T"}, "restart", "restart the container", 35},
 	{ActPause, Detail, []string{"Z"}, "pause", "pause or resume the container", 0},
 
-	{Cause, Logs, []string{"J"}, "cause", "fix or show the suspected cause", 4},
-	{Acts, Logs, []string{"a"}, "actions", "show actions for the log's subject", 5},
+	{Cause, Logs, []string{"J"}, "cause", "fix or show the suspected cause", 0},
+	{Acts, Logs, []string{"a"}, "actions", "show actions for the log's subject", 0},
 	{ActStart, Logs, []string{"U"}, "start", "start the log's subject", 0},
 	{ActStop, Logs, []string{"X"}, "stop", "stop the log's subject", 0},
 	{ActRestart, Logs, []string{"T"}, "restart", "restart the log's subject", 0},
@@ -556,34 +553,25 @@ var Table = []Binding{
 	{ShowTrace, Logs, []string{"i"}, "", "trace the container's image", 0},
 	{HalfDown, Logs, []string{"ctrl+d"}, "", "move down half a page", 0},
 	{HalfUp, Logs, []string{"ctrl+u"}, "", "move up half a page", 0},
-	{Follow, Logs, []string{"f"}, "follow", "follow new lines, or stop following", 10},
-	{Search, Logs, []string{"/"}, "search", "search and highlight matches", 20},
+	{Follow, Logs, []string{"f"}, "follow", "follow new lines, or stop following", 0},
+	{Search, Logs, []string{"/"}, "search", "search the log, or change the search", 0},
 	{Next, Logs, []string{"n"}, "", "go to the next match", 0},
 	{Previous, Logs, []string{"N"}, "", "go to the previous match", 0},
-	{Filter, Logs, []string{"&"}, "only", "show only matching lines", 30},
-	{Wrap, Logs, []string{"w"}, "wrap", "wrap long lines", 40},
-	{Times, Logs, []string{"t"}, "times", "cycle timestamps: none, time, full, age", 50},
+	{Filter, Logs, []string{"&"}, "only", "show only matching lines", 0},
+	{Wrap, Logs, []string{"w"}, "wrap", "wrap long lines", 0},
+	{Times, Logs, []string{"t"}, "times", "cycle timestamps: none, time, full, age", 0},
 	{RawLog, Logs, []string{"v"}, "", "show JSON log lines raw, or as text", 0},
 	{Streams, Logs, []string{"m"}, "streams", "show stdout, stderr or both", 0},
-	{Earlier, Logs, []string{"["}, "earlier", "load older lines", 0},
-	{Since, Logs, []string{"@"}, "since", "jump to a time: 10m, 2h, 14:05 or a date", 60},
-	{Save, Logs, []string{">"}, "save", "save the loaded lines to a file", 0},
-	{Copy, Logs, []string{"c"}, "copy", "copy the match, or the visible lines", 0},
-
-	{Open, Found, []string{"enter"}, "context", "show its neighbours, or its lines", 10},
-	{ShowPatterns, Found, []string{"p"}, "patterns", "group the lines into patterns", 20},
-	{OnlySource, Found, []string{"o"}, "source", "show only this line's source, or all", 30},
-	{EarlierBar, Found, []string{"["}, "bar", "show only the lines of an earlier bar", 40},
-	{LaterBar, Found, []string{"]"}, "", "show only the lines of a later bar", 0},
-	{Follow, Found, []string{"f"}, "follow", "add new lines, or stop following", 50},
-	{Search, Found, []string{"/"}, "change", "change the text; tab changes the targets", 15},
-	{Since, Found, []string{"@"}, "since", "go back to a time: 10m, 2d, 03:12", 60},
-	{Level, Found, []string{"L"}, "level", "search only errors, warnings too, or all", 70},
-	{ShowGaps, Found, []string{"m"}, "", "show what was not searched, and why", 0},
-	{Wrap, Found, []string{"w"}, "wrap", "wrap long lines", 80},
-	{RawLog, Found, []string{"v"}, "", "show JSON log lines raw, or as text", 0},
-	{Copy, Found, []string{"c"}, "", "copy the line", 0},
-	{Save, Found, []string{">"}, "save", "save the listed lines to a file", 90},
+	{Earlier, Logs, []string{"["}, "earlier", "load older lines, or show an earlier bar", 0},
+	{Since, Logs, []string{"@"}, "since", "jump to a time: 10m, 2h, 14:05 or a date", 0},
+	{Save, Logs, []string{">"}, "save", "save the listed lines to a file", 0},
+	{Copy, Logs, []string{"c"}, "copy", "copy this line, or the visible lines", 0},
+	{Open, Logs, []string{"enter"}, "context", "show its neighbours, or its lines", 0},
+	{ShowPatterns, Logs, []string{"p"}, "patterns", "group the lines into patterns", 0},
+	{OnlySource, Logs, []string{"o"}, "source", "show only this line's source, or all", 0},
+	{LaterBar, Logs, []string{"]"}, "", "show only a later bar of a search", 0},
+	{Level, Logs, []string{"L"}, "level", "search only errors, warnings too, or all", 0},
+	{ShowGaps, Logs, []string{"O"}, "", "show what was not searched, and why", 0},
 
 	{ActSync, Registries, []string{"y"}, "sync", "copy the missing tags, or just this tag", 35},
 	{CancelRun, Registries, []string{"x"}, "cancel", "cancel the run", 45},

@@ -15,6 +15,7 @@ import (
 	"ringside/backends/fleet"
 	"ringside/backends/logs"
 	"ringside/backends/ssh"
+	"ringside/backends/ssh/survey"
 	"ringside/backends/swift"
 )
 
@@ -97,6 +98,7 @@ func (r Request) Check() error {
 type Searcher struct {
 	Fleet    *fleet.Fleet
 	SSH      *ssh.Pool
+	Survey   *survey.Source // reads the journals that are followed
 	Docker   *docker.Set
 	BMCs     *bmc.Set
 	Swift    *swift.Set

@@ -12,6 +12,7 @@ import (
 // Engine reads the logs of its containers. *docker.Engine implements it.
 type Engine interface {
 	Logs(ctx context.Context, id string, o docker.LogOptions, line func(docker.LogLine)) error
+	Get(ctx context.Context, name string) (*docker.Container, error)
 	RotatesLog(ctx context.Context, id string) bool
 	KnownClockAhead() (ahead time.Duration, isRead bool)
 	Now(ctx context.Context) (time.Time, error)
@@ -43,10 +44,10 @@ func (c Container) Search(ctx context.Context, f *Filter, found *Results) error 
 		return nil
 	}
 
-	log := &Log{Name: c.Title, Kind: KindContainer, Of: c.Container.Target(), Source: c}
+	log := c.newLog()
 	matches := sieve{query: f.Query, emit: func(l Line) { found.Add(withoutOwnTime(l)) }}
 	first, isCut, err := c.readSince(ctx, since.Add(-f.contextSlack()), until.Add(f.contextSlack()), func(l docker.LogLine) {
-		matches.add(Line{At: l.At.Add(-ahead), Log: log, Text: l.Text, Cut: l.Cut}, f.Matches(l.Text))
+		matches.add(newContainerLine(log, l, ahead), f.Matches(l.Text))
 	})
 	if err != nil {
 		return err
@@ -62,6 +63,22 @@ func (c Container) Search(ctx context.Context, f *Filter, found *Results) error 
 		found.NoteGap(c.Title, "its engine rotates it, and has no line from before %s", describeStart(first.Add(-ahead)))
 	}
 	return nil
+}
+
+func (c Container) newLog() *Log {
+	return &Log{Name: c.Title, Kind: KindContainer, Of: c.Container.Target(), Source: c}
+}
+
+func newContainerLine(log *Log, l docker.LogLine, ahead time.Duration) Line {
+	return Line{At: l.At.Add(-ahead), Log: log, Text: l.Text, Cut: l.Cut, IsStderr: l.Stream == docker.Stderr}
+}
+
+// KnownClockError returns how far an engine's clock was ahead when it was last read, or 0 if that is too little to correct.
+func KnownClockError(e Engine) time.Duration {
+	if ahead, _ := e.KnownClockAhead(); ahead.Abs() >= clockSlack {
+		return ahead
+	}
+	return 0
 }
 
 // withoutOwnTime keeps a time that a program has printed out of a line's body, since the engine's is shown.

@@ -60,7 +60,7 @@ func (s *hostSearch) searchJournal(start journalStart) (isComplete bool) {
 	}
 
 	if s.Units == nil || s.Whole {
-		s.searchEntries(&Log{Name: name, Source: Host{Shell: s.Shell, onlyJournal: true}})
+		s.searchEntries(newJournalLog(s.Shell, ""))
 	} else {
 		for _, unit := range s.Units {
 			s.searchUnit(unit)
@@ -80,13 +80,13 @@ func (s *hostSearch) searchJournal(start journalStart) (isComplete bool) {
 }
 
 func (s *hostSearch) searchUnit(unit string) {
-	name := s.Name() + "/" + strings.TrimSuffix(unit, ".service")
+	log := newJournalLog(s.Shell, unit)
 	var last []string
 	if s.ask(collecting(&last, "journal", "--unit="+unit, "--lines=1")); last == nil && s.err == nil {
-		s.found.NoteGap(name, "the journal has no line of that unit, at any time; check its name")
+		s.found.NoteGap(log.Name, "the journal has no line of that unit, at any time; check its name")
 		return
 	}
-	s.searchEntries(&Log{Name: name, Source: Host{Shell: s.Shell, Units: []string{unit}}}, "--unit="+unit)
+	s.searchEntries(log, "--unit="+unit)
 }
 
 func (s *hostSearch) journalRange() []string {
@@ -95,8 +95,6 @@ func (s *hostSearch) journalRange() []string {
 }
 
 func (s *hostSearch) searchEntries(log *Log, options ...string) {
-	log.Kind = KindJournal
-	log.Of = s.Shell.Spec().Target()
 	search := func(function string, isMatch func(string) bool, options ...string) {
 		entries := scan{hostSearch: s, log: log, clock: logline.Clock{Zone: time.UTC, Written: s.until, OnlyLeading: true}, isMatch: isMatch}
 		entries.call = func(each func(string, int), before, after int) *call {

@@ -44,7 +44,9 @@ type Line struct {
 	Log       *Log
 	Text      string // safe for a terminal, with only the known secrets masked
 	Cut       int    // bytes that were dropped from its end
+	IsStderr  bool
 	IsContext bool
+	IsNote    bool   // Ringside's own, such as "the container restarted"
 	Pattern   string // the key of its Group, unless it is context
 
 	messageAt int // where Text continues after its time and its host

@@ -51,6 +51,7 @@ func TestResultsKeepTheNewestAndCountAll(t *testing.T) {
 
 // fakeEngine has a line for each second up to noon.
 type fakeEngine struct {
+	Engine
 	lines, read int
 	rotates     bool
 }

@@ -1,7 +1,9 @@
-// Package logs searches the logs of containers, and the journals and files of hosts.
+// Package logs searches and follows the logs of containers, and the journals and files of hosts.
 //
 // A Source is somewhere to ask, such as a host, and has one Log or several. A Query says which lines are
 // wanted. Results gathers those from all sources, in bounded memory, with the Gaps: what could not be searched.
+//
+// A Feed is one log that is read line by line. Merge and Follower read any number of feeds in time order.
 package logs
 
 import (

@@ -184,16 +184,17 @@ func (r *Results) Extend(until time.Time) {
 	})
 }
 
-// Add takes a match, or a line of its context.
+// Add takes a match, a line of its context, or a note.
 func (r *Results) Add(l Line) {
 	var pattern logline.Pattern
-	if !l.IsContext {
+	isMatch := !l.IsContext && !l.IsNote
+	if isMatch {
 		pattern = logline.PatternOf(l.Message())
 	}
 
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if !l.IsContext {
+	if isMatch {
 		l.Pattern = r.count(l, pattern)
 	}
 	if l.At.Before(r.oldest) {

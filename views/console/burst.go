@@ -69,7 +69,7 @@ func (m *model) onlyMovesOrFilters(key string) bool {
 
 	if top := m.dialogs.top(); top != nil {
 		switch top.Overlay.(type) {
-		case *outputDialog, *journalDialog, *logview.Page: // their prompts only search
+		case *outputDialog, *logview.Page: // their prompts only search
 			id, _ = m.o.Keys.Lookup([]keymap.Scope{keymap.Logs, keymap.Movement}, key)
 			return top.Typing() || slices.Contains(burstBindings, id) && id != keymap.Palette
 		}

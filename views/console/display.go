@@ -50,8 +50,7 @@ func (d *display) drawTooSmall() string {
 
 // place renders a dialog and returns its centred position.
 func (d *display) place(overlay kit.Overlay) (box []string, x, y int) {
-	switch overlay.(type) {
-	case *journalDialog, *logview.Page:
+	if _, fillsPage := overlay.(*logview.Page); fillsPage {
 		return strings.Split(overlay.View(d.w, d.h-above), "\n"), 0, above
 	}
 

@@ -14,7 +14,7 @@ import (
 	"ringside/views/screen/logview"
 )
 
-// This file lets the user act on the hosts or daemons whose output a dialog shows.
+// This file lets the user act on the hosts, daemons or containers whose output a dialog shows.
 
 // subjectKey is the key of an action, pressed in such a dialog.
 type subjectKey struct {
@@ -61,9 +61,6 @@ func (d *outputDialog) Refresh(screen.Snapshot) tea.Cmd {
 
 // suspectFor returns where a command's output leads.
 func (tc *typedCommands) suspectFor(d *outputDialog, words []string) screen.NextStep {
-	if isJournal(words) {
-		return tc.o.Systems.Suspect(&tc.overview.snap, d.subjects[0])
-	}
 	if dashes := slices.Index(words, "--"); dashes > 0 && d.wasDenied && !slices.Contains(words, "--sudo") {
 		return screen.NextStep{Does: "again with sudo", Msg: screen.Command(slices.Insert(slices.Clone(words), dashes, "--sudo"))}
 	}
@@ -81,19 +78,51 @@ var engineDirectory = regexp.MustCompile(`\d[KMGT]?\s+\S*/(docker|containerd)(/|
 // isDenial reports whether a program on a host says that it could not read something.
 func isDenial(line string) bool { return strings.HasSuffix(line, ": Permission denied") }
 
+// actOnHosts returns nil for a key that does nothing to some hosts or daemons.
+func actOnHosts(keys *keymap.Map, subjects []fleet.Target, id keymap.ID, key string) tea.Cmd {
+	switch {
+	case id == keymap.Acts:
+		return screen.Send(screen.Menu{Targets: subjects})
+	case key == keys.Key(keymap.RunCommand):
+		return screen.AskCommand(hostsOf(subjects))
+	case slices.Contains([]keymap.ID{"", keymap.ActStart, keymap.ActStop, keymap.ActRestart, keymap.Shell, keymap.Attach, keymap.Hold, keymap.ShowHistory}, id):
+		return screen.Send(subjectKey{key, subjects})
+	}
+	return nil
+}
+
 // actOnSubjects returns nil for a key that does nothing to them.
 func (d *outputDialog) actOnSubjects(id keymap.ID, key string) tea.Cmd {
 	switch {
 	case d.subjects == nil:
 		return nil
-	case id == keymap.Acts:
-		return screen.Send(screen.Menu{Targets: d.subjects})
 	case id == keymap.Cause:
 		return followSuspect(d.suspect)
-	case key == d.keys.Key(keymap.RunCommand):
-		return screen.AskCommand(hostsOf(d.subjects))
-	case slices.Contains([]keymap.ID{"", keymap.ActStart, keymap.ActStop, keymap.ActRestart, keymap.Shell, keymap.Attach, keymap.Hold, keymap.ShowHistory}, id):
-		return screen.Send(subjectKey{key, d.subjects})
+	}
+	return actOnHosts(d.keys, d.subjects, id, key)
+}
+
+// actOnLogged returns nil for a key that does nothing to what has written a log.
+func (tc *typedCommands) actOnLogged(subjects []fleet.Target, id keymap.ID, key string) tea.Cmd {
+	switch {
+	case id == keymap.Cause:
+		return followSuspect(tc.findSuspect(subjects))
+	case subjects[0].Kind != fleet.KindContainer:
+		return actOnHosts(tc.o.Keys, subjects, id, key)
+	}
+
+	switch id {
+	case keymap.Acts:
+		return screen.Send(screen.Menu{Targets: subjects})
+	case keymap.ActStart, keymap.ActStop, keymap.ActRestart, keymap.ActPause:
+		return screen.Send(screen.ActOnContainers(id, logview.ListContainers(&tc.overview.snap, subjects)))
+	case keymap.Hold, keymap.ShowHistory:
+		return screen.Send(subjectKey{key, subjects})
+	case keymap.Shell, keymap.Attach, keymap.ShowTrace:
+		return tc.nav.doOnContainer(subjects, id)
+	}
+	if own, isOwn := tc.ownCommandOn(key); isOwn {
+		return tc.startOwn(own, subjects)
 	}
 	return nil
 }
@@ -116,26 +145,26 @@ func followSuspect(suspect screen.NextStep) tea.Cmd {
 	return screen.Send(suspect.Msg)
 }
 
-// subjectHints returns the keys of actOnSubjects for a footer.
-func (d *outputDialog) subjectHints() (pairs []string) {
-	if d.subjects == nil {
+// subjectHints returns the keys that act on some subjects, for a footer.
+func subjectHints(keys *keymap.Map, subjects []fleet.Target, suspect screen.NextStep) (pairs []string) {
+	if subjects == nil {
 		return nil
 	}
 
-	if d.suspect.Msg != nil {
-		pairs = append(pairs, d.keys.Key(keymap.Cause), d.suspect.Does)
+	if suspect.Msg != nil {
+		pairs = append(pairs, keys.Key(keymap.Cause), suspect.Does)
 	}
-	pairs = append(pairs, d.keys.Key(keymap.Acts), "actions")
-	if d.subjects[0].Kind == fleet.KindHost {
-		pairs = append(pairs, d.keys.Key(keymap.RunCommand), "run")
+	pairs = append(pairs, keys.Key(keymap.Acts), "actions")
+	if subjects[0].Kind == fleet.KindHost {
+		pairs = append(pairs, keys.Key(keymap.RunCommand), "run")
 	}
 	return pairs
 }
 
-// findSuspect returns where the log on the page leads.
-func (m *model) findSuspect() screen.NextStep {
-	for _, t := range m.nav.selection() {
-		if next := m.o.Systems.Suspect(&m.overview.snap, t); next.Msg != nil {
+// findSuspect returns where the log of some subjects leads.
+func (tc *typedCommands) findSuspect(subjects []fleet.Target) screen.NextStep {
+	for _, t := range subjects {
+		if next := tc.o.Systems.Suspect(&tc.overview.snap, t); next.Msg != nil {
 			return next
 		}
 	}
@@ -146,7 +175,7 @@ func (m *model) findSuspect() screen.NextStep {
 func (s *dialogStack) closeOutputs() {
 	s.list = slices.DeleteFunc(s.list, func(d dialog) bool {
 		switch d.Overlay.(type) {
-		case *outputDialog, *journalDialog, *logview.Page:
+		case *outputDialog, *logview.Page:
 			return true
 		}
 		return false

@@ -1,63 +1,95 @@
 package console
 
 import (
-	"fmt"
+	"cmp"
+	"context"
 	"slices"
-	"strings"
 
 	tea "charm.land/bubbletea/v2"
 
-	"ringside/backends/docker"
+	logsearch "ringside/actions/search"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
 	"ringside/views/screen"
+	"ringside/views/screen/logview"
 )
 
 func (tc *typedCommands) hasLogs(targets []fleet.Target) bool {
 	return tc.hasLogin(targets) || slices.Contains([]string{fleet.KindContainer, fleet.KindService, fleet.KindUnit}, targets[0].Kind)
 }
 
-// showLogs follows the logs of targets: on their page if it has a view for that.
+func (tc *typedCommands) hasLogin(targets []fleet.Target) bool {
+	h, _ := tc.o.Fleet.Host(targets[0].Name)
+	return targets[0].Kind == fleet.KindHost && h.SSH != nil
+}
+
+// showLogs follows the logs of targets. A host without SSH has only its BMC's.
 func (tc *typedCommands) showLogs(targets []fleet.Target) tea.Cmd {
 	switch {
 	case len(targets) == 0:
 		return tc.toasts.show(screen.Toast{Bad: true, Text: "nothing selected"})
 	case targets[0].Kind == fleet.KindHost && !tc.hasLogin(targets):
 		return tc.run(advice.Advice{Command: "power sel", Targets: targets}.Argv())
-	case targets[0].Kind == fleet.KindHost, targets[0].Kind == fleet.KindUnit:
-		return tc.run(advice.Advice{Command: "units logs", Targets: targets}.With("tail", fmt.Sprint(journalTail)).WithFlag("follow").Argv())
 	}
-
-	subject, exists := tc.identify(targets[0])
-	if !exists {
-		return tc.toasts.show(screen.Toast{Bad: true, Text: subject.String() + " has been removed, and its log with it"})
-	}
-	page := tc.o.Systems.Locate(subject)
-	page.Open = "logs"
-	return tc.nav.goTo(page)
+	return tc.follow(logview.Followed{Subjects: targets})
 }
 
-// identify completes a container that a run knows only by its name, or by the start of its ID.
-func (tc *typedCommands) identify(t fleet.Target) (_ fleet.Target, exists bool) {
-	if t.Kind != fleet.KindContainer || t.ID != "" {
-		return t, true
-	}
+const cannotReadLogs = "this console cannot read logs"
 
-	facts, _ := docker.Latest(tc.overview.snap.State, t.Scope)
-	if facts == nil {
-		return t, true // its page says why the engine is silent
+func (tc *typedCommands) follow(f logview.Followed) tea.Cmd {
+	if tc.o.Searcher.Fleet == nil {
+		return screen.Error(cannotReadLogs)
 	}
-	i := slices.IndexFunc(facts.Containers, func(c *docker.Container) bool { return c.Name == t.Name })
-	if i < 0 {
-		i = slices.IndexFunc(facts.Containers, func(c *docker.Container) bool { return strings.HasPrefix(c.ID, t.Name) })
+	page, err := logview.NewFollowing(tc.logOptions(), f)
+	if err != nil {
+		return tc.toasts.show(screen.Toast{Bad: true, Text: oneLine(err)})
 	}
-	if i < 0 {
-		return t, false
-	}
-	return facts.Containers[i].Target(), true
+	return tc.openLogs(page)
 }
 
-func (tc *typedCommands) hasLogin(targets []fleet.Target) bool {
-	h, _ := tc.o.Fleet.Host(targets[0].Name)
-	return targets[0].Kind == fleet.KindHost && h.SSH != nil
+// askSearch opens the prompt of a search, which offers the selection as its targets.
+func (tc *typedCommands) askSearch() tea.Cmd {
+	if tc.o.Searcher.Fleet == nil {
+		return screen.Error(cannotReadLogs)
+	}
+	return tc.openLogs(logview.NewPrompt(tc.logOptions(), tc.o.Searcher.NameTargets(tc.nav.selection())))
+}
+
+// search opens the search that a typed command has asked for.
+func (tc *typedCommands) search(r logsearch.Request) tea.Cmd {
+	return tc.openLogs(logview.NewPage(tc.logOptions(), r))
+}
+
+func (tc *typedCommands) logOptions() logview.Options {
+	return logview.Options{
+		Life:     cmp.Or(tc.life, context.Background()),
+		Searcher: func() logsearch.Searcher { return tc.o.Searcher },
+		Snapshot: func() *screen.Snapshot { return &tc.overview.snap },
+		Keys:     tc.o.Keys,
+		ActOn:    tc.actOnLogged,
+		HintsFor: func(subjects []fleet.Target) []string {
+			return subjectHints(tc.o.Keys, subjects, tc.findSuspect(subjects))
+		},
+	}
+}
+
+func (tc *typedCommands) openLogs(page *logview.Page) tea.Cmd {
+	tc.dialogs.closeOutputs()
+	return tc.dialogs.open(page, nil)
+}
+
+// stopClosedLogs ends the readings of the pages that are no longer shown, whichever key closed them.
+func (tc *typedCommands) stopClosedLogs() {
+	var shown []*logview.Page
+	for _, d := range tc.dialogs.list {
+		if page, isLog := d.Overlay.(*logview.Page); isLog {
+			shown = append(shown, page)
+		}
+	}
+	for _, page := range tc.logPages {
+		if !slices.Contains(shown, page) {
+			page.Close()
+		}
+	}
+	tc.logPages = shown
 }

@@ -130,6 +130,26 @@ func (n *navigation) showHistory(targets []fleet.Target) tea.Cmd {
 	return n.goTo(screen.Go{Screen: "history", Subject: strings.Join(subjects, "\n")})
 }
 
+// doOnContainer presses a key of the page of containers. If that is behind the dialogs with the container selected, they stay.
+func (n *navigation) doOnContainer(targets []fleet.Target, id keymap.ID) tea.Cmd {
+	if len(targets) > 1 {
+		return screen.Error("this action works on one container at a time")
+	}
+	isSelected := func() bool {
+		at := n.selection()
+		return n.room().Screen.Name() == "containers" && len(at) == 1 && at[0].Key() == targets[0].Key()
+	}
+
+	var open tea.Cmd
+	if !isSelected() {
+		open = n.goTo(n.o.Systems.Locate(targets[0]))
+	}
+	if !isSelected() {
+		return open
+	}
+	return tea.Batch(open, n.room().Do(id))
+}
+
 // logIn opens the page of a host or a container, and a shell from there.
 func (n *navigation) logIn(targets []fleet.Target) tea.Cmd {
 	open := n.goTo(n.o.Systems.Locate(targets[0]))

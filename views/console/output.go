@@ -234,7 +234,7 @@ func (d *outputDialog) View(w, h int) string {
 	if d.isUnfinished() {
 		leave[1] = "stop it"
 	}
-	hints := slices.Concat(leave, d.subjectHints(), []string{"↑↓", "scroll", key(keymap.Search), "filter", key(keymap.Copy), "copy"})
+	hints := slices.Concat(leave, subjectHints(d.keys, d.subjects, d.suspect), []string{"↑↓", "scroll", key(keymap.Search), "filter", key(keymap.Copy), "copy"})
 	return d.theme.Dialog(d.title, d.text.Note()+d.status(), body, w, h, hints...)
 }
 

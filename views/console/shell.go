@@ -48,7 +48,7 @@ type Usage struct {
 type typedCommands struct {
 	life     context.Context // cancelled when the console exits
 	outputs  []*outputDialog // of the commands that may still run
-	searches []*logview.Page
+	logPages []*logview.Page // those that may still read
 
 	o        *Options
 	display  *display
@@ -98,20 +98,14 @@ func (tc *typedCommands) run(words []string) tea.Cmd {
 
 	tc.dialogs.closeOutputs() // one output has led to another
 	tc.outputs = append(tc.outputs, d)
-	if isJournal(words) {
-		return tc.dialogs.open(newJournalDialog(d, words), nil)
-	}
 	return tc.dialogs.open(d, nil)
 }
 
 // stopClosed ends the commands whose output is no longer shown, whichever key closed it.
 func (tc *typedCommands) stopClosed() {
-	tc.stopClosedSearches()
+	tc.stopClosedLogs()
 	tc.outputs = slices.DeleteFunc(tc.outputs, func(d *outputDialog) bool {
-		closed := !slices.ContainsFunc(tc.dialogs.list, func(shown dialog) bool {
-			journal, isJournal := shown.Overlay.(*journalDialog)
-			return shown.Overlay == d || isJournal && journal.outputDialog == d
-		})
+		closed := !slices.ContainsFunc(tc.dialogs.list, func(shown dialog) bool { return shown.Overlay == d })
 		if closed {
 			d.stop()
 		}

@@ -12,6 +12,7 @@ import (
 	"ringside/backends/base/safe"
 	"ringside/keymap"
 	"ringside/views/screen"
+	"ringside/views/screen/logview"
 )
 
 // Update dispatches each message. It must stay fast, because its cost is the key latency
@@ -106,8 +107,11 @@ func (m *model) handle(msg tea.Msg) tea.Cmd {
 	case screen.Command:
 		return m.typed.run(msg)
 	case screen.Request:
-		if r, isSearch := msg.Plan.(logsearch.Request); isSearch {
+		switch r := msg.Plan.(type) {
+		case logsearch.Request:
 			return m.typed.search(r)
+		case logview.Followed:
+			return m.typed.follow(r)
 		}
 		return m.plans.openRequest(msg)
 	case screen.Logs:
@@ -312,7 +316,6 @@ func init() { // set here to avoid an initialisation cycle
 		keymap.SearchLogs:  func(m *model) tea.Cmd { return m.typed.askSearch() },
 		keymap.HostLogs:    func(m *model) tea.Cmd { return m.typed.showLogs(m.nav.selection()) },
 		keymap.Hold:        func(m *model) tea.Cmd { return holdNote.start(m.notes, m.nav.selection()) },
-		keymap.Cause:       func(m *model) tea.Cmd { return followSuspect(m.findSuspect()) },
 		keymap.SideLog:     (*model).togglePreviews,
 		keymap.Zoom:        (*model).toggleZoom,
 		keymap.Refresh:     (*model).refresh,

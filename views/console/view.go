@@ -223,7 +223,7 @@ func (m *model) hints() string {
 
 // hintedSubject returns the selection of the views whose hints depend on it.
 func (m *model) hintedSubject(scopes []keymap.Scope) fleet.Target {
-	if slices.ContainsFunc(scopes, hidesRefusingKeys) || slices.Contains(scopes, keymap.Logs) {
+	if slices.ContainsFunc(scopes, hidesRefusingKeys) {
 		if selected := m.nav.selection(); len(selected) > 0 {
 			return selected[0]
 		}
@@ -256,10 +256,6 @@ func (m *model) listHints(scopes []keymap.Scope) (pairs []string) {
 		idle = append(slices.Clip(idle), keymap.Zoom)
 	}
 	for _, b := range m.o.Keys.Hints(scopes...) {
-		if b.ID == keymap.Cause {
-			b.Short = kit.Cut(m.findSuspect().Does, m.display.w/2, m.display.look.Theme.Glyph.Ellipsis)
-		}
-
 		refuses := slices.Contains(idle, b.ID) || (hidesRefusingKeys(b.Scope) && m.plans.whyDisabled(b.ID) != "")
 		if b.Short != "" && !refuses && fleetCanUse(m.o.Fleet, b) {
 			pairs = append(pairs, keymap.Label(b.Keys[0]), b.Short)

@@ -51,25 +51,19 @@ func (s *Screen) projectActs(items []*item) tea.Cmd {
 	return s.acts(members)
 }
 
-// act requests a plan. The pause key resumes containers that are already paused.
+// act requests a plan.
 func (s *Screen) act(id keymap.ID, items []*item) tea.Cmd {
 	if len(items) == 0 {
 		return screen.Error(nothing)
 	}
-	action := string(id)
-	if id == keymap.ActPause && allPaused(items) {
-		action = "container.unpause"
-	}
-	return screen.Send(screen.Act{Action: action, Targets: targets(items)})
+	return screen.Send(screen.ActOnContainers(id, containersOf(items)))
 }
 
-func allPaused(items []*item) bool {
+func containersOf(items []*item) (all []*docker.Container) {
 	for _, it := range items {
-		if it.c.State != docker.Paused {
-			return false
-		}
+		all = append(all, it.c)
 	}
-	return true
+	return all
 }
 
 // clips lists the container fields that can be copied.

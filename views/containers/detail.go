@@ -296,3 +296,27 @@ func (d *detail) foot(theme *kit.Theme) string {
 func (d *detail) cursor() *tea.Cursor { return d.prompt.Cursor(d.h - 1) }
 
 func (d *detail) close() { d.closed = true }
+
+// headline renders a container's name and state in one line.
+func headline(theme *kit.Theme, it *item, gone bool, now time.Time, w int) string {
+	s := signOf(theme, it)
+	state := s.style.Paint(s.glyph + " " + s.word)
+	switch age, stale := it.src.stale(now); {
+	case gone:
+		state = theme.Bad.Paint(theme.Glyph.Bad + " removed; showing the last known state")
+	case stale:
+		state = theme.Warn.Paint(theme.Glyph.Stale + " " + s.word + ", stale " + kit.Age(age))
+	case alive(it.c.State) && it.c.Health != "":
+		state += "  " + healthStyle(theme, it.c.Health).Paint(string(it.c.Health))
+	}
+	if up, ok := uptime(it.c, now); ok && !gone {
+		state += theme.Dim.Paint("  up " + kit.Age(up))
+	}
+	if fleet.IsProduction(it.c.Environment) {
+		state += "  " + theme.Bad.Paint("production")
+	}
+	room := max(0, w-kit.Width(state)-3)
+	name := kit.Cut(it.title(), room, theme.Glyph.Ellipsis)
+	where := kit.Cut("  "+it.src.spec.Name, room-kit.Width(name), theme.Glyph.Ellipsis)
+	return kit.Fit(" "+theme.Title.Paint(name)+theme.Dim.Paint(where)+"  "+state, w, false, "")
+}

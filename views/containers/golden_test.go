@@ -19,17 +19,6 @@ var pages = map[string]func(*robot){
 	"overview":  open,
 	"stats":     func(r *robot) { open(r); r.Press("left", "left") },
 	"inspect":   func(r *robot) { open(r); r.Press("left", "/").Text("tok").Press("enter") },
-	"log": func(r *robot) {
-		r.screen.Show("container/" + idOf("web-blue"))
-		r.Press("l")
-		r.Until("the log", func() bool { return r.screen.top().(*logs).Pane.Len() >= 40 })
-		r.Press("m", "m", "m", "t", "t", "t", "/").Text("/39").Press("enter", "up")
-	},
-	"logs": func(r *robot) {
-		r.Press("/").Text("web").Press("enter", "*", "l")
-		r.Until("the logs", func() bool { return r.screen.top().(*logs).Pane.Len() >= 3*40 })
-		r.Press("w")
-	},
 }
 
 func open(r *robot) {

@@ -91,7 +91,7 @@ func (l *list) restyle() {
 	l.SharePreviews(l.s.look.Previews)
 	l.SetColumns(columnsFor(l.TableWidth()))
 	if l.side.logs != nil {
-		l.side.logs.restyle()
+		l.side.logs.Restyle(l.s.look.Theme, l.s.rawLogs)
 	}
 }
 
@@ -155,10 +155,11 @@ func (l *list) show(subject string) bool {
 func (l *list) refresh() tea.Cmd {
 	l.read(&l.s.snap)
 	l.followReplacement()
+	follow := l.followCursor()
 	if l.side.logs != nil {
-		l.side.logs.refresh()
+		l.side.logs.Refresh(l.listSideFeeds())
 	}
-	return tea.Batch(l.followCursor(), l.refreshImageCheck())
+	return tea.Batch(follow, l.refreshImageCheck())
 }
 
 func (l *list) resize(w, h int) {

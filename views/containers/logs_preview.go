@@ -7,24 +7,25 @@ import (
 
 	tea "charm.land/bubbletea/v2"
 
-	"ringside/backends/base/evidence"
 	"ringside/backends/docker"
+	"ringside/backends/logs"
+	"ringside/views/screen/logview"
 )
 
 // sideDelay is how long the cursor must rest, so that stepping through the list opens no logs.
 const sideDelay = 300 * time.Millisecond
 
-// How many lines it begins with. The error of a crash may be above a long stack trace.
+// Bounds of the preview's log.
 const (
-	sideTail  = 60
-	crashTail = 300
+	sideTail       = 60 // the lines that it begins with
+	maxSideSources = 20 // moving over a large group must not open a request for each container
 )
 
 // sideLog is the log whose end the preview and a container's overview show.
 type sideLog struct {
 	of    string // the names of the containers that it is for
 	since time.Time
-	logs  *logs // nil until the cursor has rested on them
+	logs  *logview.Preview // nil until the cursor has rested on them
 }
 
 // cursorRested says that sideDelay has passed since the cursor reached these containers.
@@ -41,7 +42,7 @@ func (l *list) sideItems() []*item {
 	if at, ok := l.Current(); ok {
 		return []*item{at}
 	}
-	if items := l.Items(); len(items) <= logsMost {
+	if items := l.Items(); len(items) <= maxSideSources {
 		return items
 	}
 	return nil
@@ -72,7 +73,7 @@ func (l *list) followCursor() tea.Cmd {
 
 func (l *list) close() {
 	if l.side.logs != nil {
-		l.side.logs.close()
+		l.side.logs.Close()
 	}
 	l.side.logs, l.side.of = nil, ""
 }
@@ -85,15 +86,25 @@ func (l *list) update(msg tea.Msg) tea.Cmd {
 }
 
 func (l *list) openSide() {
-	if items := l.sideItems(); l.side.logs == nil && len(items) > 0 && l.s.look.Previews.MayFollow() {
-		tail := sideTail
-		if len(items) == 1 && items[0].hasCrashed() {
-			tail = crashTail
-		}
-		l.side.logs = l.s.newLogsWithTail(items, tail)
-		l.side.logs.Pane.SetWrap(true)
-		l.side.logs.restyle()
+	if feeds := l.listSideFeeds(); l.side.logs == nil && len(feeds) > 0 && l.s.look.Previews.MayFollow() {
+		l.side.logs = logview.NewPreview(feeds, l.s.touch)
+		l.side.logs.Restyle(l.s.look.Theme, l.s.rawLogs)
 	}
+}
+
+func (l *list) listSideFeeds() (feeds []logs.Feed) {
+	items := l.sideItems()
+	for i, name := range logview.NameApart(l.s.snap.Fleet, containersOf(items)) {
+		it := items[i]
+		tail := max(20, sideTail/len(items))
+		if len(items) == 1 && it.hasCrashed() {
+			tail = logview.PreviewLines
+		}
+		if e, isKnown := l.s.engines(it.src.spec.Name); isKnown {
+			feeds = append(feeds, &logs.ContainerFeed{Title: name, Engine: e, Container: it.c, Window: docker.LogOptions{Tail: tail}, Ahead: logs.KnownClockError(e)})
+		}
+	}
+	return feeds
 }
 
 // lastLines draws the end of that log, once it is open. After a crash, it begins with the error.
@@ -101,14 +112,10 @@ func (l *list) lastLines(w, h int) []string {
 	if l.side.logs == nil || w < 1 || h < 1 {
 		return nil
 	}
-
-	pane := l.side.logs.Pane
-	pane.Empty = "no lines yet"
-	pane.Resize(w, h)
 	if slices.ContainsFunc(l.sideItems(), (*item).hasCrashed) {
-		return strings.Split(pane.ViewFrom(evidence.IsErrorHeadline, crashTail), "\n")
+		return l.side.logs.DrawCrash(w, h)
 	}
-	return strings.Split(pane.View(), "\n")
+	return l.side.logs.Draw(w, h)
 }
 
 func (it *item) hasCrashed() bool {

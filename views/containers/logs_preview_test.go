@@ -19,7 +19,7 @@ func TestTheSideLogFollowsCursorAndReplacement(t *testing.T) {
 
 	w.put("tokyo-2", container("cron", "cron", "6", func(c *docker.Container) { c.ID = idOf("next") }),
 		container("cron", "cron", "5", func(c *docker.Container) { c.Name = docker.KeptName(c.Name, c.ID) }))
-	r.Await("the replacement", "replaced by "+shortID(idOf("next")))
+	r.Await("the replacement", "now following the container "+shortID(idOf("next")))
 	if got := r.screen.Selection()[0]; got.ID != idOf("next") {
 		t.Errorf("the cursor is on %s, want the new cron", got)
 	}

@@ -2,8 +2,6 @@ package containers
 
 import (
 	"errors"
-	"os"
-	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -13,7 +11,6 @@ import (
 	"ringside/backends/fleet"
 	"ringside/views/kit"
 	"ringside/views/screen"
-	"ringside/views/screen/lists"
 )
 
 func TestListKeys(t *testing.T) {
@@ -67,6 +64,10 @@ func TestActsNameTheirTargets(t *testing.T) {
 	r.Press("X")
 	if a, ok := r.Last().(screen.Act); !ok || a.Action != "container.stop" || len(a.Targets) != 1 || a.Targets[0].Name != "api" {
 		t.Errorf("X asked for %#v", r.Last())
+	}
+	r.Press("l")
+	if logs, ok := r.Last().(screen.Logs); !ok || len(logs) != 1 || logs[0].Name != "api" {
+		t.Errorf("l asked for %#v", r.Last())
 	}
 	r.Press("a")
 	if m, ok := r.Last().(screen.Menu); !ok || len(m.Targets) != 1 {
@@ -186,136 +187,6 @@ func TestShellAsksAndRefuses(t *testing.T) {
 	}
 }
 
-func TestLogsFollowAndEnd(t *testing.T) {
-	before := runtime.NumGoroutine()
-	f := &fake{log: testLog(40), ends: true}
-	w := newWorld()
-	r := newRobot(t, w, f, 80, 30)
-	r.screen.Show("container/" + idOf("web-blue"))
-	r.Press("l")
-	r.Until("the end of the log", func() bool { return strings.Contains(r.Frame(), "end of log; it continues") })
-	f.set(func(f *fake) {
-		f.ends = false
-		f.log = append(f.log, docker.LogLine{At: noon.Add(time.Second), Text: "back again"})
-	})
-	w.put("tokyo-1", container("web-blue", "x", "1", func(c *docker.Container) { c.Started = noon }))
-	r.Until("the next start", func() bool { return strings.Contains(r.Frame(), "back again") })
-	r.See("the container restarted")
-	if n := strings.Count(r.Frame(), "GET /39"); n != 1 {
-		t.Errorf("the last line is there %d times after the restart, want once", n)
-	}
-	w.fail("tokyo-1", errors.New("connection refused"))
-	r.Tick()
-	r.See("engine tokyo-1 does not answer: connection refused")
-	w.now = noon.Add(time.Minute)
-	w.put("tokyo-1", container("web-blue", "x", "1", func(c *docker.Container) { c.Started = noon }))
-	r.Tick()
-	r.See("engine tokyo-1 is back")
-	w.put("tokyo-1")
-	r.Tick()
-	r.See("the container was removed")
-
-	r.Press("esc")
-	for end := time.Now().Add(60 * time.Second); runtime.NumGoroutine() > before; time.Sleep(time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("%d goroutines, %d before the log was followed", runtime.NumGoroutine(), before)
-		}
-	}
-}
-
-func TestLogFloodIsBounded(t *testing.T) {
-	f := &fake{flood: 300_000}
-	fo := follow(f, "x", 10, func() {})
-	defer fo.close()
-	for {
-		if newest := fo.newest(); newest.Equal(noon.Add(299_999)) {
-			break
-		}
-		fo.mu.Lock()
-		lines, bytes := len(fo.lines), fo.bytes
-		fo.mu.Unlock()
-		if lines > 2*keepLines || bytes > 2*keepBytes {
-			t.Fatalf("%d lines of %d bytes are kept", lines, bytes)
-		}
-		runtime.Gosched()
-	}
-	lines := fo.take()
-	if len(lines) > keepLines+1 || !lines[0].Note || lines[len(lines)-1].Text != "flood 299999" {
-		t.Errorf("%d lines, first %q, last %q", len(lines), lines[0].Text, lines[len(lines)-1].Text)
-	}
-	if want := "295000 lines skipped"; !strings.HasPrefix(lines[0].Text, want) {
-		t.Errorf("first line is %q, want %q", lines[0].Text, want)
-	}
-	if again := fo.take(); len(again) != 0 {
-		t.Errorf("%d lines after the buffer was emptied", len(again))
-	}
-}
-
-func TestOlderLines(t *testing.T) {
-	f := &fake{log: testLog(3000)} // one line per second: 50 minutes
-	r := newRobot(t, newWorld(), f, 80, 30)
-	r.screen.Show("container/" + idOf("web-blue"))
-	r.Press("l")
-	pane := r.screen.top().(*logs).Pane
-	r.Until("the tail", func() bool { return pane.Len() == logTail })
-	r.Press("[")
-	if got := pane.Len(); got < logTail+pastChunk || got > 3000 {
-		t.Errorf("%d lines after loading earlier ones", got)
-	}
-	for range 10 {
-		r.Press("[")
-	}
-	if pane.Len() != 3000 {
-		t.Errorf("%d lines, want all 3000", pane.Len())
-	}
-	if toast, ok := r.Last().(screen.Toast); !ok || toast.Text != "no older lines" {
-		t.Errorf("at the start of the log: %#v", r.Last())
-	}
-	r.Press("@").Text("x").Press("enter").See("since x", "not a time; use 10m") // and the prompt stays open
-	r.Press("backspace").Text("10m").Press("enter")                             // already loaded
-	if top, _ := pane.Top(); pane.Following() || top.At.Before(r.world.now.Add(-11*time.Minute)) || top.At.After(r.world.now.Add(-9*time.Minute)) {
-		t.Errorf("10m is at %v, following %v", top.At, pane.Following())
-	}
-
-	f.set(func(f *fake) { f.log = testLog(40_000) }) // more lines than one request can load
-	r.Press("@").Text("11h").Press("enter").See("showing older lines; f jumps to live")
-	if top, _ := pane.Top(); pane.Len() != pastMost+1 || top.At.Sub(r.world.now.Add(-11*time.Hour)).Abs() > time.Second {
-		t.Errorf("%d lines, from %v", pane.Len(), top.At)
-	}
-	r.Press("f")
-	r.Until("the newest", func() bool { return pane.Len() == logTail })
-	r.See("following", "/39999")
-
-	// A search covers unloaded lines, newest match first, and reports how far it got.
-	r.Press("/").Text("/1235 |/1234 ").Press("enter").See("GET /1235 200", "GET /1234 200", "2/2")
-	r.Press("N").See("1/2").Press("N")
-	if toast, ok := r.Last().(screen.Toast); !ok || toast.Text != "no other match: searched 28769 lines, up to now" {
-		t.Errorf("at the first match: %#v", r.Last())
-	}
-	r.Press("esc", "/").Text("/39997 200").Press("enter").See("GET /39997 200", "1/1")
-	r.Press("esc", "f", "/").Text("nowhere").Press("enter")
-	if toast, ok := r.Last().(screen.Toast); !ok || !strings.HasPrefix(toast.Text, "no earlier match: searched ") {
-		t.Errorf("without a match: %#v", r.Last())
-	}
-}
-
-// Merged logs label each line with a unique container name.
-func TestLogNames(t *testing.T) {
-	at := func(engine, name string) *item {
-		return &item{c: &docker.Container{Name: name}, src: &source{spec: fleet.Engine{Name: engine}}}
-	}
-	for want, items := range map[string][]*item{
-		"web db":                 {at("one", "web"), at("one", "db")},
-		"web (green) web (blue)": {at("one", "web-green-1ma19wa4wxwbr"), at("two", "web-blue-1ma19wa4wxwbr")},
-		"one/web two/web one/db": {at("one", "web"), at("two", "web"), at("one", "db")},
-		"one/web-blue-1ma19wa4wxwbr one/web-blue-1ma29wa4wxwbr": {at("one", "web-blue-1ma19wa4wxwbr"), at("one", "web-blue-1ma29wa4wxwbr")},
-	} {
-		if got := strings.Join(tellApart(new(fleet.Fleet), items), " "); got != want {
-			t.Errorf("%s, want %s", got, want)
-		}
-	}
-}
-
 func TestSecretLabels(t *testing.T) {
 	labels := map[string]string{"traefik.password": `a"b`, "team": "shop", "config-hash": "9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08"}
 	w := newWorld()
@@ -329,59 +200,6 @@ func TestSecretLabels(t *testing.T) {
 	}
 }
 
-func TestParseSince(t *testing.T) {
-	now := time.Date(2026, 11, 23, 12, 0, 0, 0, time.Local)
-	for text, want := range map[string]time.Time{
-		"10m": now.Add(-10 * time.Minute), "2h30m": now.Add(-150 * time.Minute), "3d": now.AddDate(0, 0, -3), " 1h ": now.Add(-time.Hour),
-		"11:05": now.Add(-55 * time.Minute), "14:05": now.Add(-22*time.Hour + 5*time.Minute), "11:05:30": now.Add(-54*time.Minute - 30*time.Second),
-		"2026-11-22": now.Add(-36 * time.Hour), "2026-11-23 10:00": now.Add(-2 * time.Hour),
-	} {
-		if got, err := parseSince(text, now); err != nil || !got.Equal(want) {
-			t.Errorf("%q is %v, %v, want %v", text, got, err, want)
-		}
-	}
-	for _, text := range []string{"", "-5m", "25:00", "d", "yesterday", "-1d", "99999999d"} {
-		if got, err := parseSince(text, now); err == nil {
-			t.Errorf("%q is taken for %v", text, got)
-		}
-	}
-}
-
-func TestSaveWritesNothingOver(t *testing.T) {
-	t.Chdir(t.TempDir())
-	lines := []kit.LogLine{{At: noon, Text: "one"}, {At: noon, Source: "web", Err: true, Text: "two"}, {At: noon, Note: true, Text: "restarted"}}
-	var paths []string
-	for range 2 {
-		p, err := lists.WriteLog("../web:注 1.log", lines)
-		if err != nil {
-			t.Fatal(err)
-		}
-		paths = append(paths, p)
-	}
-	if paths[0] == paths[1] || !strings.HasSuffix(paths[0], "/.._web___1.log") || !strings.HasSuffix(paths[1], "-2.log") {
-		t.Errorf("saved to %q", paths)
-	}
-	got, _ := os.ReadFile(paths[0])
-	want := "2026-11-23T12:00:00.000000000Z one\n2026-11-23T12:00:00.000000000Z web stderr two\n2026-11-23T12:00:00.000000000Z ringside: restarted\n"
-	if info, _ := os.Stat(paths[0]); string(got) != want || info.Mode().Perm() != 0o600 {
-		t.Errorf("mode %v, content %q", info.Mode(), got)
-	}
-}
-
-func TestNoLogIsNotRetried(t *testing.T) {
-	t.Parallel()
-	f := follow(&fake{err: docker.ErrNoLog}, "id", 1, func() {})
-	defer f.close()
-	select {
-	case <-f.ended:
-	case <-time.After(time.Minute):
-		t.Fatal("it still retries")
-	}
-	if lines := f.take(); len(lines) != 1 || !strings.HasPrefix(lines[0].Text, "no log: ") {
-		t.Errorf("%+v", lines)
-	}
-}
-
 func TestListHidesLeasesAndKeepsTheEndOfNames(t *testing.T) {
 	t.Parallel()
 	w := newWorld()
@@ -390,26 +208,5 @@ func TestListHidesLeasesAndKeepsTheEndOfNames(t *testing.T) {
 	}), container("photo-album-photo-album-thumbnails-2", "x", "1", func(*docker.Container) {}))
 	if frame := newRobot(t, w, nil, 80, 24).Frame(); strings.Contains(frame, "eval-") || !strings.Contains(frame, "ils-2") {
 		t.Error(frame)
-	}
-}
-
-func TestALogKeepsItsPositionThroughAReload(t *testing.T) {
-	w := newWorld()
-	old := newRobot(t, w, &fake{log: testLog(100)}, 80, 24)
-	old.screen.Show("container/" + idOf("web-blue"))
-	old.Press("l")
-	old.Until("all lines", func() bool { return old.screen.top().(*logs).Pane.Len() == 100 })
-	old.Press("pgup")
-	want, _ := old.screen.top().(*logs).Pane.Top()
-
-	r := newRobot(t, w, &fake{log: append(testLog(100), docker.LogLine{At: noon.Add(time.Hour), Text: "later"})}, 80, 24)
-	r.screen.Inherit(old.screen)
-	old.screen.Close()
-	defer r.screen.Close()
-
-	pane := r.screen.top().(*logs).Pane
-	r.Until("the next line", func() bool { return pane.Len() > 100 })
-	if got, _ := pane.Top(); got.Text != want.Text || pane.Len() != 101 {
-		t.Errorf("got %q at the top of %d lines, want %q and 101", got.Text, pane.Len(), want.Text)
 	}
 }

@@ -3,8 +3,6 @@ package containers
 import (
 	"slices"
 	"strings"
-
-	"ringside/views/kit"
 )
 
 // identity is a container under the name that it had when the user chose it.
@@ -60,20 +58,4 @@ func (l *list) followReplacement() {
 	if _, listed := l.Find(l.followed.id); listed || next != nil || l.followed.id == "" {
 		l.noteCursor()
 	}
-}
-
-// followReplacement continues a stream with the container that has taken its name.
-func (l *logs) followReplacement(st *stream) {
-	next := l.s.list().replacementOf(st.chosen)
-	busy := l.apart || l.waiting || l.hunt != nil
-	if next == nil || busy || slices.Contains(l.items(), next) {
-		return
-	}
-
-	if st.follower != nil {
-		st.follower.close()
-	}
-	*st = stream{item: next, chosen: identityOf(next), name: st.name, style: st.style}
-	l.append(st, []kit.LogLine{{At: l.s.now(), Note: true, Text: "the container was replaced by " + shortID(next.c.ID)}})
-	l.follow()
 }

@@ -2,14 +2,13 @@ package containers
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	tea "charm.land/bubbletea/v2"
 
-	"ringside/actions/reading/deployed"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
+	"ringside/backends/logs"
 	"ringside/keymap"
 	"ringside/views/kit"
 	"ringside/views/screen"
@@ -24,12 +23,12 @@ type Engines interface {
 type engine interface {
 	Inspect(ctx context.Context, id string) (*docker.Detail, error)
 	Top(ctx context.Context, id string) (*docker.Processes, error)
-	Logs(ctx context.Context, id string, o docker.LogOptions, line func(docker.LogLine)) error
+	logs.Engine
 	Shell(ctx context.Context, id string, o docker.ShellOptions) (exitCode int, err error)
 	AttachTo(ctx context.Context, id string, a docker.Attachment) error
 }
 
-// Screen is the containers screen: the list, with any detail or log views opened from it
+// Screen is the containers screen: the list, with any detail opened from it
 // stacked on top.
 type Screen struct {
 	screen.Defaults
@@ -147,10 +146,14 @@ func (s *Screen) Do(id keymap.ID) tea.Cmd {
 		}
 		return screen.Send(screen.Trace(items[0].c.ImageID))
 	case keymap.RawLog:
-		s.toggleRaw()
+		s.rawLogs = !s.rawLogs
+		s.list().restyle()
 		return nil
 	case keymap.ShowLogs:
-		return s.openLogs(items)
+		if len(items) == 0 {
+			return screen.Error(nothing)
+		}
+		return screen.Send(screen.Logs(targets(items)))
 	}
 	return s.top().do(id)
 }
@@ -224,7 +227,7 @@ func (s *Screen) Selection() []fleet.Target { return targets(s.top().items()) }
 
 func (s *Screen) HiddenMarks() []fleet.Target { return targets(s.list().HiddenMarks()) }
 
-// Show jumps to a container, an engine's containers or a service's log, given a target key.
+// Show jumps to a container or an engine's containers, given a target key.
 func (s *Screen) Show(subject string) tea.Cmd {
 	for len(s.places) > 1 {
 		s.leave()
@@ -232,9 +235,6 @@ func (s *Screen) Show(subject string) tea.Cmd {
 	s.wanted, s.then = "", ""
 	if subject == "" {
 		return nil
-	}
-	if slices.ContainsFunc(s.snap.Services, func(svc deployed.Service) bool { return svc.Target().Key() == subject }) {
-		return s.openServiceLogs(subject)
 	}
 	s.list().Unmark() // so that the next action applies to the subject
 	if !s.list().show(subject) {

@@ -18,6 +18,7 @@ import (
 	"ringside/actions/monitoring/rules/containerrules"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
+	"ringside/backends/logs"
 	"ringside/backends/watch"
 	"ringside/views/screen"
 	"ringside/views/screen/screentest"
@@ -135,13 +136,12 @@ func TestTheListOpensWithTroubleFirst(t *testing.T) {
 
 // fake is an engine that answers from memory.
 type fake struct {
-	mu      sync.Mutex
-	detail  *docker.Detail
-	err     error
-	log     []docker.LogLine // existing lines
-	ends    bool             // a followed log ends immediately
-	follows int              // number of follow requests so far
-	flood   int              // lines that a followed log delivers in one burst
+	logs.Engine // has what only a search uses
+
+	mu     sync.Mutex
+	detail *docker.Detail
+	err    error
+	log    []docker.LogLine // existing lines
 }
 
 func (f *fake) set(change func(*fake)) { f.mu.Lock(); defer f.mu.Unlock(); change(f) }
@@ -161,10 +161,7 @@ func (f *fake) Top(context.Context, string) (*docker.Processes, error) {
 
 func (f *fake) Logs(ctx context.Context, id string, o docker.LogOptions, line func(docker.LogLine)) error {
 	f.mu.Lock()
-	err, ends, lines, flood := f.err, f.ends, slices.Clone(f.log), f.flood
-	if o.Follow {
-		f.follows++
-	}
+	err, lines := f.err, slices.Clone(f.log)
 	f.mu.Unlock()
 	if err != nil {
 		return err
@@ -179,14 +176,13 @@ func (f *fake) Logs(ctx context.Context, id string, o docker.LogOptions, line fu
 			line(l)
 		}
 	}
-	for i := range flood {
-		line(docker.LogLine{At: noon.Add(time.Duration(i)), Stream: docker.Stdout, Text: fmt.Sprint("flood ", i)})
-	}
-	if o.Follow && !ends {
+	if o.Follow {
 		<-ctx.Done()
 	}
 	return nil
 }
+
+func (f *fake) KnownClockAhead() (time.Duration, bool) { return 0, true }
 
 func (f *fake) AttachTo(context.Context, string, docker.Attachment) error { return nil }
 

@@ -34,7 +34,7 @@ func incident(p *player) {
 	p.pause()
 
 	service := target(p.Env.Fleet.Services, p.stricken, fleet.Service.Target)
-	p.send(screen.Go{Screen: "containers", Subject: service.Key()})
+	p.send(screen.Logs{service})
 	p.say("l", "shows the application's log: it cannot reach its database.")
 	p.pause()
 

@@ -48,9 +48,9 @@ const (
 )
 
 type logSource struct {
-	name        string
-	style       Style
-	first, last int64 // sort keys of its oldest and newest lines
+	name  string
+	style Style
+	last  int64 // sort key of its newest line
 }
 
 // entryBytes is the memory overhead per line.
@@ -83,10 +83,9 @@ func (b *logBuffer) rank(n int) int {
 	return b.shown.rank(n)
 }
 
-// add inserts lines in time order, searching from the end, and returns how many match the
-// filter. Each anchor points to a line number, which is adjusted when lines are inserted
-// before it.
-func (b *logBuffer) add(lines []LogLine, anchors ...*int) (shown int) {
+// add inserts lines in time order, searching from the end. Each anchor points to a line number,
+// which is adjusted when lines are inserted before it.
+func (b *logBuffer) add(lines []LogLine, anchors ...*int) {
 	batch := make([]logEntry, len(lines))
 	for i, l := range lines {
 		e := b.entry(l)
@@ -95,19 +94,13 @@ func (b *logBuffer) add(lines []LogLine, anchors ...*int) (shown int) {
 			e.order = b.lines[len(b.lines)-1].order
 		}
 		s.last = e.order
-		if s.first == 0 {
-			s.first = e.order
-		}
 		b.judge(&e)
-		if e.flags&passes != 0 {
-			shown++
-		}
 		b.bytes += len(e.text) + entryBytes
 		batch[i] = e
 	}
 	slices.SortStableFunc(batch, byOrder)
 	if len(batch) == 0 {
-		return 0
+		return
 	}
 	old := b.len()
 	from := sort.Search(old, func(i int) bool { return b.lines[b.head+i].order > batch[0].order })
@@ -118,58 +111,9 @@ func (b *logBuffer) add(lines []LogLine, anchors ...*int) (shown int) {
 		}
 	}
 	b.lines = append(b.lines, batch...)
-	merge(b.lines[b.head+from:], old-from, batch, false)
+	merge(b.lines[b.head+from:], old-from, batch)
 	b.index(b.base + from)
 	b.trim()
-	return shown
-}
-
-// addOlder inserts as many older lines as fit, preferring the newest, and returns the number
-// inserted.
-func (b *logBuffer) addOlder(lines []LogLine, anchors ...*int) int {
-	batch := make([]logEntry, len(lines))
-	for i := len(lines) - 1; i >= 0; i-- {
-		e := b.entry(lines[i])
-		s := &b.sources[e.from]
-		if e.order = e.at; s.first != 0 && (e.order > s.first || e.at == 0) {
-			e.order = s.first
-		}
-		s.first = e.order
-		s.last = max(s.last, e.order)
-		b.judge(&e)
-		batch[i] = e
-	}
-	slices.SortStableFunc(batch, byOrder)
-	room, k := b.maxBytes-b.bytes, 0
-	for k < len(batch) && k < b.maxLines-b.len() {
-		e := &batch[len(batch)-1-k]
-		if room -= len(e.text) + entryBytes; room < 0 {
-			break
-		}
-		k++
-	}
-	batch = batch[len(batch)-k:]
-	if k == 0 {
-		return 0
-	}
-	old := b.lines[b.head:]
-	upto := sort.Search(len(old), func(i int) bool { return old[i].order >= batch[k-1].order })
-	for _, a := range anchors {
-		if i := *a - b.base; i >= 0 && i < upto {
-			order := old[i].order
-			*a += sort.Search(k, func(i int) bool { return batch[i].order > order }) - k
-		}
-	}
-	merged := make([]logEntry, k+len(old), k+len(old)+len(old)/8)
-	copy(merged, old[:upto])
-	merge(merged[:k+upto], upto, batch, true)
-	copy(merged[k+upto:], old[upto:])
-	for i := range batch {
-		b.bytes += len(batch[i].text) + entryBytes
-	}
-	b.lines, b.head, b.base = merged, 0, b.base-k
-	b.reindex()
-	return k
 }
 
 func byOrder(x, y logEntry) int {
@@ -183,11 +127,11 @@ func byOrder(x, y logEntry) int {
 }
 
 // merge merges a sorted batch into the first n sorted entries of the slice all, which has
-// room for both. If times are equal, batch entries go last, or first if older is set.
-func merge(all []logEntry, n int, batch []logEntry, older bool) {
+// room for both. If times are equal, batch entries go last.
+func merge(all []logEntry, n int, batch []logEntry) {
 	i, j := n-1, len(batch)-1
 	for k := len(all) - 1; j >= 0; k-- {
-		if i >= 0 && (all[i].order > batch[j].order || older && all[i].order == batch[j].order) {
+		if i >= 0 && all[i].order > batch[j].order {
 			all[k] = all[i]
 			i--
 		} else {
@@ -288,7 +232,6 @@ func (b *logBuffer) trim() {
 	for b.len() > 1 && (b.len() > b.maxLines || b.bytes > b.maxBytes) {
 		e := &b.lines[b.head]
 		b.bytes -= len(e.text) + entryBytes
-		b.sources[e.from].first = e.order
 		*e = logEntry{}
 		b.head++
 		b.base++

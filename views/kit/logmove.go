@@ -1,10 +1,5 @@
 package kit
 
-import (
-	"sort"
-	"time"
-)
-
 // Resize sets the size.
 func (p *LogPane) Resize(w, h int) { p.w, p.h = w, h }
 
@@ -36,12 +31,6 @@ func (p *LogPane) Move(n int) {
 	p.set(to)
 }
 
-// Page scrolls by n pages.
-func (p *LogPane) Page(n int) { p.Move(n * max(1, p.h-1)) }
-
-// HalfPage scrolls by n half pages.
-func (p *LogPane) HalfPage(n int) { p.Move(n * max(1, p.h/2)) }
-
 // Jump moves to the first line, or to the last line and resumes following.
 func (p *LogPane) Jump(last bool) {
 	if last {
@@ -66,23 +55,13 @@ func (p *LogPane) Scroll(n int) {
 	p.left = max(0, min(p.left+n*sideways, widest-p.textWidth()))
 }
 
-// Seek pauses and moves to the first shown line at or after t.
-func (p *LogPane) Seek(t time.Time) {
-	p.pause()
-	at := t.UnixNano()
-	p.set(place{line: sort.Search(p.buf.count(), func(i int) bool {
-		return p.buf.get(p.buf.nth(i)).order >= at
-	})})
-}
-
 // SetFollow resumes or pauses following.
 func (p *LogPane) SetFollow(on bool) {
 	if !on {
 		p.pause()
 		return
 	}
-	p.follow, p.fresh, p.row = true, 0, 0
-	p.admitWaiting()
+	p.follow, p.row = true, 0
 }
 
 // Following reports whether the pane is following new lines.
@@ -173,22 +152,6 @@ func (p *LogPane) Visible() string {
 	return unstyled(lines)
 }
 
-// Top returns the line at the top of the screen.
-func (p *LogPane) Top() (LogLine, bool) {
-	if p.buf.count() == 0 {
-		return LogLine{}, false
-	}
-	return p.buf.line(p.buf.nth(p.start().line)), true
-}
-
-// Match returns the line of the current match, if that is on screen.
-func (p *LogPane) Match() (LogLine, bool) {
-	if top, bottom := p.visible(); p.hit < top || p.hit > bottom {
-		return LogLine{}, false
-	}
-	return p.buf.line(p.hit), true
-}
-
 // ViewFrom is like View for a pane that follows, but begins with the last wanted line if that has scrolled away.
 // It looks at no more than so many lines.
 func (p *LogPane) ViewFrom(isWanted func(text string) bool, most int) string {
@@ -203,47 +166,4 @@ func (p *LogPane) ViewFrom(isWanted func(text string) bool, most int) string {
 
 	defer p.SetFollow(true)
 	return p.View()
-}
-
-// Select puts the cursor on the i-th shown line, and scrolls as little as shows it.
-func (p *LogPane) Select(i int) {
-	count := p.buf.count()
-	if i < 0 || i >= count {
-		return
-	}
-	p.hit = p.buf.nth(i)
-	top, last := p.start(), place{line: i, row: p.rows(i) - 1}
-
-	switch {
-	case i == count-1:
-		p.SetFollow(true)
-	case (place{line: i}).above(top):
-		p.follow = false
-		p.set(place{line: i})
-	case top.down(max(0, p.h-1), count, p.rows).above(last):
-		p.follow = false
-		p.set(last.up(max(0, p.h-1), p.rows))
-	}
-}
-
-// SelectInRow is like Select, but puts the line in a row of the screen.
-func (p *LogPane) SelectInRow(i, row int) {
-	if i >= 0 && i < p.buf.count() {
-		p.hit = p.buf.nth(i)
-		p.follow = false
-		p.fitLayouts()
-		p.set(place{line: i}.up(row, p.rows))
-	}
-}
-
-// SelectedRow returns the row of the screen in which the selected line begins.
-func (p *LogPane) SelectedRow() (row int) {
-	if p.hit < p.buf.base {
-		return 0
-	}
-	top := p.start()
-	for i := top.line; i < min(p.buf.rank(p.hit), top.line+p.h); i++ {
-		row += p.rows(i)
-	}
-	return max(0, row-top.row)
 }

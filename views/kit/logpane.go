@@ -2,8 +2,6 @@ package kit
 
 import (
 	"fmt"
-	"math"
-	"sort"
 	"strings"
 	"time"
 )
@@ -52,25 +50,21 @@ type LogPane struct {
 	buf   logBuffer
 	laid  layouts
 
-	// waiting has the newest lines, while they would push those of a paused screen out of buf.
-	waiting *logBuffer
-
 	follow  bool
 	top     int // number of the top line, while paused
 	row     int // wrapped row within that line
 	left    int // horizontal scroll offset, when not wrapping
-	fresh   int // lines received since pausing
 	wrap    bool
 	times   Times
 	streams Streams
 
 	query, only string
 	finder      *matcher
-	hit         int // line number of the current match, or noHit
+	hit         int // number of the line under the cursor, or noHit
 }
 
-// noHit is less than any line number. Older lines can have negative numbers.
-const noHit = math.MinInt
+// noHit is less than any line number.
+const noHit = -1
 
 // NewLogPane returns a pane that follows new lines. It keeps at most the given number of
 // lines, and roughly the given number of bytes.
@@ -96,68 +90,17 @@ func (p *LogPane) SetFormat(format func(string) string) {
 
 // Append inserts lines in time order, preserving arrival order within each source.
 func (p *LogPane) Append(lines []LogLine) {
-	if p.waiting == nil && !p.follow && p.wouldDropTop(lines) {
-		p.waiting = &logBuffer{maxLines: p.buf.maxLines, maxBytes: p.buf.maxBytes, only: p.buf.only}
-	}
-	if p.waiting != nil {
-		p.fresh += p.waiting.add(lines)
-		return
-	}
-
-	n := p.buf.add(lines, &p.top, &p.hit)
-	if !p.follow {
-		p.fresh += n
-	}
+	p.buf.add(lines, &p.top, &p.hit)
 	if p.top < p.buf.base {
 		p.top, p.row = p.buf.base, 0
 	}
 }
 
-// wouldDropTop reports whether making room for lines takes more than the lines above the screen.
-func (p *LogPane) wouldDropTop(lines []LogLine) bool {
-	b := &p.buf
-	if b.len() == 0 {
-		return false
-	}
-
-	excess := b.bytes - b.maxBytes
-	for _, l := range lines {
-		excess += len(l.Text) + entryBytes
-	}
-	for n := b.base; n < min(p.top, b.end()) && excess > 0; n++ {
-		excess -= len(b.get(n).text) + entryBytes
-	}
-	return excess > 0 || b.end()+len(lines)-p.top > b.maxLines
-}
-
-// admitWaiting adds the lines that have waited for the end of a pause.
-func (p *LogPane) admitWaiting() {
-	waiting := p.waiting
-	if waiting == nil {
-		return
-	}
-
-	p.waiting = nil
-	lines := make([]LogLine, waiting.len())
-	for i := range lines {
-		lines[i] = waiting.line(waiting.base + i)
-	}
-	p.Append(lines)
-}
-
-// Prepend adds as many older lines as fit, preferring the newest, and returns the number
-// added. The view does not move.
-func (p *LogPane) Prepend(lines []LogLine) int {
-	p.pause()
-	return p.buf.addOlder(lines, &p.top, &p.hit)
-}
-
 // Clear drops all lines but keeps the filter, search and display settings.
 func (p *LogPane) Clear() {
 	old := p.buf
-	p.waiting = nil
 	p.buf = logBuffer{maxLines: old.maxLines, maxBytes: old.maxBytes, only: old.only, find: old.find}
-	p.top, p.row, p.left, p.fresh, p.hit, p.follow = 0, 0, 0, 0, noHit, true
+	p.top, p.row, p.hit, p.follow = 0, 0, noHit, true
 	p.laid.reset()
 }
 
@@ -166,14 +109,6 @@ func (p *LogPane) Len() int { return p.buf.len() }
 
 // Shown returns the number of lines that match the filter.
 func (p *LogPane) Shown() int { return p.buf.count() }
-
-// First returns the oldest line kept, so that callers can load earlier ones.
-func (p *LogPane) First() (LogLine, bool) {
-	if p.buf.len() == 0 {
-		return LogLine{}, false
-	}
-	return p.buf.line(p.buf.base), true
-}
 
 // Lines returns the lines that match the filter.
 func (p *LogPane) Lines() []LogLine {
@@ -188,7 +123,7 @@ func (p *LogPane) Lines() []LogLine {
 // older lines. The query is plain text or a regular expression, and is case-sensitive only
 // if it contains upper case. An empty query clears the search.
 func (p *LogPane) Search(query string) {
-	p.query, p.hit, p.finder = query, noHit, newMatcher(query)
+	p.query, p.finder = query, newMatcher(query)
 	p.laid.find = p.finder
 	p.laid.reset()
 	p.buf.find = nil
@@ -212,6 +147,9 @@ func (p *LogPane) Next(n int) {
 		return
 	}
 	i := hits.rank(p.hit)
+	if isBetween := n > 0 && hits.rank(p.hit+1) == i; isBetween {
+		i-- // the cursor is on no match, so i is the next one already
+	}
 	if p.hit < p.buf.base { // no current match; start from the edge of the screen
 		top, bottom := p.visible()
 		if i = hits.rank(top) - 1; n < 0 {
@@ -221,23 +159,10 @@ func (p *LogPane) Next(n int) {
 	p.goTo(((i+n)%hits.len() + hits.len()) % hits.len())
 }
 
-// Ends reports whether the current match is the first of the loaded matches, and whether it
-// is the last. Both are true if there are no matches.
-func (p *LogPane) Ends() (first, last bool) {
-	hits := &p.buf.hits
-	n := hits.len()
-	return n == 0 || p.hit == hits.get(0), n == 0 || p.hit == hits.get(n-1)
-}
+// HasMatchAbove reports whether a line before that of the cursor matches.
+func (p *LogPane) HasMatchAbove() bool { return p.buf.hits.rank(p.hit) > 0 }
 
-// SeekMatch moves to the first match at or after t.
-func (p *LogPane) SeekMatch(t time.Time) {
-	hits, at := &p.buf.hits, t.UnixNano()
-	if i := sort.Search(hits.len(), func(i int) bool { return p.buf.get(hits.get(i)).order >= at }); i < hits.len() {
-		p.goTo(i)
-	}
-}
-
-// goTo makes hit i current. If it is off screen, goTo pauses and scrolls to it.
+// goTo pauses, and puts the cursor on hit i. If that is off screen, it scrolls there.
 func (p *LogPane) goTo(i int) {
 	p.hit = p.buf.hits.get(i)
 	l := p.laid.get(p.buf.get(p.hit).text)
@@ -245,10 +170,10 @@ func (p *LogPane) goTo(i int) {
 	if len(l.marks) > 0 {
 		target.row, p.left = l.find(l.marks[0], p.wrap, p.textWidth(), p.left)
 	}
+	p.pause()
 	top := p.start()
 	end := top.down(max(0, p.h-1), p.buf.count(), p.rows)
 	if target.above(top) || end.above(target) {
-		p.pause()
 		p.set(target.up(p.h/3, p.rows))
 	}
 }
@@ -262,7 +187,7 @@ func (p *LogPane) Matches() string {
 		return ""
 	case hits.len() == 0:
 		return "none"
-	case p.hit < p.buf.base || p.buf.get(p.hit).flags&passes == 0: // dropped, or hidden by the filter
+	case p.hit < p.buf.base || hits.rank(p.hit+1) == hits.rank(p.hit): // the cursor is on no match
 		return fmt.Sprintf("-/%d", hits.len())
 	}
 	return fmt.Sprintf("%d/%d", hits.rank(p.hit)+1, hits.len())
@@ -303,16 +228,9 @@ func (p *LogPane) SetTimes(m Times) { p.times = m }
 // Times reports how times are shown.
 func (p *LogPane) Times() Times { return p.times }
 
-// Status describes any state other than the default of following the log: a pause (with the
-// number of new lines), the filter and the search.
+// Status describes the filter and the search.
 func (p *LogPane) Status() string {
 	var parts []string
-	if !p.follow {
-		parts = append(parts, "paused")
-	}
-	if p.fresh > 0 {
-		parts = append(parts, fmt.Sprintf("%s %d new", p.theme.Glyph.Down, p.fresh))
-	}
 	if p.streams != StreamsBoth {
 		parts = append(parts, "only "+map[Streams]string{StreamsOut: "stdout", StreamsErr: "stderr"}[p.streams])
 	}

@@ -2,6 +2,7 @@ package kit
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 	"unicode"
 )
@@ -20,23 +21,28 @@ type matcher struct {
 // "1.2.3").
 var regexpSigns = []string{"|", ".*", ".+", `\`, "^"}
 
+// DescribeQuery says how a pane reads what the user has typed.
+func DescribeQuery(query string) (isRegexp, ignoresCase bool) {
+	if slices.ContainsFunc(regexpSigns, func(sign string) bool { return strings.Contains(query, sign) }) {
+		_, plainErr := regexp.Compile(query)
+		_, foldedErr := regexp.Compile("(?i)" + query)
+		isRegexp = plainErr == nil && foldedErr == nil
+	}
+	return isRegexp, !strings.ContainsFunc(escaped.ReplaceAllString(query, ""), unicode.IsUpper)
+}
+
 // newMatcher returns nil for the empty query.
 func newMatcher(query string) *matcher {
 	if query == "" {
 		return nil
 	}
-	fold := !strings.ContainsFunc(escaped.ReplaceAllString(query, ""), unicode.IsUpper)
+	isRegexp, fold := DescribeQuery(query)
 	flag := ""
 	if fold {
 		flag = "(?i)"
 	}
-	for _, sign := range regexpSigns {
-		if strings.Contains(query, sign) {
-			if re, err := regexp.Compile(flag + query); err == nil {
-				return &matcher{re: re}
-			}
-			break
-		}
+	if isRegexp {
+		return &matcher{re: regexp.MustCompile(flag + query)}
 	}
 	if fold && !plain(query) {
 		return &matcher{re: regexp.MustCompile(flag + regexp.QuoteMeta(query))}
@@ -45,12 +51,6 @@ func newMatcher(query string) *matcher {
 		query = strings.ToLower(query)
 	}
 	return &matcher{text: query, fold: fold}
-}
-
-// Matching returns a function that reports whether text matches query.
-func Matching(query string) func(text string) bool {
-	m := newMatcher(query)
-	return func(text string) bool { return m != nil && m.in(text) }
 }
 
 var escaped = regexp.MustCompile(`\\.`) // \S does not count as upper case

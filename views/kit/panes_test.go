@@ -63,10 +63,6 @@ func TestLogMergesInTimeOrder(t *testing.T) {
 	if got, want := texts(p.Lines()), "a1,b2,a3,b3,a5,a6,b9,b1,no time"; got != want {
 		t.Errorf("order %s, want %s", got, want)
 	}
-	n := p.Prepend([]LogLine{{At: sec(-1), Source: "a", Text: "a-1"}, {At: sec(1.5), Source: "b", Text: "b1.5"}})
-	if got, want := texts(p.Lines()), "a-1,a1,b1.5,b2,a3,b3,a5,a6,b9,b1,no time"; n != 2 || got != want {
-		t.Errorf("%d older: %s, want %s", n, got, want)
-	}
 }
 
 func TestLogKeepsWithinItsBounds(t *testing.T) {
@@ -75,23 +71,13 @@ func TestLogKeepsWithinItsBounds(t *testing.T) {
 	for i := range 100 {
 		p.Append(logged("a", i*7, 7))
 	}
-	if first, _ := p.First(); p.Len() != 10 || first.Text != "a 690" {
+	if first := p.Lines()[0]; p.Len() != 10 || first.Text != "a 690" {
 		t.Errorf("%d lines from %q", p.Len(), first.Text)
-	}
-	if n := p.Prepend(logged("a", 0, 5)); n != 0 {
-		t.Errorf("a full pane took %d older lines", n)
 	}
 	p = NewLogPane(1000, 4000)
 	p.Append([]LogLine{{Text: "first"}, {Text: strings.Repeat("x", 10_000)}})
 	if p.Len() != 1 {
 		t.Errorf("%d lines; only the newest stays when it is too long", p.Len())
-	}
-	p.Clear()
-	if n := p.Prepend(logged("a", 0, 200)); n == 0 || n >= 200 || p.buf.bytes > 4000 {
-		t.Errorf("took %d older lines, %d bytes", n, p.buf.bytes)
-	}
-	if got := p.Lines()[p.Len()-1].Text; got != "a 199" {
-		t.Errorf("the newest of the older lines is %q", got)
 	}
 }
 
@@ -104,25 +90,25 @@ func TestLogFollowsAndPauses(t *testing.T) {
 	}
 	p.Move(-3)
 	p.Append(logged("a", 20, 4))
-	if !strings.HasSuffix(last(), "a 16") || p.Following() || p.fresh != 4 || !strings.Contains(p.Status(), "▼ 4 new") {
-		t.Errorf("paused: last row %q, following %v, %d new, status %q", last(), p.Following(), p.fresh, p.Status())
+	if !strings.HasSuffix(last(), "a 16") || p.Following() {
+		t.Errorf("paused: last row %q, following %v", last(), p.Following())
 	}
-	p.Prepend(logged("a", -50, 50))
+	p.Append(logged("c", -50, 50))
 	p.Append([]LogLine{{At: noon, Source: "b", Text: "late"}})
 	if !strings.HasSuffix(last(), "a 16") {
 		t.Errorf("lines before it moved the screen: last row %q", last())
 	}
 	p.Move(100)
-	if !strings.HasSuffix(last(), "a 23") || !p.Following() || p.fresh != 0 {
+	if !strings.HasSuffix(last(), "a 23") || !p.Following() {
 		t.Errorf("at the end: last row %q, following %v", last(), p.Following())
 	}
 	p.Jump(false)
-	if r := rowsOf(p.View()); !strings.HasSuffix(r[0], "a -50") {
+	if r := rowsOf(p.View()); !strings.HasSuffix(r[0], "c -50") {
 		t.Errorf("first row %q", r[0])
 	}
 	p.Seek(noon.Add(10 * time.Second))
-	if top, _ := p.Top(); top.Text != "a 10" {
-		t.Errorf("sought %q", top.Text)
+	if top := rowsOf(p.View())[0]; !strings.HasSuffix(top, "a 10") {
+		t.Errorf("got %q at the top, want a 10", top)
 	}
 	p.SetFollow(true)
 	if !strings.HasSuffix(last(), "a 23") {
@@ -136,22 +122,11 @@ func TestLogFollowsAndPauses(t *testing.T) {
 	}
 }
 
-func TestLogPausedScreenSurvivesEviction(t *testing.T) {
-	p := NewLogPane(10, 1<<20)
-	p.Resize(40, 3)
-	p.Append(logged("a", 0, 10))
-	p.Jump(false)
-	p.Append(logged("a", 10, 4))
-	if r := rowsOf(p.View()); !strings.HasSuffix(r[0], "a 0") {
-		t.Errorf("rows %q; a paused pane keeps a 0", r)
-	}
-}
-
 func TestLogSearch(t *testing.T) {
 	p := newLog(40, 5)
 	p.Append(logged("a", 0, 50))
 	p.Search("7")
-	if p.Matches() != "5/5" || !p.Following() { // it is already on screen
+	if p.Matches() != "5/5" || p.Following() { // the cursor stays on it
 		t.Errorf("matches %s, following %v", p.Matches(), p.Following())
 	}
 	for _, c := range []struct {
@@ -184,14 +159,6 @@ func TestLogSearch(t *testing.T) {
 	p.Only("")
 	p.Search("7")
 	p.Search("nowhere")
-	p.Prepend(logged("b", -20, 20))
-	p.Jump(false)
-	for range 4 {
-		if v := p.View(); strings.Contains(v, "▌") {
-			t.Errorf("a line is marked as found and none is:\n%s", kittest.Plain(v))
-		}
-		p.Page(1)
-	}
 	if p.Next(1); p.Matches() != "none" {
 		t.Errorf("matches %s", p.Matches())
 	}
@@ -249,18 +216,15 @@ func TestLogAgainstSimpleModel(t *testing.T) {
 		},
 		func() { p.Resize(rnd.IntN(70)+1, rnd.IntN(9)+1) },
 		func() { p.Move(rnd.IntN(9) - 4) },
-		func() { p.Page(rnd.IntN(3) - 1) },
+		func() { p.ScrollWithCursor(rnd.IntN(9) - 4) },
+		func() { p.MoveCursor(rnd.IntN(9) - 4) },
 		func() { p.Jump(rnd.IntN(2) == 0) },
 		func() { p.Only([]string{"", "error", "!x", "東"}[rnd.IntN(4)]) },
 		func() { p.Search([]string{"", "x", "完了|GET"}[rnd.IntN(3)]) },
 		func() { p.Next(rnd.IntN(3) - 1) },
 		func() { p.SetWrap(rnd.IntN(2) == 0); p.Scroll(rnd.IntN(4)) },
 		func() { p.SetStreams(Streams(rnd.IntN(3))); p.SetTimes(Times(rnd.IntN(4))) },
-		func() {
-			if first, ok := p.First(); ok {
-				p.Prepend([]LogLine{{At: first.At.Add(-time.Second), Source: first.Source, Text: "older x"}})
-			}
-		},
+		func() { p.Seek(sec(float64(rnd.IntN(500)))) },
 	}
 	for step := range 4000 {
 		do[rnd.IntN(len(do))]()

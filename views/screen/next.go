@@ -90,7 +90,7 @@ func (all Systems) NextStep(f *fleet.Fleet, p problem.Problem) NextStep {
 
 // findLogView returns the message that opens the log which some advice would print, or nil.
 func findLogView(f *fleet.Fleet, a *actions.Advice) any {
-	if a == nil || len(a.Words) != 1 {
+	if a == nil || len(a.Words) != 1 || len(a.Argv()) != len(strings.Fields(a.Command))+1 { // with a flag, the command opens it
 		return nil
 	}
 	scope, name, _ := strings.Cut(a.Words[0], "/")
@@ -103,8 +103,6 @@ func findLogView(f *fleet.Fleet, a *actions.Advice) any {
 		return Logs{{Kind: fleet.KindContainer, Scope: scope, Name: name}}
 	case "units logs":
 		return Logs{{Kind: fleet.KindUnit, Scope: scope, Name: name}}
-	case "projects logs":
-		return Command{"search", "", "project:" + a.Words[0]}
 	}
 	return nil
 }

@@ -48,7 +48,7 @@ func (s *Screen) showLogs() tea.Cmd {
 	case len(it.svc.LiveContainers("")) == 0:
 		return screen.Error("no container of the live release is known")
 	}
-	return screen.Send(screen.Go{Screen: "containers", Subject: it.target().Key()})
+	return screen.Send(screen.Logs{it.target()})
 }
 
 // cancel requests cancellation of the service's active run.

@@ -1,20 +1,20 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"ringside/actions/planning/livestate"
 	"ringside/backends/base/human"
-	"ringside/backends/base/retry"
-	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
+	"ringside/backends/logs"
 	"ringside/backends/ssh/survey"
 	"ringside/views/cli"
+	"ringside/views/screen/logview"
 )
 
 // journalLine is one line in structured output.
@@ -22,8 +22,6 @@ type journalLine struct {
 	Host string `json:"host"`
 	Unit string `json:"unit"`
 	Text string `json:"text"`
-
-	at time.Time // of a line that continues a message, that of its start
 }
 
 const mostJournalLines = 10000
@@ -56,24 +54,42 @@ func unitsLogs(a *cli.App) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		err = printJournals(ctx, a, journals)
-		for *follow && retry.Rest(ctx, time.Second, nil) {
-			err = printJournals(ctx, a, journals)
+		if a.HandsOver() && a.Flags.Output == "table" {
+			return a.HandOver(describeForConsole(journals, query))
 		}
-		return err
+		return printJournals(ctx, a, journals, *follow)
 	})
 	return c
 }
 
-// journal is one unit's journal, and how far it was read.
+// journal is that of one unit, or of a host if the unit's name is "*".
 type journal struct {
-	unit    fleet.Target
-	host    *survey.Host
-	query   survey.JournalQuery
-	failing bool // its error has been reported
+	unit fleet.Target
+	feed *logs.JournalFeed
 }
 
-func openJournals(ctx context.Context, a *cli.App, args []string, query survey.JournalQuery) (journals []*journal, err error) {
+func newJournal(a *cli.App, unit fleet.Target, query survey.JournalQuery) journal {
+	limit := func(ctx context.Context) (context.Context, context.CancelFunc) {
+		return a.Flags.WithReadLimit(ctx, survey.ReadLimit)
+	}
+	return journal{unit, &logs.JournalFeed{Host: a.Survey.Host(unit.Scope), Query: query, Limit: limit}}
+}
+
+func describeForConsole(journals []journal, query survey.JournalQuery) logview.Followed {
+	followed := logview.Followed{Lines: query.Lines}
+	if query.Since > 0 {
+		followed.Since = time.Now().Add(-query.Since)
+	}
+	for _, j := range journals {
+		if j.feed.Query.Unit == "" {
+			j.unit = j.feed.Log().Of
+		}
+		followed.Subjects = append(followed.Subjects, j.unit)
+	}
+	return followed
+}
+
+func openJournals(ctx context.Context, a *cli.App, args []string, query survey.JournalQuery) (journals []journal, err error) {
 	if err := (unitChoice{}).Check(args); err != nil {
 		return nil, err
 	}
@@ -85,7 +101,7 @@ func openJournals(ctx context.Context, a *cli.App, args []string, query survey.J
 	if queries, _ := parseUnits(f, args); len(queries) == 1 && queries[0].units == nil {
 		hosts, err := (&cli.HostChoice{Ssh: true}).Pick(a, args)
 		for _, h := range hosts {
-			journals = append(journals, &journal{unit: fleet.Target{Scope: h.Name, Name: "*"}, host: a.Survey.Host(h.Name), query: query})
+			journals = append(journals, newJournal(a, fleet.Target{Scope: h.Name, Name: "*"}, query))
 		}
 		return journals, err
 	}
@@ -97,58 +113,67 @@ func openJournals(ctx context.Context, a *cli.App, args []string, query survey.J
 		if query.Unit = fleet.UnitNamed(listed[t.Scope], t.Name).Systemd; query.Unit == "" || host == nil {
 			return nil, cli.Usagef("%s has no journal: it is not a systemd service on a host with an SSH address", t)
 		}
-		journals = append(journals, &journal{unit: t, host: host, query: query})
+		journals = append(journals, newJournal(a, t, query))
 	}
 	return journals, err
 }
 
-// printJournals prints what is new in the journals, in time order. Each line names its host.
-func printJournals(ctx context.Context, a *cli.App, journals []*journal) error {
-	limited, cancel := a.Flags.WithReadLimit(ctx, survey.ReadLimit)
-	defer cancel()
-
-	texts, errs := make([][]string, len(journals)), make([]error, len(journals))
-	var wg safe.Group
-	for i, j := range journals {
-		wg.Go("read the journal of "+j.unit.String(), func() {
-			var cursor string
-			if texts[i], cursor, errs[i] = j.host.Journal(limited, j.query); errs[i] == nil {
-				j.query.After = cursor
-			}
-		})
+// printJournals prints the journals in time order. Each line names its host.
+func printJournals(ctx context.Context, a *cli.App, journals []journal, follows bool) error {
+	var feeds []logs.Feed
+	units, counts := map[*logs.Log]fleet.Target{}, map[*logs.Log]int{}
+	for _, j := range journals {
+		feeds = append(feeds, j.feed)
+		units[j.feed.Log()] = j.unit
 	}
-	if wg.Wait(); ctx.Err() != nil {
+
+	var rows []journalLine
+	printLine := func(l logs.Line) error {
+		counts[l.Log]++
+		if a.Flags.Output == "table" {
+			a.Printf("%s\n", l.Text)
+		} else {
+			rows = append(rows, journalLine{Host: units[l.Log].Scope, Unit: units[l.Log].Name, Text: l.Text})
+		}
+		return nil
+	}
+	unread, _ := logs.Merge(ctx, feeds, printLine) // printLine has no error
+	if ctx.Err() != nil {
 		return ctx.Err()
 	}
 
-	var lines []journalLine
 	for i, j := range journals {
-		if errs[i] != nil && !j.failing {
-			a.Complain("%v", errs[i])
-		} else if len(texts[i]) == mostJournalLines {
+		if unread[i] != nil && !follows { // or else the follower reports it
+			a.Complain("%v", unread[i])
+		} else if counts[j.feed.Log()] == mostJournalLines {
 			a.Complain("%s: these are only the last %d lines", j.unit, mostJournalLines)
 		}
-		j.failing = errs[i] != nil
+	}
+	if follows {
+		return followJournals(ctx, a, feeds, printLine)
+	}
 
-		var at time.Time
-		for _, text := range texts[i] {
-			if own, _, hasTime := survey.CutJournalTime(text); hasTime && own.After(at) { // a journal keeps its order if its clock goes back
-				at = own
-			}
-			lines = append(lines, journalLine{Host: j.unit.Scope, Unit: j.unit.Name, Text: text, at: at})
+	if a.Flags.Output != "table" {
+		if err := cli.Emit(a.Output, rows, nil); err != nil {
+			return err
 		}
 	}
-	slices.SortStableFunc(lines, func(x, y journalLine) int { return x.at.Compare(y.at) })
-
-	if a.Flags.Output == "table" {
-		for _, line := range lines {
-			a.Printf("%s\n", line.Text)
-		}
-	} else if err := cli.Emit(a.Output, lines, nil); err != nil {
-		return err
-	}
-	if errors.Join(errs...) != nil {
+	if errors.Join(unread...) != nil {
 		return cli.ExitQuietly(cli.ExitFailed)
 	}
 	return nil
+}
+
+// followJournals goes on until it is cancelled. A host that fails is reported once, and asked again.
+func followJournals(ctx context.Context, a *cli.App, feeds []logs.Feed, printLine func(logs.Line) error) error {
+	follower := logs.Follower{
+		Each:   printLine,
+		Select: func(context.Context) logs.Selection { return logs.Selection{Feeds: feeds} },
+		Report: func(e logs.Event) {
+			if e.Change == logs.Lost {
+				a.Complain("%v", e.Err)
+			}
+		},
+	}
+	return cmp.Or(follower.Run(ctx, feeds), cli.ExitQuietly(cli.ExitCancelled))
 }

@@ -1,4 +1,4 @@
-// Package logview draws what a search of logs has found, for the console and the command line.
+// Package logview is the one view of logs: followed ones, and what a search has found. The command line shares its words.
 package logview
 
 import (

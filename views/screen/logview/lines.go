@@ -1,16 +1,12 @@
 package logview
 
 import (
-	"context"
 	"math"
 	"regexp"
 	"slices"
 	"sort"
 	"time"
 
-	tea "charm.land/bubbletea/v2"
-
-	"ringside/actions/search"
 	"ringside/backends/logs"
 	"ringside/views/kit"
 )
@@ -18,18 +14,21 @@ import (
 // lineList is lines in time order, with a cursor.
 type lineList struct {
 	pane     *kit.LogPane
-	style    kit.Style // of the sources' names
+	theme    *kit.Theme
 	all      []logs.Line
-	at       int
-	hasMoved bool // otherwise the cursor stays on the newest line
 	isOneLog bool
+
+	anchor *logs.Line // the line that the cursor stays on; nil for the newest
+	row    int        // of the screen, in which it stays
+
+	query, only string // what is highlighted, and what the filter keeps
 }
 
 func newLineList() *lineList {
 	pane := kit.NewLogPane(math.MaxInt, math.MaxInt) // the results are bounded
 	pane.SetWrap(false)
 	pane.SetTimes(kit.TimesClock)
-	return &lineList{pane: pane}
+	return &lineList{pane: pane, theme: kit.NewTheme(true, false)}
 }
 
 func (l *lineList) highlight(q logs.Query) {
@@ -45,95 +44,110 @@ func (l *lineList) highlight(q logs.Query) {
 	}
 }
 
-// set keeps the cursor on its line, or else at its time.
-func (l *lineList) set(lines []logs.Line) {
-	was, hadLine := l.current()
-	row := l.pane.SelectedRow()
-	l.all = lines
-
-	drawn := make([]kit.LogLine, len(lines))
-	for i, x := range lines {
-		drawn[i] = kit.LogLine{At: x.At, Text: x.Body()}
-		if !l.isOneLog {
-			drawn[i].Source = x.Log.Name
-			drawn[i].SourceStyle = l.style
-		}
-	}
-	l.pane.Clear()
-	l.pane.Append(drawn)
-
-	if l.hasMoved && hadLine {
-		l.at = l.find(was)
-		l.pane.SelectInRow(l.at, row)
-	} else {
-		l.at = len(lines) - 1
-		l.pane.Select(l.at)
-	}
+func (l *lineList) setQuery(query string) {
+	l.query = query
+	l.pane.Search(query)
+	l.noteCursor()
 }
 
-// find allows for a clock's correction, which may differ by a second from one search to the next.
-func (l *lineList) find(wanted logs.Line) int {
-	from := func(t time.Time) int {
-		return sort.Search(len(l.all), func(i int) bool { return !l.all[i].At.Before(t) })
-	}
-	isIt := func(x logs.Line) bool { return x.Text == wanted.Text && x.Log.Name == wanted.Log.Name }
-	for _, slack := range []time.Duration{0, time.Second} {
-		first, end := from(wanted.At.Add(-slack)), from(wanted.At.Add(slack+1))
-		if i := slices.IndexFunc(l.all[first:end], isIt); i >= 0 {
-			return first + i
+func (l *lineList) setFilter(only string) {
+	l.only = only
+	l.pane.Only(only)
+	l.placeCursor()
+}
+
+// set keeps the cursor on its line, or else at its time.
+func (l *lineList) set(lines []logs.Line) {
+	l.all = lines
+	l.pane.Clear()
+	l.pane.Append(toPane(l.theme, lines, !l.isOneLog))
+	l.placeCursor()
+}
+
+// toPane gives each log a colour by its name, so that it keeps it while others come and go.
+func toPane(t *kit.Theme, lines []logs.Line, hasNames bool) []kit.LogLine {
+	styles := []kit.Style{t.Link, t.Focus, t.Unknown, t.Off} // not those that mean good or bad
+	drawn := make([]kit.LogLine, len(lines))
+	for i, l := range lines {
+		drawn[i] = kit.LogLine{At: l.At, Text: l.Body(), Err: l.IsStderr, Note: l.IsNote}
+		if hasNames {
+			sum := 0
+			for _, r := range l.Log.Name {
+				sum += int(r)
+			}
+			drawn[i].Source = l.Log.Name
+			drawn[i].SourceStyle = styles[sum%len(styles)]
 		}
 	}
-	return min(from(wanted.At), len(l.all)-1)
+	return drawn
+}
+
+func (l *lineList) placeCursor() {
+	if l.anchor == nil {
+		l.pane.MoveCursor(len(l.all))
+		return
+	}
+	at, _ := findLine(l.all, *l.anchor)
+	l.pane.PutCursor(at, l.row)
+}
+
+// wouldLoseCursor reports whether the user has stopped on a line that is not among some others.
+func (l *lineList) wouldLoseCursor(lines []logs.Line) bool {
+	if l.anchor == nil || l.anchor.Log == nil {
+		return false
+	}
+	_, isThere := findLine(lines, *l.anchor)
+	return !isThere
+}
+
+// findLine allows for a clock's correction, which may differ by a second from one search to the next.
+func findLine(lines []logs.Line, wanted logs.Line) (at int, isThere bool) {
+	from := func(t time.Time) int {
+		return sort.Search(len(lines), func(i int) bool { return !lines[i].At.Before(t) })
+	}
+	isIt := func(x logs.Line) bool {
+		return wanted.Log != nil && x.Body() == wanted.Body() && x.Log.Name == wanted.Log.Name
+	}
+	for _, slack := range []time.Duration{0, time.Second} {
+		first, end := from(wanted.At.Add(-slack)), from(wanted.At.Add(slack+1))
+		if i := slices.IndexFunc(lines[first:end], isIt); i >= 0 {
+			return first + i, true
+		}
+	}
+	return min(from(wanted.At), len(lines)-1), false
 }
 
 func (l *lineList) current() (_ logs.Line, isShown bool) {
-	if l.at < 0 || l.at >= len(l.all) {
-		return logs.Line{}, false
+	if at, isShown := l.pane.Cursor(); isShown {
+		return l.all[at], true
 	}
-	return l.all[l.at], true
+	return logs.Line{}, false
+}
+
+// noteCursor must follow whatever has moved the pane's cursor.
+func (l *lineList) noteCursor() {
+	l.anchor = nil
+	if at, isShown := l.current(); isShown && !l.pane.Following() {
+		l.anchor = &at
+		l.row = l.pane.CursorRow()
+	}
 }
 
 func (l *lineList) move(by int) {
-	l.at = min(max(l.at+by, 0), len(l.all)-1)
-	l.hasMoved = l.at < len(l.all)-1
-	l.pane.Select(l.at)
+	l.pane.MoveCursor(by)
+	l.noteCursor()
 }
 
-// neighbours is one line among those around it in its own log.
-type neighbours struct {
-	of       logs.Line
-	run      *run
-	lines    *lineList
-	progress progress
+func (l *lineList) isPaused() bool { return l.anchor != nil }
+
+func (l *lineList) pause() {
+	l.pane.SetFollow(false)
+	l.noteCursor()
 }
 
-func openNeighbours(life context.Context, s search.Searcher, q logs.Query, l logs.Line) *neighbours {
-	n := &neighbours{of: l, lines: newLineList()}
-	n.lines.isOneLog = true
-	n.lines.highlight(q)
-	n.lines.pane.SetWrap(true)
-	n.lines.set([]logs.Line{l})
-
-	r := search.Request{Query: q.Around(l), Lines: search.DefaultLines}
-	n.run = startRun(life, func(ctx context.Context, r search.Request, found *logs.Results) error {
-		return s.SearchIn(ctx, r.Query, found, l.Log.Source)
-	}, r)
-	return n
+func (l *lineList) resume() {
+	l.anchor = nil
+	l.placeCursor()
 }
 
-func (n *neighbours) show(p progress) tea.Cmd {
-	if !p.isWhole {
-		return n.run.await
-	}
-	n.run.stop()
-	n.progress = p
-	if len(p.answer.Lines) > 0 {
-		n.lines.hasMoved = true
-		n.lines.set(p.answer.Lines)
-		n.lines.pane.SelectInRow(n.lines.at, neighboursAbove)
-	}
-	return nil
-}
-
-// neighboursAbove leaves most of the screen to what follows a line, such as its stack trace.
-const neighboursAbove = 5
+func (l *lineList) isFiltered() bool { return l.only != "" || l.pane.Streams() != kit.StreamsBoth }

@@ -8,34 +8,45 @@ import (
 	tea "charm.land/bubbletea/v2"
 
 	"ringside/actions/search"
-	"ringside/actions/store/timeline"
 	"ringside/backends/base/logline"
 	"ringside/backends/base/redact"
+	"ringside/backends/fleet"
 	"ringside/backends/logs"
 	"ringside/keymap"
 	"ringside/views/kit"
 	"ringside/views/screen"
-	"ringside/views/screen/lists"
 )
 
 // Options is what a page gets from the console.
 type Options struct {
 	Life     context.Context
 	Searcher func() search.Searcher // of the configuration that is loaded now
+	Snapshot func() *screen.Snapshot
 	Keys     *keymap.Map
+
+	// ActOn returns nil for a key that does nothing to what has written a log. HintsFor has the footer for the others.
+	ActOn    func(subjects []fleet.Target, id keymap.ID, key string) tea.Cmd
+	HintsFor func(subjects []fleet.Target) []string
 }
 
-// Page shows a search over the whole screen. It is a kit.Overlay.
+// Page shows a search, or followed logs, over the whole screen. It is a kit.Overlay.
 type Page struct {
 	Options
 	theme  *kit.Theme
 	prompt kit.Prompt
 	height int // of the last View
+	rows   int // of its list
 
 	request   search.Request
 	selection []string // the targets that tab offers in place of the whole fleet
 	run       *run     // nil before the first search
 	progress  progress
+	asksText  bool // the prompt is that for the text
+
+	followed     *Followed    // nil for a search
+	fleet        *fleet.Fleet // whose clients follow them
+	isMerged     bool
+	subjectHints []string
 
 	mode      mode
 	narrowing narrowing
@@ -64,9 +75,6 @@ type narrowing struct {
 	pattern string // a group's key
 }
 
-// Scopes are those of the page's keys.
-var Scopes = []keymap.Scope{keymap.Found, keymap.Movement}
-
 // NewPrompt returns a page that asks what to search for. selection may be nil.
 func NewPrompt(o Options, selection []string) *Page {
 	p := NewPage(o, search.NewRequest("", time.Now()))
@@ -84,9 +92,12 @@ func NewPage(o Options, r search.Request) *Page {
 	return p
 }
 
-// Open begins the search, unless its text is still to be typed.
+// Open begins to read, unless the text of a search is still to be typed.
 func (p *Page) Open() tea.Cmd {
-	if p.Typing() {
+	switch {
+	case p.followed != nil:
+		return p.follow()
+	case p.Typing():
 		return nil
 	}
 	return p.start(p.request)
@@ -108,7 +119,7 @@ func (p *Page) start(r search.Request) tea.Cmd {
 	p.lines.highlight(r.Query)
 	p.Restyle(p.theme)
 
-	p.run = startRun(p.Life, p.Searcher().Search, r)
+	p.run = startSearch(p.Life, p.Searcher().Search, r)
 	p.show(progress{answer: logs.Answer{Query: r.Query}})
 	return p.run.await
 }
@@ -126,7 +137,9 @@ func (p *Page) restart(change func(*search.Request)) (tea.Cmd, error) {
 func (p *Page) show(now progress) {
 	p.progress = now
 	p.groups.set(now.answer.Groups)
-	p.narrow(p.narrowing)
+	if isHeld := p.followed != nil && p.lines.wouldLoseCursor(now.answer.Lines); !isHeld {
+		p.narrow(p.narrowing)
+	}
 }
 
 func (p *Page) narrow(n narrowing) {
@@ -162,138 +175,12 @@ func (p *Page) Update(msg tea.Msg) (cmd tea.Cmd, result any, done bool) {
 	return cmd, nil, done
 }
 
-func (p *Page) press(key tea.KeyPressMsg) (cmd tea.Cmd, done bool) {
-	if p.Typing() {
-		if key.String() == "tab" {
-			p.toggleTargets()
-			return nil, false
-		}
-		cmd = p.prompt.Key(key)
-		return cmd, !p.Typing() && p.run == nil
-	}
-
-	id, _ := p.Keys.Lookup(Scopes, key.String())
-	switch {
-	case id == keymap.Back || id == keymap.Quit:
-		return nil, !p.goBack()
-	case id == keymap.Interrupt:
-		return nil, true
-	case id == keymap.Palette:
-		return screen.Send(id), true
-	case p.move(id):
-		return nil, false
-	}
-	return p.do(id), false
-}
-
-// goBack undoes the last of what covers or narrows the list, and reports whether there was any.
-func (p *Page) goBack() bool {
-	switch {
-	case p.mode != showsLines:
-		p.mode = showsLines
-	case p.neighbours != nil:
-		p.closeNeighbours()
-	case p.narrowing.pattern != "":
-		p.narrow(narrowing{column: p.narrowing.column, log: p.narrowing.log})
-		p.mode = showsGroups
-	case p.narrowing != narrowing{}:
-		p.narrow(narrowing{})
-	default:
-		return false
-	}
-	return true
-}
-
 // list returns the lines that are on screen.
 func (p *Page) list() *lineList {
 	if p.neighbours != nil {
 		return p.neighbours.lines
 	}
 	return p.lines
-}
-
-func (p *Page) move(id keymap.ID) (isMove bool) {
-	const far = 1 << 30
-	page := max(1, p.height/2)
-	by, isMove := map[keymap.ID]int{keymap.Up: -1, keymap.Down: 1, keymap.PageUp: -page, keymap.PageDown: page, keymap.First: -far, keymap.Last: far}[id]
-	switch {
-	case !isMove:
-	case p.mode == showsGroups:
-		p.groups.move(by)
-	case p.mode == showsLines:
-		p.list().move(by)
-	default:
-		p.text.Move(max(-1000, min(by, 1000)))
-	}
-	return isMove
-}
-
-func (p *Page) do(id keymap.ID) tea.Cmd {
-	pane := p.list().pane
-	switch id {
-	case keymap.Left:
-		pane.Scroll(-1)
-	case keymap.Right:
-		pane.Scroll(1)
-	case keymap.Wrap:
-		pane.SetWrap(!pane.Wrapped())
-	case keymap.RawLog:
-		p.isRaw = !p.isRaw
-		p.Restyle(p.theme)
-	case keymap.Copy:
-		if l, isShown := p.list().current(); isShown {
-			return screen.Send(screen.Copy{What: "the line", Text: redact.Text(l.Text)})
-		}
-	case keymap.Save:
-		return p.save()
-	case keymap.Help:
-		p.showText(showsKeys, p.listKeys())
-	case keymap.ShowGaps:
-		p.showText(showsGaps, p.listGaps())
-	case keymap.Search, keymap.SearchLogs:
-		p.askText()
-	default:
-		if p.neighbours == nil {
-			return p.explore(id)
-		}
-	}
-	return nil
-}
-
-// explore handles the keys that change which lines of the search are shown.
-func (p *Page) explore(id keymap.ID) (cmd tea.Cmd) {
-	n := p.narrowing
-	switch id {
-	case keymap.Open:
-		return p.open()
-	case keymap.ShowPatterns:
-		if p.mode == showsGroups {
-			p.mode = showsLines
-		} else {
-			p.mode = showsGroups
-		}
-	case keymap.OnlySource:
-		if l, isShown := p.lines.current(); isShown && n.log == "" {
-			n.log = l.Log.Name
-		} else {
-			n.log = ""
-		}
-		p.narrow(n)
-	case keymap.EarlierBar:
-		p.chooseBar(-1)
-	case keymap.LaterBar:
-		p.chooseBar(1)
-	case keymap.Follow:
-		p.run.follows.Store(!p.run.follows.Load())
-		p.lines.move(len(p.lines.all))
-	case keymap.Since:
-		p.askSince()
-	case keymap.Level:
-		cmd, _ = p.restart(func(r *search.Request) { r.Level = (r.Level + logline.Error) % (logline.Error + 1) })
-	case keymap.Refresh:
-		cmd, _ = p.restart(func(*search.Request) {})
-	}
-	return cmd
 }
 
 // chooseBar goes to the next bar that has matches. Beyond the last, the list shows all again.
@@ -319,7 +206,7 @@ func (p *Page) open() tea.Cmd {
 		return nil
 	}
 	l, isShown := p.lines.current()
-	if p.mode != showsLines || !isShown {
+	if p.mode != showsLines || !isShown || l.IsNote {
 		return nil
 	}
 	p.neighbours = openNeighbours(p.Life, p.Searcher(), p.request.Query, l)
@@ -331,52 +218,6 @@ func (p *Page) closeNeighbours() {
 	if p.neighbours != nil {
 		p.neighbours.run.stop()
 		p.neighbours = nil
-	}
-}
-
-func (p *Page) askText() {
-	search := func(text string) (tea.Cmd, error) {
-		p.mode = showsLines
-		return p.restart(func(r *search.Request) { r.Text = text })
-	}
-	before := p.request.Targets
-	p.prompt.Open(p.theme, kit.PromptOptions{
-		Title:   "search",
-		Hint:    "text, or a Swift transaction ID; nothing for every line",
-		History: "search logs",
-		Value:   p.request.Text,
-		Enter:   search,
-		Esc:     func() { p.request.Targets = before },
-	})
-}
-
-func (p *Page) toggleTargets() {
-	if len(p.request.Targets) == 0 {
-		p.request.Targets = p.selection
-	} else {
-		p.request.Targets = nil
-	}
-}
-
-func (p *Page) askSince() {
-	search := func(text string) (tea.Cmd, error) {
-		since, err := timeline.ParseTime(text, time.Now())
-		if err != nil {
-			return nil, err
-		}
-		return p.restart(func(r *search.Request) { r.SetRange(since, time.Time{}, time.Now()) })
-	}
-	p.prompt.Open(p.theme, kit.PromptOptions{Title: "since", Hint: "10m, 2d, 03:12 or a date", Enter: search})
-}
-
-func (p *Page) save() tea.Cmd {
-	shown := p.list().all
-	return func() tea.Msg {
-		lines := make([]kit.LogLine, len(shown))
-		for i, l := range shown {
-			lines[i] = kit.LogLine{At: l.At, Source: l.Log.Name, Text: redact.Text(l.Body())}
-		}
-		return lists.SaveLog(time.Now().Format("search-20060102-150405.log"), lines)
 	}
 }
 
@@ -395,13 +236,17 @@ func (p *Page) Restyle(t *kit.Theme) {
 	p.prompt.Restyle(t)
 	p.text.Restyle(t)
 
-	format := func(text string) string { return redact.Text(logline.Format(text)) }
-	if p.isRaw {
-		format = redact.Text
-	}
 	for _, list := range []*lineList{p.lines, p.list()} {
 		list.pane.Restyle(t)
-		list.pane.SetFormat(format)
-		list.style = t.Link
+		list.pane.SetFormat(chooseFormat(p.isRaw))
+		list.theme = t
 	}
+}
+
+// chooseFormat returns how a line is drawn. It is masked then, since few lines ever are.
+func chooseFormat(isRaw bool) func(string) string {
+	if isRaw {
+		return redact.Text
+	}
+	return func(text string) string { return redact.Text(logline.Format(text)) }
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/charmbracelet/x/ansi"
 
 	"ringside/actions/search"
+	"ringside/backends/fleet"
 	"ringside/backends/logs"
 	"ringside/keymap"
 )
@@ -27,7 +28,7 @@ func newTestPage(t *testing.T) testPage {
 	now := time.Now()
 	r := search.NewRequest("timeout", now)
 	keys, _ := keymap.New(keymap.Table, nil)
-	p := NewPage(Options{Keys: keys}, r)
+	p := NewPage(Options{Keys: keys, ActOn: func([]fleet.Target, keymap.ID, string) tea.Cmd { return nil }}, r)
 	p.run = &run{found: logs.NewResults(r.Query, r.Lines, nil), stop: func() {}}
 	p.Restyle(p.theme)
 	return testPage{p, t, p.run.found, now}

@@ -27,10 +27,22 @@ func (p *Page) View(w, h int) string {
 	}
 
 	head := p.drawHead(w, h)
-	rows := max(1, h-len(head)-2)
-	body := kit.Lines(strings.Join(slices.Concat(head, p.drawBody(w, rows)), "\n"), w, max(0, h-2))
-	status := p.prompt.Line(t, w, t.Dim.Paint(kit.Fit(" "+p.describeList(), w, false, t.Glyph.Ellipsis)))
-	return strings.Join(append(body, status, kit.Fit(" "+t.Keys(w-1, p.listHints()...), w, false, "")), "\n")
+	p.rows = max(1, h-len(head)-2)
+	body := kit.Lines(strings.Join(slices.Concat(head, p.drawBody(w, p.rows)), "\n"), w, max(0, h-2))
+	loaded := ""
+	if p.followed != nil && p.neighbours == nil && p.mode == showsLines {
+		loaded = " " + p.describeLoaded() + " "
+	}
+	status := p.prompt.Line(t, w, t.Dim.Paint(kit.Join(" "+p.describeList(), loaded, w, t.Glyph.Ellipsis)))
+	return strings.Join(append(body, status, p.drawFooter(w)), "\n")
+}
+
+func (p *Page) drawFooter(w int) string {
+	help := "" // while the user types, its key is only a character
+	if !p.Typing() {
+		help = p.theme.Keys(w, p.Keys.Key(keymap.Help), "help") + " "
+	}
+	return kit.Join(" "+p.theme.Keys(w-3-kit.Width(help), p.listHints()...), help, w, "")
 }
 
 func (p *Page) drawHead(w, h int) []string {
@@ -38,6 +50,9 @@ func (p *Page) drawHead(w, h int) []string {
 	if n := p.neighbours; n != nil {
 		title := fmt.Sprintf(" %s, around %s", n.of.Log.Name, n.of.At.Local().Format("2 Jan 15:04:05"))
 		return append([]string{t.Strong.Paint(kit.Cut(title, w, t.Glyph.Ellipsis))}, p.drawGaps(n.progress.answer, w)...)
+	}
+	if p.followed != nil {
+		return []string{p.drawFollowedTitle(w)}
 	}
 
 	head := []string{kit.Join(" "+t.Strong.Paint(p.describeRequest()), " "+p.describeProgress()+" ", w, t.Glyph.Ellipsis)}
@@ -133,16 +148,26 @@ func (p *Page) drawBody(w, h int) []string {
 	case p.progress.err != nil:
 		return indent(kit.Wrap(t.Glyph.Bad+" "+sanitize.Line(p.progress.err.Error()), w-2))
 	case p.mode == showsGroups:
-		return p.groups.draw(t, TimeLayout(p.progress.answer.Query, time.Now()), w, h)
+		return p.groups.draw(t, p.chooseTimeLayout(), w, h)
 	}
 
 	pane := p.text
 	if p.mode == showsLines {
 		pane = p.list().pane
 		pane.Empty = p.describeEmpty()
+		pane.Now = time.Now()
 	}
 	pane.Resize(w, h)
 	return strings.Split(pane.View(), "\n")
+}
+
+// chooseTimeLayout goes by the range of a search, and by the loaded lines of followed logs.
+func (p *Page) chooseTimeLayout() string {
+	a := p.progress.answer
+	if p.followed != nil && len(a.Lines) > 0 {
+		a.Query = logs.Query{Since: a.Lines[0].At, Until: time.Now()}
+	}
+	return TimeLayout(a.Query, time.Now())
 }
 
 func indent(lines []string) []string {
@@ -161,6 +186,10 @@ func (p *Page) drawIntroduction(w int) []string {
 func (p *Page) describeEmpty() string {
 	a := p.progress.answer
 	switch {
+	case p.list().isFiltered():
+		return fmt.Sprintf("no match in %s; %s or %s shows all", human.Count(len(p.list().all), "listed line"), p.Keys.Key(keymap.Back), p.keyOf(keymap.Streams))
+	case p.followed != nil:
+		return "no lines yet"
 	case !p.progress.isWhole:
 		return "searching"
 	case a.Matches > 0:
@@ -186,8 +215,16 @@ func (p *Page) describeList() string {
 	}
 
 	var parts []string
-	if p.run.follows.Load() {
+	switch below := p.lines.pane.Below(); {
+	case p.followed != nil && p.isInThePast():
+		parts = append(parts, "showing older lines; "+p.keyOf(keymap.Follow)+" jumps to live")
+	case p.followed != nil && p.lines.isPaused():
+		parts = append(parts, fmt.Sprintf("paused, %s %d more", p.theme.Glyph.Down, below))
+	case p.followed != nil, p.run.follows.Load():
 		parts = append(parts, "following")
+	}
+	if p.lines.isFiltered() || p.lines.query != "" {
+		parts = append(parts, redact.Text(p.lines.pane.Status()))
 	}
 	if h := p.histogram(); n.column != 0 {
 		layout := TimeLayout(a.Query, time.Now())
@@ -199,10 +236,10 @@ func (p *Page) describeList() string {
 	if n.pattern != "" {
 		parts = append(parts, "only one pattern")
 	}
-	if n != (narrowing{}) {
+	if n != (narrowing{}) && p.followed == nil {
 		parts = append(parts, human.Count(len(p.lines.all), "line"))
 	}
-	if a.Dropped > 0 {
+	if a.Dropped > 0 && p.followed == nil {
 		parts = append(parts, fmt.Sprintf("%d older lines are counted, but not listed", a.Dropped))
 	}
 	return strings.Join(parts, "; ")
@@ -210,6 +247,8 @@ func (p *Page) describeList() string {
 
 func (p *Page) listHints() (pairs []string) {
 	switch {
+	case p.Typing() && !p.asksText:
+		return []string{"enter", "accept", "esc", "cancel"}
 	case p.Typing() && len(p.selection) > 0 && len(p.request.Targets) == 0:
 		return []string{"enter", "search", "tab", "only " + sanitize.Line(p.describeTargets(p.selection)), "esc", "cancel"}
 	case p.Typing() && len(p.request.Targets) > 0:
@@ -217,17 +256,27 @@ func (p *Page) listHints() (pairs []string) {
 	case p.Typing():
 		return []string{"enter", "search", "esc", "cancel"}
 	case p.mode == showsGroups:
-		return []string{p.keyOf(keymap.Open), "its lines", p.keyOf(keymap.Search), "change", p.Keys.Key(keymap.Back), "back"}
+		return []string{p.keyOf(keymap.Open), "its lines", p.Keys.Key(keymap.Back), "back"}
 	case p.mode != showsLines:
 		return []string{p.Keys.Key(keymap.Back), "back"}
 	case p.neighbours != nil:
 		return []string{p.Keys.Key(keymap.Back), "back", p.keyOf(keymap.Wrap), "wrap", p.keyOf(keymap.Copy), "copy", p.keyOf(keymap.Save), "save"}
 	}
 
-	pairs = []string{p.Keys.Key(keymap.Help), "help"}
-	for _, b := range p.Keys.Hints(keymap.Found) {
-		if b.Scope == keymap.Found {
-			pairs = append(pairs, keymap.Label(b.Keys[0]), b.Short)
+	if p.followed != nil {
+		return append(slices.Clone(p.subjectHints), p.label(keymap.Follow, keymap.Search, keymap.Filter, keymap.Since, keymap.Wrap, keymap.Times, keymap.ShowPatterns)...)
+	}
+	return slices.Concat(
+		p.label(keymap.Open), []string{p.keyOf(keymap.Search), "change"}, p.label(keymap.ShowPatterns, keymap.OnlySource),
+		[]string{p.keyOf(keymap.Earlier), "bar"}, p.label(keymap.Follow, keymap.Since, keymap.Level, keymap.Filter, keymap.Wrap, keymap.Save))
+}
+
+// label returns the keys of some bindings, each with its word.
+func (p *Page) label(ids ...keymap.ID) (pairs []string) {
+	bindings := p.Keys.In(keymap.Logs)
+	for _, id := range ids {
+		if i := slices.IndexFunc(bindings, func(b keymap.Binding) bool { return b.ID == id }); i >= 0 {
+			pairs = append(pairs, keymap.Label(bindings[i].Keys[0]), bindings[i].Short)
 		}
 	}
 	return pairs
@@ -235,17 +284,15 @@ func (p *Page) listHints() (pairs []string) {
 
 // keyOf returns the key that a binding has on this page.
 func (p *Page) keyOf(id keymap.ID) string {
-	for _, b := range p.Keys.In(keymap.Found) {
-		if b.ID == id && len(b.Keys) > 0 {
-			return keymap.Label(b.Keys[0])
-		}
+	if pair := p.label(id); pair != nil {
+		return pair[0]
 	}
 	return ""
 }
 
 func (p *Page) listKeys() (lines []string) {
-	for _, b := range p.Keys.In(keymap.Found) {
-		if b.Scope == keymap.Found && len(b.Keys) > 0 {
+	for _, b := range p.Keys.In(keymap.Logs) {
+		if b.Scope == keymap.Logs && len(b.Keys) > 0 {
 			lines = append(lines, fmt.Sprintf("%-6s %s", keymap.Label(b.Keys[0]), b.Help))
 		}
 	}

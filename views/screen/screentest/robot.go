@@ -80,7 +80,7 @@ func (r *Robot[R]) Run(cmd tea.Cmd) {
 		for _, c := range m {
 			r.Run(c)
 		}
-	case screen.Toast, screen.Act, screen.Menu, screen.Copy, screen.Overlay, screen.RunAct, screen.Go, screen.Request:
+	case screen.Toast, screen.Act, screen.Menu, screen.Copy, screen.Overlay, screen.RunAct, screen.Go, screen.Request, screen.Logs:
 		r.sent = append(r.sent, m)
 	default:
 		r.Run(r.room.Update(m))

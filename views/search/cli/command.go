@@ -148,6 +148,7 @@ func NewSearcher(a *cli.App) search.Searcher {
 	return search.Searcher{
 		Fleet:    a.Fleet,
 		SSH:      a.SSH,
+		Survey:   a.Survey,
 		Docker:   a.Docker,
 		BMCs:     a.BMCs,
 		Swift:    a.Swift,

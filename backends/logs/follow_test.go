@@ -1,0 +1,115 @@
+package logs
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"ringside/backends/docker"
+	"ringside/backends/fleet"
+	"ringside/backends/ssh/survey"
+)
+
+// scriptedEngine answers each request for a log with the next of its readings, and then stays silent.
+type scriptedEngine struct {
+	Engine
+	readings []reading
+}
+
+type reading struct {
+	texts []string
+	err   error
+}
+
+func (e *scriptedEngine) Logs(ctx context.Context, _ string, _ docker.LogOptions, each func(docker.LogLine)) error {
+	if len(e.readings) == 0 {
+		<-ctx.Done()
+		return nil
+	}
+	next := e.readings[0]
+	e.readings = e.readings[1:]
+	for _, text := range next.texts {
+		each(docker.LogLine{At: time.Now().Add(-time.Minute), Text: text})
+	}
+	return next.err
+}
+
+func newScriptedFeed(id string, readings ...reading) *ContainerFeed {
+	return &ContainerFeed{Title: id, Engine: &scriptedEngine{readings: readings}, Container: &docker.Container{ID: id, State: docker.Running}}
+}
+
+// followUntil returns the lines and notes up to a last one.
+func followUntil(t *testing.T, last string, feed Feed) (texts []string) {
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	each := func(l Line) error {
+		if texts = append(texts, l.Text); l.Text == last {
+			cancel()
+		}
+		return nil
+	}
+	selected := Selection{Feeds: []Feed{feed}}
+	follower := Follower{Each: each, Report: func(e Event) { each(e.Note()) }, Select: func(context.Context) Selection { return selected }}
+	if err := follower.Run(ctx, selected.Feeds); err != nil {
+		t.Fatal(err)
+	}
+	return texts
+}
+
+func TestWhatHappensToALogIsSaidOnce(t *testing.T) {
+	t.Parallel()
+	refused := errors.New("connection refused")
+	feed := newScriptedFeed("web", reading{texts: []string{"one"}}, reading{}, reading{[]string{"two"}, refused}, reading{err: refused}, reading{}, reading{err: docker.ErrNoLog})
+	want := []string{
+		"one", "end of log; it continues when the container runs again",
+		"the container restarted", "two", "lost the log: connection refused; retrying",
+		"the log is back", "no log: no log",
+	}
+	if got := followUntil(t, "no log: no log", feed); !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestALongBacklogEndsALog(t *testing.T) {
+	t.Parallel()
+	feed := newScriptedFeed("web", reading{texts: []string{"1", "2", "3"}})
+	feed.MaxBacklog = 2
+	if got, want := followUntil(t, ErrBacklog.Error(), feed), []string{"1", "2", ErrBacklog.Error()}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+type printedJournal struct {
+	Shell
+	name  string
+	lines []string
+}
+
+func (j printedJournal) Spec() fleet.Host { return fleet.Host{Name: j.name} }
+
+func (j printedJournal) Journal(context.Context, survey.JournalQuery) ([]string, string, error) {
+	return j.lines, "", nil
+}
+
+func TestJournalsAreMergedByTheirOwnTimes(t *testing.T) {
+	var feeds []Feed
+	for _, j := range []printedJournal{
+		{name: "a", lines: []string{"2026-03-01T10:00:09+0000 a app: panic", "  at main", "2026-03-01T10:00:01+0000 a ntp: clock set"}},
+		{name: "b", lines: []string{"2026-03-01T19:00:05+09:00 b app: up"}},
+	} {
+		feeds = append(feeds, &JournalFeed{Host: j, Limit: context.WithCancel})
+	}
+
+	var got []string
+	_, err := Merge(t.Context(), feeds, func(l Line) error {
+		got = append(got, fmt.Sprint(l.At.UTC().Format("15:04:05 "), l.Log.Name, " ", l.Body()))
+		return nil
+	})
+	want := []string{"10:00:05 b journal app: up", "10:00:09 a journal app: panic", "10:00:09 a journal   at main", "10:00:01 a journal ntp: clock set"}
+	if err != nil || !slices.Equal(got, want) {
+		t.Errorf("got %q and %v, want %q", got, err, want)
+	}
+}
