@@ -57,3 +57,16 @@ func listConfiguredFiles(f *fleet.Fleet, found *logs.Results) map[string][]strin
 	}
 	return byHost
 }
+
+// findUnitFiles returns those of the known files that are in a folder of a unit's name, or are called NAME.log.
+func findUnitFiles(known []string, unit string) (patterns []string) {
+	for _, pattern := range known {
+		folder, file := path.Split(pattern)
+		if path.Base(folder) == unit {
+			patterns = append(patterns, pattern)
+		} else if isKnown, _ := path.Match(file, unit+".log"); isKnown {
+			patterns = append(patterns, folder+unit+".log")
+		}
+	}
+	return patterns
+}

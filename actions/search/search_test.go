@@ -61,3 +61,17 @@ func TestTwoReleasesOfAPartAreTwoLogs(t *testing.T) {
 		t.Errorf("got %q, want three names, and the usual one for the container that runs", names)
 	}
 }
+
+func TestTheFilesOfAUnit(t *testing.T) {
+	known := []string{"/var/log/nginx/*log", "/var/log/haproxy.log", "/var/log/swift/*.log"}
+	for unit, want := range map[string]string{
+		"nginx":        "[/var/log/nginx/*log /var/log/swift/nginx.log]",
+		"swift-object": "[/var/log/nginx/swift-object.log /var/log/swift/swift-object.log]",
+		"haproxy":      "[/var/log/nginx/haproxy.log /var/log/haproxy.log /var/log/swift/haproxy.log]",
+		"log-shipper":  "[/var/log/nginx/log-shipper.log /var/log/swift/log-shipper.log]",
+	} {
+		if got := fmt.Sprint(findUnitFiles(known, unit)); got != want {
+			t.Errorf("%s: got %s, want %s", unit, got, want)
+		}
+	}
+}

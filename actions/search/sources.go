@@ -46,14 +46,14 @@ func (s Searcher) listSources(c choice, files []string, found *logs.Results) []l
 		switch {
 		case hasLogin:
 			sources = append(sources, newHostSource(c, shell, configured[h.Name], files))
-		case c.isWholeFleet: // the fleet has said that it has none
+		case c.isWholeFleet && h.SSH == nil: // no search of this fleet could ever include it
 			withoutLogin = append(withoutLogin, h.Name)
 		default:
 			found.NoteGap(h.Name, "it has no SSH address, by which to read its journal and files")
 		}
 	}
 	if withoutLogin != nil {
-		found.Remarkf("no journal or file is read on %s, for lack of an SSH address", human.Few(withoutLogin, 3))
+		found.Remarkf("no journal or file is read on %s, for lack of an SSH address", fleet.Fold(withoutLogin))
 	}
 	return sources
 }
@@ -68,12 +68,7 @@ func newHostSource(c choice, shell logs.Shell, configured, files []string) logs.
 	}
 
 	for _, unit := range c.units[h.Name] {
-		stem, _, _ := strings.Cut(unit.Name, "-") // swift-proxy writes to /var/log/swift
-		for _, pattern := range known {
-			if strings.Contains(pattern, "/"+stem) {
-				source.Files = append(source.Files, pattern)
-			}
-		}
+		source.Files = append(source.Files, findUnitFiles(known, unit.Name)...)
 		if unit.Systemd != "" {
 			source.Units = append(source.Units, unit.Systemd)
 		} else { // its lines cannot be told from others

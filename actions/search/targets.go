@@ -69,7 +69,7 @@ func (s Searcher) choose(ctx context.Context, targets []string, found *logs.Resu
 		if slices.Contains(narrowing, target) && !isAlone {
 			continue
 		}
-		if !c.addConfigured(ctx, target, narrowing) && !c.addRunning(ctx, target) {
+		if !c.addConfigured(ctx, target, narrowing) && !c.addRunning(ctx, target) && !c.addUnlistedUnit(target) {
 			return c.choice, c.describeUnknown(target)
 		}
 	}
@@ -177,7 +177,7 @@ func (c *chooser) addCluster(ctx context.Context, spec fleet.Cluster) {
 	}
 	nodes, err := c.listNodes(ctx, spec.Name)
 	if err != nil {
-		c.found.NoteGap(spec.Name, "its rings cannot be read, so its nodes are unknown: %s", fleet.Reason(err))
+		c.found.NoteGap(spec.Name, "not all of its rings can be read, so nodes may be missing: %s", fleet.Reason(err))
 	}
 
 	hostAt, members := c.Fleet.Addresses(), map[string]bool{}
@@ -191,6 +191,7 @@ func (c *chooser) addCluster(ctx context.Context, spec fleet.Cluster) {
 	c.addHosts(func(h fleet.Host) bool { return members[h.Name] })
 }
 
+// listNodes returns, beside an error, the nodes of the rings that it could read.
 func (c *chooser) listNodes(ctx context.Context, name string) (addresses []string, _ error) {
 	ctx, cancel := bound.Silence(ctx, livestate.ReadLimit)
 	defer cancel()
@@ -208,7 +209,7 @@ func (c *chooser) listNodes(ctx context.Context, name string) (addresses []strin
 		}
 	}
 	slices.Sort(addresses)
-	return slices.Compact(addresses), nil
+	return slices.Compact(addresses), err
 }
 
 // addUnits takes HOSTS/UNIT, or the name of a unit that the configuration lists. Where a host has the name of
@@ -255,12 +256,18 @@ func (c *chooser) addRunning(ctx context.Context, target string) (isFound bool) 
 			c.addSubject(fleet.KindContainer, x.Engine+"/"+x.Name)
 		}
 	}
-	host, _, hasSlash := strings.Cut(target, "/")
-	if _, isHost := c.Fleet.Host(host); !isFound && hasSlash && isHost {
-		c.addUnits(target + ".service")
-		return true
-	}
 	return isFound
+}
+
+// addUnlistedUnit takes HOST/NAME for a unit, once that host's engine has said that it has no such container. Whether
+// the unit exists, the host says when it is searched.
+func (c *chooser) addUnlistedUnit(target string) (isAdded bool) {
+	host, name, _ := strings.Cut(target, "/")
+	if _, hasLogin := c.SSH.Host(host); !hasLogin || name == "" || slices.Contains(c.unread, host) {
+		return false
+	}
+	c.addUnits(target + ".service")
+	return true
 }
 
 func (c *chooser) listAll(ctx context.Context) {

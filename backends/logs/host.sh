@@ -90,6 +90,8 @@ journal_start() {
 	journalctl --system --no-pager -o export 2>&1 | head -n 8
 }
 
+unit_state() { systemctl show -p LoadState -- "$1"; }
+
 journal() { journalctl --no-pager -q -a -o short-unix "$@" || failed "journalctl has failed"; }
 
 # scan_journal BEFORE AFTER BYTES OPTION...

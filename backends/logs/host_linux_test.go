@@ -329,3 +329,14 @@ func TestAUnitsOwnSecretsAreMasked(t *testing.T) {
 	h.farm.Script("web1", "journalctl", `case $* in *export*) echo __REALTIME_TIMESTAMP=1 ;; *) echo 1767225700.000000 web1 'app[7]: bad quince4711x'; esac`)
 	expectTexts(t, searchIn(t, Query{Since: newYear, Until: time.Now()}, Host{Shell: h.shell, Units: []string{"app.service"}}), "app[7]: bad ********")
 }
+
+func TestAMistypedUnitIsAGapButAQuietOneIsNot(t *testing.T) {
+	t.Parallel()
+	h := startHost(t)
+	h.farm.Script("web1", "systemctl", `case $* in *LoadState*quiet*) echo LoadState=loaded ;; *LoadState*) echo LoadState=not-found; esac`)
+	h.farm.Script("web1", "journalctl", `case $* in *export*) echo __REALTIME_TIMESTAMP=1; esac`)
+	a := searchIn(t, Query{Since: newYear, Until: time.Now()}, Host{Shell: h.shell, Units: []string{"quiet.service", "qiuet.service"}})
+	if len(a.Gaps) != 1 || a.Gaps[0].Log != "web1/qiuet" || a.Searched != 1 {
+		t.Errorf("got %v after %d logs, want one gap for web1/qiuet, and one log", a.Gaps, a.Searched)
+	}
+}

@@ -81,9 +81,10 @@ func (s *hostSearch) searchJournal(start journalStart) (isComplete bool) {
 
 func (s *hostSearch) searchUnit(unit string) {
 	log := newJournalLog(s.Shell, unit)
-	var last []string
-	if s.ask(collecting(&last, "journal", "--unit="+unit, "--lines=1")); last == nil && s.err == nil {
-		s.found.NoteGap(log.Name, "the journal has no line of that unit, at any time; check its name")
+	var last, state []string
+	s.ask(collecting(&last, "journal", "--unit="+unit, "--lines=1"), collecting(&state, "unit_state", unit))
+	if exists := last != nil || slices.Contains(state, "LoadState=loaded"); !exists && s.err == nil {
+		s.found.NoteGap(log.Name, "the host has no such unit, and its journal no line of one; check the name")
 		return
 	}
 	s.searchEntries(log, "--unit="+unit)
