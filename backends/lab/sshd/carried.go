@@ -25,10 +25,13 @@ func (h *Host) carried() string {
 	return "carries:services\n" + services + "carries:ports\n" + ports + "carries:processes\nPID USER %CPU %MEM COMMAND\n" + processes
 }
 
-// journal has one line, about the daemon's last start or stop.
+// journal has one line for the daemon, about its last start or stop.
 func (h *Host) journal(args []string) string {
+	if args[0] == "--system" {
+		return h.wholeJournal(args)
+	}
 	cursor := fmt.Sprint(h.Started.Unix())
-	hasDaemon := args[0] == "--system" || strings.HasPrefix(args[0], "--unit="+daemon)
+	hasDaemon := strings.HasPrefix(args[0], "--unit="+daemon)
 	if !hasDaemon || h.Plain || slices.Contains(args, "--after-cursor="+cursor) {
 		return "ringside:\n-- No entries --\n"
 	}

@@ -120,3 +120,26 @@ func (h *Host) printJournal(unit string, since, until time.Time) string {
 	slices.Sort(lines)
 	return strings.Join(lines, "")
 }
+
+// wholeJournal has the lines that a search finds, for the last day or since a cursor.
+func (h *Host) wholeJournal(args []string) string {
+	now := time.Now()
+	since := now.Add(-24 * time.Hour)
+	for _, arg := range args {
+		var cursor int64
+		if _, err := fmt.Sscanf(arg, "--after-cursor=%d", &cursor); err == nil {
+			since = time.Unix(0, cursor)
+		} else if span, isSet := strings.CutPrefix(arg, "--since="); isSet {
+			back, _ := time.ParseDuration(span)
+			since = now.Add(back)
+		}
+	}
+
+	var out strings.Builder
+	for line := range strings.Lines(h.printJournal("", since, now)) {
+		stamp, rest, _ := strings.Cut(line, " ")
+		unix, _ := strconv.ParseFloat(stamp, 64)
+		out.WriteString(time.Unix(int64(unix), 0).Format("2006-01-02T15:04:05-0700 ") + rest)
+	}
+	return fmt.Sprintf("ringside:\n%s-- cursor: %d\n", &out, now.UnixNano())
+}
