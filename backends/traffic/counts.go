@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"iter"
 	"net"
 	"net/http"
 	"regexp"
@@ -188,12 +189,16 @@ func (t *traefik) count(ctx context.Context, v *View) {
 	case t.Router == "":
 		t.tally.add(began, serviceResponses(text, qualified(t.Service)), v)
 		for _, c := range fleet.Colours {
+			t.waiting.addTo(v.side(c), text, qualified(t.Service), began) // of either colour: what hangs in one may end during the other's turn
 			if t.Canary != nil {
 				serviceResponses(text, qualified(t.Canary.Member(c))).addTo(v.side(c))
+				t.waiting.addTo(v.side(c), text, qualified(t.Canary.Member(c)), began)
 			}
 		}
 	default:
 		totals{fleet.Blue: serviceResponses(text, qualified(t.Blue[0])), fleet.Green: serviceResponses(text, qualified(t.Green[0]))}.show(v)
+		t.waiting.addTo(&v.Blue, text, qualified(t.Blue[0]), began)
+		t.waiting.addTo(&v.Green, text, qualified(t.Green[0]), began)
 	}
 }
 
@@ -201,18 +206,42 @@ var codeLabel = regexp.MustCompile(`[{,]code="(\d+)"`)
 
 // serviceResponses sums a service's series of traefik_service_requests_total.
 func serviceResponses(metrics []byte, service string) (sum responses) {
-	label := []byte("service=" + strconv.Quote(service))
-	for line := range bytes.Lines(metrics) {
-		if !bytes.HasPrefix(line, []byte("traefik_service_requests_total{")) || !bytes.Contains(line, label) {
-			continue
-		}
-		code := codeLabel.FindSubmatch(line)
-		n, err := strconv.ParseFloat(string(bytes.TrimSpace(line[bytes.LastIndexByte(line, '}')+1:])), 64)
-		if code != nil && err == nil && n >= 0 {
-			sum = sum.plus(int(count(string(code[1]))), int64(n))
+	for line, n := range serviceSeries(metrics, "traefik_service_requests_total", service) {
+		if code := codeLabel.FindSubmatch(line); code != nil {
+			sum = sum.plus(int(count(string(code[1]))), n)
 		}
 	}
 	return sum
+}
+
+// serviceSeries is series for one service.
+func serviceSeries(metrics []byte, name, service string) iter.Seq2[[]byte, int64] {
+	label := []byte("service=" + strconv.Quote(service))
+	return func(yield func([]byte, int64) bool) {
+		for line, n := range series(metrics, name) {
+			if bytes.Contains(line, label) && !yield(line, n) {
+				return
+			}
+		}
+	}
+}
+
+// series yields the lines of one metric, with their values:
+//
+//	traefik_open_connections{entrypoint="web",protocol="TCP"} 3
+func series(metrics []byte, name string) iter.Seq2[[]byte, int64] {
+	prefix := []byte(name + "{")
+	return func(yield func([]byte, int64) bool) {
+		for line := range bytes.Lines(metrics) {
+			if !bytes.HasPrefix(line, prefix) {
+				continue
+			}
+			n, err := strconv.ParseFloat(string(bytes.TrimSpace(line[bytes.LastIndexByte(line, '}')+1:])), 64)
+			if err == nil && n >= 0 && !yield(line, int64(n)) {
+				return
+			}
+		}
+	}
 }
 
 // CountsProbes reports whether the proxy's counters include Ringside's test requests. A log

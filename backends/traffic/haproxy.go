@@ -318,6 +318,7 @@ func readStat(text string, side *Side) error {
 			side.Refused = count(get("hrsp_4xx"))
 			if get("stot") != "" {
 				side.Waiting -= side.Errors // with the time-outs, which no server has sent
+				side.Open = side.Sessions
 			}
 		default:
 			// A server counts a response at its headers, so streams and downloads do not wait.

@@ -85,7 +85,7 @@ be_green,BACKEND,0,1,UP,,,,0,0,0,0,0,0,,
 	if err := readStat(text, &got); err != nil {
 		t.Fatal(err)
 	}
-	want := Side{Name: "be_blue", Sessions: 7, Requests: 101, Errors: 2, Refused: 3, Servers: []Server{
+	want := Side{Name: "be_blue", Sessions: 7, Open: -1, Requests: 101, Errors: 2, Refused: 3, Servers: []Server{
 		{Name: "s1", Address: "127.0.0.1:1", State: Up, Why: `L7OK 200 (OK, said "ok")`, Open: 3, Idle: true, picks: -1, sessions: -1},
 		{Name: "s2", Address: "127.0.0.1:2", State: Down, Why: "cannot connect: L4CON (refused)", picks: -1, sessions: -1},
 		{Name: "s3", Address: "127.0.0.1:3", State: Off, picks: -1, sessions: -1},

@@ -34,6 +34,7 @@ type traefik struct {
 	weights *saved // the file of the canary; nil if there is none
 	http    *http.Client
 	tally   tally
+	waiting waitingRequests
 	service fleet.Service
 	site    dynamic.Site
 

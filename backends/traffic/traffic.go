@@ -133,11 +133,14 @@ type Side struct {
 	// These count only if Requests is known.
 	Refused   int64 // 4xx responses among Requests
 	Abandoned int64 // further requests, whose users left before a response came
-	Waiting   int64 // further requests without a response so far; only HAProxy shows them, and only a change means anything
+	Waiting   int64 // further requests without a response so far; only a change means anything
+	Open      int   // requests and streams that are open now; -1 if the proxy does not show Waiting
 }
 
 // nothing returns a Side with a name and unknown counters.
-func nothing(name string) Side { return Side{Name: name, Sessions: -1, Requests: -1, Errors: -1} }
+func nothing(name string) Side {
+	return Side{Name: name, Sessions: -1, Requests: -1, Errors: -1, Open: -1}
+}
 
 func (s Side) addresses() (out []string) {
 	for _, srv := range s.Servers {

@@ -21,7 +21,7 @@ services:
       PAGE: |
         #!/bin/sh
         case $$0 in *order) page=order ;; *) page=home ;; esac
-        [ ! -e /data/$$page-hangs-$$RELEASE ] || sleep 20
+        [ ! -e /data/$$page-hangs-$$RELEASE ] || sleep 100
         if [ -e /data/$$page-$$RELEASE ]; then printf 'HTTP/1.0 500 Error\r\n\r\n'; else echo; echo "release $$RELEASE"; fi
     command: sh -c 'mkdir -p /www/cgi-bin; cd /www; echo up >up; echo "$$PAGE" | tee cgi-bin/order >cgi-bin/index.cgi; chmod +x cgi-bin/*; exec httpd -f -p 8000'
   worker:
@@ -226,6 +226,41 @@ until `+order+` | grep -qx 'release 3'; do kill -0 $pid || { cat ../log; exit 1;
 			b.shell("echo RELEASE=4 >.env; " + deploy + " --override test")
 			b.expect(touch("order-hangs-3")+impatient+"! ringside runs rollback "+newestRunID+" --yes --reason test", "NOT ROLLED BACK")
 			b.expect(order, "release 4")
+		})
+	}
+}
+
+// Its few visitors are patient, so the proxy counts no request of theirs while the old release hangs.
+func TestRealSiteLeavesAnOldReleaseThatHangs(t *testing.T) {
+	needsAllTests(t)
+	const deploy = "ringside deploy shop --swap --start-missing --yes --reason test"
+	const order = "curl -ks -m 60 https://shop.example/cgi-bin/order"
+	const visitors = "(while :; do " + order + " & sleep 1; done) >/dev/null 2>&1 & trap \"kill $!\" EXIT; "
+	touch := func(files string) string {
+		return "ssh ops@server 'docker run --rm -v shop_data:/data -w /data busybox touch " + files + "'; "
+	}
+	failInWatch := func(release int, files string) string {
+		return fmt.Sprintf(`%secho RELEASE=%d >.env; sed -i 's/verify: .*/verify: 20s/' ringside.yaml; %s >../log 2>&1 & pid=$!
+until curl -ks https://shop.example/ | grep -qx 'release %[2]d'; do kill -0 $pid || { cat ../log; exit 1; }; sleep 0.2; done; sleep 3
+%[4]swait $pid || cat ../log`, visitors, release, deploy, touch(files))
+	}
+
+	for _, strategy := range []string{"blue-green", "in-place"} {
+		t.Run(strategy, func(t *testing.T) {
+			b := startShape(t, "ghost")
+			b.shell("rm -r ./*; echo RELEASE=1 >.env; " + wayBackCompose)
+			b.initShape("--strategy " + strategy)
+			b.shell(`sed -i 's|path: /[a-z]*|path: /up|; s/verify: .*/verify: 1s/' ringside.yaml; grep -q 'path: /up' ringside.yaml || echo '    gate: {path: /up}' >>ringside.yaml
+` + deploy + "; echo RELEASE=2 >.env; " + deploy)
+
+			b.expect(touch("order-hangs-1")+visitors+"! ringside runs rollback "+newestRunID+" --yes --reason test", "NOT ROLLED BACK")
+			b.expect(order, "release 2")
+
+			b.expect(failInWatch(3, "order-hangs-2 worker-3"), "NOT ROLLED BACK")
+			b.expect(order, "release 3")
+
+			b.shell("echo RELEASE=4 >.env; sed -i 's/verify: .*/verify: 10s/' ringside.yaml; " + deploy + " --override test")
+			b.expect(touch("order-hangs-3 order-hangs-4")+visitors+"ringside rollback shop --yes --reason test >../log 2>&1; echo exit $? $(grep -om1 'have got no answer' ../log); cat ../log", "exit 3 have got no answer")
 		})
 	}
 }

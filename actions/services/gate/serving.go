@@ -23,7 +23,6 @@ const (
 	// SlowHomeLimit is for a second request to a "/" that has been fast, and is slow now, as after a cold start.
 	SlowHomeLimit = sitecheck.Timeout
 
-	strayErrors  = 2
 	servingTries = 3 // so that a page which fails now and then does not count
 	servingPace  = 100 * time.Millisecond
 	homeWarmUp   = 5 * time.Second // for a release that has started, but gives 500 at "/"
@@ -39,9 +38,7 @@ type Serving struct {
 	// AwaitsUsers is for a release that users have just been given. On a quiet site, a moment has no request.
 	AwaitsUsers bool
 
-	countsAtLeast time.Duration // see ObserveUsers
-	expectsUsers  bool          // see AwaitUsers
-	countsLonger  bool          // the counts decide, so a moment without errors is not enough
+	countsAtLeast time.Duration
 }
 
 // Release is how that test reaches one release.
@@ -53,6 +50,11 @@ type Release struct {
 
 	Proxies []*traffic.Proxy // those that send users to it
 	Colour  fleet.Colour
+
+	// Without Usual, requests that still wait do not count against it. BeforeUsers holds its side at each proxy just
+	// before it got them, so that those count who hang before the count begins. Either may be nil.
+	Usual       Open
+	BeforeUsers map[string]traffic.Side
 
 	HomeWorked bool
 	LastUsers  sitecheck.Counts // what its users got just before they left it, if it has none now
@@ -66,8 +68,7 @@ type Result struct {
 	HomeWorked bool   `json:"home_worked,omitempty"`
 
 	homeHangs bool // twice, while the gate's page answered
-	users     sitecheck.Counts
-	abandoned int64 // further requests, which their users have given up
+	users     Users
 }
 
 func works(status int) bool { return status != 0 && !fails(status) }
@@ -82,20 +83,29 @@ func (r Result) HomeFails() bool { return fails(r.Home) }
 // Serves reports whether the release has passed. Without a Fault, false means that no request has reached it.
 func (r Result) Serves() bool { return r.Gate != 0 && r.Fault() == "" }
 
+// WithUsers returns the result with a later count.
+func (r Result) WithUsers(users Users) Result {
+	r.users = users
+	return r
+}
+
+// IsUnreached reports whether no request has reached the release, and nothing else speaks against it.
+func (r Result) IsUnreached() bool { return r.Gate == 0 && r.Fault() == "" }
+
 // DescribeUnreached returns the verdict's sentence on a release that no request has reached, or "".
 func (r Result) DescribeUnreached(release string) string {
-	if r.Serves() || r.Fault() != "" {
+	if !r.IsUnreached() {
 		return ""
 	}
 	return fmt.Sprintf("Not checked whether %s serves users: no request from here gets an answer.", release)
 }
 
-// DescribeUnseen returns the verdict's sentence on a release that has passed without any user's request, or "".
+// DescribeUnseen returns the verdict's sentence on a release that has passed, but whose users were not seen to be served, or "".
 func (r Result) DescribeUnseen() string {
-	if !r.Serves() || r.users.Responses > 0 {
+	if !r.Serves() {
 		return ""
 	}
-	return "Not checked: the pages that users request, since the proxy has counted none in the last moments."
+	return r.users.describeDoubt()
 }
 
 // Fault says how the release fails its users, or returns "". No answer proves nothing by itself: the way there may be at fault.
@@ -113,19 +123,14 @@ func (r Result) serverError() string {
 
 // otherFault is weaker evidence: the page may only be slow, and the users' trouble may be over.
 func (r Result) otherFault() string {
-	switch {
-	case r.homeHangs:
+	if r.homeHangs {
 		return "GET / gets no answer"
-	case MostFail(r.users):
-		return fmt.Sprintf("%d of %d requests of its users have failed", r.users.Errors, r.users.Responses)
 	}
-	return ""
-}
-
-// MostFail reports whether counts fail a release. A lower rate may well fail a watch, but such a release is
-// still better than one whose home page is gone.
-func MostFail(users sitecheck.Counts) bool {
-	return users.Errors > strayErrors && 2*users.Errors >= users.Responses
+	users := r.users
+	if users.hidesWaiting { // those who give up now may have waited for another release
+		users.Unanswered = 0
+	}
+	return users.Fault()
 }
 
 // WhyStay returns how the old release fails, if the live one passes. In any other case users go back, and it returns "".
@@ -141,37 +146,24 @@ func WhyStay(old, live Result) string {
 		return fmt.Sprintf("GET %s gets no answer", old.Path)
 	case old.serverError() != "":
 		return old.serverError()
-	case live.usersMayFail():
+	case halfFail(live.users.Lost()): // no proof, but it outweighs the weaker evidence against the old release
 		return ""
-	case live.users.Responses == 0 && !old.homeHangs: // the old release's counts have nothing to compare with
+	case live.users.All() == 0 && !old.homeHangs: // the old release's counts have nothing to compare with
 		return ""
 	}
 	return old.otherFault()
 }
 
-// usersMayFail is true of however few requests, if half of them have failed or were given up. That is no proof,
-// but it outweighs the weaker evidence against another release.
-func (r Result) usersMayFail() bool {
-	lost := r.users.Errors + r.abandoned
-	return lost > 0 && 2*lost >= r.users.Responses+r.abandoned
-}
-
 // servesSome is also true of a release that fails most users, as long as others get their pages.
 func (r Result) servesSome() bool {
-	return works(r.Gate) && r.serverError() == "" && r.users.Responses > r.users.Errors
+	return works(r.Gate) && r.serverError() == "" && r.users.Good+r.users.Refused > 0
 }
 
 // Test tests a release as it is now.
 func (t Serving) Test(ctx context.Context, r Release) Result {
-	users := r.LastUsers
-	var abandoned int64
-	if r.Proxies != nil {
-		users, abandoned = t.countUsers(ctx, r) // first, since a proxy counts the test's own requests too
-	}
-
+	users := t.countUsers(ctx, r) // first, since a proxy counts the test's own requests too
 	result := t.ask(ctx, r)
 	result.users = users
-	result.abandoned = abandoned
 	if isHomeSilent := result.Gate != 0 && result.Home == 0 && t.asksHome(); isHomeSilent && r.HomeWorked {
 		t.Limit = SlowHomeLimit
 		result.Home = t.ask(ctx, r).Home
@@ -186,6 +178,18 @@ func (t Serving) Test(ctx context.Context, r Release) Result {
 		result.Home = bestStatus(result.Home, again.Home)
 	}
 	return result
+}
+
+func (t Serving) countUsers(ctx context.Context, r Release) Users {
+	if r.Proxies == nil {
+		return Users{Requests: Requests{Good: r.LastUsers.Responses - r.LastUsers.Errors, Errors: r.LastUsers.Errors}}
+	}
+	w := glance
+	if t.AwaitsUsers {
+		w = patience
+	}
+	w.atLeast = t.countsAtLeast
+	return w.count(ctx, r)
 }
 
 // Await is Test, but gives a starting release its time.
@@ -210,7 +214,9 @@ func (t Serving) Compare(ctx context.Context, old, live Release) (whyStay string
 			t.Limit = 0
 		}
 
-		t.countsLonger = found.serverError() == "" && found.otherFault() != ""
+		if countsDecide := found.serverError() == "" && found.otherFault() != ""; countsDecide {
+			t.countsAtLeast = errorTime
+		}
 		foundLive := t.Test(ctx, live)
 		why := WhyStay(found, foundLive)
 		isLesserHarm := found.serverError() != "" && foundLive.servesSome()

@@ -96,7 +96,7 @@ func TestAStartingReleaseGetsItsTime(t *testing.T) {
 
 func TestOnlyErrorsForMostUsersFailARelease(t *testing.T) {
 	for counts, want := range map[[2]int64]bool{{0, 0}: true, {2, 2}: true, {100, 20}: true, {100, 50}: false, {3, 3}: false} {
-		r := Result{Gate: 200, users: sitecheck.Counts{Responses: counts[0], Errors: counts[1]}}
+		r := Result{Gate: 200, users: Users{Requests: Requests{Good: counts[0] - counts[1], Errors: counts[1]}}}
 		if got := r.Serves(); got != want {
 			t.Errorf("%d errors in %d requests: serves is %t, want %t", counts[1], counts[0], got, want)
 		}
@@ -104,8 +104,8 @@ func TestOnlyErrorsForMostUsersFailARelease(t *testing.T) {
 }
 
 func TestRequestsThatUsersGiveUpOutweighTheOldCounts(t *testing.T) {
-	old := Result{Gate: 200, users: sitecheck.Counts{Responses: 10, Errors: 9}}
-	live := Result{Gate: 200, users: sitecheck.Counts{Responses: 2}, abandoned: 8}
+	old := Result{Gate: 200, users: Users{Requests: Requests{Good: 1, Errors: 9}}}
+	live := Result{Gate: 200, users: Users{Requests: Requests{Good: 2, Unanswered: 8}, hidesWaiting: true}}
 	if why := WhyStay(old, live); why != "" {
 		t.Errorf("users stay because %q, want that they go back", why)
 	}

@@ -2,6 +2,7 @@ package gate
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -11,99 +12,175 @@ import (
 	"ringside/backends/traffic"
 )
 
-// How long the responses of a release's users are counted.
 const (
-	countPace    = 300 * time.Millisecond
-	quietLimit   = 2 * time.Second  // if none has failed; see AwaitsUsers
-	failingLimit = 3 * time.Second  // if some have
-	fewLimit     = 10 * time.Second // if they are too few to tell how many
-	rareLimit    = 30 * time.Second // if all have failed, but are too few for a verdict
+	countPace   = 300 * time.Millisecond
+	enoughUsers = 5
+	strayErrors = 2
+
+	errorTime    = 3 * time.Second  // how long a count lasts at least, once it has seen an error
 	observeLimit = 15 * time.Second // see ObserveUsers
-	enoughUsers  = 5
+	doubtLimit   = 30 * time.Second // for further users, if the few so far have failed
+
+	// warmUp is how long users may get errors from a release that has just started, before that counts against it.
+	warmUp = 10 * time.Second
+
+	// UsersLimit is the longest that ObserveUsers and AwaitUsers take together.
+	UsersLimit = warmUp + 2*doubtLimit
 )
 
-// countUsers returns the responses that a release's users get within a moment. It counts for longer if some are errors.
-func (t Serving) countUsers(ctx context.Context, r Release) (users sitecheck.Counts, abandoned int64) {
-	first := livestate.ReadProxies(ctx, r.Proxies)
-	isCounted := func(v *traffic.View) bool { return v != nil && v.Uncounted() == "" }
-	if !slices.ContainsFunc(first, isCounted) {
-		return users, 0
+// Users is what a release's users have got.
+type Users struct {
+	Requests
+	isUnread     bool // no proxy has given its counts
+	hidesWaiting bool // requests that still hang may be missing
+}
+
+// MostFail reports whether counts fail a release. A lower rate may well fail a watch, but such a release is
+// still better than one whose home page is gone.
+func MostFail(users sitecheck.Counts) bool {
+	return users.Errors > strayErrors && halfFail(users)
+}
+
+// halfFail is also true of too few requests for a verdict.
+func halfFail(users sitecheck.Counts) bool {
+	return users.Errors > 0 && 2*users.Errors >= users.Responses
+}
+
+// Fault is like that of a Result.
+func (u Users) Fault() string {
+	lost := u.Lost()
+	switch {
+	case !MostFail(lost):
+		return ""
+	case u.Errors == 0:
+		return fmt.Sprintf("%d of %d requests of its users have got no answer", lost.Errors, lost.Responses)
+	}
+	return fmt.Sprintf("%d of %d requests of its users have failed", lost.Errors, lost.Responses)
+}
+
+// FareBetterThan reports whether less than half as many of these users' requests have failed. That is also
+// true if none was seen: a release that has passed the rest of the test is better than one that is seen to fail.
+func (u Users) FareBetterThan(other Users) bool {
+	return 2*u.Lost().ErrorPercent() < other.Lost().ErrorPercent()
+}
+
+// describeDoubt says what a count that has found no fault leaves open, or returns "".
+func (u Users) describeDoubt() string {
+	lost := u.Lost()
+	switch {
+	case u.isUnread:
+		return "Not checked: the pages that users request, since no proxy has given its counts."
+	case lost.Responses == 0:
+		return "Not checked: the pages that users request, since the proxy has counted none in the last moments."
+	case halfFail(lost):
+		return fmt.Sprintf("Not checked: the pages that users request. %d of their last %d requests failed or got no answer, which is no proof.", lost.Errors, lost.Responses)
+	case u.hidesWaiting:
+		return "Not checked: requests that still hang."
+	}
+	return ""
+}
+
+// window says how long users are counted.
+type window struct {
+	atLeast    time.Duration
+	ifFew      time.Duration // if too few have come
+	ifDoubtful time.Duration // if half of the requests have failed or still wait, but that is no verdict yet
+}
+
+var (
+	glance   = window{ifDoubtful: errorTime}
+	patience = window{ifFew: 2 * time.Second, ifDoubtful: doubtLimit}
+)
+
+func (w window) chooseLength(now, atWorst Requests) time.Duration {
+	switch {
+	case MostFail(sitecheck.Counts{Responses: now.All(), Errors: now.Errors}):
+		return errorTime
+	case MostFail(now.Lost()): // a slow page has as long as "/"
+		return min(SlowHomeLimit, w.ifDoubtful)
+	case halfFail(atWorst.Lost()):
+		return w.ifDoubtful
 	}
 
-	for began := time.Now(); retry.Sleep(ctx, countPace) == nil; {
-		users, abandoned = sitecheck.Counts{}, 0
-		for i, v := range livestate.ReadProxies(ctx, r.Proxies) {
-			if isCounted(first[i]) && isCounted(v) {
-				before, now := first[i].Side(r.Colour), v.Side(r.Colour)
-				users.Responses += max(0, now.Requests-before.Requests)
-				users.Errors += max(0, now.Errors-before.Errors)
-				abandoned += max(0, now.Abandoned-before.Abandoned)
-			}
+	length := w.atLeast
+	if now.Lost().Errors > 0 {
+		length = max(length, errorTime)
+	}
+	if now.All() < enoughUsers {
+		length = max(length, w.ifFew)
+	}
+	return length
+}
+
+// count sends no request of its own.
+func (w window) count(ctx context.Context, r Release) Users {
+	isCounted := func(v *traffic.View) bool { return v != nil && v.Uncounted() == "" }
+	first := livestate.ReadProxies(ctx, r.Proxies)
+	users := Users{isUnread: true}
+	if !slices.ContainsFunc(first, isCounted) {
+		return users
+	}
+
+	began := time.Now()
+	meters := make([]Meter, len(first))
+	for i, v := range first {
+		if !isCounted(v) {
+			continue
 		}
-		if time.Since(began) >= t.chooseCountLimit(users, abandoned) {
+		meters[i].Read(v.Side(r.Colour), began)
+		if earlier, isKnown := r.BeforeUsers[r.Proxies[i].Spec().Name]; isKnown {
+			meters[i].includeWaitingSince(earlier)
+		}
+	}
+
+	for retry.Sleep(ctx, countPace) == nil {
+		var now, atWorst Requests
+		for i, v := range livestate.ReadProxies(ctx, r.Proxies) {
+			usual := r.Usual.At(r.Proxies[i].Spec().Name)
+			if isCounted(v) {
+				meters[i].Read(v.Side(r.Colour), time.Now())
+				users.isUnread = false
+				users.hidesWaiting = users.hidesWaiting || usual < 0 || v.Side(r.Colour).Open < 0
+			}
+			now = now.Plus(meters[i].Total(usual))
+			atWorst = atWorst.Plus(meters[i].atWorst(usual))
+		}
+		users.Requests = now
+		if time.Since(began) >= w.chooseLength(now, atWorst) {
 			break
 		}
 	}
-	return users, abandoned
+	return users
 }
 
-func (t Serving) chooseCountLimit(users sitecheck.Counts, abandoned int64) time.Duration {
-	if t.AwaitsUsers {
-		users = sitecheck.Counts(newUsers(users, abandoned))
+// ReadBeforeUsers returns the BeforeUsers of a release that is about to get them.
+func ReadBeforeUsers(ctx context.Context, r Release) map[string]traffic.Side {
+	sides := map[string]traffic.Side{}
+	for i, v := range livestate.ReadProxies(ctx, r.Proxies) {
+		if v != nil {
+			sides[r.Proxies[i].Spec().Name] = v.Side(r.Colour)
+		}
 	}
-	areFew := t.AwaitsUsers && users.Responses < enoughUsers
-	haveAllFailed := users.Errors > 0 && users.Errors == users.Responses
-
-	switch {
-	case MostFail(users):
-		return failingLimit
-	case areFew && haveAllFailed:
-		return rareLimit
-	case areFew && users.Errors > 0, t.expectsUsers && users.Responses == 0:
-		return max(fewLimit, t.countsAtLeast)
-	case users.Errors > 0, t.countsLonger:
-		return max(failingLimit, t.countsAtLeast)
-	case areFew:
-		return max(quietLimit, t.countsAtLeast)
-	}
-	return t.countsAtLeast
+	return sides
 }
-
-// Users is what a release's users have got. A request that its user has given up counts as an error.
-type Users sitecheck.Counts
-
-// warmUp is how long users may get errors from a release that has just started, before that counts against it.
-const warmUp = 10 * time.Second
 
 // CountUsers sends no request of its own. If they fail, it counts again while the release may be warming up.
 func CountUsers(ctx context.Context, r Release) Users { return ObserveUsers(ctx, r, 0) }
 
-// ObserveUsers is CountUsers for a way back that has no watch. It takes a part of a watch's time, since a page
-// that hangs shows only once its users give up, and a quiet site has few.
+// ObserveUsers is CountUsers for a way back that has no watch. It takes a part of a watch's time, since a quiet
+// site has few users, and some proxies show a page that hangs only once they give up.
 func ObserveUsers(ctx context.Context, r Release, watch time.Duration) Users {
-	test := Serving{AwaitsUsers: true, countsAtLeast: min(watch, observeLimit)}
+	w := patience
+	w.atLeast = min(watch, observeLimit)
 	for began := time.Now(); ; {
-		users := newUsers(test.countUsers(ctx, r))
+		users := w.count(ctx, r)
 		if users.Fault() == "" || time.Since(began) >= warmUp || r.IsStarting == nil || !r.IsStarting(ctx) {
 			return users
 		}
 	}
 }
 
-// AwaitUsers is CountUsers for a site that is known to have some, however few.
+// AwaitUsers is CountUsers for a site that is known to have some. They may still be waiting for another release.
 func AwaitUsers(ctx context.Context, r Release) Users {
-	return newUsers(Serving{AwaitsUsers: true, expectsUsers: true}.countUsers(ctx, r))
-}
-
-func newUsers(counts sitecheck.Counts, abandoned int64) Users {
-	return Users(counts.Plus(sitecheck.Counts{Responses: abandoned, Errors: abandoned}))
-}
-
-// Fault is like that of a Result.
-func (u Users) Fault() string { return Result{users: sitecheck.Counts(u)}.otherFault() }
-
-// FareBetterThan reports whether less than half as many of these users' requests have failed. That is also
-// true if none was seen.
-func (u Users) FareBetterThan(other Users) bool {
-	return 2*sitecheck.Counts(u).ErrorPercent() < sitecheck.Counts(other).ErrorPercent()
+	return window{ifFew: doubtLimit, ifDoubtful: doubtLimit}.count(ctx, r)
 }

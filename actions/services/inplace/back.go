@@ -33,12 +33,13 @@ type wayBack struct {
 
 	earlierDowntime time.Duration // from an unfinished change, after which the site was opened again
 	reopenedAt      time.Time     // when the old release was last opened to users
+	reopened        gate.Release  // that release, to count its users
 
-	hasFailed   bool   // a step has failed, and not because the run was stopped
-	hasGoneBack bool   // or has tried to
-	restored    string // where users are after that
-	fault       string // how the old release fails them
-	unreached   string // the sentence that says so, if its last test has got no answer
+	hasFailed   bool         // a step has failed, and not because the run was stopped
+	hasGoneBack bool         // or has tried to
+	restored    string       // where users are after that
+	fault       string       // how the old release fails them
+	lastTest    *gate.Result // of the old release, or nil
 
 	// What an attempt has found or done before it lost its connection.
 	hadUsers, hasRestored bool
@@ -137,14 +138,14 @@ func (b *wayBack) goBack(ctx context.Context, pr actions.Progress) error {
 	if err != nil && network.WasLost(ctx) { // which says nothing about that release
 		return err
 	}
-	if b.unreached != "" && b.newServes { // the same requests have reached the new release
+	if b.isUnreached() && b.newServes { // the same requests have reached the new release
 		b.fault = "GET " + b.service.Gate.Path + " gets no answer"
 	}
 	if err == nil && b.fault == "" && b.newServes && b.hadUsers {
-		b.fault = b.observeOldRelease(ctx)
+		b.observeOldRelease(ctx)
 	}
 	if oldFails := err != nil || b.fault != ""; oldFails && b.newServes {
-		if b.bringUp(ctx, pr, launch{launcher: b.launcher, release: b.plan.Will.Run, colour: b.plan.To}) == nil {
+		if b.returnToNew(ctx, pr, now) {
 			return b.stay(ctx, pr, cmp.Or(err, errors.New(b.fault)), change)
 		}
 		if err == nil { // the old one has at least started
@@ -163,9 +164,12 @@ func (b *wayBack) goBack(ctx context.Context, pr actions.Progress) error {
 	if _, running, _ := now.listJobs(); running != nil && saved == "" {
 		b.restored = "Ringside stopped " + human.Few(running, 3) + " before it finished, so the data may be partly changed. " + b.restored
 	}
-	if b.fault == "" && b.unreached != "" {
-		b.restored += " " + b.unreached
+	if b.fault == "" && b.isUnreached() {
+		b.restored += " " + b.lastTest.DescribeUnreached(b.plan.oldName())
 		b.finisher.keepsLastGood = true
+	}
+	if b.fault == "" && b.hadUsers && b.lastTest != nil && b.lastTest.DescribeUnseen() != "" {
+		pr.Note(actions.Notes{actions.NoteVerdict: {b.lastTest.DescribeUnseen()}})
 	}
 	pr.Detail("%s", b.restored)
 	if b.fault != "" {
@@ -177,18 +181,26 @@ func (b *wayBack) goBack(ctx context.Context, pr actions.Progress) error {
 // reopenAndTest sets fault if the old release starts, but does not serve users.
 func (b *wayBack) reopenAndTest(ctx context.Context, pr actions.Progress, now state) error {
 	b.fault = ""
-	b.unreached = ""
+	b.lastTest = nil
+	b.reopened = b.launchOfOld().beforeOpening(ctx)
 	if err := b.reopenOldRelease(ctx, pr, now.layoutOf(b.plan.Was.Run)); err != nil || b.plan.Was.Run == "" {
 		return err
 	}
 	b.reopenedAt = time.Now()
-	found := launch{launcher: b.launcher, release: b.plan.Was.Run, colour: b.plan.From}.testOpened(ctx, now)
-	b.fault = found.Fault()
-	b.unreached = found.DescribeUnreached(b.plan.oldName())
-	if line := found.DescribeUnseen(); line != "" && b.hadUsers {
-		pr.Note(actions.Notes{actions.NoteVerdict: {line}})
-	}
+	b.lastTest = new(b.launchOfOld().testOpened(ctx, now, b.reopened))
+	b.fault = b.lastTest.Fault()
 	return nil
+}
+
+// isUnreached reports whether the last test of the old release has got no answer.
+func (b *wayBack) isUnreached() bool { return b.lastTest != nil && b.lastTest.IsUnreached() }
+
+func (b *wayBack) launchOfOld() launch {
+	return launch{launcher: b.launcher, release: b.plan.Was.Run, colour: b.plan.From}
+}
+
+func (b *wayBack) launchOfNew() launch {
+	return launch{launcher: b.launcher, release: b.plan.Will.Run, colour: b.plan.To}
 }
 
 // recordFault tells every machine that the site does not work, and which copy of the data may cure that.
@@ -204,6 +216,15 @@ func (b *wayBack) recordFault(ctx context.Context) error {
 		}
 		c.LastGood = cmp.Or(c.LastGood, c.Saved)
 	})
+}
+
+// returnToNew gives users the new release again, and reports whether it still serves them.
+func (b *wayBack) returnToNew(ctx context.Context, pr actions.Progress, now state) bool {
+	newer := b.launchOfNew()
+	if b.bringUp(ctx, pr, newer) != nil {
+		return false
+	}
+	return newer.testOpened(ctx, now, newer.forCounting()).Fault() == ""
 }
 
 // stay ends a way back that has given users the new release again. why is how the old one has failed.
@@ -300,7 +321,7 @@ func (b *wayBack) abandon(ctx context.Context, pr actions.Progress, now state) (
 			return downSince, err
 		}
 	}
-	b.finisher.keepsLastGood = b.unreached != ""
+	b.finisher.keepsLastGood = b.isUnreached()
 	return downSince, b.finisher.conclude(ctx, pr, b.plan.Was.Run, record.Returned)
 }
 

@@ -15,7 +15,7 @@ import (
 func (b *wayBack) reopenOldRelease(ctx context.Context, pr actions.Progress, old *record.Layout) error {
 	switch {
 	case old != nil:
-		return b.bringUp(ctx, pr, launch{launcher: b.launcher, release: b.plan.Was.Run, colour: b.plan.From})
+		return b.bringUp(ctx, pr, b.launchOfOld())
 	case len(b.plan.Colours) > 0:
 		return b.restartColour(ctx, pr)
 	}
@@ -68,7 +68,7 @@ func (b *wayBack) restartColour(ctx context.Context, pr actions.Progress) error 
 		err = errors.Join(err, b.engine.Start(ctx, id), services.SetPolicy(ctx, b.engine, fleet.Target{ID: id}, policy))
 	}
 
-	old := launch{launcher: b.launcher, release: b.plan.Was.Run, colour: b.plan.From}
+	old := b.launchOfOld()
 	old.visitor.needsOnlyPages = true
 	if err = errors.Join(err, old.restorePolicies(ctx, release.doc)); err == nil {
 		err = old.test(ctx, pr)

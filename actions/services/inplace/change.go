@@ -12,6 +12,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/reading/record"
 	"ringside/actions/services"
+	"ringside/actions/services/gate"
 	"ringside/actions/services/lock"
 	"ringside/backends/base/human"
 	"ringside/backends/base/retry"
@@ -261,6 +262,10 @@ func (r *run) testNew(ctx context.Context, pr actions.Progress) error {
 }
 
 func (r *run) openNew(ctx context.Context, pr actions.Progress) error {
+	var older gate.Release
+	if r.leavingUsers != nil {
+		older = r.launchOfNew().beforeOpening(ctx)
+	}
 	if err := r.launchOfNew().open(ctx, pr); err != nil {
 		return err
 	}
@@ -271,10 +276,10 @@ func (r *run) openNew(ctx context.Context, pr actions.Progress) error {
 			pr.Note(actions.Notes{actions.NoteVerdict: {describeDowntime(r.wayBack.earlierDowntime, opened.Sub(c.Since))}})
 		}
 	})
-	if err != nil {
+	if err != nil || r.leavingUsers == nil {
 		return err
 	}
-	return r.tryWithUsers(ctx, pr)
+	return r.tryWithUsers(ctx, pr, older)
 }
 
 // describeDowntime counts from the first closing. The time between two closings, when the site was up, is left out.

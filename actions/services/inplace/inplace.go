@@ -137,6 +137,7 @@ type params struct {
 	Logins     logins      `json:"logins,omitzero"`
 
 	Live      gate.Result `json:"live,omitzero"`        // what the release that it leaves has answered
+	Open      gate.Open   `json:"open,omitempty"`       // its open requests, if it has served users
 	SkipsHome bool        `json:"skips_home,omitempty"` // no way back requests "/"
 
 	Routes []fleet.FurtherRoute `json:"routes,omitempty"` // those that must answer

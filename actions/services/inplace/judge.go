@@ -198,7 +198,7 @@ func (l launch) watch(ctx context.Context, pr actions.Progress) (users gate.User
 	}
 
 	if l.service.Traffic != nil {
-		watched := swap.Params{From: l.plan.From, To: l.plan.To, Was: l.plan.Was, Will: l.plan.Will, Verify: l.service.Verify, Back: l.plan.isRollback()}
+		watched := swap.Params{From: l.plan.From, To: l.plan.To, Was: l.plan.Was, Will: l.plan.Will, Verify: l.service.Verify, Back: l.plan.isRollback(), Open: l.plan.Open}
 		if !actions.IsOverridden(ctx) { // failing now would leave the old release on migrated data
 			watched.FrontPageAt = l.plan.FrontAt
 		}

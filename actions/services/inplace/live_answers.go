@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/services/gate"
 	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
 	"ringside/backends/sitecheck"
@@ -54,6 +55,9 @@ func (p *planner) noteLiveAnswers(ctx context.Context) {
 
 	if !p.plan.WasNeverLive {
 		p.plan.Live = test.Test(ctx, live)
+	}
+	if p.plan.Live.Serves() {
+		p.plan.Open = gate.ListOpen(p.present.Proxies, p.plan.From)
 	}
 	asking.Wait()
 	p.plan.AsksFront = p.canTestFrontPage() && !p.plan.Live.HomeFails()

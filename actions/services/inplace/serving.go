@@ -60,9 +60,22 @@ func (srv server) asUsersGetIt(colour fleet.Colour) gate.Release {
 
 func hasJustStarted(context.Context) bool { return true }
 
-// testOpened tests a release that has just been opened to users.
-func (l launch) testOpened(ctx context.Context, now state) gate.Result {
+// forCounting is asUsersGetIt for a count in which requests that hang are failures.
+func (l launch) forCounting() gate.Release {
 	release := l.asUsersGetIt(l.colour)
+	release.Usual = l.plan.Open
+	return release
+}
+
+// beforeOpening is forCounting for a release that is about to be opened.
+func (l launch) beforeOpening(ctx context.Context) gate.Release {
+	release := l.forCounting()
+	release.BeforeUsers = gate.ReadBeforeUsers(ctx, release)
+	return release
+}
+
+// testOpened tests a release that has just been opened to users.
+func (l launch) testOpened(ctx context.Context, now state, release gate.Release) gate.Result {
 	release.HomeWorked = l.plan.homeWorkedIn(now, l.release)
 	release.IsStarting = l.answers
 	test := l.plan.servingTest(l.service)
@@ -74,16 +87,12 @@ func (l launch) testOpened(ctx context.Context, now state) gate.Result {
 func (r *run) countLeavingUsers(ctx context.Context) {
 	keepsData := r.plan.Restore == "" && !r.plan.Ends
 	if r.plan.isRollback() && keepsData && r.plan.Live.Serves() && !actions.IsOverridden(ctx) {
-		r.leavingUsers = new(gate.CountUsers(ctx, r.asUsersGetIt(r.plan.From)))
+		r.leavingUsers = new(gate.CountUsers(ctx, r.wayBack.launchOfOld().forCounting()))
 	}
 }
 
 // tryWithUsers follows the opening of an older release.
-func (r *run) tryWithUsers(ctx context.Context, pr actions.Progress) error {
-	if r.leavingUsers == nil {
-		return nil
-	}
-	older := r.asUsersGetIt(r.plan.To)
+func (r *run) tryWithUsers(ctx context.Context, pr actions.Progress, older gate.Release) error {
 	older.IsStarting = hasJustStarted
 	return r.returnIfWorse(ctx, pr, gate.CountUsers(ctx, older))
 }
@@ -219,18 +228,17 @@ func (b *wayBack) mayStay(ctx context.Context, now state) bool {
 	release.Proxies = b.world.Proxies(b.service.Name)
 	found := b.plan.servingTest(b.service).Test(ctx, release)
 	if found.Serves() && b.hadUsers && !b.hasFailed { // otherwise the watch has counted them
-		b.newUsers = gate.CountUsers(ctx, release)
+		b.newUsers = gate.CountUsers(ctx, b.launchOfNew().forCounting())
 	}
-	return found.Serves() && (b.hadUsers || b.service.Gate.Accepts(found.Gate))
+	return found.Serves() && b.newUsers.Fault() == "" && (b.hadUsers || b.service.Gate.Accepts(found.Gate))
 }
 
-// observeOldRelease says how it fails the users who are back on it, if the new one has not.
-func (b *wayBack) observeOldRelease(ctx context.Context) string {
-	users := gate.ObserveUsers(ctx, b.asUsersGetIt(b.plan.From), b.service.Verify)
-	if !b.newUsers.FareBetterThan(users) {
-		return ""
-	}
-	return users.Fault()
+// observeOldRelease repeats its test with the users who are back on it. They leave it only for a release that did better.
+func (b *wayBack) observeOldRelease(ctx context.Context) {
+	users := gate.ObserveUsers(ctx, b.reopened, b.service.Verify)
+	b.lastTest = new(b.lastTest.WithUsers(users))
+	b.fault = users.Fault()
+	b.newServes = b.newUsers.FareBetterThan(users)
 }
 
 func (now state) haveJobsSucceeded() bool {

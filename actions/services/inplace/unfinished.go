@@ -256,6 +256,7 @@ func (r *run) standInFor(now state) *run {
 	c := now.Change
 	p := params{Kind: swapID, Run: c.Run, Service: r.plan.Service, Project: r.plan.Project, Directory: r.plan.Directory, Ways: r.plan.Ways, Colours: r.plan.Colours}
 	p.SkipsHome = r.plan.SkipsHome
+	p.Open = r.plan.Open
 	p.move = now.describeMove()
 
 	if now.Change.IsRollingBack() || c.From == c.To {

@@ -1,6 +1,7 @@
 package swap
 
 import (
+	"ringside/actions/services/gate"
 	"ringside/backends/sitecheck"
 	"ringside/backends/traffic"
 )
@@ -12,7 +13,7 @@ func (p Params) LeaveOutOfBaseline(proxy string, c sitecheck.Counts, refused int
 		p.Before[proxy] = counted{before.Requests + c.Responses, before.Errors + c.Errors}
 	}
 	if before, isKnown := p.Asked[proxy]; isKnown {
-		p.Asked[proxy] = before.plus(asked{Good: c.Responses - c.Errors - refused, Refused: refused, Errors: c.Errors})
+		p.Asked[proxy] = before.Plus(gate.Requests{Good: c.Responses - c.Errors - refused, Refused: refused, Errors: c.Errors})
 	}
 }
 
@@ -22,6 +23,6 @@ func (p Params) RestartBaseline(proxy string, old traffic.Side) {
 		p.Before[proxy] = countedBy(old)
 	}
 	if _, isKnown := p.Asked[proxy]; isKnown {
-		p.Asked[proxy] = askedOf(old)
+		p.Asked[proxy] = gate.RequestsOf(old)
 	}
 }

@@ -1,6 +1,7 @@
 package swap
 
 import (
+	"ringside/actions/services/gate"
 	"ringside/backends/base/human"
 	"ringside/backends/sitecheck"
 	"ringside/backends/traffic"
@@ -57,13 +58,13 @@ func (c counted) asCounts() sitecheck.Counts {
 // counters.
 type meter struct {
 	sum      counted
-	success  successMeter
-	baseline asked        // what the old colour got before
-	last     *counted     // nil before the first reading
-	probes   int64        // the watch's own good requests among sum
-	logins   int64        // its own requests that have got an excused 401 or 403
-	blind    string       // why the latest reading has no counts, or ""
-	partial  *traffic.Gap // why sum may lack responses, or nil
+	success  gate.Meter
+	baseline gate.Requests // what the old colour got before
+	last     *counted      // nil before the first reading
+	probes   int64         // the watch's own good requests among sum
+	logins   int64         // its own requests that have got an excused 401 or 403
+	blind    string        // why the latest reading has no counts, or ""
+	partial  *traffic.Gap  // why sum may lack responses, or nil
 }
 
 // read takes a reading.

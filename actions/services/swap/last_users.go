@@ -19,15 +19,11 @@ import (
 // shows it. A request that its user has given up counts as an error.
 func (p Params) countBeforeSwitch(proxy string, now *traffic.View) sitecheck.Counts {
 	before, isKnown := p.Asked[proxy]
-	gone, isWhole := askedOf(now.Side(p.From)).since(before)
+	gone, isWhole := gate.RequestsOf(now.Side(p.From)).Since(before)
 	if !isKnown || !isWhole {
 		return sitecheck.Counts{}
 	}
-	return gone.lost()
-}
-
-func (a asked) lost() sitecheck.Counts {
-	return sitecheck.Counts{Responses: a.all(), Errors: a.Errors + a.Unanswered}
+	return gone.Lost()
 }
 
 func listLastUsers(st deployed.Service) (byColour map[fleet.Colour]sitecheck.Counts) {
@@ -49,7 +45,7 @@ func (v *verifying) recordLastUsers(ctx context.Context, pr actions.Progress) {
 
 	var users sitecheck.Counts
 	for _, m := range v.meters {
-		users = users.Plus(m.baseline.lost())
+		users = users.Plus(m.baseline.Lost())
 	}
 	if !gate.MostFail(users) {
 		users = sitecheck.Counts{}

@@ -249,7 +249,9 @@ func isOnlyStoppedColour(st *deployed.Service, c fleet.Colour) bool {
 const upLimit = 10 * time.Second
 
 // testLimit is the time for comparing the colours, of which the old one may be starting.
-func (m *moving) testLimit() time.Duration { return m.s.Gate.Within + 6*gate.SlowHomeLimit }
+func (m *moving) testLimit() time.Duration {
+	return m.s.Gate.Within + 3*gate.SlowHomeLimit + gate.UsersLimit
+}
 
 // upStep is the gate for a rollback: at least one proxy must report a server of the colour
 // as up. That is enough for a release that was live before, and unreachable proxies cannot

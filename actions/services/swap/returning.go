@@ -111,7 +111,7 @@ func (p Params) testAsUser(ctx context.Context, w services.World, s fleet.Servic
 	}
 	test := p.servingTest(s)
 	test.AwaitsUsers = true
-	return test.Test(ctx, gate.Release{Read: read, Proxies: counting, Colour: c, HomeWorked: p.homeWorkedIn(c)})
+	return test.Test(ctx, gate.Release{Read: read, Proxies: counting, Colour: c, Usual: p.Open, HomeWorked: p.homeWorkedIn(c)})
 }
 
 // reportUsers tests the colour on which a run that has ended early leaves its users, and tells the verdict.

@@ -9,6 +9,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/planning/livestate"
 	"ringside/actions/services"
+	"ringside/actions/services/gate"
 	"ringside/backends/base/human"
 	"ringside/backends/base/retry"
 	"ringside/backends/fleet"
@@ -57,7 +58,7 @@ func (s *stage) run(ctx context.Context, pr actions.Progress) error {
 		both := fmt.Sprintf("%s had %v, %s %v", s.p.To, now, s.p.From, old)
 		past, worse := time.Since(began), now.exceeds(allowed, true)
 		wasAsked, isAsked := s.requests(s.old), s.requests(s.new)
-		doubtful, short := isAsked.fallsShort(wasAsked, max(canaryMargin, s.s.Gate.Errors))
+		doubtful, short := fallsShort(isAsked, wasAsked, max(canaryMargin, s.s.Gate.Errors))
 		undecided := worse || doubtful && past < c.Timeout
 
 		pr.Amount(min(now.Requests, c.Responses), c.Responses, "responses")
@@ -65,7 +66,7 @@ func (s *stage) run(ctx context.Context, pr actions.Progress) error {
 		case worse && (now.asCounts().IsUnlikelyAtRate(allowed) || past >= c.Timeout):
 			return fmt.Errorf("%s failed: %s; the limit is %s more", s.p.To, both, human.Count(s.s.Gate.Errors, "percentage point"))
 		case short:
-			return fmt.Errorf("%s failed: only %s", s.p.To, isAsked.comparedWith(wasAsked))
+			return fmt.Errorf("%s failed: only %s", s.p.To, describeRequests(isAsked, wasAsked))
 		case raised:
 			pr.Detail("promoted: %s", both)
 			return nil
@@ -110,7 +111,7 @@ func (s *stage) read(ctx context.Context) (raised, whole bool, err error) {
 		s.silent[i] = 0
 		for c, m := range map[fleet.Colour]*meter{s.p.From: &s.old[i], s.p.To: &s.new[i]} {
 			m.read(countedBy(v.Side(c)))
-			m.success.read(v.Side(c), time.Now())
+			m.success.Read(v.Side(c), time.Now())
 		}
 		if err := s.checks.servers(v.Side(s.p.To)); err != nil {
 			return false, false, err
@@ -127,9 +128,9 @@ func sum(meters []meter) (all counted) {
 }
 
 // requests adds up one colour's requests through all proxies.
-func (s *stage) requests(meters []meter) (all asked) {
+func (s *stage) requests(meters []meter) (all gate.Requests) {
 	for i := range meters {
-		all = all.plus(meters[i].success.total(s.p.Open[s.proxies[i].Spec().Name]))
+		all = all.Plus(meters[i].success.Total(s.p.Open.At(s.proxies[i].Spec().Name)))
 	}
 	return all
 }

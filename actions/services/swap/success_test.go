@@ -3,9 +3,8 @@ package swap
 import (
 	"math/rand/v2"
 	"testing"
-	"time"
 
-	"ringside/backends/traffic"
+	"ringside/actions/services/gate"
 )
 
 // Promise (gate): A flood of 404s fails a canary and a watch; a site whose ordinary traffic has many does not.
@@ -17,7 +16,7 @@ func TestShareOfSuccess(t *testing.T) {
 	}{{0, 100, 10, true}, {0, 100, 0, true}, {0, 70, 100, true}, {40, 100, 100, true}, {0, 3, 100, false}, {60, 60, 10, false}, {60, 60, 0, false}, {90, 90, 100, false}, {100, 100, 20, false}} {
 		for seed := range uint64(100) {
 			rnd := rand.New(rand.NewPCG(seed, 0))
-			ask := func(a *asked, percent int) {
+			ask := func(a *gate.Requests, percent int) {
 				if rnd.IntN(100) < percent {
 					a.Refused++
 				} else {
@@ -26,40 +25,19 @@ func TestShareOfSuccess(t *testing.T) {
 			}
 
 			for _, margin := range []int{canaryMargin, watchMargin} {
-				var old, now asked
+				var old, now gate.Requests
 				for range c.baseline {
 					ask(&old, c.was)
 				}
 				failed := false
 				for i := 0; i < 200 && !failed; i++ {
 					ask(&now, c.is)
-					_, failed = now.fallsShort(old, margin)
+					_, failed = fallsShort(now, old, margin)
 				}
 				if failed != c.fails {
-					t.Errorf("%+v, seed %d, margin %d: failed is %v: %s", c, seed, margin, failed, now.comparedWith(old))
+					t.Errorf("%+v, seed %d, margin %d: failed is %v: %s", c, seed, margin, failed, describeRequests(now, old))
 				}
 			}
-		}
-	}
-}
-
-func TestWaitingRequests(t *testing.T) {
-	t.Parallel()
-	for name, c := range map[string]struct {
-		waiting []int64 // each second
-		usual   int
-		want    int64
-	}{
-		"pages hang":              {[]int64{7, 17, 27, 37, 47}, 0, 20},
-		"a burst":                 {[]int64{0, 0, 0, 90, 60}, 0, 0},
-		"long polls follow users": {[]int64{0, 30, 55, 52, 54}, 50, 0},
-	} {
-		var m successMeter
-		for second, n := range c.waiting {
-			m.read(traffic.Side{Waiting: n}, time.Unix(int64(second), 0))
-		}
-		if got := m.total(c.usual).Unanswered; got != c.want {
-			t.Errorf("%s: %d unanswered, want %d", name, got, c.want)
 		}
 	}
 }

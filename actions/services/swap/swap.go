@@ -99,9 +99,9 @@ type Params struct {
 	// come from users; earlier ones may be test requests or belong to other releases.
 	Before map[string]counted `json:"before,omitempty"`
 	// Asked is like Before, for all requests. It is empty if there is no old release to compare with.
-	Asked map[string]asked `json:"asked,omitempty"`
-	// Open holds the old colour's sessions at planning time, by proxy.
-	Open map[string]int `json:"open,omitempty"`
+	Asked map[string]gate.Requests `json:"asked,omitempty"`
+	// Open holds the old colour's open requests at planning time, if it was running.
+	Open gate.Open `json:"open,omitempty"`
 	// FrontPageAt is the proxy through which "/" was a page at planning time, or "".
 	FrontPageAt string `json:"front_page_at,omitempty"`
 	// FrontPageTest is the key of the step that tests the new colour's "/" before users move, or "".
@@ -301,8 +301,11 @@ func Prepare(env *actions.Env, st services.Present, run string) Params {
 	p.SkipsHome = env.Fleet.NoProbes
 	p.HomeWorked = listWorkingHomes(st.Service)
 	p.LastUsers = listLastUsers(st.Service)
-	p.Asked, p.Open, p.Adopted = map[string]asked{}, map[string]int{}, adoptedRoles(st.Service)
+	p.Asked, p.Adopted = map[string]gate.Requests{}, adoptedRoles(st.Service)
 	p.Roles, p.Hooks, p.Headless = lasting(st.Service), services.Hooks(st.Service.Service, fleet.BeforeSwap, fleet.AfterSwap, fleet.AfterRollback), st.Headless()
+	if old := st.Colour(p.From); !old.Empty() && !stopped(old) {
+		p.Open = gate.ListOpen(st.Proxies, p.From)
+	}
 	for _, x := range st.Proxies {
 		p.Proxies = append(p.Proxies, x.Name)
 		if x.View != nil {
@@ -310,7 +313,7 @@ func Prepare(env *actions.Env, st services.Present, run string) Params {
 			if x.View.Uncounted() != "" {
 				p.Blind = append(p.Blind, x.Name)
 			} else if !st.Colour(p.From).Empty() {
-				p.Asked[x.Name], p.Open[x.Name] = askedOf(x.View.Side(p.From)), x.View.Side(p.From).Sessions
+				p.Asked[x.Name] = gate.RequestsOf(x.View.Side(p.From))
 			}
 		}
 	}

@@ -45,11 +45,13 @@ func (v *verifying) step(watch stepFunc) actions.Step {
 	if st.Together = together; len(v.p.Blind) > 0 {
 		st.Name += " (" + unchecked + ")"
 		st.Unchecked = "users' errors at " + strings.Join(v.p.Blind, " and ")
-	} else if !v.p.Back && slices.ContainsFunc(v.s.Traffic, func(x fleet.Traffic) bool { return x.HAProxy == nil }) {
+	} else if !v.p.Back && slices.ContainsFunc(v.s.Traffic, v.p.hidesWaiting) {
 		st.Unchecked = "requests that still hang when the watch ends, which this kind of proxy does not show"
 	}
 	return st
 }
+
+func (p Params) hidesWaiting(x fleet.Traffic) bool { return x.HAProxy == nil && p.Open.At(x.Name) < 0 }
 
 // verdict fails a rollback if the restored colour is also unhealthy, or its health is
 // unknown. Users are not moved again.
@@ -182,9 +184,6 @@ func (v *verifying) watchUsers(ctx context.Context, pr actions.Progress) error {
 			if err := v.judgeFrontPage(ctx); err != nil {
 				return v.blame(ctx, err)
 			}
-			if v.s.InPlace { // its colour is only a port
-				summary = strings.Replace(summary, string(v.p.To), "release "+v.p.Will.Name(), 1)
-			}
 			pr.Detail("%s", summary)
 			v.verdictLines = append(v.describeFailingFrontPage(ctx), "Watch: "+summary+".")
 			v.verdictLines = append(v.verdictLines, v.describeUnreached()...)
@@ -226,7 +225,15 @@ func (v *verifying) blame(ctx context.Context, err error) error {
 	if errors.As(err, new(services.InconclusiveError)) {
 		return err
 	}
-	return fmt.Errorf("%s failed after the switch: %w", v.p.To, err)
+	return fmt.Errorf("%s failed after the switch: %w", v.nameRelease(), err)
+}
+
+// nameRelease returns the colour, unless that is only a port.
+func (v *verifying) nameRelease() string {
+	if v.s.InPlace {
+		return "release " + v.p.Will.Name()
+	}
+	return string(v.p.To)
 }
 
 // catchUp waits for the proxies' logs, so that the last check judges every response.
@@ -310,10 +317,10 @@ func (v *verifying) failures(proxy string, view *traffic.View, last bool) error 
 		}
 	}
 	if before, known := v.p.Asked[proxy]; known && m.last == nil {
-		m.baseline, _ = askedOf(view.Side(v.p.From)).since(before)
+		m.baseline, _ = gate.RequestsOf(view.Side(v.p.From)).Since(before)
 	}
 
-	m.success.read(view.Side(v.p.To), time.Now())
+	m.success.Read(view.Side(v.p.To), time.Now())
 	m.read(countedBy(view.Side(v.p.To)))
 	m.blind = view.Uncounted()
 	if gone := m.users(); gone.exceeds(v.allowed(), last) {
@@ -325,16 +332,16 @@ func (v *verifying) failures(proxy string, view *traffic.View, last bool) error 
 	}
 
 	_, compared := v.p.Asked[proxy]
-	if _, short := v.requests(proxy).fallsShort(m.baseline, max(watchMargin, v.s.Gate.Errors)); short && compared {
-		return fmt.Errorf("through %s, only %s", proxy, v.requests(proxy).comparedWith(m.baseline))
+	if _, short := fallsShort(v.requests(proxy), m.baseline, max(watchMargin, v.s.Gate.Errors)); short && compared {
+		return fmt.Errorf("through %s, only %s", proxy, describeRequests(v.requests(proxy), m.baseline))
 	}
 	return nil
 }
 
 // requests returns users' requests to the new colour through one proxy.
-func (v *verifying) requests(proxy string) asked {
+func (v *verifying) requests(proxy string) gate.Requests {
 	m := v.meters[proxy]
-	all := m.success.total(v.p.Open[proxy])
+	all := m.success.Total(v.p.Open.At(proxy))
 	if v.s.Gate.Accepts(http.StatusOK) || all.Refused < m.probes {
 		all.Good = max(0, all.Good-max(0, m.probes-m.logins))
 		all.Refused = max(0, all.Refused-m.logins)
@@ -443,7 +450,7 @@ func (v *verifying) health(ctx context.Context) error {
 // them instead.
 func (v *verifying) summary(ctx context.Context) string {
 	var sum counted
-	var now, old asked
+	var now, old gate.Requests
 	var blind, partial []string
 	for _, x := range v.proxies {
 		name := x.Spec().Name
@@ -461,30 +468,34 @@ func (v *verifying) summary(ctx context.Context) string {
 		} else if m.partial != nil {
 			partial = append(partial, name+": "+m.partial.String())
 		}
-		now, old = now.plus(v.requests(name)), old.plus(m.baseline)
+		now, old = now.Plus(v.requests(name)), old.Plus(m.baseline)
 		sum = counted{sum.Requests + m.users().Requests, sum.Errors + m.users().Errors}
 	}
+	name := v.nameRelease()
 	span, seen := human.Span(v.p.Verify), human.Count(sum.Requests, "request")+", "+human.Count(sum.Errors, "error")
 	switch {
 	case v.p.Back && (sum.exceeds(v.allowed(), true) || gate.MostFail(sum.asCounts())):
-		v.ill = fmt.Errorf("users are back on %s, but it is unhealthy too: %.0f %% errors (%d of %d requests)", v.p.To, sum.percent(), sum.Errors, sum.Requests)
+		v.ill = fmt.Errorf("users are back on %s, but it is unhealthy too: %.0f %% errors (%d of %d requests)", name, sum.percent(), sum.Errors, sum.Requests)
+		return v.ill.Error()
+	case v.p.Back && gate.MostFail(now.Lost()):
+		v.ill = fmt.Errorf("users are back on %s, but it fails too: %s", name, gate.Users{Requests: now}.Fault())
 		return v.ill.Error()
 	case v.p.Headless:
-		return fmt.Sprintf("%s stayed up for %s", v.p.To, span)
+		return fmt.Sprintf("%s stayed up for %s", name, span)
 	case len(blind) > 0:
-		return fmt.Sprintf("%s stayed up for %s; %s", v.p.To, span, strings.Join(append(blind, partial...), "; "))
+		return fmt.Sprintf("%s stayed up for %s; %s", name, span, strings.Join(append(blind, partial...), "; "))
 	case len(partial) > 0:
-		return fmt.Sprintf("%s stayed up for %s: %s; %s", v.p.To, span, seen, strings.Join(partial, "; "))
-	case now.Refused+now.Unanswered > max(stray, now.all()*canaryMargin/100):
-		return fmt.Sprintf("%s stayed up for %s: %s", v.p.To, span, now.comparedWith(old))
+		return fmt.Sprintf("%s stayed up for %s: %s; %s", name, span, seen, strings.Join(partial, "; "))
+	case now.Refused+now.Unanswered > max(stray, now.All()*canaryMargin/100):
+		return fmt.Sprintf("%s stayed up for %s: %s", name, span, describeRequests(now, old))
 	case sum.Requests == 0:
-		return fmt.Sprintf("%s stayed up for %s; %s: no user requests were seen", v.p.To, span, unchecked)
+		return fmt.Sprintf("%s stayed up for %s; %s: no user requests were seen", name, span, unchecked)
 	case sum.percent() > float64(v.s.Gate.Errors) && sum.Errors > stray:
-		return fmt.Sprintf("%s stayed up for %s: %s; the old colour had %.1f %% errors", v.p.To, span, seen, v.base)
+		return fmt.Sprintf("%s stayed up for %s: %s; the old colour had %.1f %% errors", name, span, seen, v.base)
 	case sum.Requests < enough:
-		return fmt.Sprintf("%s stayed up for %s: %s, too few for an error rate", v.p.To, span, seen)
+		return fmt.Sprintf("%s stayed up for %s: %s, too few for an error rate", name, span, seen)
 	}
-	return fmt.Sprintf("%s healthy for %s: %s", v.p.To, span, seen)
+	return fmt.Sprintf("%s healthy for %s: %s", name, span, seen)
 }
 
 // Watch is the watch of a swap, for a release in place. The old colour's counters include its downtime, so

@@ -18,7 +18,7 @@ import (
 
 // tryWithUsers follows a switch back to a colour. If that fails most users, and the other colour then does
 // better with them, they stay there, and it returns the fault. Otherwise they are back, and it returns "".
-func (m *moving) tryWithUsers(ctx context.Context, pr actions.Progress, back fleet.Colour) (fault string) {
+func (m *moving) tryWithUsers(ctx context.Context, pr actions.Progress, back fleet.Colour, beforeUsers map[string]traffic.Side) (fault string) {
 	if !m.p.hasTwoReleases() {
 		return ""
 	}
@@ -38,6 +38,8 @@ func (m *moving) tryWithUsers(ctx context.Context, pr actions.Progress, back fle
 	}
 	old := pageReader{world: m.p.reachable(m.World), service: m.s}.release(back)
 	old.Proxies = proxies
+	old.Usual = m.p.Open
+	old.BeforeUsers = beforeUsers
 	watch := m.p.Verify
 	if back == m.p.To { // a person's rollback has a watch of its own
 		watch = 0
@@ -49,11 +51,13 @@ func (m *moving) tryWithUsers(ctx context.Context, pr actions.Progress, back fle
 	}
 
 	pr.Log("on %s, %s; trying %s with them", back, users.Fault(), back.Other())
+	newer := gate.Release{Proxies: proxies, Colour: back.Other(), Usual: m.p.Open}
+	newer.BeforeUsers = gate.ReadBeforeUsers(ctx, newer)
 	err := switchAll(ctx, proxies, back.Other())
 	if err == nil {
-		other := gate.AwaitUsers(ctx, gate.Release{Proxies: proxies, Colour: back.Other()})
-		m.hasCompared.Store(other.Responses > 0)
-		if other.Responses > 0 && other.FareBetterThan(users) {
+		other := gate.AwaitUsers(ctx, newer)
+		m.hasCompared.Store(other.All() > 0)
+		if other.All() > 0 && other.FareBetterThan(users) {
 			return users.Fault()
 		}
 	}
@@ -86,12 +90,12 @@ func (m *moving) watchReturn(v *verifying) stepFunc {
 
 // countUsers returns what they have got during the watch, and from the other colour just before.
 func (v *verifying) countUsers() (now, before gate.Users) {
-	var during, earlier asked
+	var during, earlier gate.Requests
 	for name, m := range v.meters {
-		during = during.plus(v.requests(name))
-		earlier = earlier.plus(m.baseline)
+		during = during.Plus(v.requests(name))
+		earlier = earlier.Plus(m.baseline)
 	}
-	return gate.Users(during.lost()), gate.Users(earlier.lost())
+	return gate.Users{Requests: during}, gate.Users{Requests: earlier}
 }
 
 func (m *moving) stayAfterAll(pr actions.Progress, why string) error {
@@ -118,7 +122,7 @@ func (m *moving) switchBack(move stepFunc) stepFunc {
 		if err := move(ctx, pr); err != nil || actions.IsOverridden(ctx) {
 			return err
 		}
-		if why := m.tryWithUsers(ctx, pr, m.p.To); why != "" {
+		if why := m.tryWithUsers(ctx, pr, m.p.To, nil); why != "" {
 			return actions.NothingDone(m.stayAfterAll(pr, why))
 		}
 		return nil
@@ -129,10 +133,11 @@ func (m *moving) switchBack(move stepFunc) stepFunc {
 func (m *moving) undoSwitch(ctx context.Context, pr actions.Progress, x *traffic.Proxy, move stepFunc) error {
 	stay := m.worseOff(ctx, x)
 	if stay == nil {
+		beforeUsers := gate.ReadBeforeUsers(ctx, gate.Release{Proxies: []*traffic.Proxy{x}, Colour: m.p.From})
 		if err := move(ctx, pr); err != nil || m.isForcedBack(ctx) {
 			return err
 		}
-		why := m.tryWithUsers(ctx, pr, m.p.From)
+		why := m.tryWithUsers(ctx, pr, m.p.From, beforeUsers)
 		if why == "" {
 			return nil
 		}

@@ -1,0 +1,147 @@
+package gate
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"ringside/actions/reading/deployed"
+	"ringside/backends/fleet"
+	"ringside/backends/sitecheck"
+	"ringside/backends/traffic"
+)
+
+// Requests holds a proxy's counters of all requests to one colour, or their change. Plans store it.
+type Requests struct {
+	Good       int64 `json:"good"`
+	Refused    int64 `json:"refused"` // 4xx
+	Errors     int64 `json:"errors"`
+	Unanswered int64 `json:"unanswered"`
+}
+
+// RequestsOf returns the counters since the proxy has started.
+func RequestsOf(s traffic.Side) Requests {
+	return Requests{s.Requests - s.Refused - s.Errors, s.Refused, s.Errors, s.Abandoned}
+}
+
+func (a Requests) Plus(b Requests) Requests {
+	return Requests{a.Good + b.Good, a.Refused + b.Refused, a.Errors + b.Errors, a.Unanswered + b.Unanswered}
+}
+
+// Since returns the change since an earlier reading. ok is false if the counters were reset.
+func (a Requests) Since(before Requests) (change Requests, ok bool) {
+	change = Requests{a.Good - before.Good, a.Refused - before.Refused, a.Errors - before.Errors, a.Unanswered - before.Unanswered}
+	if min(change.Good, change.Refused, change.Errors, change.Unanswered) < 0 {
+		return Requests{}, false
+	}
+	return change, true
+}
+
+func (a Requests) All() int64 { return a.Good + a.Refused + a.Errors + a.Unanswered }
+
+// Lost counts a request without an answer as an error.
+func (a Requests) Lost() sitecheck.Counts {
+	return sitecheck.Counts{Responses: a.All(), Errors: a.Errors + a.Unanswered}
+}
+
+// hangsAfter is how long requests must have been waiting to count as unanswered.
+const hangsAfter = 2 * time.Second
+
+// Meter adds up the requests to one colour through one proxy, across resets of its counters.
+type Meter struct {
+	sum       Requests
+	last      *traffic.Side
+	inherited int64     // requests that were open at the first reading
+	waiting   []backlog // of the last hangsAfter, and one reading before
+}
+
+// backlog is how many more requests were waiting than at the first reading.
+type backlog struct {
+	at       time.Time
+	requests int64
+}
+
+// Read takes a reading.
+func (m *Meter) Read(now traffic.Side, at time.Time) {
+	if now.Requests < 0 {
+		return
+	}
+
+	next := backlog{at: at}
+	if m.last == nil {
+		m.inherited = int64(max(0, now.Open))
+	} else if change, ok := RequestsOf(now).Since(RequestsOf(*m.last)); ok {
+		m.sum = m.sum.Plus(change)
+		next.requests = m.waiting[len(m.waiting)-1].requests + now.Waiting - m.last.Waiting
+	}
+
+	m.last = &now
+	m.waiting = append(m.waiting, next)
+	for len(m.waiting) > 1 && at.Sub(m.waiting[1].at) >= hangsAfter {
+		m.waiting = m.waiting[1:]
+	}
+}
+
+// includeWaitingSince follows the first reading. It includes the requests that have begun to wait since an earlier one.
+func (m *Meter) includeWaitingSince(earlier traffic.Side) {
+	if m.last == nil || earlier.Requests < 0 {
+		return
+	}
+	own := max(0, min(m.inherited, m.last.Waiting-earlier.Waiting))
+	m.inherited -= own
+	m.waiting[0].requests = own
+}
+
+// Total returns the requests so far. usual is how many the site has open while it works: long polls and slow pages
+// move with the users, so twice as many may wait. If it is negative, waiting requests do not count.
+func (m *Meter) Total(usual int) Requests {
+	if len(m.waiting) == 0 {
+		return m.sum
+	}
+	least := slices.MinFunc(m.waiting, func(a, b backlog) int { return cmp.Compare(a.requests, b.requests) })
+	return m.sumWith(least.requests, usual)
+}
+
+// atWorst is Total if the requests that have only just begun to wait should hang too.
+func (m *Meter) atWorst(usual int) Requests {
+	if len(m.waiting) == 0 {
+		return m.sum
+	}
+	return m.sumWith(m.waiting[len(m.waiting)-1].requests, usual)
+}
+
+func (m *Meter) sumWith(backlog int64, usual int) Requests {
+	sum := m.sum
+	if backlog > 0 && usual >= 0 {
+		sum.Unanswered += max(0, backlog-2*int64(usual))
+	}
+
+	// Requests from before the first reading may have hung in another release, and only end now.
+	ended := min(m.inherited, max(0, -backlog))
+	abandoned := min(ended, sum.Unanswered)
+	sum.Unanswered -= abandoned
+	sum.Errors -= min(ended-abandoned, sum.Errors)
+	return sum
+}
+
+// Open holds how many requests a site has open while it works, by proxy. Plans store it.
+type Open map[string]int
+
+// ListOpen is for the live colour of a site that works. One that is down has lost its streams, which return at once.
+func ListOpen(proxies []deployed.ProxyState, live fleet.Colour) Open {
+	open := Open{}
+	for _, x := range proxies {
+		if x.View != nil && x.View.Side(live).Open >= 0 {
+			open[x.Name] = x.View.Side(live).Open
+		}
+	}
+	return open
+}
+
+// At returns a negative number if that is unknown.
+func (o Open) At(proxy string) int {
+	if n, isKnown := o[proxy]; isKnown {
+		return n
+	}
+	return -1
+}

@@ -1,0 +1,46 @@
+package gate
+
+import (
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestUsersAreCountedUntilTheResultIsClear(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		now     Requests
+		waiting int64 // for less than hangsAfter
+		want    time.Duration
+	}{
+		"all are served":          {now: Requests{Good: 20}, waiting: 2},
+		"few have come":           {now: Requests{Good: 1}, want: patience.ifFew},
+		"one fails":               {now: Requests{Good: 20, Errors: 1}, want: errorTime},
+		"most fail":               {now: Requests{Good: 2, Errors: 8}, want: errorTime},
+		"most hang, or are slow":  {now: Requests{Good: 2, Unanswered: 8}, want: SlowHomeLimit},
+		"the only one has failed": {now: Requests{Errors: 1}, want: doubtLimit},
+		"the only one waits":      {waiting: 1, want: doubtLimit},
+	} {
+		if got := patience.chooseLength(c.now, c.now.Plus(Requests{Unanswered: c.waiting})); got != c.want {
+			t.Errorf("%s: counts for %s, want %s", name, got, c.want)
+		}
+	}
+}
+
+func TestAVerdictSaysWhatTheCountsLeaveOpen(t *testing.T) {
+	t.Parallel()
+	for want, users := range map[string]Users{
+		"no proxy has given its counts": {isUnread: true},
+		"has counted none":              {},
+		"2 of their last 2 requests":    {Requests: Requests{Unanswered: 2}},
+		"9 of their last 10 requests":   {Requests: Requests{Good: 1, Unanswered: 9}, hidesWaiting: true},
+		"requests that still hang":      {Requests: Requests{Good: 9}, hidesWaiting: true},
+	} {
+		if got := (Result{Gate: 200, users: users}).DescribeUnseen(); !strings.Contains(got, want) {
+			t.Errorf("%+v: got %q, want %q in it", users, got, want)
+		}
+	}
+	if got := (Result{Gate: 200, users: Users{Requests: Requests{Good: 9}}}).DescribeUnseen(); got != "" {
+		t.Errorf("served users: got %q, want nothing", got)
+	}
+}
