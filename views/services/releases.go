@@ -32,7 +32,7 @@ func (r *release) sign() summary.Sign {
 	switch {
 	case r.Ending == deploy.EndingLive:
 		return summary.Good
-	case r.Failed:
+	case r.HasFailed():
 		return summary.Bad
 	}
 	return summary.Off

@@ -33,9 +33,17 @@ func checkCommit(ctx context.Context, f *facts) (own record.Origin, findings ser
 	} else {
 		own.Commit, own.Committed = f.findImageCommit()
 	}
+	findings.Include(compareWithLiveCommit(ctx, f, own))
+	return own, findings
+}
+
+// compareWithLiveCommit names the commits that a release adds or drops.
+func compareWithLiveCommit(ctx context.Context, f *facts, own record.Origin) (findings services.Findings) {
+	live := f.findLiveCommit()
 	if own.Commit == "" || live.Commit == "" || own.Commit == live.Commit {
-		return own, findings
+		return nil
 	}
+	checkout, fromCheckout := f.findCheckout()
 
 	text := fmt.Sprintf("commit %.7s becomes %.7s", live.Commit, own.Commit)
 	isOlder := own.Committed.Before(live.Committed)
@@ -53,7 +61,7 @@ func checkCommit(ctx context.Context, f *facts) (own record.Origin, findings ser
 			if mayLoseWork {
 				findings.Add("differs/older-commit", actions.Warn, f.service.Name,
 					"the live commit %.7s is not in this repository, so %.7s may lack its changes; fetch and merge it, or, if it was squashed or rebased, deploy once with --accept differs/older-commit", live.Commit, own.Commit)
-				return own, findings
+				return findings
 			}
 			text += "; this checkout does not have the live commit"
 			isOlder = false
@@ -63,7 +71,7 @@ func checkCommit(ctx context.Context, f *facts) (own record.Origin, findings ser
 			if mayLoseWork && !isOlder {
 				findings.Add("differs/older-commit", actions.Warn, f.service.Name,
 					"would undo live work: %s; merge %.7s, or, if it was squashed or rebased, deploy once with --accept differs/older-commit", text, live.Commit)
-				return own, findings
+				return findings
 			}
 		default:
 			text += describeCommits(nil, added)
@@ -80,7 +88,7 @@ func checkCommit(ctx context.Context, f *facts) (own record.Origin, findings ser
 	default:
 		findings.Lead("differs/commit", f.service.Name, "%s", text)
 	}
-	return own, findings
+	return findings
 }
 
 // describeCommits continues a sentence about a new commit: `, which adds 1 commit (4f2a9c1 "Add gift cards")`.

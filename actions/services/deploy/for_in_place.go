@@ -37,6 +37,13 @@ func JudgeCheckout(ctx context.Context, t *services.Findings, st deployed.Servic
 	return origin
 }
 
+// JudgeEarlierCommit returns the commit of an earlier release, and says how it differs from the live one.
+func JudgeEarlierCommit(ctx context.Context, t *services.Findings, st deployed.Service, live deployed.Release, earlier record.Origin) record.Origin {
+	own := record.Origin{Commit: earlier.Commit, Committed: earlier.Committed}
+	t.Include(compareWithLiveCommit(ctx, &facts{request: request{service: st.Service}, state: st, live: live}, own))
+	return own
+}
+
 // NameBuilt returns a release that is built from the Compose file's checkout, with its name.
 func NameBuilt(ctx context.Context, env *actions.Env, st deployed.Service, release deployed.Release) deployed.Release {
 	asked := request{service: st.Service, args: actions.Args{"image": deployed.ComposeImage}}

@@ -19,7 +19,6 @@ type Listed struct {
 	deployed.Release
 	Commit  string
 	Ending  string // one of the constants below, or the state after a failed trial: "gate failed"
-	Failed  bool
 	Why     string // it has failed
 	Again   string // the image argument that deploys it again, or ""
 	WhyOnce string // why Again is empty
@@ -33,7 +32,13 @@ const (
 	endingReplaced  = "replaced"
 	endingNotLive   = "not live" // nothing shows that it has ever had users
 	endingFailed    = "failed"
+	endingUnknown   = "unknown"
 )
+
+// HasFailed reports whether the release has failed its deploy or a trial.
+func (l Listed) HasFailed() bool {
+	return !slices.Contains([]string{EndingLive, endingDeploying, endingIdle, endingReplaced, endingNotLive, endingUnknown}, l.Ending)
+}
 
 // ListReleases returns what the engines and the runs know of a service's releases, newest first.
 func ListReleases(st deployed.Service, runs []actions.RunRecord) (all []Listed) {
@@ -94,16 +99,14 @@ func (l *Listed) findEnding(st deployed.Service, r record.Release, runs []action
 		l.Ending = endingDeploying
 	case failure != nil:
 		l.Ending = failure.Trial.State()
-		l.Failed = true
 		l.Why = cmp.Or(failure.Why, explainFailure(&run))
 	case hadUsers && live != "":
 		l.Ending = endingReplaced
 	case run.Status == actions.Failed, run.Status == actions.RolledBack:
 		l.Ending = endingFailed
-		l.Failed = true
 		l.Why = explainFailure(&run)
 	case live == "":
-		l.Ending = "unknown"
+		l.Ending = endingUnknown
 	case isIn(live.Other()):
 		l.Ending = endingIdle
 	default:
@@ -123,8 +126,10 @@ func (l *Listed) findImage(st deployed.Service, r record.Release) {
 	switch {
 	case isBuilt && st.InPlace && l.Ending == EndingLive:
 		l.Again = deployed.LiveImage
+	case isBuilt && st.InPlace && r.Layout != nil:
+		l.Again = r.Run
 	case isBuilt && st.InPlace:
-		l.WhyOnce = "a deploy in place builds from the checkout"
+		l.WhyOnce = WhyNotStored
 	default:
 		l.Again = deployed.ImageArgument(st.History, r)
 		if l.Again == "" {
@@ -132,9 +137,23 @@ func (l *Listed) findImage(st deployed.Service, r record.Release) {
 		}
 	}
 
-	if l.Again == "" && l.Commit != "" {
-		l.WhyOnce += fmt.Sprintf("; run git checkout %.7s, and deploy that", l.Commit)
+	if l.Again == "" && (isBuilt || l.Commit != "") {
+		l.WhyOnce += "; " + AdviseBuildingAgain(r)
 	}
+}
+
+// WhyNotStored says why a release without a layout cannot be deployed in place again.
+const WhyNotStored = "the server does not keep its images and files"
+
+// AdviseBuildingAgain says how to replace a release that is gone.
+func AdviseBuildingAgain(r record.Release) string {
+	switch {
+	case r.Commit == "":
+		return "its commit is not recorded, so restore its sources, and deploy those"
+	case strings.Contains(r.Name, "-dirty"):
+		return fmt.Sprintf("run git checkout %.7s, redo the changes that were not committed, and deploy that", r.Commit)
+	}
+	return fmt.Sprintf("run git checkout %.7s, and deploy that", r.Commit)
 }
 
 // Label returns the release's name and the subject of its commit.

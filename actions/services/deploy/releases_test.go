@@ -41,10 +41,14 @@ func TestEachReleaseSaysHowItEnded(t *testing.T) {
 	}
 }
 
-func TestAReleaseThatWasBuiltInPlaceNamesItsCommitToCheckOut(t *testing.T) {
+func TestAReleaseThatWasBuiltInPlaceIsDeployedAgainWhileItIsStored(t *testing.T) {
 	st := serviceWithReleases()
 	st.InPlace = true
+	st.History.Release("2").Layout = &record.Layout{}
 	all := ListReleases(st, nil)
+	if stored := all[3]; stored.Again != "2" {
+		t.Errorf("a stored release is deployed again as %q, want its run", stored.Again)
+	}
 	if live := all[2]; live.Again != deployed.LiveImage {
 		t.Errorf("the live release is deployed again as %q, want %s", live.Again, deployed.LiveImage)
 	}

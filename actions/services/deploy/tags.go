@@ -104,14 +104,14 @@ func offerReleases(st deployed.Service, tags map[string]*knownTag, now func() ti
 	live, _ := st.Colour(st.Live).Release()
 	kept := st.History.KeptImages(live.Digest, cmp.Or(st.KeepImages, services.RecordedReleases))
 	for _, r := range ListReleases(st, nil) {
-		isDeleted := deployed.IsOwnTag(r.Version) && tags[r.Version] == nil && r.Digest != "" && !kept[r.Digest]
+		isDeleted := !st.InPlace && deployed.IsOwnTag(r.Version) && tags[r.Version] == nil && r.Digest != "" && !kept[r.Digest]
 		isOffered := slices.ContainsFunc(out, func(c actions.Choice) bool { return c.Value == r.Again })
 		if r.Again == "" || isDeleted || isOffered {
 			continue
 		}
 
 		var facts []string
-		if !r.Failed && r.Ending != endingNotLive { // listFailedVersions knows more of those
+		if !r.HasFailed() && r.Ending != endingNotLive { // listFailedVersions knows more of those
 			facts = append(facts, r.Ending)
 		}
 		if tag := tags[r.Version]; tag != nil && tag.listLacking() != nil {

@@ -137,7 +137,10 @@ func (ck liveCheck) getsLiveImages(ctx context.Context) bool {
 		})
 
 		switch {
-		case m.Image != "": // it keeps the live one
+		case m.Image != "": // it is neither built nor pulled
+			if m.Image != was.Image {
+				return false
+			}
 		case part.Build != nil:
 			if !hasSameInputs(ctx, builder, was, *part.Build) {
 				return false

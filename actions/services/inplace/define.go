@@ -23,12 +23,13 @@ import (
 	"ringside/backends/fleet"
 )
 
-// definition is a release as the files on this machine describe it.
+// definition is a release as the files on this machine describe it, or as the server has stored it.
 type definition struct {
 	*compose.Rendering
 	layout   record.Layout
 	files    map[string]string
 	manifest manifest
+	copyOf   string // the stored release; there are no files and no manifest then
 }
 
 // readDefinition reads the Compose file. image is what the user has named after the repository, as in ":1.2", or "".

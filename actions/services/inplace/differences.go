@@ -27,6 +27,8 @@ func (p *planner) judgeImage(was, m record.Member) {
 	isOlder := repository == oldRepository && record.LowerVersion(tag, oldTag)
 
 	switch {
+	case isOlder && p.plan.CopyOf != "":
+		p.Add("compose/older", actions.Warn, p.service.Name+"/"+m.Name, "is downgraded from %s to %s, which may be unable to read the current data", oldTag, tag)
 	case isOlder && p.plan.Image != ":"+tag:
 		p.Add("compose/older", actions.Warn, p.service.Name+"/"+m.Name,
 			"is downgraded from %s to %s, which may be unable to read the current data; check that your Compose file and .env are up to date", oldTag, tag)

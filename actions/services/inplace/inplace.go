@@ -166,6 +166,7 @@ type params struct {
 	Rebuilds  bool             `json:"rebuilds,omitempty"`   // every build must get fresh bases
 	Repeats   bool             `json:"repeats,omitempty"`    // the user has asked for the live release again
 	KeptBases []string         `json:"kept_bases,omitempty"` // the databases whose builds use the engine's copies
+	CopyOf    string           `json:"copy_of,omitempty"`    // the earlier release that is deployed again
 	Adopts    bool             `json:"adopts,omitempty"`     // Was is what "docker compose up" has started
 
 	// Of a rollback.

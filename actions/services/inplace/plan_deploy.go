@@ -32,9 +32,14 @@ func (p *planner) planDeploy(ctx context.Context) error {
 	if p.args["without"] != "" {
 		return refuseArgument("--without leaves no engine")
 	}
-	image, err := deploy.ParseTag(p.service, p.args["image"])
+	earlier, err := p.findEarlier()
 	if err != nil {
 		return err
+	}
+	if earlier == nil {
+		if p.plan.Image, err = deploy.ParseTag(p.service, p.args["image"]); err != nil {
+			return err
+		}
 	}
 	home, err := p.findHome(ctx)
 	if errors.Is(err, errNoCompose) {
@@ -49,12 +54,17 @@ func (p *planner) planDeploy(ctx context.Context) error {
 	if p.now.layoutOf(p.plan.Was.Run) != nil {
 		server.Variables = p.now.Release(p.plan.Was.Run).Variables
 	}
-	d, err := readDefinition(ctx, p.service, server, image)
+	var d *definition
+	if earlier != nil {
+		d, err = p.loadEarlier(ctx, earlier)
+	} else {
+		d, err = readDefinition(ctx, p.service, server, p.plan.Image)
+	}
 	if err != nil {
 		return err
 	}
 
-	p.plan.Image = image
+	p.plan.CopyOf = d.copyOf
 	p.plan.Rebuilds = p.args[services.ArgRebuild] == "true"
 	p.plan.Repeats = p.args["image"] == deployed.LiveImage
 	p.plan.Project = d.Document.Name
@@ -62,11 +72,19 @@ func (p *planner) planDeploy(ctx context.Context) error {
 	p.plan.Layout = d.layout
 	p.publishedDatabase = d.findPublishedDatabase()
 	p.planAdoption(ctx)
-	p.describeRelease(ctx, d)
-	p.plan.Origin.Inputs = d.sumInputs(p.service)
-	if err := p.keepImages(ctx, d, live); err != nil {
-		return err
+	if earlier != nil {
+		p.describeEarlier(ctx, earlier)
+	} else {
+		p.describeRelease(ctx, d)
+		if err := p.keepImages(ctx, d, live); err != nil {
+			return err
+		}
 	}
+	p.plan.Release = p.plan.Will
+	p.plan.Colour = p.plan.To
+	p.plan.Origin.Project = p.plan.Project
+	p.plan.Origin.Environment = p.service.Environment
+	p.plan.Origin.Engines = p.service.Engines
 
 	for _, n := range d.Notes {
 		if n.IsAboutShipping() { // a script's log must show it too
@@ -116,19 +134,17 @@ func (p *planner) describeRelease(ctx context.Context, d *definition) {
 	} else if namesake.Build != nil {
 		p.plan.Will = deploy.NameBuilt(ctx, p.env, p.present.Service, p.plan.Will)
 	}
-	p.plan.Release = p.plan.Will
-	p.plan.Colour = p.plan.To
 
 	if p.args["image"] == deployed.ComposeImage {
 		p.plan.Origin = deploy.JudgeCheckout(ctx, &p.Findings, p.present.Service, p.plan.Was, p.args)
+	} else if live := p.now.Release(p.plan.Was.Run); live != nil && p.plan.Repeats { // later plans compare their commits with it
+		p.plan.Origin = record.Origin{Commit: live.Commit, Committed: live.Committed}
 	}
-	p.plan.Origin.Project = p.plan.Project
-	p.plan.Origin.Environment = p.service.Environment
-	p.plan.Origin.Engines = p.service.Engines
+	p.plan.Origin.Inputs = d.sumInputs(p.service)
 }
 
 func (p *planner) planOptions(ctx context.Context) (err error) {
-	p.plan.Migration = p.args["contract-migration"] == "true"
+	p.plan.Migration = p.plan.Migration || p.args["contract-migration"] == "true"
 	p.plan.SkipJobs = p.args["skip-jobs"] == "true"
 	p.plan.Hooks = services.Hooks(p.service, fleet.BeforeDeploy, fleet.AfterDeploy, fleet.BeforeSwap, fleet.AfterSwap, fleet.AfterRollback)
 	if p.args["swap"] != "true" {
@@ -220,7 +236,9 @@ func (p *planner) judgeChanges(ctx context.Context, d *definition, live *record.
 		}
 	}
 	p.judgeVariables(ctx, d, live)
-	p.judgeLostFiles(d, live)
+	if d.copyOf == "" {
+		p.judgeLostFiles(d, live)
+	}
 	p.noteOpenParts()
 }
 

@@ -67,6 +67,10 @@ func (p *preparer) readDefinition(ctx context.Context) (*definition, error) {
 	if p.defined != nil {
 		return p.defined, nil
 	}
+	if p.plan.CopyOf != "" {
+		return p.store.loadDefinition(ctx, p.plan.CopyOf)
+	}
+
 	home, err := p.findHome(ctx)
 	if err != nil {
 		return nil, err
@@ -168,14 +172,24 @@ func (srv server) validate(ctx context.Context, plan *params, release *storedRel
 	return nil
 }
 
-func (tools toolContainer) add(ctx context.Context, release string, d *definition) error {
+// fill gives a release its directory in the store.
+func (tools toolContainer) fill(ctx context.Context, release string, d *definition) error {
+	if d.copyOf != "" {
+		_, err := tools.run(ctx, `rm -rf "$2"; cp -a "$1" "$2"`, "", d.copyOf, release)
+		return err
+	}
+
 	if err := tools.write(ctx, release+"/compose.json", d.Document); err != nil {
 		return err
 	}
 	if err := tools.write(ctx, release+"/manifest.json", d.manifest); err != nil {
 		return err
 	}
-	if err := tools.upload(ctx, release, d.files); err != nil {
+	return tools.upload(ctx, release, d.files)
+}
+
+func (tools toolContainer) add(ctx context.Context, release string, d *definition) error {
+	if err := tools.fill(ctx, release, d); err != nil {
 		return err
 	}
 

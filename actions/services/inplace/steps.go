@@ -177,6 +177,9 @@ func (r *run) preparingSteps() []actions.Step {
 	harmless := func(do func(context.Context, actions.Progress) error) func(context.Context, actions.Progress) error {
 		return func(ctx context.Context, pr actions.Progress) error { return actions.NothingDone(do(ctx, pr)) }
 	}
+	if r.plan.CopyOf != "" {
+		return []actions.Step{r.newStep(stepStage, "copy the stored release on "+r.service.Engines[0]+", and check it", isStored, harmless(r.preparer.storeRelease))}
+	}
 	return []actions.Step{
 		r.newStep(services.StepPull, "pull and build the images on "+r.service.Engines[0], isStored, harmless(r.preparer.fetchImages)),
 		r.newStep(stepStage, "store the release there, and check it", isStored, harmless(r.preparer.storeRelease)),

@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/compose-spec/compose-go/v2/types"
+
 	"ringside/backends/docker"
 )
 
@@ -116,6 +118,20 @@ func (d Document) Storage(service string) (all []docker.Storage) {
 		all = append(all, m)
 	}
 	return all
+}
+
+// Outline returns what a document still tells of a service that runs an image: its scale and its open ports.
+func (d Document) Outline(service, image string) Part {
+	s := maps.Clone(d.Services[service])
+	var config types.ServiceConfig
+	config.Image = image
+	for _, port := range s.List("ports") {
+		target, _ := strconv.ParseUint(port.Text("target"), 10, 16) // Compose has checked it
+		config.Ports = append(config.Ports, types.ServicePortConfig{HostIP: port.Text("host_ip"), Published: port.Text("published"), Target: uint32(target)})
+	}
+
+	scale, _ := strconv.Atoi(cmp.Or(s.Text("scale"), s.Child("deploy").Text("replicas"), "1"))
+	return Part{Name: service, Image: image, Base: image, Scale: scale, OpenPorts: findOpenPorts(config)}
 }
 
 // Mount gives a service an existing volume or a directory, in place of whatever it has at that path.
