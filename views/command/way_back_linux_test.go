@@ -235,7 +235,7 @@ func TestRealSiteLeavesAnOldReleaseThatHangs(t *testing.T) {
 	needsAllTests(t)
 	const deploy = "ringside deploy shop --swap --start-missing --yes --reason test"
 	const order = "curl -ks -m 60 https://shop.example/cgi-bin/order"
-	const visitors = "(while :; do " + order + " & sleep 1; done) >/dev/null 2>&1 & trap \"kill $!\" EXIT; "
+	const visitors = "(trap 'kill $(jobs -p); exit' TERM; while :; do " + order + " & sleep 1; done) >/dev/null 2>&1 & trap \"kill $!\" EXIT; "
 	touch := func(files string) string {
 		return "ssh ops@server 'docker run --rm -v shop_data:/data -w /data busybox touch " + files + "'; "
 	}
