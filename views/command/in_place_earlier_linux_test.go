@@ -73,6 +73,6 @@ printf '%s\n' 'FROM busybox' 'COPY built /www/' 'COPY built /www/index.html' >Do
 done; true`)
 	b.expect("! ringside deploy shop "+secondRun+" --swap --yes", "git checkout "+second)
 	b.expectEdition(3)
-	b.shell("git checkout -qf " + second + "; echo EDITION=2 >.env; ringside deploy shop --swap --yes --reason test")
+	b.shell("git checkout -qf " + second + "; echo EDITION=2 >.env; ringside deploy shop --swap --yes --accept differs/older-commit")
 	b.expectEdition(2)
 }
