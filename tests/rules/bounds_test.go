@@ -36,7 +36,7 @@ var unbounded = map[string]struct {
 	"ownfile.Create":  {"App.WriteNew, which heeds --read-only", []string{"views/cli/app.go"}},
 	"ownfile.Replace": {"records.Save for state, or App.WriteNew, which heeds --read-only", []string{"backends/base/records/records.go"}},
 	"ownfile.Append": {"records.Save, unless the file only ever grows", []string{
-		"actions/store/ledger/ledger.go", "actions/store/ledger/backup.go", // SQLite writes these
+		"actions/store/ledger/ledger.go", "actions/store/ledger/backup.go", "actions/store/series/store.go", // SQLite writes these
 		"backends/build/source.go", "backends/install/serve/serve.go", "backends/sandbox/bill.go", "views/cli/app.go", // copied sources, logs and bills
 	}},
 	"os.CreateTemp": {"records.Save", []string{
