@@ -47,6 +47,7 @@ var meanings = []struct {
 	{"accept", "A", changes, []ID{ApplyChange, ReviewRequest}},
 	{"stop reporting", "!", changes, []ID{Acknowledge, SetAside}},
 	{"build", "B", changes, []ID{Build, ChangeRings}},
+	{"replace a disk", "B", changes, []ID{ReplaceDisk}},
 	{"back up", "B", changes, []ID{ActBackup}},
 	{"set the boot device", "B", changes, []ID{ActBoot}},
 	{"settle", "K", changes, []ID{ActSettle}},
@@ -73,6 +74,7 @@ var onlyLook = []ID{Quit, Interrupt, Suspend, Back, Help, Palette, Refresh, Redr
 	Open, Mark, MarkTo, MarkAll, Sort, Reverse, Group, Fold, Copy, ShowTrace, ShowMap, Preview, WhatIf, SafeSet, Locate, PickCluster,
 	Reveal, Follow, Wrap, Times, Streams, Search, Previous, Earlier, Since, Save, ShowHistory,
 	SearchLogs, ShowPatterns, ShowGaps, OnlySource, LaterBar, Level,
+	ShowGraphs, ZoomOut, PreviousMark, NextMark, ShowRanking,
 	SideLog, ShowReleases, ShowEnded, HalfDown, HalfUp, RawLog, ProjectActs, CheckImages}
 
 // meaning returns a binding's effect, and the key that it must have.

@@ -21,6 +21,8 @@ const (
 	Sandboxes   Scope = "sandboxes"
 	Detail      Scope = "container detail"
 	Logs        Scope = "logs"
+	Graphs      Scope = "graphs"
+	Ranking     Scope = "ranking of peers"
 	Images      Scope = "images"
 	Trace       Scope = "image trace"
 	Volumes     Scope = "volumes"
@@ -80,6 +82,8 @@ var ScopeSets = [][]Scope{
 	{Sandboxes, List, Movement, Pages},
 	{Detail, Movement},
 	{Logs, Movement},
+	{Graphs, Movement},
+	{Ranking, Movement},
 	{Images, List, Movement, Pages},
 	{Trace, Movement},
 	{Volumes, List, Movement, Pages},
@@ -268,6 +272,13 @@ const (
 	Release      ID = "hold.release"
 	Acknowledge  ID = "acknowledge"
 	FollowAdvice ID = "follow_advice"
+
+	ShowGraphs   ID = "graphs"
+	ZoomOut      ID = "graphs.zoom_out"
+	PreviousMark ID = "graphs.previous_mark"
+	NextMark     ID = "graphs.next_mark"
+	ShowRanking  ID = "graphs.ranking"
+	ReplaceDisk  ID = "graphs.replace_disk"
 )
 
 // GoTo returns the ID of the binding that opens a room.
@@ -290,6 +301,7 @@ var Table = []Binding{
 	{Hold, Global, []string{"="}, "hold", "put the selection on hold", 0},
 	{ShowHistory, Global, []string{"<"}, "history", "show what happened to the selection", 0},
 	{SearchLogs, Global, []string{`\`}, "search logs", "search all logs, or the selection's", 0},
+	{ShowGraphs, Global, []string{"%"}, "graphs", "show the graphs of the selection", 0},
 	{Refresh, Global, []string{"r"}, "refresh", "refresh everything now", 0},
 	{Redraw, Global, []string{"ctrl+l"}, "redraw", "redraw the screen", 0},
 	{Suspend, Global, []string{"ctrl+z"}, "suspend", "suspend Ringside; fg brings it back", 0},
@@ -572,6 +584,23 @@ var Table = []Binding{
 	{LaterBar, Logs, []string{"]"}, "", "show only a later bar of a search", 0},
 	{Level, Logs, []string{"L"}, "level", "search only errors, warnings too, or all", 0},
 	{ShowGaps, Logs, []string{"O"}, "", "show what was not searched, and why", 0},
+
+	{Left, Graphs, []string{"left", "h"}, "earlier", "move the cursor to an earlier time", 10},
+	{Right, Graphs, []string{"right"}, "later", "move the cursor to a later time", 11},
+	{Zoom, Graphs, []string{"+"}, "zoom in", "show a shorter time, down to an hour", 20},
+	{ZoomOut, Graphs, []string{"-"}, "out", "show a longer time, up to 14 days", 21},
+	{ShowLogs, Graphs, []string{"l"}, "logs then", "search the logs at the cursor's time", 30},
+	{Open, Graphs, []string{"enter"}, "run", "open the run at the cursor", 40},
+	{ShowRanking, Graphs, []string{"p"}, "peers", "rank hosts, disks and links by peers", 35},
+	{PreviousMark, Graphs, []string{"["}, "mark", "go to the previous run or problem", 60},
+	{NextMark, Graphs, []string{"]"}, "", "go to the next run or problem", 0},
+
+	{Open, Ranking, []string{"enter"}, "graphs", "show its graphs", 10},
+	{WhatIf, Ranking, []string{"i"}, "what if", "simulate losing this Swift disk", 15},
+	{ReplaceDisk, Ranking, []string{"B"}, "replace", "plan to replace this Swift disk", 16},
+	{Zoom, Ranking, []string{"+"}, "shorter", "compare over a shorter time", 20},
+	{ZoomOut, Ranking, []string{"-"}, "longer", "compare over a longer time", 21},
+	{ShowMap, Ranking, []string{"m"}, "map", "show or hide the map of the racks", 30},
 
 	{ActSync, Registries, []string{"y"}, "sync", "copy the missing tags, or just this tag", 35},
 	{CancelRun, Registries, []string{"x"}, "cancel", "cancel the run", 45},

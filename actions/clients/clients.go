@@ -12,6 +12,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/changes"
+	"ringside/actions/graphs"
 	plans "ringside/actions/installs"
 	"ringside/actions/monitoring/rules/endpointrules"
 	"ringside/actions/planning/livestate"
@@ -50,6 +51,7 @@ type Set struct {
 	Traffic    *traffic.Set
 	Swift      *swift.Set
 	Registries *registry.Set
+	Graphs     *graphs.Sources
 
 	fleet   *fleet.Fleet
 	records string
@@ -102,6 +104,7 @@ func (s *Set) Use(f *fleet.Fleet, o Options) (err error) {
 		s.BMCs.KeepRecords(o.Records)
 	}
 
+	s.Graphs = graphs.NewSources(f, o.Records, o.Shared, s.SSH)
 	s.reader = livestate.Reader{Docker: s.Docker, Survey: s.Survey, Clouds: s.Clouds, Swift: s.Swift, Traffic: s.Traffic, WithLimit: o.WithLimit, Log: o.Log}
 	return nil
 }

@@ -17,7 +17,6 @@ import (
 	"ringside/backends/base/network"
 	"ringside/backends/base/safe"
 	"ringside/backends/base/sanitize"
-	"ringside/backends/base/secrets"
 	"ringside/backends/fleet"
 )
 
@@ -177,16 +176,9 @@ func (c *Client) send(ctx context.Context, member, method, path string, body, in
 	}
 	req.Header.Set("Content-Type", "application/json")
 	if c.login != nil {
-		secret, err := c.login.Secret(ctx)
-		if err != nil {
+		if err := c.login.Authorize(ctx, req); err != nil {
 			return err
 		}
-		if c.login.Username == "" {
-			req.Header.Set("Authorization", "Bearer "+secret)
-		} else {
-			req.SetBasicAuth(c.login.Username, secret)
-		}
-		secrets.Headers(req.Header)
 	}
 	res, err := c.http.Do(req)
 	if err != nil {

@@ -77,17 +77,16 @@ func TestRates(t *testing.T) {
 func TestHistories(t *testing.T) {
 	h := histories{}
 	var f *StatsFacts
-	for i := range HistoryLen + 10 {
+	for i := range 3 {
 		f = h.add("e", map[string]sample{"a": {at: time.Unix(int64(i+1), 0), cpu: uint64(i) * 1e9, memory: int64(i)}})
 	}
 	s := f.Stats["a"]
-	if len(s.CPUHistory) != HistoryLen || len(s.MemHistory) != HistoryLen || s.MemHistory[HistoryLen-1] != HistoryLen+9 {
-		t.Errorf("%d %d", len(s.CPUHistory), len(s.MemHistory))
+	if s.CPU != 100 || s.Memory != 2 {
+		t.Errorf("CPU %v and memory %d, want 100 and 2", s.CPU, s.Memory)
 	}
-	before := s.MemHistory[0]
 	h["a"].seen = time.Now().Add(-keepUnseen)
 	h.add("e", map[string]sample{"a": {at: time.Unix(9e6, 0)}})
-	if s.MemHistory[0] != before {
+	if s.Memory != 2 {
 		t.Error("facts that were handed out have changed")
 	}
 	h["a"].seen = time.Now().Add(-keepUnseen - time.Second)

@@ -153,11 +153,4 @@ type Stats struct {
 	NetRx, NetTx     float64 // bytes per second; NaN before the second poll
 	DiskRd, DiskWr   float64 // bytes per second; NaN before the second poll
 	PIDs             int
-
-	// Up to HistoryLen recent samples, oldest first, for sparklines.
-	CPUHistory []float64
-	MemHistory []float64
 }
-
-// HistoryLen is how many samples a history holds.
-const HistoryLen = 120

@@ -225,9 +225,8 @@ func sampleOf(v *container.StatsResponse) sample {
 
 // history is a container's state between polls.
 type history struct {
-	last     sample
-	seen     time.Time // by our clock
-	cpu, mem []float64
+	last sample
+	seen time.Time // by our clock
 }
 
 // histories is keyed by container ID. It is used by a single goroutine.
@@ -247,14 +246,8 @@ func (h histories) add(engine string, samples map[string]sample) *StatsFacts {
 			p = &history{}
 			h[id] = p
 		}
-		st := rates(p.last, s)
-		if !math.IsNaN(st.CPU) {
-			p.cpu = push(p.cpu, st.CPU)
-		}
-		p.mem = push(p.mem, float64(s.memory))
+		f.Stats[id] = rates(p.last, s)
 		p.last, p.seen = s, now
-		st.CPUHistory, st.MemHistory = slices.Clone(p.cpu), slices.Clone(p.mem)
-		f.Stats[id] = st
 	}
 	for id, p := range h {
 		if now.Sub(p.seen) > keepUnseen {
@@ -276,12 +269,4 @@ func rates(a, b sample) *Stats {
 	st.CPU = per(a.cpu, b.cpu) / 1e9 * 100
 	st.NetRx, st.NetTx, st.DiskRd, st.DiskWr = per(a.rx, b.rx), per(a.tx, b.tx), per(a.rd, b.rd), per(a.wr, b.wr)
 	return st
-}
-
-func push(list []float64, v float64) []float64 {
-	if len(list) >= HistoryLen {
-		copy(list, list[1:])
-		list = list[:HistoryLen-1]
-	}
-	return append(list, v)
 }

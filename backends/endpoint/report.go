@@ -310,3 +310,12 @@ func (r *Report) Blind() bool {
 	t := Tally{}.Add(r)
 	return t[Works]+t[Fails] == 0 && r.Level() == Note
 }
+
+// SlowestWait returns the time to the first byte at the slowest address, or 0 if none has answered.
+func (r *Report) SlowestWait() time.Duration {
+	var slowest Millis
+	for address := range r.Legs() {
+		slowest = max(slowest, address.Wait())
+	}
+	return slowest.Duration()
+}

@@ -9,8 +9,6 @@ import (
 	"net/http"
 	"net/netip"
 	"net/url"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -80,11 +78,7 @@ func Of(f *fleet.Fleet) (out []Target) {
 	named := map[string]bool{}
 	for _, e := range fleet.Endpoints.Of(f) {
 		t := Target{Endpoint: e, proxied: proxied(e.URL)}
-		if home, err := os.UserHomeDir(); err == nil && strings.HasPrefix(e.CA, "~/") {
-			t.CA = filepath.Join(home, e.CA[2:])
-		} else if e.CA != "" && !filepath.IsAbs(e.CA) {
-			t.CA = filepath.Join(filepath.Dir(f.File), e.CA)
-		}
+		t.CA = f.Resolve(e.CA)
 		if s, ok := f.Service(e.Service); ok && len(s.Traffic) > 0 && !e.Passthrough {
 			t.Server = kindOf(s.Traffic[0])
 		}

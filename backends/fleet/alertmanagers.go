@@ -23,13 +23,21 @@ var labelName = lazyregexp.New(`^[a-zA-Z_][a-zA-Z0-9_]*$`)
 func (a Alertmanager) check(d *decoder, v *value) {
 	d.credentialOf(v, "credential")
 	for _, text := range a.URLs {
-		if u, err := url.Parse(text); err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.RawQuery+u.Fragment != "" {
-			d.add(v.get("url").at, "", "url must be an address such as http://alertmanager.example:9093")
-		} else if u.User != nil {
-			d.add(v.get("url").at, `use "credential:"`, "secrets do not belong in this file, and the URL has a login")
-		}
+		d.checkBaseURL(v, "url", text, "http://alertmanager.example:9093")
 	}
-	if a.HostLabel != "" && !labelName.MatchString(a.HostLabel) {
+	d.checkHostLabel(v, a.HostLabel)
+}
+
+func (d *decoder) checkBaseURL(v *value, key, text, example string) {
+	if u, err := url.Parse(text); err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.RawQuery+u.Fragment != "" {
+		d.add(v.get(key).at, "", "%s must be an address such as %s", key, example)
+	} else if u.User != nil {
+		d.add(v.get(key).at, `use "credential:"`, "secrets do not belong in this file, and the URL has a login")
+	}
+}
+
+func (d *decoder) checkHostLabel(v *value, label string) {
+	if label != "" && !labelName.MatchString(label) {
 		d.add(v.get("host_label").at, "", "host_label must be the name of a label, such as instance")
 	}
 }

@@ -175,7 +175,17 @@ func (d *decoder) site(v *value) string {
 
 // path resolves p, expanding ~ to the home directory. Relative paths are relative to the
 // configuration file.
-func (d *decoder) path(p string) string {
+func (d *decoder) path(p string) string { return resolvePath(d.file, p) }
+
+// Resolve returns the file that a path in a Section means, or "" for none.
+func (f *Fleet) Resolve(path string) string {
+	if path == "" {
+		return ""
+	}
+	return resolvePath(f.File, path)
+}
+
+func resolvePath(file, p string) string {
 	if rest, ok := strings.CutPrefix(p, "~/"); ok {
 		if home, err := os.UserHomeDir(); err == nil {
 			return filepath.Join(home, rest)
@@ -184,5 +194,5 @@ func (d *decoder) path(p string) string {
 	if filepath.IsAbs(p) {
 		return p
 	}
-	return filepath.Join(filepath.Dir(d.file), p)
+	return filepath.Join(filepath.Dir(file), p)
 }

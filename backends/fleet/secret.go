@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -128,4 +129,20 @@ func tooLong(err error) error {
 		return fmt.Errorf("the secret is longer than %d bytes", maxSecret)
 	}
 	return err
+}
+
+// Authorize adds basic authentication to a request, or a bearer token if there is no username.
+func (c Credential) Authorize(ctx context.Context, req *http.Request) error {
+	secret, err := c.Secret(ctx)
+	if err != nil {
+		return err
+	}
+
+	if c.Username == "" {
+		req.Header.Set("Authorization", "Bearer "+secret)
+	} else {
+		req.SetBasicAuth(c.Username, secret)
+	}
+	secrets.Headers(req.Header)
+	return nil
 }

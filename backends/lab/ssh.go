@@ -32,6 +32,7 @@ var sshStories = []struct {
 	{33, 33, func(h *sshd.Host) {
 		h.Files[fleet.MarkerFile] = strings.Replace(h.Files[fleet.MarkerFile], "production", "verification", 1)
 	}},
+	{37, 37, func(h *sshd.Host) { h.HasSlowDisk = true }},
 	{101, 114, func(h *sshd.Host) { h.LegDown = true }},
 	{outdatedFirst, outdatedLast, func(h *sshd.Host) { h.Kernel, h.Booted = oldKernel, h.Booted.Add(-90*day) }},
 }

@@ -9,6 +9,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/store/accounts"
 	"ringside/actions/store/ledger"
+	"ringside/actions/store/series"
 	"ringside/actions/store/timeline"
 	"ringside/backends/base/shellquote"
 	"ringside/backends/build"
@@ -16,6 +17,7 @@ import (
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
 	"ringside/backends/swift"
+	"ringside/backends/watch"
 	"ringside/views/console"
 )
 
@@ -41,6 +43,8 @@ type Embedded struct {
 	Team    actions.Team      // takes the place of a team's database, if set
 	Builder build.Simulation  // takes the place of Packer, if set
 	UUIDs   map[string]string // of the hosts, as if each had been read over SSH before
+
+	Past func(own series.Source, state func() *watch.State) series.Source // adds a past to its graphs; may be nil
 
 	Console func(*console.Options) error // adjusts its console; may be nil
 }

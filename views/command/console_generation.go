@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/graphs"
 	"ringside/actions/monitoring/watcher"
 	"ringside/actions/running/runner"
 	"ringside/actions/store/team"
@@ -58,6 +59,18 @@ func (all *generations) start(a *cli.App) (*generation, error) {
 		safe.Go("follow power", func() { follow(ctx) })
 	}
 
+	reader := a.GraphReader(store.State)
+	recent := graphs.NewRecent(reader, store.Touch)
+	safe.Go("read recent graphs", func() { recent.Run(ctx) })
+	if !a.Flags.ReadOnly {
+		recorder := a.GraphRecorder(store.State, func(err error) {
+			if err != nil {
+				a.Log.Warn("cannot record graphs", "error", err)
+			}
+		})
+		safe.Go("record graphs", func() { recorder.Run(ctx) })
+	}
+
 	systems := a.Systems()
 	g := &generation{all: all, app: a, runner: a.NewRunner(env, all.wakeScreen), stop: stop}
 	g.options = &console.Options{
@@ -74,6 +87,8 @@ func (all *generations) start(a *cli.App) (*generation, error) {
 		Watcher:    watcher.New(a.Stores.Timeline(), env.Ledger, watcher.Console),
 		Dark:       dark(a.Fleet.Theme),
 		Searcher:   searchcli.NewSearcher(a),
+		Graphs:     reader,
+		Recent:     recent,
 		Shell:      followingShell{shell{app: a, root: all.commands}, all},
 		Handover:   func(ctx context.Context, snap screen.Snapshot) (string, error) { return consoleHandover(ctx, a, &snap) },
 	}

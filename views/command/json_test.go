@@ -36,7 +36,7 @@ var readers = map[string][]string{
 	"containers outdated": {"tokyo-1/shop-db-1"}, "projects list": {""}, "projects logs": {"tokyo-1/shop --tail 1"},
 	"containers list": {""}, "containers show": {"tokyo-1/shop-api-1"}, "containers logs": {"tokyo-1/shop-api-1 --tail 3"},
 	"cost": {""}, "cost instances": {"--by instance"}, "cost sandboxes": {"", "--each"}, "diff": {"web verification production"},
-	"endpoints check": {"search.example"}, "endpoints list": {""}, "engines list": {""}, "handover": {""}, "history": {""},
+	"endpoints check": {"search.example"}, "endpoints list": {""}, "engines list": {""}, "graph": {"sw001 --since 1h", "--since 1h"}, "handover": {""}, "history": {""},
 	"hold add": {"sw240 --reason why"}, "hold list": {""}, "hold remove": {"sw240"},
 	"hosts check": {"sw021"}, "hosts list": {"sw001 sw017 sw021 sw089"}, "hosts show": {"sw021"}, "hosts run": {"sw001 sw017 -- uptime"}, "hosts inventory": nil,
 	"images list": {""}, "volumes list": {""}, "install list": {""}, "install show": {"sw121"},

@@ -17,6 +17,7 @@ import (
 	"github.com/charmbracelet/colorprofile"
 
 	"ringside/actions"
+	"ringside/actions/graphs"
 	"ringside/actions/monitoring/watcher"
 	"ringside/actions/running/runner"
 	logsearch "ringside/actions/search"
@@ -62,6 +63,8 @@ type Options struct {
 	Mouse      bool
 
 	Searcher    logsearch.Searcher // may be zero
+	Graphs      graphs.Reader      // may be zero
+	Recent      *graphs.Recent     // may be nil
 	Shell       Shell              // may be nil
 	PromptsFile string             // keeps the history of the prompts; may be ""
 

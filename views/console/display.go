@@ -8,6 +8,7 @@ import (
 
 	"ringside/views/kit"
 	"ringside/views/screen"
+	"ringside/views/screen/graphview"
 	"ringside/views/screen/logview"
 )
 
@@ -50,7 +51,8 @@ func (d *display) drawTooSmall() string {
 
 // place renders a dialog and returns its centred position.
 func (d *display) place(overlay kit.Overlay) (box []string, x, y int) {
-	if _, fillsPage := overlay.(*logview.Page); fillsPage {
+	switch overlay.(type) {
+	case *logview.Page, *graphview.Page:
 		return strings.Split(overlay.View(d.w, d.h-above), "\n"), 0, above
 	}
 

@@ -11,6 +11,7 @@ import (
 	"ringside/backends/fleet"
 	"ringside/keymap"
 	"ringside/views/screen"
+	"ringside/views/screen/graphview"
 	"ringside/views/screen/logview"
 )
 
@@ -175,7 +176,7 @@ func (tc *typedCommands) findSuspect(subjects []fleet.Target) screen.NextStep {
 func (s *dialogStack) closeOutputs() {
 	s.list = slices.DeleteFunc(s.list, func(d dialog) bool {
 		switch d.Overlay.(type) {
-		case *outputDialog, *logview.Page:
+		case *outputDialog, *logview.Page, *graphview.Page:
 			return true
 		}
 		return false

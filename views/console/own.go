@@ -32,6 +32,9 @@ func ReadKeys(f *fleet.Fleet) (*keymap.Map, []error) {
 
 		key, err := keymap.Normal(c.Key)
 		id, _ := keys.Lookup([]keymap.Scope{keymap.List, keymap.Movement, keymap.Pages, keymap.HomeActs}, key)
+		if id == keymap.ShowGraphs { // 0.9 left its key to the user
+			id = ""
+		}
 		if other := cmp.Or(string(id), taken[[2]string{c.For, key}]); err == nil && other != "" {
 			err = fmt.Errorf("its key %q is bound to %s; choose another", key, other)
 		}

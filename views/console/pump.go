@@ -9,6 +9,7 @@ import (
 	tea "charm.land/bubbletea/v2"
 
 	"ringside/actions"
+	"ringside/actions/graphs"
 	"ringside/actions/monitoring/causes"
 	"ringside/actions/monitoring/watcher"
 	"ringside/backends/base/safe"
@@ -41,6 +42,7 @@ type pump struct {
 	painter *screen.Painter
 
 	lastErrors *causes.LastErrors
+	recent     *graphs.Recent
 
 	memory atomic.Pointer[watcher.Memory]
 	latest atomic.Pointer[screen.Snapshot]
@@ -49,6 +51,7 @@ type pump struct {
 func newPump(o Options, h *history) *pump {
 	p := &pump{painter: screen.NewPainter(o.Fleet, o.Systems), store: o.Store, live: o.Runner.Live, history: h, now: o.Env.Now, credit: make(chan struct{}, 1)}
 	p.lastErrors = o.Systems.NewLastErrors()
+	p.recent = o.Recent
 	p.pace.Store(int64(paceFocused))
 	p.give()
 	return p
@@ -108,6 +111,7 @@ func (p *pump) run(ctx context.Context, send func(tea.Msg)) {
 func (p *pump) picture() screen.Snapshot {
 	snap := p.painter.Paint(p.store.State(), screen.Ledger{Memory: p.memory.Load(), Runs: merge(p.live(), p.history.runs()), Holds: p.history.holds(), Acks: p.history.acks(), Missed: p.history.late(), Team: p.history.teamState()}, p.now())
 	p.lastErrors.Quote(snap.Picture(), snap.Problems, snap.Now)
+	snap.Recent = p.recent
 	return snap
 }
 

@@ -40,6 +40,9 @@ func (o *Options) takeFleet(loaded *Options) {
 	o.Rooms = loaded.Rooms
 	o.SpareRooms = loaded.SpareRooms
 	o.Systems = loaded.Systems
+	o.Searcher = loaded.Searcher
+	o.Graphs = loaded.Graphs
+	o.Recent = loaded.Recent
 	o.Shell = loaded.Shell
 	o.Watcher = loaded.Watcher
 	o.Handover = loaded.Handover

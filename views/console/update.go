@@ -314,6 +314,7 @@ func init() { // set here to avoid an initialisation cycle
 		keymap.Palette:     func(m *model) tea.Cmd { return m.finder.openPalette() },
 		keymap.ShowHistory: func(m *model) tea.Cmd { return m.nav.showHistory(m.nav.selection()) },
 		keymap.SearchLogs:  func(m *model) tea.Cmd { return m.typed.askSearch() },
+		keymap.ShowGraphs:  func(m *model) tea.Cmd { return m.typed.showGraphs() },
 		keymap.HostLogs:    func(m *model) tea.Cmd { return m.typed.showLogs(m.nav.selection()) },
 		keymap.Hold:        func(m *model) tea.Cmd { return holdNote.start(m.notes, m.nav.selection()) },
 		keymap.SideLog:     (*model).togglePreviews,

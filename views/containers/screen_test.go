@@ -63,7 +63,7 @@ func newWorld() *world {
 	w.put("shanghai-1", container("web-green", "registry.sha.example:5000/team/web", "1.9.2", func(c *docker.Container) { c.Health = docker.Healthy }))
 	w.stats("tokyo-1", map[string]docker.Stats{
 		"api":      {CPU: 131, Memory: 210 << 20},
-		"web-blue": {CPU: 3.4, Memory: 490 << 20, NetRx: 2048, NetTx: math.NaN(), DiskRd: 0, DiskWr: 10, PIDs: 12, At: noon, CPUHistory: []float64{1, 5, 20, math.NaN(), 60, 3.4}, MemHistory: []float64{400 << 20, 490 << 20}},
+		"web-blue": {CPU: 3.4, Memory: 490 << 20, NetRx: 2048, NetTx: math.NaN(), DiskRd: 0, DiskWr: 10, PIDs: 12, At: noon},
 	})
 	w.fail("shanghai-1", &fleet.Error{Where: "engine shanghai-1", Op: "list containers", Why: "timed out", Hint: "is the network cut?"})
 	w.now = noon.Add(12 * time.Second)

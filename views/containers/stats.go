@@ -3,14 +3,17 @@ package containers
 import (
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
-	"strings"
 
+	"ringside/actions/graphs"
+	"ringside/actions/store/series"
 	"ringside/backends/fleet"
 	"ringside/views/kit"
+	"ringside/views/screen"
 )
 
-// statistics charts the recent samples, scaled to fill the pane.
+// statistics charts the last hour, scaled to fill the pane.
 func (d *detail) statistics() []string {
 	theme := d.s.look.Theme
 	st := d.item.src.stat(d.item.c.ID)
@@ -24,7 +27,7 @@ func (d *detail) statistics() []string {
 	}
 	s := d.sheet()
 	width := max(10, d.w-2)
-	tall := max(2, min(8, (d.h-3-7)/2))
+	tall := max(2, min(8, (d.h-3-9)/2))
 	cpu, top := theme.Glyph.Unknown, 0.0
 	if !math.IsNaN(st.CPU) {
 		cpu = percent(st.CPU) + "% of a core"
@@ -34,14 +37,14 @@ func (d *detail) statistics() []string {
 		cpu += ", limit " + percent(top) + "%"
 	}
 	s.Head("CPU  " + cpu)
-	s.Lines = append(s.Lines, chart(theme, st.CPUHistory, width, tall, top)...)
+	s.Lines = append(s.Lines, d.chart(series.ContainerCPU, st.CPU, top, width, tall)...)
 	memory, limit := size(st.Memory), 0.0
 	if n := d.item.c.MemLimit; d.item.c.Known && n > 0 {
 		limit = float64(n)
 		memory += fmt.Sprintf(" of %s, %d%%", size(n), st.Memory*100/n)
 	}
 	s.Head("Memory  " + memory)
-	s.Lines = append(s.Lines, chart(theme, st.MemHistory, width, tall, limit)...)
+	s.Lines = append(s.Lines, d.chart(series.ContainerMemory, float64(st.Memory), limit, width, tall)...)
 	s.Text("")
 	s.Add("network", "in "+d.rate(st.NetRx)+"  out "+d.rate(st.NetTx))
 	s.Add("disk", "read "+d.rate(st.DiskRd)+"  write "+d.rate(st.DiskWr))
@@ -56,42 +59,24 @@ func (d *detail) rate(perSecond float64) string {
 	return size(int64(perSecond)) + "/s"
 }
 
-// chart draws samples as a bar chart several lines high. If top is 0, it scales to the
-// largest sample.
-func chart(t *kit.Theme, samples []float64, width, height int, top float64) []string {
-	if len(samples) > width {
-		samples = samples[len(samples)-width:]
+// chart draws the last hour from the store, and then the current value. Its scale includes the limit.
+func (d *detail) chart(metric string, current, limit float64, width, rows int) []string {
+	t := d.s.look.Theme
+	values := series.Gaps(graphs.RecentMinutes)
+	if past := d.s.snap.PastOf(d.item.c.Target(), metric); len(past) > 0 {
+		values = past[0].Parts[0].Peak
 	}
-	for _, v := range samples {
-		if v > top && !math.IsNaN(v) {
-			top = v
-		}
-	}
-	lines := make([]string, height)
-	for y := range height {
-		var b strings.Builder
-		b.WriteString(strings.Repeat(" ", width-len(samples))) // align the newest sample with the right edge
-		for _, v := range samples {
-			b.WriteString(step(t, v, top, height, height-1-y))
-		}
-		lines[y] = t.Focus.Paint(b.String())
-	}
-	return lines
-}
 
-// step returns the glyph for a bar on line y, counting from the bottom.
-func step(t *kit.Theme, v, top float64, height, y int) string {
-	if math.IsNaN(v) || top <= 0 && y > 0 {
-		return " "
+	g := graphs.Graph{Metric: series.MetricNamed(metric), Parts: []series.Series{{Peak: append(slices.Clip(values), current)}}}
+	g.Parts[0].Mean = g.Parts[0].Peak
+	top := max(limit, g.Top())
+	if limit > 0 && !slices.ContainsFunc(g.Parts[0].Peak, func(v float64) bool { return v > limit }) {
+		top = limit
 	}
-	steps := len(t.Glyph.Spark)
-	filled := 0
-	if top > 0 {
-		filled = int(math.Round(v / top * float64(height*steps)))
+	highest := percent(top) + "%"
+	if metric == series.ContainerMemory {
+		highest = size(int64(top))
 	}
-	filled = max(filled, 1) - y*steps // keep zero samples visible
-	if filled <= 0 {
-		return " "
-	}
-	return t.Glyph.Spark[min(filled, steps)-1]
+	scale := kit.Join("an hour ago", "0 to "+highest+" "+t.Glyph.Bullet+" now", width, "")
+	return append(t.Plot(screen.GraphBars(t, g, width), rows, top), t.Dim.Paint(scale))
 }

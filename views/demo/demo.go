@@ -156,6 +156,7 @@ func (d demo) execute(ctx context.Context, args []string, out, errOut io.Writer)
 	}
 	inner := d.outer.Nested(args, &w.Embedded)
 	inner.Out, inner.Err, inner.Shutdown.Closers = out, errOut, append(inner.Shutdown.Closers, w.Close)
+	w.Past = newPast(inner, w.History, time.Now())
 	mika := &colleague{app: inner}
 	if !d.Small {
 		w.Team = mika

@@ -18,6 +18,19 @@ var pastCopies = []string{
 	"web:1.9.1", "jobs:2.0.4", "billing:5.0.2", "api:5.0.2", "api:3.1.7", "worker:3.1.7", "web:1.9.0", "billing:5.0.1", "web:1.8.0", "jobs:2.0.3",
 }
 
+func ageOfCopy(i int) time.Duration { return 3*time.Hour + time.Duration(i*i)*2*time.Hour }
+
+// countTagsAwaitingCopy returns how far the sync was behind, so long before the demo's start.
+func countTagsAwaitingCopy(age time.Duration) int {
+	const waited = 15 * time.Minute
+	for i, tags := range pastCopies {
+		if age > ageOfCopy(i) && age <= ageOfCopy(i)+waited {
+			return len(strings.Fields(tags))
+		}
+	}
+	return 0
+}
+
 // recordPastCopies gives the pages of runs and of registries a past.
 func recordPastCopies(ctx context.Context, env *actions.Env) error {
 	if len(env.Fleet.Syncs) == 0 {
@@ -25,7 +38,7 @@ func recordPastCopies(ctx context.Context, env *actions.Env) error {
 	}
 
 	for i, tags := range pastCopies {
-		began := env.Now().Add(-3*time.Hour - time.Duration(i*i)*2*time.Hour)
+		began := env.Now().Add(-ageOfCopy(i))
 		run := describePastCopy(env, strings.Fields(tags), began, int64(20+i*37%90)<<20)
 		if err := env.Ledger.Begin(ctx, run); err != nil {
 			return err

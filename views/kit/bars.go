@@ -43,6 +43,23 @@ func (t *Theme) Bars(bars []Bar, rows int, axis string) []string {
 	return append(out, t.Dim.Paint(Fit("0", BarsMargin-3, true, ""))+t.Border.Paint(" "+t.Glyph.BL+t.Glyph.H)+axis)
 }
 
+// Plot draws bars from zero to top, without a scale. A gap is a dot, so that it differs from zero.
+func (t *Theme) Plot(bars []Bar, rows int, top float64) []string {
+	lines := make([]string, rows)
+	for row := range rows {
+		var line Inked
+		for _, b := range bars {
+			if b.Gap && row == 0 {
+				line.Add(b.Style, t.Glyph.Bullet)
+			} else {
+				line.Add(t.barCell(b, top, row, rows))
+			}
+		}
+		lines[rows-1-row] = line.String()
+	}
+	return lines
+}
+
 func (t *Theme) barCell(b Bar, top float64, row, rows int) (Style, string) {
 	cellsPerUnit := float64(rows) / max(top, b.Value)
 	if row < b.countFailedCells(cellsPerUnit) {

@@ -9,6 +9,7 @@ import (
 	tea "charm.land/bubbletea/v2"
 
 	"ringside/actions"
+	"ringside/actions/graphs"
 	"ringside/actions/monitoring/watcher"
 	"ringside/actions/problem"
 	"ringside/backends/fleet"
@@ -22,6 +23,8 @@ type Answer struct {
 	Vitals []string // how it is doing; they may have styles
 	Facts  []Fact   // what it runs, and what depends on it
 	Lately []Change // newest first
+
+	Past []graphs.Graph // of the last hour
 
 	Fleet *fleet.Fleet // if set, it names the containers in points, facts and changes
 }

@@ -23,6 +23,7 @@ const (
 	rankFact
 	rankAdvice
 	rankChange
+	rankPast
 	rankSpace
 )
 
@@ -107,6 +108,10 @@ func (a Answer) Lines(look Look, now time.Time, w, rows int) []string {
 	page.startParagraph(len(a.Vitals))
 	for _, line := range a.Vitals {
 		page.hang(rankVitals, "", line, "")
+	}
+
+	for _, g := range a.Past {
+		page.lines = append(page.lines, rankedLine{rankPast, drawPast(t, g, labelWidth, w)})
 	}
 
 	page.startParagraph(len(a.Facts) + len(a.Lately))

@@ -8,6 +8,7 @@ import (
 	tea "charm.land/bubbletea/v2"
 
 	"ringside/actions"
+	"ringside/actions/graphs"
 	"ringside/actions/monitoring/notices"
 	"ringside/actions/monitoring/rules/hostrules"
 	"ringside/actions/monitoring/watcher"
@@ -44,6 +45,7 @@ type Snapshot struct {
 	Memory   *watcher.Memory     // nil until the timeline has been read
 	Now      time.Time
 
+	Recent  *graphs.Recent      // the last hour's graphs; nil outside a console
 	Reports []*hostrules.Report // what hosts report over SSH; set only for the Hosts page
 }
 

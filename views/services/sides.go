@@ -220,7 +220,7 @@ func (d *detail) rates(s sides, name string, style kit.Style, of func(traffic.Ra
 	past := map[fleet.Colour][]float64{}
 	top := 0.0
 	for _, c := range fleet.Colours {
-		past[c] = series(d.it.svc.Proxies, c, width, of)
+		past[c] = listRates(d.it.svc.Proxies, c, width, of)
 		for _, n := range past[c] {
 			top = max(top, zeroNaN(n))
 		}
@@ -248,10 +248,10 @@ func zeroNaN(n float64) float64 {
 	return n
 }
 
-// series returns n steps of a rate, summed over all proxies and ending at the newest sample.
+// listRates returns n steps of a rate, summed over all proxies and ending at the newest sample.
 // A step is NaN if any proxy has no value for it. Each sample covers the time since the
 // previous one.
-func series(proxies []deployed.ProxyState, c fleet.Colour, n int, of func(traffic.Rate) float64) []float64 {
+func listRates(proxies []deployed.ProxyState, c fleet.Colour, n int, of func(traffic.Rate) float64) []float64 {
 	var end time.Time
 	for _, p := range proxies {
 		if p.Rates == nil || len(p.Rates.Samples) == 0 {

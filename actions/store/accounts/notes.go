@@ -23,6 +23,11 @@ func (n *Notes) Read(ctx context.Context, ids []string) ([]byte, error) {
 	return n.board.readNote(ctx, noteNames(ids))
 }
 
+// NotePath returns where the note about an ID is, within an account's directory.
+func NotePath(id string) string { return notesDir + "/" + noteNames([]string{id})[0] }
+
+const notesDir = "notes" // inside an account's directory, where readers of posts skip it
+
 func noteNames(ids []string) (out []string) {
 	for _, id := range ids {
 		out = append(out, fmt.Sprintf("%.16x", sha256.Sum256([]byte(id))))

@@ -12,10 +12,7 @@ import (
 	"ringside/backends/base/bound"
 )
 
-const (
-	notesDir = "notes" // inside an account's directory, where readers of posts skip it
-	maxNote  = 512 << 10
-)
+const maxNote = 512 << 10
 
 func (b *board) writeNote(ctx context.Context, names []string, text []byte) error {
 	return b.do(ctx, func() error {

@@ -27,7 +27,7 @@ func Need(t testing.TB, program string) string {
 	if err != nil && os.Getenv("RINGSIDE_REQUIRE_PROMETHEUS") == "1" {
 		t.Fatal(err)
 	} else if err != nil {
-		t.Skip("needs the packages prometheus and prometheus-alertmanager")
+		t.Skip("needs the packages prometheus, prometheus-alertmanager and prometheus-node-exporter")
 	}
 	return path
 }
@@ -65,7 +65,12 @@ receivers: [{name: none}, {name: pager, webhook_configs: [{url: %q}]}]
 
 // Prometheus starts a Prometheus that scrapes an address.
 func Prometheus(t testing.TB, target string) *Server {
-	return start(t, "prometheus", fmt.Sprintf("scrape_configs: [{job_name: ringside, scrape_interval: 5s, static_configs: [{targets: [%q]}]}]\n", target), "--storage.tsdb.path="+t.TempDir())
+	return PrometheusWith(t, fmt.Sprintf("scrape_configs: [{job_name: ringside, scrape_interval: 5s, static_configs: [{targets: [%q]}]}]\n", target))
+}
+
+// PrometheusWith starts a Prometheus with a configuration, whose targets must be the test's own.
+func PrometheusWith(t testing.TB, config string) *Server {
+	return start(t, "prometheus", config, "--storage.tsdb.path="+t.TempDir())
 }
 
 func start(t testing.TB, program, config string, args ...string) *Server {

@@ -28,6 +28,7 @@ type Host struct {
 	LegDown           bool      // eth1 in bond0 is down
 	Disk              int       // percent of / in use
 	Load, Memory      int       // percent in use; 0 for a modest default
+	HasSlowDisk       bool      // sdc, which Swift knows as d2
 	Plain             bool      // it has no daemon of its own
 	Files             map[string]string
 	Now               func() time.Time
@@ -211,6 +212,7 @@ proc/meminfo:MemTotal: 67108864 kB
 proc/meminfo:MemAvailable: %d kB
 installed:%s
 `, h.Kernel, h.bootID(), uptime, strings.TrimSpace(h.Files[fleet.MarkerFile]), h.UUID, eth1, failures, load, available, h.Installed)
+	b.WriteString(h.counters(uptime, load))
 	const stat = "2006-01-02 15:04:05.000000000 -0700"
 	for ; len(args) >= 5; args = args[5:] {
 		fmt.Fprintf(&b, "unit:%s\n", args[0])

@@ -8,6 +8,8 @@ grep -s ^ /dev/null proc/sys/kernel/osrelease proc/sys/kernel/random/boot_id pro
 	sys/class/net/*/bonding/slaves sys/class/net/*/bonding/mode sys/class/net/*/bonding/active_slave \
 	sys/class/net/*/bonding_slave/mii_status sys/class/net/*/bonding_slave/link_failure_count proc/mounts \
 	proc/loadavg proc/meminfo sys/devices/system/cpu/online proc/sys/net/ipv4/ip_local_port_range
+# counters.go has the same patterns for disks and links.
+grep -sE '^cpu | ((sd|vd|xvd|hd)[a-z]+|nvme[0-9]+n[0-9]+|mmcblk[0-9]+) |^ *((eth|en|em|ib|wl|p[0-9])[a-zA-Z0-9]*):' /dev/null proc/stat proc/diskstats proc/net/dev
 [ ! -e proc/spl/kstat/zfs/arcstats ] || grep -sE '^(size|c_min) ' /dev/null proc/spl/kstat/zfs/arcstats
 [ -e sys/devices/system/cpu/online ] || echo "sys/devices/system/cpu/online:1-$(grep -sc ^processor proc/cpuinfo)"
 [ -e proc/uptime ] || echo "proc/sys/kernel/osrelease:$(uname -r)"

@@ -48,6 +48,7 @@ func parse(out string, units []fleet.Unit) (f *Facts, ok bool) {
 	f.disksUnread = printed["disks"] != nil
 
 	f.Carried = parseCarried(carried, host)
+	f.Counters = parseCounters(host)
 	f.markListed(units)
 	return f, ok
 }

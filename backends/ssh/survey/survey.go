@@ -35,6 +35,8 @@ type Facts struct {
 	Findings  []Finding
 	Carried
 
+	Counters Counters `json:"-"`
+
 	MayNeedReboot bool `json:"-"` // it is unknown whether its packages ask for one
 
 	mountFaults      []mountFault

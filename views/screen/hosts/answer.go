@@ -7,6 +7,7 @@ import (
 	"ringside/actions/monitoring/rules/hostrules"
 	"ringside/actions/planning/impact"
 	"ringside/actions/reading/vms"
+	"ringside/actions/store/series"
 	"ringside/backends/base/human"
 	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
@@ -69,6 +70,7 @@ func AnswerFor(t *kit.Theme, snap *screen.Snapshot, h Host, r *hostrules.Report)
 	}
 
 	addVitals(t, &a, h, facts)
+	a.Past = snap.PastOf(h.Spec.Target(), series.HostCPU, series.HostMemory, series.DiskLatency, series.LinkTraffic)
 	a.AddFact("Runs", human.Few(listWorkloads(snap, h.Spec.Name, facts), 8))
 	return a
 }

@@ -55,12 +55,15 @@ func (m *metrics) Collect(out chan<- prometheus.Metric) {
 	if s == nil {
 		return
 	}
-	put := func(d *prometheus.Desc, value float64, labels ...string) {
-		for i, l := range labels {
-			labels[i] = strings.ToValidUTF8(secrets.Mask(l), "?")
+	putAs := func(kind prometheus.ValueType) putSample {
+		return func(d *prometheus.Desc, value float64, labels ...string) {
+			for i, l := range labels {
+				labels[i] = strings.ToValidUTF8(secrets.Mask(l), "?")
+			}
+			out <- prometheus.MustNewConstMetric(d, kind, value, labels...)
 		}
-		out <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, value, labels...)
 	}
+	put := putAs(prometheus.GaugeValue)
 	put(desc("snapshot_age_seconds", "Time since Ringside last evaluated its data."), now.Sub(s.Now).Seconds())
 
 	held := map[string]bool{}
@@ -100,6 +103,7 @@ func (m *metrics) Collect(out chan<- prometheus.Metric) {
 
 	collectHosts(s, put)
 	collectEndpoints(s, put)
+	collectForGraphs(s, put, putAs(prometheus.CounterValue))
 
 	containers := desc("containers", "The engine's containers, by state.", "engine", "state", "source")
 	for e, f := range watch.Latest[*docker.Facts](s.State) {

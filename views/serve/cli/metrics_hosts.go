@@ -12,10 +12,10 @@ import (
 	"ringside/views/screen"
 )
 
-// putGauge adds one sample to a scrape.
-type putGauge func(d *prometheus.Desc, value float64, labels ...string)
+// putSample adds one sample to a scrape.
+type putSample func(d *prometheus.Desc, value float64, labels ...string)
 
-func collectHosts(s *screen.Snapshot, put putGauge) {
+func collectHosts(s *screen.Snapshot, put putSample) {
 	memory := desc("host_memory_bytes", "The host's memory.", "host", "source")
 	available := desc("host_memory_available_bytes", "Memory that processes can still get, caches included.", "host", "source")
 	size := desc("host_disk_size_bytes", "Size of the file system.", "host", "mount", "source")
@@ -41,7 +41,7 @@ func collectHosts(s *screen.Snapshot, put putGauge) {
 	}
 }
 
-func collectEndpoints(s *screen.Snapshot, put putGauge) {
+func collectEndpoints(s *screen.Snapshot, put putSample) {
 	up := desc("endpoint_up", "Whether the site serves its users.", "endpoint", "source")
 	wait := desc("endpoint_response_seconds", "Time to the first byte, at the slowest address.", "endpoint", "source")
 	expiry := desc("endpoint_certificate_expiry_timestamp_seconds", "When the first of its certificates expires.", "endpoint", "source")
@@ -59,16 +59,14 @@ func collectEndpoints(s *screen.Snapshot, put putGauge) {
 		}
 		put(up, number(!isFailing[r.Name]), r.Name, entry.Source)
 
-		var slowest endpoint.Millis
 		var ends time.Time
-		for address, leg := range r.Legs() {
-			slowest = max(slowest, address.Wait())
+		for _, leg := range r.Legs() {
 			if leg.Certificate != nil {
 				ends = watch.Earlier(ends, leg.Certificate.Ends())
 			}
 		}
-		if slowest > 0 {
-			put(wait, slowest.Duration().Seconds(), r.Name, entry.Source)
+		if slowest := r.SlowestWait(); slowest > 0 {
+			put(wait, slowest.Seconds(), r.Name, entry.Source)
 		}
 		if !ends.IsZero() {
 			put(expiry, float64(ends.Unix()), r.Name, entry.Source)

@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions"
+	"ringside/actions/graphs"
 	"ringside/actions/monitoring/rules/teamrules"
 	"ringside/actions/monitoring/watcher"
 	"ringside/actions/planning/livestate"
@@ -48,7 +49,7 @@ With --read-only, it does none of these.
 
 Problems go to the receivers under "notify:", and to the configured Alertmanagers.
 /metrics has the latest values for Prometheus, and /healthz answers while Ringside works.
-Nothing can be changed over HTTP.`,
+Consoles read the recorded graphs from /graphs. Nothing can be changed over HTTP.`,
 		Example: "  ringside serve\n  ringside serve --listen 10.0.0.5:9793 --read-only"}
 	listen := c.Flags().String("listen", "127.0.0.1:9793", "serve /metrics and /healthz on this `ADDRESS`")
 	_ = c.RegisterFlagCompletionFunc("listen", cobra.NoFileCompletions)
@@ -90,6 +91,8 @@ Nothing can be changed over HTTP.`,
 // server is the state that outlives a change of the inventory or the configuration.
 type server struct {
 	snap    atomic.Pointer[screen.Snapshot] // nil before the first round
+	graphs  atomic.Pointer[graphs.Sources]  // of the current fleet
+	address net.Addr
 	metrics *metrics
 	log     *cli.App
 	began   time.Time
@@ -108,10 +111,12 @@ func (s *server) say(format string, args ...any) {
 
 func (s *server) serve(ctx context.Context, a *cli.App, ln net.Listener, lasting int) error {
 	s.began = time.Now()
+	s.address = ln.Addr()
 	s.metrics = newMetrics(a.Release(), s.snap.Load)
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", s.metrics.handler())
 	mux.HandleFunc("GET /healthz", s.health)
+	mux.Handle("POST "+graphs.Path, graphs.Handler(s.graphs.Load))
 	web := &http.Server{Handler: mux, ReadTimeout: 10 * time.Second, WriteTimeout: time.Minute, IdleTimeout: 5 * time.Minute, MaxHeaderBytes: 16 << 10}
 	defer web.Close()
 	safe.Go("http", func() { _ = web.Serve(ln) }) // it returns after Close
@@ -195,6 +200,8 @@ func (s *server) watch(ctx context.Context, a *cli.App) (again bool) {
 	if a.Fleet.Heartbeat != nil {
 		workers.Go(kindHeartbeat, func() { s.keepBeating(ctx, a.Fleet) })
 	}
+	s.graphs.Store(a.Graphs)
+	workers.Go("record graphs", func() { s.recordGraphs(ctx, a, store.State) })
 	var busy atomic.Int32
 	if !a.Flags.ReadOnly {
 		s.startJobs(ctx, a, env, &workers, &busy)
