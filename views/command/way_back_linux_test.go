@@ -230,8 +230,8 @@ until `+order+` | grep -qx 'release 3'; do kill -0 $pid || { cat ../log; exit 1;
 	}
 }
 
-// Its few visitors are patient, so the proxy counts no request of theirs while the old release hangs.
-func TestRealSiteLeavesAnOldReleaseThatHangs(t *testing.T) {
+// Its few visitors are patient, so the proxy counts no response while a release hangs.
+func TestRealSiteLeavesAReleaseThatHangs(t *testing.T) {
 	needsAllTests(t)
 	const deploy = "ringside deploy shop --swap --start-missing --yes --reason test"
 	const order = "curl -ks -m 60 https://shop.example/cgi-bin/order"
@@ -254,6 +254,9 @@ until curl -ks https://shop.example/ | grep -qx 'release %[2]d'; do kill -0 $pid
 ` + deploy + "; echo RELEASE=2 >.env; " + deploy)
 
 			b.expect(touch("order-hangs-1")+visitors+"! ringside runs rollback "+newestRunID+" --yes --reason test", "NOT ROLLED BACK")
+			b.expect(order, "release 2")
+
+			b.expect(touch("order-hangs-9")+visitors+"echo RELEASE=9 >.env; sed -i 's/verify: .*/verify: 15s/' ringside.yaml; ! "+deploy, "no response")
 			b.expect(order, "release 2")
 
 			b.expect(failInWatch(3, "order-hangs-2 worker-3"), "NOT ROLLED BACK")

@@ -2,6 +2,7 @@ package gate
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"time"
 
@@ -92,28 +93,30 @@ func (m *Meter) includeWaitingSince(earlier traffic.Side) {
 	m.waiting[0].requests = own
 }
 
-// Total returns the requests so far. usual is how many the site has open while it works: long polls and slow pages
-// move with the users, so twice as many may wait. If it is negative, waiting requests do not count.
+// Total returns the requests so far. usual is how many the site has open while it works: streams, long polls and
+// slow pages move with the users, and their number varies. If it is negative, waiting requests do not count.
 func (m *Meter) Total(usual int) Requests {
 	if len(m.waiting) == 0 {
 		return m.sum
 	}
 	least := slices.MinFunc(m.waiting, func(a, b backlog) int { return cmp.Compare(a.requests, b.requests) })
-	return m.sumWith(least.requests, usual)
+	variation := 2 * math.Sqrt(float64(max(0, usual))) // of users who come and go at random
+	return m.sumWith(least.requests, usual, int64(variation))
 }
 
-// atWorst is Total if the requests that have only just begun to wait should hang too.
+// atWorst is Total if the requests that have only just begun to wait should hang too, and none is chance.
 func (m *Meter) atWorst(usual int) Requests {
 	if len(m.waiting) == 0 {
 		return m.sum
 	}
-	return m.sumWith(m.waiting[len(m.waiting)-1].requests, usual)
+	return m.sumWith(m.waiting[len(m.waiting)-1].requests, usual, 0)
 }
 
-func (m *Meter) sumWith(backlog int64, usual int) Requests {
+func (m *Meter) sumWith(backlog int64, usual int, variation int64) Requests {
 	sum := m.sum
 	if backlog > 0 && usual >= 0 {
-		sum.Unanswered += max(0, backlog-2*int64(usual))
+		yetToMove := max(0, int64(usual)-m.inherited)
+		sum.Unanswered += max(0, backlog-yetToMove-variation)
 	}
 
 	// Requests from before the first reading may have hung in another release, and only end now.

@@ -20,14 +20,16 @@ func TestWaitingRequests(t *testing.T) {
 		usual   int
 		want    int64
 	}{
-		"pages hang":              {[]int64{7, 17, 27, 37, 47}, 0, 20},
-		"a burst":                 {[]int64{0, 0, 0, 90, 60}, 0, 0},
-		"long polls follow users": {[]int64{0, 30, 55, 52, 54}, 50, 0},
-		"streams after an outage": {[]int64{0, 30, 55, 52, 54}, -1, 0},
+		"pages hang":                   {[]int64{7, 17, 27, 37, 47}, 0, 20},
+		"a burst":                      {[]int64{0, 0, 0, 90, 60}, 0, 0},
+		"long polls follow users":      {[]int64{0, 30, 55, 52, 54}, 50, 0},
+		"more streams come by chance":  {[]int64{50, 55, 60, 60, 60}, 50, 0},
+		"pages hang beside long polls": {[]int64{20, 30, 50, 50, 50}, 20, 22},
+		"streams after an outage":      {[]int64{0, 30, 55, 52, 54}, -1, 0},
 	} {
 		var m Meter
 		for second, n := range c.waiting {
-			readEachSecond(&m, second, traffic.Side{Waiting: n})
+			readEachSecond(&m, second, traffic.Side{Waiting: n, Open: int(n)})
 		}
 		if got := m.Total(c.usual).Unanswered; got != c.want {
 			t.Errorf("%s: %d unanswered, want %d", name, got, c.want)

@@ -13,9 +13,10 @@ import (
 )
 
 const (
-	countPace   = 300 * time.Millisecond
-	enoughUsers = 5
-	strayErrors = 2
+	countPace    = 300 * time.Millisecond
+	enoughUsers  = 5
+	strayErrors  = 2
+	manyRequests = 10
 
 	errorTime    = 3 * time.Second  // how long a count lasts at least, once it has seen an error
 	observeLimit = 15 * time.Second // see ObserveUsers
@@ -46,11 +47,17 @@ func halfFail(users sitecheck.Counts) bool {
 	return users.Errors > 0 && 2*users.Errors >= users.Responses
 }
 
+// failsUsers has a lower limit for requests without an answer, since the long polls that end beside them are no pages.
+func (a Requests) failsUsers() bool {
+	manyHang := a.Unanswered >= manyRequests && 4*a.Unanswered >= a.All()
+	return manyHang || MostFail(a.Lost())
+}
+
 // Fault is like that of a Result.
 func (u Users) Fault() string {
 	lost := u.Lost()
 	switch {
-	case !MostFail(lost):
+	case !u.failsUsers():
 		return ""
 	case u.Errors == 0:
 		return fmt.Sprintf("%d of %d requests of its users have got no answer", lost.Errors, lost.Responses)
@@ -61,7 +68,8 @@ func (u Users) Fault() string {
 // FareBetterThan reports whether less than half as many of these users' requests have failed. That is also
 // true if none was seen: a release that has passed the rest of the test is better than one that is seen to fail.
 func (u Users) FareBetterThan(other Users) bool {
-	return 2*u.Lost().ErrorPercent() < other.Lost().ErrorPercent()
+	fewerSucceed := u.Good*other.All() < other.Good*u.All() // as when it refuses the streams that the other holds
+	return !fewerSucceed && 2*u.Lost().ErrorPercent() < other.Lost().ErrorPercent()
 }
 
 // describeDoubt says what a count that has found no fault leaves open, or returns "".
@@ -72,7 +80,7 @@ func (u Users) describeDoubt() string {
 		return "Not checked: the pages that users request, since no proxy has given its counts."
 	case lost.Responses == 0:
 		return "Not checked: the pages that users request, since the proxy has counted none in the last moments."
-	case halfFail(lost):
+	case halfFail(lost), u.failsUsers():
 		return fmt.Sprintf("Not checked: the pages that users request. %d of their last %d requests failed or got no answer, which is no proof.", lost.Errors, lost.Responses)
 	case u.hidesWaiting:
 		return "Not checked: requests that still hang."
@@ -84,7 +92,7 @@ func (u Users) describeDoubt() string {
 type window struct {
 	atLeast    time.Duration
 	ifFew      time.Duration // if too few have come
-	ifDoubtful time.Duration // if half of the requests have failed or still wait, but that is no verdict yet
+	ifDoubtful time.Duration // if many requests have failed or still wait, but that is no verdict yet
 }
 
 var (
@@ -96,9 +104,9 @@ func (w window) chooseLength(now, atWorst Requests) time.Duration {
 	switch {
 	case MostFail(sitecheck.Counts{Responses: now.All(), Errors: now.Errors}):
 		return errorTime
-	case MostFail(now.Lost()): // a slow page has as long as "/"
+	case now.failsUsers(): // a slow page has as long as "/"
 		return min(SlowHomeLimit, w.ifDoubtful)
-	case halfFail(atWorst.Lost()):
+	case halfFail(atWorst.Lost()), atWorst.failsUsers():
 		return w.ifDoubtful
 	}
 

@@ -44,3 +44,14 @@ func TestAVerdictSaysWhatTheCountsLeaveOpen(t *testing.T) {
 		t.Errorf("served users: got %q, want nothing", got)
 	}
 }
+
+func TestAReleaseThatRefusesStreamsIsNoBetterThanOneThatHoldsThem(t *testing.T) {
+	t.Parallel()
+	holds := Users{Requests: Requests{Good: 5, Unanswered: 13}}
+	if refuses := (Users{Requests: Requests{Good: 2, Refused: 40}}); refuses.FareBetterThan(holds) {
+		t.Errorf("%+v fare better than %+v, want not", refuses, holds)
+	}
+	if serves := (Users{Requests: Requests{Good: 5, Refused: 1}}); !serves.FareBetterThan(holds) {
+		t.Errorf("%+v fare no better than %+v, want better", serves, holds)
+	}
+}

@@ -39,6 +39,14 @@ func fallsShort(a, old gate.Requests, margin int) (seems, proven bool) {
 	return seems, a.All() >= enough && countFailures(a).ExceedsSampleBy(countFailures(old), float64(margin))
 }
 
+// hangsForUsers reports whether requests without an answer fail a release by the test of serving, and did not fail
+// the old one. It needs no baseline, and fewer requests than fallsShort. allowed is the error rate, in percent.
+func hangsForUsers(a, old gate.Requests, allowed float64) bool {
+	users := gate.Users{Requests: a}
+	isWorse := a.Lost().ErrorPercent() > max(allowed, 2*old.Lost().ErrorPercent())
+	return a.Unanswered > stray && users.Fault() != "" && isWorse
+}
+
 // countFailures counts every request that did not succeed as an error.
 func countFailures(a gate.Requests) sitecheck.Counts {
 	return sitecheck.Counts{Responses: a.All(), Errors: a.All() - a.Good}

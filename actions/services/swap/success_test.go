@@ -41,3 +41,24 @@ func TestShareOfSuccess(t *testing.T) {
 		}
 	}
 }
+
+func TestAWatchFailsIfUsersGetNoAnswer(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		now, old gate.Requests
+		allowed  float64
+		fails    bool
+	}{
+		"without a baseline":        {now: gate.Requests{Unanswered: 87}, allowed: 1, fails: true},
+		"on a quiet site":           {now: gate.Requests{Unanswered: 14}, old: gate.Requests{Good: 25}, allowed: 1, fails: true},
+		"beside long polls":         {now: gate.Requests{Good: 24, Unanswered: 21}, allowed: 1, fails: true},
+		"two open a stream":         {now: gate.Requests{Unanswered: 2}, allowed: 1},
+		"some users give up":        {now: gate.Requests{Good: 200, Unanswered: 20}, allowed: 1},
+		"as many gave up before":    {now: gate.Requests{Good: 60, Unanswered: 40}, old: gate.Requests{Good: 7, Unanswered: 3}, allowed: 1},
+		"gate.errors allows it all": {now: gate.Requests{Unanswered: 87}, allowed: 100},
+	} {
+		if got := hangsForUsers(c.now, c.old, c.allowed); got != c.fails {
+			t.Errorf("%s: fails is %t, want %t", name, got, c.fails)
+		}
+	}
+}

@@ -46,7 +46,7 @@ func (v *verifying) step(watch stepFunc) actions.Step {
 		st.Name += " (" + unchecked + ")"
 		st.Unchecked = "users' errors at " + strings.Join(v.p.Blind, " and ")
 	} else if !v.p.Back && slices.ContainsFunc(v.s.Traffic, v.p.hidesWaiting) {
-		st.Unchecked = "requests that still hang when the watch ends, which this kind of proxy does not show"
+		st.Unchecked = "requests that still hang when the watch ends"
 	}
 	return st
 }
@@ -331,9 +331,11 @@ func (v *verifying) failures(proxy string, view *traffic.View, last bool) error 
 			gone.percent(), gone.Errors, gone.Requests, proxy, v.base, human.Count(v.s.Gate.Errors, "percentage point"))
 	}
 
-	_, compared := v.p.Asked[proxy]
-	if _, short := fallsShort(v.requests(proxy), m.baseline, max(watchMargin, v.s.Gate.Errors)); short && compared {
-		return fmt.Errorf("through %s, only %s", proxy, describeRequests(v.requests(proxy), m.baseline))
+	now := v.requests(proxy)
+	_, isCompared := v.p.Asked[proxy]
+	_, isShort := fallsShort(now, m.baseline, max(watchMargin, v.s.Gate.Errors))
+	if (isShort && isCompared) || (last && hangsForUsers(now, m.baseline, v.allowed())) {
+		return fmt.Errorf("through %s, only %s", proxy, describeRequests(now, m.baseline))
 	}
 	return nil
 }
@@ -477,7 +479,7 @@ func (v *verifying) summary(ctx context.Context) string {
 	case v.p.Back && (sum.exceeds(v.allowed(), true) || gate.MostFail(sum.asCounts())):
 		v.ill = fmt.Errorf("users are back on %s, but it is unhealthy too: %.0f %% errors (%d of %d requests)", name, sum.percent(), sum.Errors, sum.Requests)
 		return v.ill.Error()
-	case v.p.Back && gate.MostFail(now.Lost()):
+	case v.p.Back && gate.Users{Requests: now}.Fault() != "":
 		v.ill = fmt.Errorf("users are back on %s, but it fails too: %s", name, gate.Users{Requests: now}.Fault())
 		return v.ill.Error()
 	case v.p.Headless:
