@@ -61,7 +61,7 @@ var flagShapes = sync.OnceValue(func() (shapes []shape) {
 })
 
 // secretStems spares most lines the patterns below.
-var secretStems = []string{"pass", "pw", "secret", "token", "key", "cred", "auth", "salt", "bearer", "sig"}
+var secretStems = []string{"pass", "pw", "secret", "token", "key", "cred", "auth", "cookie", "salt", "bearer", "sig"}
 
 var (
 	keyLine     = lazyregexp.New(`[A-Za-z0-9+/=]{20,}`)
@@ -69,7 +69,7 @@ var (
 	portAndPath = lazyregexp.New(`^\d+[/?]`)
 
 	// settings matches NAME=value and "name": "value"; labelled matches "token: value" and "Bearer value".
-	settings = lazyregexp.New(`([A-Za-z][\w.-]*)(?:(?:=| = |["']: ?)(?:"([^"]*)|'([^']*))|(?:=| = )([^\s;&"'\\]+))`)
+	settings = lazyregexp.New(`([A-Za-z][\w.-]*)(?:(?:=| = |\\?["']: ?)(?:` + quotedList + `|"([^"]*)|'([^']*))|(?:=| = )([^\s;&"'\\]+))`)
 	labelled = lazyregexp.New(`([A-Za-z][\w.-]*):? +["']?([^\s,;"']+)`)
 )
 

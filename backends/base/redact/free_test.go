@@ -93,3 +93,17 @@ func TestSwiftsTokensAndEncodedSignaturesAreMasked(t *testing.T) {
 		}
 	}
 }
+
+func TestEveryValueOfASecretHeaderIsMasked(t *testing.T) {
+	for text, want := range map[string]string{
+		`{"headers":{"X-Api-Key":["k9f8e7d6c5b4a39281"],"Accept":["*/*"]}}`: `{"headers":{"X-Api-Key":[********],"Accept":["*/*"]}}`,
+		`{"Cookie":["theme=dark; session=abc123", "b=2"]}`:                  `{"Cookie":[********]}`,
+		`"{\"X-Auth-Token\":[\"k9f8e7d6\"]}"`:                               `"{\"X-Auth-Token\":[********]}"`,
+		`{'password': ['hunter2'], 'user': ['aoi']}`:                        `{'password': [********], 'user': ['aoi']}`,
+		`Cookie: theme=dark; session=abc123 status=200`:                     `Cookie: ******** status=200`,
+	} {
+		if Free(text) != want || Text(text) != want {
+			t.Errorf("got %s and %s, want %s", Free(text), Text(text), want)
+		}
+	}
+}

@@ -17,6 +17,9 @@ type shape struct {
 // sqlPassword matches what comes before a quoted password in SQL.
 const sqlPassword = `(?i:\b(?:(?:create|alter)\s+(?:user|role|login)\b[^;]*?\bpassword|identified\s+(?:with\s+\S+\s+)?by|set\s+password\b[^=;]*=(?:\s*password\()?)\s*=?\s*[EN]?)`
 
+// quotedList matches ["one", "two"], as JSON logs write the values of a header.
+const quotedList = `\[((?:\s*(?:\\?"[^"]*"?|b?'[^']*'?)\s*,?)+)`
+
 // sureShapes match nothing but secrets.
 var sureShapes = []shape{
 	{"jdbc:oracle:", lazyregexp.New(`jdbc:oracle:\w+:[^\s/@"']+/([^\s@"']+)@`)},
@@ -33,6 +36,7 @@ var sureShapes = []shape{
 	{"_tk", lazyregexp.New(`\b[A-Z][A-Za-z0-9]*_tk([0-9a-f]{8,})`)}, // Swift's token, or the start of it that proxies log
 	// A query that was percent-encoded once or twice, as in Swift's logs: %3Ftemp_url_sig%3Dda39a3%26.
 	{"%", lazyregexp.New(`(?i)(?:sig|signature|token|password|secret)%(?:25)*3D((?:[\w.~-]|%(?:25)*(?:2B|2F|3A|3D))+)`)},
+	{"ookie:", lazyregexp.New(`\b[Cc]ookie:\s*([\w.-]+=[^\s;"']*(?:;\s*[\w.-]+=[^\s;"']*)*)`)}, // all that a header has
 	// The quotes may be escaped for a shell. A $VARIABLE is not the password itself.
 	{"'", lazyregexp.New(sqlPassword + `[\\'"]*'((?:[^\s;'"\\$]|\$[^A-Z_({'])(?:[^']|'')*)'`)},
 	{`"`, lazyregexp.New(sqlPassword + `\\?"([^\s;'"\\$][^"\\]*)\\?"`)},
@@ -58,8 +62,8 @@ var likelyShapes = []shape{
 }
 
 var (
-	// assignments matches name=value, "name": "value" and ['name'] = 'value'.
-	assignments = lazyregexp.New(`([\w.-]*[A-Za-z][\w.-]*)[\\"'\]]*\s*(?:=>?|:)\s*(?:\\?"([^"\\]*)|'([^']*)|([^\s;&"'\\]+))`)
+	// assignments matches name=value, "name": "value", "name": ["one", "two"] and ['name'] = 'value'.
+	assignments = lazyregexp.New(`([\w.-]*[A-Za-z][\w.-]*)[\\"'\]]*\s*(?:=>?|:)\s*(?:` + quotedList + `|\\?"([^"\\]*)|'([^']*)|([^\s;&"'\\]+))`)
 	// connections matches connection strings, whose values end only at a semicolon (ADO.NET,
 	// ODBC, Azure).
 	connections = lazyregexp.New(`([A-Za-z][\w .-]*?)\s*=\s*(?:\{([^}]*)\}|"([^"]*)"|([^;"{][^;]*))(?:;|$)`)
