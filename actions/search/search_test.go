@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"testing"
+	"time"
 
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -73,5 +74,16 @@ func TestTheFilesOfAUnit(t *testing.T) {
 		if got := fmt.Sprint(findUnitFiles(known, unit)); got != want {
 			t.Errorf("%s: got %s, want %s", unit, got, want)
 		}
+	}
+}
+
+func TestAServiceWithoutAnOlderReleaseIsNamed(t *testing.T) {
+	since := time.Unix(1000, 0)
+	web := func(service string, created int64) *docker.Container {
+		return &docker.Container{Created: time.Unix(created, 0), Labels: map[string]string{fleet.LabelService: service, fleet.LabelColour: "blue"}}
+	}
+	got := listNewServices([]*docker.Container{web("shop", 900), web("shop", 1100), web("blog", 1100), web("blog", 1200)}, since)
+	if want := []string{"blog"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -3,6 +3,7 @@ package search
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -98,15 +99,38 @@ func (s engineSource) Search(ctx context.Context, f *logs.Filter, found *logs.Re
 	_, _ = e.Now(ctx) // once for all containers; reading a log reports an engine that does not answer
 
 	var sources []logs.Source
+	var searched []*docker.Container
 	names := s.nameContainers(all)
 	for _, c := range all {
 		isChosen := slices.ContainsFunc(s.tests, func(test containerTest) bool { return test(c) })
 		if hasRun := c.State != docker.Created; isChosen && hasRun && !c.IsScratch() {
 			sources = append(sources, logs.Container{Title: names[c.ID], Engine: e, Container: c})
+			searched = append(searched, c)
 		}
+	}
+	for _, service := range listNewServices(searched, f.Since.Add(logs.KnownClockError(e))) {
+		found.Remarkf("all web containers of %s on %s are newer than the start of the range; the log of a release that was removed is gone", service, s.engine)
 	}
 	found.Search(ctx, f, sources, atOnce, s.limit())
 	return nil
+}
+
+// listNewServices returns the services that have no release from before some time. That is no proof
+// of a loss, since they may have had none.
+func listNewServices(all []*docker.Container, since time.Time) (services []string) {
+	hasOlder := map[string]bool{}
+	for _, c := range all {
+		isColour := c.Labels[fleet.LabelColour] != "" && c.Labels[logs.LabelReplaces] == ""
+		if service := c.Labels[fleet.LabelService]; isColour && service != "" {
+			hasOlder[service] = hasOlder[service] || !c.Created.After(since)
+		}
+	}
+	for _, service := range slices.Sorted(maps.Keys(hasOlder)) {
+		if !hasOlder[service] {
+			services = append(services, service)
+		}
+	}
+	return services
 }
 
 // nameContainers returns, by ID, what the console calls the containers of one engine. No two are alike.

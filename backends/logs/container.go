@@ -13,7 +13,7 @@ import (
 type Engine interface {
 	Logs(ctx context.Context, id string, o docker.LogOptions, line func(docker.LogLine)) error
 	Get(ctx context.Context, name string) (*docker.Container, error)
-	RotatesLog(ctx context.Context, id string) bool
+	ReadLogRotation(ctx context.Context, id string) docker.LogRotation
 	KnownClockAhead() (ahead time.Duration, isRead bool)
 	Now(ctx context.Context) (time.Time, error)
 }
@@ -32,6 +32,12 @@ const (
 	maxTail   = 1_000_000
 )
 
+// storedOverhead is about the bytes that an engine stores with each line.
+const storedOverhead = 70
+
+// LabelReplaces is on a container that Compose has created in place of another.
+const LabelReplaces = "com.docker.compose.replace"
+
 // Name implements Source.
 func (c Container) Name() string { return c.Title }
 
@@ -39,6 +45,9 @@ func (c Container) Name() string { return c.Title }
 func (c Container) Search(ctx context.Context, f *Filter, found *Results) error {
 	ahead := c.findClockAhead(ctx, found)
 	since, until := f.Since.Add(ahead), f.Until.Add(ahead)
+	if c.Container.Labels[LabelReplaces] != "" && c.Container.Created.After(since) {
+		found.NoteGap(c.Title, "it replaced another container at %s, whose log is gone", describeStart(c.Container.Created.Add(-ahead)))
+	}
 	hasEndedBefore := c.Container.State == docker.Exited && c.Container.Known && c.Container.Finished.Before(since.Add(-clockSlack))
 	if hasEndedBefore || c.Container.Created.After(until) {
 		return nil
@@ -46,7 +55,9 @@ func (c Container) Search(ctx context.Context, f *Filter, found *Results) error 
 
 	log := c.newLog()
 	matches := sieve{query: f.Query, emit: func(l Line) { found.Add(withoutOwnTime(l)) }}
-	first, isCut, err := c.readSince(ctx, since.Add(-f.contextSlack()), until.Add(f.contextSlack()), func(l docker.LogLine) {
+	var size int64
+	seen, err := c.readSince(ctx, since.Add(-f.contextSlack()), until.Add(f.contextSlack()), func(l docker.LogLine) {
+		size += int64(len(l.Text) + l.Cut + storedOverhead)
 		matches.add(newContainerLine(log, l, ahead), f.Matches(l.Text))
 	})
 	if err != nil {
@@ -54,15 +65,33 @@ func (c Container) Search(ctx context.Context, f *Filter, found *Results) error 
 	}
 	found.NoteSearched(log)
 
-	const silentStart = time.Minute // most programs print something by then
-	beginsLate := first.After(since) && first.After(c.Container.Created.Add(silentStart))
+	start := describeStart(seen.first.Add(-ahead))
+	isShort := seen.reachesEnd && size < maxTail*storedOverhead // so it has fewer lines than were asked for
 	switch {
-	case isCut:
-		found.NoteGap(c.Title, "only its last %d lines were searched, from %s on", maxTail, describeStart(first.Add(-ahead)))
-	case beginsLate && c.Engine.RotatesLog(ctx, c.Container.ID):
-		found.NoteGap(c.Title, "its engine rotates it, and has no line from before %s", describeStart(first.Add(-ahead)))
+	case seen.isCut && !isShort:
+		found.NoteGap(c.Title, "only its last %d lines were searched, from %s on", maxTail, start)
+	case seen.first.After(since) && c.mayHaveRotated(ctx, seen, size):
+		found.NoteGap(c.Title, "its engine rotates it, and has no line from before %s", start)
 	}
 	return nil
+}
+
+// mayHaveRotated is for a log that was read from its first line. size is about what its engine stores of that.
+func (c Container) mayHaveRotated(ctx context.Context, seen extent, size int64) bool {
+	const (
+		silentStart = time.Minute // most programs print something by then
+		smallestLog = 4 << 10     // that anybody lets an engine rotate
+	)
+	beginsLate := seen.first.After(c.Container.Created.Add(silentStart))
+	if !beginsLate && size < smallestLog {
+		return false
+	}
+
+	rotation := c.Engine.ReadLogRotation(ctx, c.Container.ID)
+	if rotation.Keeps > 0 && seen.reachesEnd {
+		return 2*size >= rotation.Keeps // JSON's escapes may take as much again
+	}
+	return rotation.MayDrop && beginsLate
 }
 
 func (c Container) newLog() *Log {
@@ -101,21 +130,28 @@ func (c Container) findClockAhead(ctx context.Context, found *Results) time.Dura
 	return found.compareClock(c.Container.Engine, shown, asked)
 }
 
-// readSince passes on at least the lines of a range, and returns the time of the first line that it has seen.
-func (c Container) readSince(ctx context.Context, since, until time.Time, each func(docker.LogLine)) (first time.Time, isCut bool, _ error) {
+// extent is the part of a log that has been read.
+type extent struct {
+	first      time.Time // of its first line
+	isCut      bool      // as many lines were asked for as is allowed
+	reachesEnd bool
+}
+
+// readSince passes on at least the lines of a range.
+func (c Container) readSince(ctx context.Context, since, until time.Time, each func(docker.LogLine)) (extent, error) {
 	var last []docker.LogLine
 	err := c.Engine.Logs(ctx, c.Container.ID, docker.LogOptions{Tail: firstTail}, func(l docker.LogLine) { last = append(last, l) })
 	if err != nil || len(last) == 0 {
-		return first, false, err
+		return extent{}, err
 	}
 
-	first = last[0].At
+	first := last[0].At
 	isWhole := len(last) < firstTail && !hasLongLine(last) // an engine counts each 16 KB of one
 	if isWhole || first.Before(since) {
 		for _, l := range last {
 			each(l)
 		}
-		return first, false, nil
+		return extent{first: first, reachesEnd: true}, nil
 	}
 
 	end := last[len(last)-1].At
@@ -126,7 +162,8 @@ func (c Container) readSince(ctx context.Context, since, until time.Time, each f
 		reachedBefore := first
 		isEnough := func(t time.Time) bool { return t.Before(since) || t.Equal(reachedBefore) || tail == maxTail }
 		if first, err = c.readTail(ctx, tail, until, isEnough, each); err != nil || first.IsZero() || isEnough(first) {
-			return first, tail == maxTail && first.After(since) && !first.Equal(reachedBefore), err
+			isCut := tail == maxTail && first.After(since) && !first.Equal(reachedBefore)
+			return extent{first: first, isCut: isCut, reachesEnd: !end.After(until)}, err
 		}
 	}
 }

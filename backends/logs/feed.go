@@ -118,21 +118,34 @@ func (f *ContainerFeed) followOne(ctx context.Context, each func(Line)) error {
 const (
 	restartGrace = 15 * time.Second
 	jobGrace     = 2 * time.Second // without a restart policy; a script may wait for the end of its log
+	updateGrace  = 5 * time.Minute // for a replacement that waits for another container
 	gracePace    = 250 * time.Millisecond
 )
+
+// signalExit is what a shell or an engine adds to the number of the signal that has ended a program.
+const signalExit = 128
 
 func awaitRunning(ctx context.Context, e Engine, c *docker.Container) *docker.Container {
 	grace := restartGrace
 	if c.Policy == "" || c.Policy == "no" {
 		grace = jobGrace
 	}
-	ctx, cancel := context.WithTimeout(ctx, grace)
-	defer cancel()
 
-	for retry.Sleep(ctx, gracePace) == nil {
-		// A replacement that has crashed at once has a log too.
-		next, err := e.Get(ctx, c.Name)
-		if err == nil && next.Name == c.Name && (next.State == docker.Running || (next.ID != c.ID && next.State != docker.Created)) {
+	for began := time.Now(); time.Since(began) < grace && retry.Sleep(ctx, gracePace) == nil; {
+		asking, cancel := context.WithTimeout(ctx, grace)
+		next, err := e.Get(asking, c.Name)
+		cancel()
+
+		switch {
+		case err != nil || next.Name != c.Name:
+		case next.State == docker.Running:
+			return next
+		case next.ID == c.ID && next.ExitCode > signalExit: // somebody has stopped it, and may start it again
+			grace = max(grace, restartGrace)
+		case next.ID == c.ID:
+		case next.State == docker.Created:
+			grace = updateGrace
+		default: // a replacement that has crashed at once has a log too
 			return next
 		}
 	}

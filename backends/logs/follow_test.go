@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"ringside/backends/docker"
@@ -79,6 +80,40 @@ func TestALongBacklogEndsALog(t *testing.T) {
 	feed.MaxBacklog = 2
 	if got, want := followUntil(t, ErrBacklog.Error(), feed), []string{"1", "2", ErrBacklog.Error()}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+// updatingEngine shows a container in another state from some time on.
+type updatingEngine struct {
+	Engine
+	meanwhile docker.Container
+	runsAt    time.Time
+}
+
+func (e updatingEngine) Get(context.Context, string) (*docker.Container, error) {
+	c := e.meanwhile
+	if time.Now().After(e.runsAt) {
+		c.State = docker.Running
+	}
+	return &c, nil
+}
+
+func TestALogWaitsForItsContainerToRunAgain(t *testing.T) {
+	for name, c := range map[string]struct {
+		meanwhile docker.Container
+		takes     time.Duration
+		goesOn    bool
+	}{
+		"its replacement waits for a database": {docker.Container{ID: "new", State: docker.Created}, time.Minute, true},
+		"it was stopped":                       {docker.Container{ID: "old", State: docker.Exited, ExitCode: 143}, 5 * time.Second, true},
+		"a job has ended":                      {docker.Container{ID: "old", State: docker.Exited, ExitCode: 1}, 5 * time.Second, false},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			e := updatingEngine{meanwhile: c.meanwhile, runsAt: time.Now().Add(c.takes)}
+			if got := awaitRunning(t.Context(), e, &docker.Container{ID: "old"}) != nil; got != c.goesOn {
+				t.Errorf("%s: the log goes on: %t, want %t", name, got, c.goesOn)
+			}
+		})
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -54,6 +55,7 @@ type fakeEngine struct {
 	Engine
 	lines, read int
 	rotates     bool
+	keeps       int64
 }
 
 func (e *fakeEngine) Logs(ctx context.Context, _ string, o docker.LogOptions, each func(docker.LogLine)) error {
@@ -64,9 +66,12 @@ func (e *fakeEngine) Logs(ctx context.Context, _ string, o docker.LogOptions, ea
 	return ctx.Err()
 }
 
-func (e *fakeEngine) RotatesLog(context.Context, string) bool { return e.rotates }
-func (e *fakeEngine) KnownClockAhead() (time.Duration, bool)  { return 0, true }
-func (e *fakeEngine) Now(context.Context) (time.Time, error)  { return time.Now(), nil }
+func (e *fakeEngine) ReadLogRotation(context.Context, string) docker.LogRotation {
+	return docker.LogRotation{MayDrop: e.rotates, Keeps: e.keeps}
+}
+
+func (e *fakeEngine) KnownClockAhead() (time.Duration, bool) { return 0, true }
+func (e *fakeEngine) Now(context.Context) (time.Time, error) { return time.Now(), nil }
 
 func TestAContainersLogIsReadOnlyAsFarBackAsNeeded(t *testing.T) {
 	for _, c := range []struct {
@@ -75,6 +80,7 @@ func TestAContainersLogIsReadOnlyAsFarBackAsNeeded(t *testing.T) {
 	}{
 		{fakeEngine{lines: 500_000, rotates: true}, 3601, 0},
 		{fakeEngine{lines: 1000, rotates: true}, 1000, 1},
+		{fakeEngine{lines: 1, rotates: true, keeps: 25e6}, 1, 0},
 		{fakeEngine{lines: 1000}, 1000, 0},
 		{fakeEngine{lines: 200}, 200, 0},
 		{fakeEngine{lines: 0}, 0, 0},
@@ -84,6 +90,24 @@ func TestAContainersLogIsReadOnlyAsFarBackAsNeeded(t *testing.T) {
 		err := Container{Engine: &c.engine, Container: &docker.Container{Created: noon.AddDate(0, -1, 0)}}.Search(t.Context(), f, found)
 		if a := found.Answer(); err != nil || a.Matches != c.matches || len(a.Gaps) != c.gaps || c.engine.read > 5000 {
 			t.Errorf("%+v: got %d matches, %v and %v; want %d, %d gaps, and at most 5000 lines read", c.engine, a.Matches, a.Gaps, err, c.matches, c.gaps)
+		}
+	}
+}
+
+func TestAYoungContainerSaysWhichLinesAreGone(t *testing.T) {
+	for want, c := range map[string]struct {
+		engine fakeEngine
+		labels map[string]string
+	}{
+		"its engine rotates it":         {engine: fakeEngine{lines: 300, rotates: true, keeps: 20_000}},
+		"it replaced another container": {engine: fakeEngine{lines: 300}, labels: map[string]string{LabelReplaces: "web-1"}},
+	} {
+		f, _ := Query{Since: noon.Add(-time.Hour), Until: noon}.Compile()
+		found := NewResults(f.Query, 10, nil)
+		young := &docker.Container{Created: noon.Add(-310 * time.Second), Labels: c.labels}
+		err := Container{Engine: &c.engine, Container: young}.Search(t.Context(), f, found)
+		if gaps := found.Answer().Gaps; err != nil || len(gaps) != 1 || !strings.HasPrefix(gaps[0].Why, want) {
+			t.Errorf("got the gaps %v and %v, want one that begins with %q", gaps, err, want)
 		}
 	}
 }
