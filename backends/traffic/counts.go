@@ -189,16 +189,16 @@ func (t *traefik) count(ctx context.Context, v *View) {
 	case t.Router == "":
 		t.tally.add(began, serviceResponses(text, qualified(t.Service)), v)
 		for _, c := range fleet.Colours {
-			t.waiting.addTo(v.side(c), text, qualified(t.Service), began) // of either colour: what hangs in one may end during the other's turn
+			addWaiting(v.side(c), text, qualified(t.Service)) // of either colour: what hangs in one may end during the other's turn
 			if t.Canary != nil {
 				serviceResponses(text, qualified(t.Canary.Member(c))).addTo(v.side(c))
-				t.waiting.addTo(v.side(c), text, qualified(t.Canary.Member(c)), began)
+				addWaiting(v.side(c), text, qualified(t.Canary.Member(c)))
 			}
 		}
 	default:
 		totals{fleet.Blue: serviceResponses(text, qualified(t.Blue[0])), fleet.Green: serviceResponses(text, qualified(t.Green[0]))}.show(v)
-		t.waiting.addTo(&v.Blue, text, qualified(t.Blue[0]), began)
-		t.waiting.addTo(&v.Green, text, qualified(t.Green[0]), began)
+		addWaiting(&v.Blue, text, qualified(t.Blue[0]))
+		addWaiting(&v.Green, text, qualified(t.Green[0]))
 	}
 }
 

@@ -34,7 +34,6 @@ type traefik struct {
 	weights *saved // the file of the canary; nil if there is none
 	http    *http.Client
 	tally   tally
-	waiting waitingRequests
 	service fleet.Service
 	site    dynamic.Site
 

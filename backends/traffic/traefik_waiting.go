@@ -1,32 +1,14 @@
 package traffic
 
-import (
-	"bytes"
-	"sync"
-	"time"
-)
-
-// Traefik has no figure for the requests that wait for a service. But it counts a request over TLS when that
-// begins, and each request when it ends. A download that its user breaks off never ends there, so the difference
-// grows over time. The open connections are its upper bound.
-
-// waitingRequests follows that difference, by service.
-type waitingRequests struct {
-	mu       sync.Mutex
-	services map[string]waitingReading
-}
-
-type waitingReading struct {
-	at       time.Time
-	unended  int64
-	requests int64
-}
+import "bytes"
 
 // scrapeSlack allows for requests that begin and end while Traefik writes its metrics.
 const scrapeSlack = 100
 
-// addTo adds a service's waiting requests to a side, if the metrics show them. They do not without TLS.
-func (w *waitingRequests) addTo(side *Side, metrics []byte, service string, at time.Time) {
+// addWaiting adds a service's waiting requests to a side, if Traefik's metrics show them. It has no figure for
+// them, but counts a request over TLS when that begins, and each request when it ends. A stream that its user
+// breaks off never ends there, so the difference grows over time. No more are open than connections.
+func addWaiting(side *Side, metrics []byte, service string) {
 	responses := serviceResponses(metrics, service)
 	ended := responses.all + responses.abandoned
 	var begun, connections int64
@@ -45,23 +27,8 @@ func (w *waitingRequests) addTo(side *Side, metrics []byte, service string, at t
 		return
 	}
 
-	requests := w.update(service, at, begun-ended, connections)
-	side.Waiting += requests
-	side.Open = max(0, side.Open) + int(requests)
-}
-
-func (w *waitingRequests) update(service string, at time.Time, unended, connections int64) (requests int64) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-
-	last := w.services[service]
-	if at.Before(last.at) { // a later reading has overtaken this one
-		return last.requests
-	}
-	requests = min(connections, max(0, last.requests+unended-last.unended))
-	if w.services == nil {
-		w.services = map[string]waitingReading{}
-	}
-	w.services[service] = waitingReading{at, unended, requests}
-	return requests
+	waiting := max(0, begun-ended)
+	side.Waiting += waiting
+	side.Open = max(0, side.Open) + int(min(waiting, connections))
+	side.StreamsWait = true
 }

@@ -135,6 +135,8 @@ type Side struct {
 	Abandoned int64 // further requests, whose users left before a response came
 	Waiting   int64 // further requests without a response so far; only a change means anything
 	Open      int   // requests and streams that are open now; -1 if the proxy does not show Waiting
+
+	StreamsWait bool // Waiting includes streams and downloads that are being served
 }
 
 // nothing returns a Side with a name and unknown counters.

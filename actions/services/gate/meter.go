@@ -18,20 +18,22 @@ type Requests struct {
 	Refused    int64 `json:"refused"` // 4xx
 	Errors     int64 `json:"errors"`
 	Unanswered int64 `json:"unanswered"`
+
+	Undecided int64 `json:"-"` // further requests, which may be streams or pages that hang
 }
 
 // RequestsOf returns the counters since the proxy has started.
 func RequestsOf(s traffic.Side) Requests {
-	return Requests{s.Requests - s.Refused - s.Errors, s.Refused, s.Errors, s.Abandoned}
+	return Requests{s.Requests - s.Refused - s.Errors, s.Refused, s.Errors, s.Abandoned, 0}
 }
 
 func (a Requests) Plus(b Requests) Requests {
-	return Requests{a.Good + b.Good, a.Refused + b.Refused, a.Errors + b.Errors, a.Unanswered + b.Unanswered}
+	return Requests{a.Good + b.Good, a.Refused + b.Refused, a.Errors + b.Errors, a.Unanswered + b.Unanswered, a.Undecided + b.Undecided}
 }
 
 // Since returns the change since an earlier reading. ok is false if the counters were reset.
 func (a Requests) Since(before Requests) (change Requests, ok bool) {
-	change = Requests{a.Good - before.Good, a.Refused - before.Refused, a.Errors - before.Errors, a.Unanswered - before.Unanswered}
+	change = Requests{a.Good - before.Good, a.Refused - before.Refused, a.Errors - before.Errors, a.Unanswered - before.Unanswered, 0}
 	if min(change.Good, change.Refused, change.Errors, change.Unanswered) < 0 {
 		return Requests{}, false
 	}
@@ -39,6 +41,17 @@ func (a Requests) Since(before Requests) (change Requests, ok bool) {
 }
 
 func (a Requests) All() int64 { return a.Good + a.Refused + a.Errors + a.Unanswered }
+
+// Decide takes the undecided requests for unanswered if next to no user has got an answer. Pages open
+// streams, so those alone are no healthy site.
+func (a Requests) Decide() Requests {
+	const waitingPerAnswer = 20
+	if a.Undecided > waitingPerAnswer*(a.Good+a.Refused) {
+		a.Unanswered += a.Undecided
+		a.Undecided = 0
+	}
+	return a
+}
 
 // Lost counts a request without an answer as an error.
 func (a Requests) Lost() sitecheck.Counts {
@@ -116,7 +129,12 @@ func (m *Meter) sumWith(backlog int64, usual int, variation int64) Requests {
 	sum := m.sum
 	if backlog > 0 && usual >= 0 {
 		yetToMove := max(0, int64(usual)-m.inherited)
-		sum.Unanswered += max(0, backlog-yetToMove-variation)
+		unusual := max(0, backlog-yetToMove-variation)
+		if m.last.StreamsWait {
+			sum.Undecided = unusual
+		} else {
+			sum.Unanswered += unusual
+		}
 	}
 
 	// Requests from before the first reading may have hung in another release, and only end now.

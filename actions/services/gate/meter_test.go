@@ -71,3 +71,19 @@ func TestRequestsCountForTheReleaseThatGotThem(t *testing.T) {
 		}
 	}
 }
+
+func TestRequestsThatMayBeStreamsCountOnlyIfNobodyIsAnswered(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct{ answered, waiting, want int64 }{
+		"all pages hang":           {0, 14, 14},
+		"each page opens a stream": {30, 27, 0},
+		"streams reconnect":        {2, 31, 0},
+	} {
+		var m Meter
+		later := traffic.Side{Requests: c.answered, Waiting: c.waiting, StreamsWait: true}
+		readEachSecond(&m, 0, traffic.Side{StreamsWait: true}, later, later, later)
+		if got := m.Total(0).Decide(); got.Unanswered != c.want || got.Undecided != c.waiting-c.want {
+			t.Errorf("%s: got %+v, want %d unanswered, and the others undecided", name, got, c.want)
+		}
+	}
+}

@@ -34,6 +34,7 @@ type Users struct {
 	Requests
 	isUnread     bool // no proxy has given its counts
 	hidesWaiting bool // requests that still hang may be missing
+	streamsWait  bool // or undecided
 }
 
 // MostFail reports whether counts fail a release. A lower rate may well fail a watch, but such a release is
@@ -82,7 +83,7 @@ func (u Users) describeDoubt() string {
 		return "Not checked: the pages that users request, since the proxy has counted none in the last moments."
 	case halfFail(lost), u.failsUsers():
 		return fmt.Sprintf("Not checked: the pages that users request. %d of their last %d requests failed or got no answer, which is no proof.", lost.Errors, lost.Responses)
-	case u.hidesWaiting:
+	case u.hidesWaiting, u.streamsWait:
 		return "Not checked: requests that still hang."
 	}
 	return ""
@@ -149,12 +150,13 @@ func (w window) count(ctx context.Context, r Release) Users {
 				meters[i].Read(v.Side(r.Colour), time.Now())
 				users.isUnread = false
 				users.hidesWaiting = users.hidesWaiting || usual < 0 || v.Side(r.Colour).Open < 0
+				users.streamsWait = users.streamsWait || v.Side(r.Colour).StreamsWait
 			}
 			now = now.Plus(meters[i].Total(usual))
 			atWorst = atWorst.Plus(meters[i].atWorst(usual))
 		}
-		users.Requests = now
-		if time.Since(began) >= w.chooseLength(now, atWorst) {
+		users.Requests = now.Decide()
+		if time.Since(began) >= w.chooseLength(users.Requests, atWorst.Decide()) {
 			break
 		}
 	}

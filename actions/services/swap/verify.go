@@ -45,13 +45,11 @@ func (v *verifying) step(watch stepFunc) actions.Step {
 	if st.Together = together; len(v.p.Blind) > 0 {
 		st.Name += " (" + unchecked + ")"
 		st.Unchecked = "users' errors at " + strings.Join(v.p.Blind, " and ")
-	} else if !v.p.Back && slices.ContainsFunc(v.s.Traffic, v.p.hidesWaiting) {
-		st.Unchecked = "requests that still hang when the watch ends"
+	} else if !v.p.Back && slices.ContainsFunc(v.s.Traffic, func(x fleet.Traffic) bool { return x.HAProxy == nil }) {
+		st.Unchecked = "requests that still hang when the watch ends, which this kind of proxy does not show"
 	}
 	return st
 }
-
-func (p Params) hidesWaiting(x fleet.Traffic) bool { return x.HAProxy == nil && p.Open.At(x.Name) < 0 }
 
 // verdict fails a rollback if the restored colour is also unhealthy, or its health is
 // unknown. Users are not moved again.
@@ -350,7 +348,7 @@ func (v *verifying) requests(proxy string) gate.Requests {
 	} else { // a gate may expect 401
 		all.Refused -= m.probes
 	}
-	return all
+	return all.Decide()
 }
 
 // allowed returns the highest acceptable error rate, in percent.
@@ -490,6 +488,8 @@ func (v *verifying) summary(ctx context.Context) string {
 		return fmt.Sprintf("%s stayed up for %s: %s; %s", name, span, seen, strings.Join(partial, "; "))
 	case now.Refused+now.Unanswered > max(stray, now.All()*canaryMargin/100):
 		return fmt.Sprintf("%s stayed up for %s: %s", name, span, describeRequests(now, old))
+	case now.Undecided > max(stray, now.All()*canaryMargin/100):
+		return fmt.Sprintf("%s stayed up for %s: %s; not checked: %d further requests, which are streams or hang", name, span, seen, now.Undecided)
 	case sum.Requests == 0:
 		return fmt.Sprintf("%s stayed up for %s; %s: no user requests were seen", name, span, unchecked)
 	case sum.percent() > float64(v.s.Gate.Errors) && sum.Errors > stray:
