@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
+	"ringside/backends/base/redact"
 	"ringside/backends/base/sanitize"
 )
 
@@ -49,7 +51,11 @@ func Format(line string) string {
 
 	parts := []string{text}
 	for _, key := range slices.Sorted(maps.Keys(fields)) {
-		parts = append(parts, key+"="+plainValue(fields[key]))
+		value := plainValue(fields[key])
+		if isText := fields[key][0] == '"'; isText && strings.ContainsAny(value, " ;&'") && redact.NamesASecret(key) { // so that all of it can be masked
+			value = strconv.Quote(value)
+		}
+		parts = append(parts, key+"="+value)
 	}
 	return sanitize.Line(strings.Join(parts, "  ")) // escapes may have held control characters
 }

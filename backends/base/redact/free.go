@@ -25,7 +25,7 @@ func Free(text string) string {
 	if !slices.ContainsFunc(secretStems, func(stem string) bool { return strings.Contains(lower, stem) }) {
 		return text
 	}
-	text = replaceGroups(settings, text, isSecretSetting)
+	text = replaceGroups(settings, maskNamedShapes(text), isSecretSetting)
 	return replaceGroups(labelled, text, func(name, value string) bool {
 		return secretName(name) && (strong(value) || isKey(value))
 	})

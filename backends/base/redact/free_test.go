@@ -2,6 +2,7 @@ package redact
 
 import (
 	"encoding/json"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -104,6 +105,33 @@ func TestEveryValueOfASecretHeaderIsMasked(t *testing.T) {
 	} {
 		if Free(text) != want || Text(text) != want {
 			t.Errorf("got %s and %s, want %s", Free(text), Text(text), want)
+		}
+	}
+}
+
+func TestSecretsInTheLogsOfFrameworksAreMasked(t *testing.T) {
+	const secret = "Zq81hunter2Zq81hunter2"
+	for _, form := range []string{
+		`map[Accept:[*/*] Cookie:[theme=dark; session=%s] User-Agent:[curl]]`,
+		`Authorization: Token %s`,
+		`'HTTP_AUTHORIZATION': 'Token %s'`,
+		`'password1': ['%s']`,
+		`user=bob&password2=%s`,
+		`ImmutableMultiDict([('username', 'bob'), ('password', '%s')])`,
+		`(b'x-api-key', b'%s')`,
+		`rawHeaders: [ 'Host', 'shop', 'X-Api-Key', '%s' ]`,
+		`{\x22password\x22:\x22%s\x22}`,
+		`<password>%s</password>`,
+		`COMMAND=/usr/bin/mysql -uroot -p%s shop`,
+	} {
+		line := fmt.Sprintf(form, secret)
+		if got := Free(line) + "\n" + Text(line); strings.Contains(got, secret) {
+			t.Errorf("got %s, want no secret", got)
+		}
+	}
+	for _, line := range []string{`columns ['key', 'value']`, `<Key>photo.jpg</Key><Size>7</Size>`, `authorization: token expired`} {
+		if Free(line) != line {
+			t.Errorf("got %s, want %s", Free(line), line)
 		}
 	}
 }

@@ -56,6 +56,9 @@ func secretName(name string) bool {
 		return false
 	}
 	last := words[len(words)-1]
+	if strings.TrimRight(last, "0123456789") == "password" { // a form asks for it twice
+		return true
+	}
 	if slices.Contains(describing, last) {
 		return last == "id" && len(words) > 2 && words[len(words)-2] == "token" // VAULT_DEV_ROOT_TOKEN_ID
 	}
@@ -63,6 +66,9 @@ func secretName(name string) bool {
 		return !slices.Contains(harmlessWords, w) && slices.ContainsFunc(secretEnds, func(end string) bool { return strings.HasSuffix(w, end) })
 	})
 }
+
+// NamesASecret reports whether the value of a field or a variable is masked for its name.
+func NamesASecret(name string) bool { return secretName(name) }
 
 func describes(name string, as []string) bool {
 	return slices.ContainsFunc(wordsOf(name), func(w string) bool { return slices.Contains(as, w) })

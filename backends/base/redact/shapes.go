@@ -20,6 +20,9 @@ const sqlPassword = `(?i:\b(?:(?:create|alter)\s+(?:user|role|login)\b[^;]*?\bpa
 // quotedList matches ["one", "two"], as JSON logs write the values of a header.
 const quotedList = `\[((?:\s*(?:\\?"[^"]*"?|b?'[^']*'?)\s*,?)+)`
 
+// tokenHeader matches "Authorization: Token 9944b0…", as Django REST framework and others expect it.
+var tokenHeader = lazyregexp.New(`(?i)authorization[\\"']*\s*[:=,]\s*\[?b?[\\"']*(?:token|api-?key) +([\w+/=.~-]{16,})`)
+
 // sureShapes match nothing but secrets.
 var sureShapes = []shape{
 	{"jdbc:oracle:", lazyregexp.New(`jdbc:oracle:\w+:[^\s/@"']+/([^\s@"']+)@`)},
@@ -36,7 +39,9 @@ var sureShapes = []shape{
 	{"_tk", lazyregexp.New(`\b[A-Z][A-Za-z0-9]*_tk([0-9a-f]{8,})`)}, // Swift's token, or the start of it that proxies log
 	// A query that was percent-encoded once or twice, as in Swift's logs: %3Ftemp_url_sig%3Dda39a3%26.
 	{"%", lazyregexp.New(`(?i)(?:sig|signature|token|password|secret)%(?:25)*3D((?:[\w.~-]|%(?:25)*(?:2B|2F|3A|3D))+)`)},
-	{"ookie:", lazyregexp.New(`\b[Cc]ookie:\s*([\w.-]+=[^\s;"']*(?:;\s*[\w.-]+=[^\s;"']*)*)`)}, // all that a header has
+	{"ookie:", lazyregexp.New(`\b[Cc]ookie:\s*\[?([\w.-]+=[^\s;"'\]]*(?:;\s*[\w.-]+=[^\s;"'\]]*)*)`)}, // all that a header has
+	{"uthorization", tokenHeader},
+	{"UTHORIZATION", tokenHeader},
 	// The quotes may be escaped for a shell. A $VARIABLE is not the password itself.
 	{"'", lazyregexp.New(sqlPassword + `[\\'"]*'((?:[^\s;'"\\$]|\$[^A-Z_({'])(?:[^']|'')*)'`)},
 	{`"`, lazyregexp.New(sqlPassword + `\\?"([^\s;'"\\$][^"\\]*)\\?"`)},
@@ -61,6 +66,25 @@ var likelyShapes = []shape{
 	{"$", lazyregexp.New(`\$\$?(?:apr1|2[abxy]?|[156y]|argon2\w*|pbkdf2[\w-]*)\$\S+`)},
 }
 
+// namedShapes match a name and a value that stand together without "=" or ":".
+var namedShapes = []shape{
+	{",", lazyregexp.New(`["']([A-Za-z][\w.-]*)["'],\s*b?["']([^"']*)`)},        // ('password', 'value'), as Python and Node print pairs
+	{`\x22`, lazyregexp.New(`\\x22([\w.-]+)\\x22\s*:\s*\\x22(.*?)(?:\\x22|$)`)}, // JSON in nginx's log
+	{"</", lazyregexp.New(`<([\w.:-]+)>([^<]+)</`)},
+}
+
+// isSecretPair leaves the name of an object, which S3 calls its Key.
+func isSecretPair(name, value string) bool { return name != "Key" && isSecretSetting(name, value) }
+
+func maskNamedShapes(text string) string {
+	for _, s := range namedShapes {
+		if strings.Contains(text, s.needs) {
+			text = replaceGroups(s.re, text, isSecretPair)
+		}
+	}
+	return text
+}
+
 var (
 	// assignments matches name=value, "name": "value", "name": ["one", "two"] and ['name'] = 'value'.
 	assignments = lazyregexp.New(`([\w.-]*[A-Za-z][\w.-]*)[\\"'\]]*\s*(?:=>?|:)\s*(?:` + quotedList + `|\\?"([^"\\]*)|'([^']*)|([^\s;&"'\\]+))`)
@@ -81,6 +105,10 @@ func maskShapes(text string, shapes []shape) string {
 // Text masks whatever may be a secret in text from outside.
 func Text(text string) string {
 	text = maskShapes(maskShapes(text, sureShapes), likelyShapes)
+	text = maskNamedShapes(text)
+	if strings.Contains(text, " -") {
+		text = maskShapes(text, flagShapes())
+	}
 	if !strings.ContainsAny(text, "=:") {
 		return text
 	}
