@@ -136,9 +136,9 @@ func newScene(t *testing.T, l *lab.Lab, guide string) *scene {
 	var err error
 	switch guide {
 	case "services.md", "migration-and-worker.md":
-		s.runInTerminal(t, "deploy", "shop", "1.0", "--swap")
+		t.Log(s.runInTerminal(t, "deploy", "shop", "1.0", "--swap"))
 	case "backups.md":
-		s.runInTerminal(t, "deploy", "shop", "1.0", "--swap")
+		t.Log(s.runInTerminal(t, "deploy", "shop", "1.0", "--swap"))
 		l.Engine("server").Store("shop_uploads", "/photo.jpg", 2e6)
 	case "builds.md":
 		s.Builder, err = l.AddBuilds(s.Fleet)
