@@ -135,3 +135,18 @@ func TestSecretsInTheLogsOfFrameworksAreMasked(t *testing.T) {
 		}
 	}
 }
+
+func TestStatusesAndCountsOfTokensAreNoSecrets(t *testing.T) {
+	for _, line := range []string{
+		"failed to fetch oauth token: 401 Unauthorized", "max_tokens=4096 model=small", `{"prompt_tokens":12,"total_tokens":340}`, "maxOutputTokens: 800",
+	} {
+		if Free(line) != line || Text(line) != line {
+			t.Errorf("got %s and %s, want %s", Free(line), Text(line), line)
+		}
+	}
+	for _, line := range []string{"token=401882", "token=401,882", "tokens=401", "api_tokens=401", "password=401", "pin=401", "max_tokens=401abc", "max_tokens=40188240188"} {
+		if strings.Contains(Text(line), "401") {
+			t.Errorf("got %s, want its value masked", Text(line))
+		}
+	}
+}

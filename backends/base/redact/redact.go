@@ -19,7 +19,7 @@ import (
 // random-looking values are treated as secrets only in variables.
 func Value(name, value string, variable bool) string {
 	switch {
-	case harmlessValue(value), name == "PWD" && strings.HasPrefix(value, "/"):
+	case harmlessValue(value), isTokenCount(name, value), name == "PWD" && strings.HasPrefix(value, "/"):
 		return value
 	case secretName(name), variable && looksRandom(value) && !describes(name, digestWords):
 		return secrets.Masked
@@ -94,6 +94,28 @@ func harmlessValue(value string) bool {
 		return true
 	}
 	return len(value) > 1 && strings.HasPrefix(value, "/") && !strings.ContainsAny(value, " =:+") && strings.Count(value, "/") > 1 && !looksRandom(value[1:])
+}
+
+var (
+	countingWords = []string{"max", "min", "num", "total", "input", "output", "prompt", "completion", "cached", "reasoning"}
+
+	// A value in a sentence or in JSON may end with punctuation.
+	smallNumber = lazyregexp.New(`^\d{1,7}[,.)}\]]*$`)
+	errorStatus = lazyregexp.New(`^[45][0-2]\d[,.:)]*$`)
+)
+
+// isTokenCount recognises max_tokens=4096, as language models have it.
+func isTokenCount(name, value string) bool {
+	if !smallNumber.MatchString(value) {
+		return false
+	}
+	words := wordsOf(name)
+	return len(words) > 1 && words[len(words)-1] == "tokens" && slices.Contains(countingWords, words[len(words)-2])
+}
+
+// isRefusedToken recognises "failed to fetch token: 401 Unauthorized".
+func isRefusedToken(name, value string) bool {
+	return name == "token" && errorStatus.MatchString(value)
 }
 
 // looksRandom reports whether s has at least 20 key-like characters, mixes case or digits,

@@ -123,7 +123,10 @@ var lookup = lazyregexp.New(`^(?:[A-Za-z_]+(?:\.[A-Za-z_]+)+|\$?_?(?i:env|enviro
 
 func secretAssignment(name, value string) bool {
 	isURL := strings.HasPrefix(value, "//") // https://…
-	return secretName(name) && !harmlessValue(value) && !isURL && !lookup.MatchString(value)
+	if !secretName(name) || harmlessValue(value) || isURL || lookup.MatchString(value) {
+		return false
+	}
+	return !isTokenCount(name, value) && !isRefusedToken(name, value)
 }
 
 // replaceGroups masks the last matched group, or the whole match if re has no groups. If
