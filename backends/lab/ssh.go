@@ -57,6 +57,7 @@ func (l *Lab) startSSH() (err error) {
 		}
 		if l.cluster != nil {
 			h.FailedDisks = func() []string { return l.cluster.ListFailedDisks(spec.Name) }
+			h.LogUploads = l.cluster.LogUploads
 		}
 		l.systems[spec.Name] = h
 	}

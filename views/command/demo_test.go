@@ -3,6 +3,7 @@ package command
 import (
 	"bytes"
 	"os/exec"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -198,5 +199,22 @@ func TestAServicesContainersHaveOneNameAndOneState(t *testing.T) {
 		if r := b.run(t, strings.Fields(line+" --dry-run -o json")...); !strings.Contains(r.out, want) {
 			t.Errorf("%s: got\n%s%s\nwant %s", line, r.out, r.err, want)
 		}
+	}
+}
+
+func TestASwiftRequestOfTheDemoIsFoundByItsID(t *testing.T) {
+	labtest.Slow(t)
+	t.Parallel()
+	b := startDemoFleet(t, lab.Options{Healthy: true})
+	listed := b.run(t, "search", "proxy-server[", "objects", "--since", "20m", "--until", "5m")
+	id := regexp.MustCompile(`tx[0-9a-f]{21}-[0-9a-f]{10}`).FindString(listed.out)
+	if id == "" {
+		t.Fatalf("got %+v, want a line with a transaction ID", listed)
+	}
+
+	r := b.run(t, "search", id, "objects")
+	story := regexp.MustCompile(`(?s)The client got 201 for PUT /v1/AUTH_shop/photos/.*Disks: \S+ 201, \S+ 201, \S+ 201\.`)
+	if !story.MatchString(r.err) {
+		t.Errorf("got %+v, want %s", r, story)
 	}
 }

@@ -35,6 +35,8 @@ type Host struct {
 	Machine           Machine         // nil if the host never reboots
 	FailedDisks       func() []string // of its Swift node; may be nil
 
+	// LogUploads, if set, passes on what a Swift node has logged within a range.
+	LogUploads func(node string, since, until time.Time, each func(at time.Time, text string))
 	// Asked, if set, is called with the name and the arguments of each script, before it runs.
 	Asked func(script string, args []string)
 	// Plays, if set, answers every script in the host's stead.

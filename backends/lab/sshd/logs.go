@@ -105,6 +105,12 @@ func (h *Host) printJournal(unit string, since, until time.Time) string {
 	since = slices.MaxFunc([]time.Time{since, now.Add(-journalReach)}, time.Time.Compare)
 
 	var lines []string
+	add := func(at time.Time, text string) {
+		lines = append(lines, fmt.Sprintf("%d.%06d %s %s\n", at.Unix(), at.Nanosecond()/1000, h.Name, text))
+	}
+	if h.LogUploads != nil && unit == "" {
+		h.LogUploads(h.Name, since, slices.MinFunc([]time.Time{until, now}, time.Time.Compare), add)
+	}
 	for _, c := range h.listChatter() {
 		if unit != "" && unit != c.Unit+".service" {
 			continue
@@ -112,8 +118,7 @@ func (h *Host) printJournal(unit string, since, until time.Time) string {
 		phase := time.Duration(crc32.ChecksumIEEE([]byte(h.Name+c.Text))) * time.Millisecond % c.Every
 		for at := since.Truncate(c.Every).Add(phase); at.Before(until) && at.Before(now); at = at.Add(c.Every) {
 			if !at.Before(since) {
-				text := strings.ReplaceAll(c.Text, "#", fmt.Sprint(1024+at.UnixMilli()%50021))
-				lines = append(lines, fmt.Sprintf("%d.%06d %s %s\n", at.Unix(), at.Nanosecond()/1000, h.Name, text))
+				add(at, strings.ReplaceAll(c.Text, "#", fmt.Sprint(1024+at.UnixMilli()%50021)))
 			}
 		}
 	}
