@@ -305,3 +305,25 @@ func TestSaveWritesNothingOver(t *testing.T) {
 		t.Errorf("mode %v, content %q", info.Mode(), got)
 	}
 }
+
+func TestTheFrameOfFollowedLogs(t *testing.T) {
+	web := &logs.ContainerFeed{Title: "web", Container: &docker.Container{}}
+	worker := &logs.ContainerFeed{Title: "worker", Container: &docker.Container{}}
+	p := newTestPage(t)
+	p.followed = &Followed{Subjects: []fleet.Target{{Kind: fleet.KindService, Name: "shop"}}}
+	p.run.selection.Store(&logs.Selection{Feeds: []logs.Feed{web, worker}})
+	p.lines.pane.SetWrap(true)
+
+	noon := time.Date(2026, 11, 23, 12, 0, 0, 0, time.Local)
+	for i, l := range []logs.Line{
+		{Log: web.Log(), Text: "GET /orders?token=hunter2x9 200"},
+		{Log: worker.Log(), Text: `{"level":"warn","msg":"slow query","ms":812}`},
+		{Log: web.Log(), Text: "ERROR " + strings.Repeat("the database has refused the connection; ", 2), IsStderr: true},
+		logs.Event{Log: web.Log(), Change: logs.Restarted}.Note(),
+		{Log: web.Log(), Text: "listening on :8080"},
+	} {
+		l.At = noon.Add(time.Duration(i) * time.Second)
+		p.found.Add(l)
+	}
+	kittest.Golden(t, "followed", p.frame())
+}
