@@ -106,3 +106,22 @@ func TestALogIsFollowedByItsName(t *testing.T) {
 		t.Errorf("exit %d, want %d", code, cli.ExitCancelled)
 	}
 }
+
+func TestTheEndOfAFollowedLogIsSaid(t *testing.T) {
+	t.Parallel()
+	b := newBench(t)
+	e := b.lab.Engine("dev")
+	e.Add(lab.ContainerSpec{Name: "job"})
+	e.Log("job", "stdout", "working")
+
+	var out stream
+	a, done := b.app(nil, nil, "", "containers", "logs", "-f", "dev/job"), make(chan int, 1)
+	a.Out, a.Err = &out, &out
+	go func() { done <- execute(t, a) }()
+	out.wait(t, "working")
+	e.Remove("job")
+
+	if code := <-done; code != cli.ExitDone || !strings.Contains(out.String(), "has ended: its container has stopped") {
+		t.Errorf("got exit %d after:\n%s\nwant 0, and why it has ended", code, out.String())
+	}
+}

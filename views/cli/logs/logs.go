@@ -99,7 +99,7 @@ func (o *Options) Print(ctx context.Context, a *cli.App, containers []*docker.Co
 	}
 
 	feeds := o.openFeeds(ctx, a, containers)
-	p := printer{App: a, hasNames: len(feeds) > 1, hasTimes: o.timestamps}
+	p := printer{App: a, hasNames: len(feeds) > 1, hasTimes: o.timestamps, hasUntil: o.until != ""}
 	if o.follow && len(feeds) == 1 {
 		err = p.followOne(ctx, feeds[0])
 	} else if err = p.printPast(ctx, feeds); err == nil && o.follow {

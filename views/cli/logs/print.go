@@ -27,6 +27,7 @@ type logRow struct {
 type printer struct {
 	*cli.App
 	hasNames, hasTimes bool
+	hasUntil           bool
 }
 
 func (p printer) print(l logs.Line) error {
@@ -59,10 +60,17 @@ func (p printer) printPast(ctx context.Context, feeds []logs.Feed) error {
 	return cmp.Or(err, errors.Join(unread...))
 }
 
-// followOne needs no merging, so it reads the old lines and the new ones in one request.
+// followOne needs no merging, so it reads the old lines and the new ones in one request. It says why it ends,
+// unless the user has asked for that end.
 func (p printer) followOne(ctx context.Context, feed logs.Feed) error {
 	var lost error
-	err := logs.Follower{Each: p.print, Report: func(e logs.Event) { lost = e.Err }}.Run(ctx, []logs.Feed{feed})
+	isEndless := feed.IsLive() && !p.hasUntil
+	report := func(e logs.Event) {
+		if lost = e.Err; e.Change == logs.Ended && isEndless {
+			p.Complain("the log of %s has ended: its container has stopped, and has not started again", e.Log.Name)
+		}
+	}
+	err := logs.Follower{Each: p.print, Report: report}.Run(ctx, []logs.Feed{feed})
 	return cmp.Or(err, lost)
 }
 
