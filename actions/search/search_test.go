@@ -9,6 +9,7 @@ import (
 
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
+	"ringside/backends/lab"
 	"ringside/backends/logs"
 )
 
@@ -85,5 +86,38 @@ func TestAServiceWithoutAnOlderReleaseIsNamed(t *testing.T) {
 	got := listNewServices([]*docker.Container{web("shop", 900), web("shop", 1100), web("blog", 1100), web("blog", 1200)}, since)
 	if want := []string{"blog"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestTheLogOfARemovedContainerIsAGap(t *testing.T) {
+	web := lab.ContainerSpec{Name: "web"}
+	l, err := lab.Start(lab.Options{Dir: t.TempDir(), Engines: []lab.EngineOptions{{Name: "one", Containers: []lab.ContainerSpec{web, {Name: "job"}, {Name: "db"}}}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	s := Searcher{Fleet: l.Fleet(), Docker: docker.NewSet(l.Fleet().Engines)}
+	defer s.Docker.Close()
+
+	l.Engine("one").Remove("web")
+	l.Engine("one").Remove("job")
+	l.Engine("one").Add(web)
+
+	for target, want := range map[string]string{"web": "[web] false", "db": "[] false", "": "[web] true"} {
+		q := NewRequest("x", time.Now()).Query
+		found := logs.NewResults(q, 1, nil)
+		isChosen := func(c *docker.Container) bool { return target == "" || c.Name == target }
+		if err := s.SearchIn(t.Context(), q, found, engineSource{s, "one", []containerTest{isChosen}}); err != nil {
+			t.Fatal(err)
+		}
+
+		a := found.Answer()
+		var gaps []string
+		for _, gap := range a.Gaps {
+			gaps = append(gaps, gap.Log)
+		}
+		if got := fmt.Sprint(gaps, slices.Contains(a.Remarks, "the logs of removed containers are gone: job")); got != want {
+			t.Errorf("%q: got %v and %q, want %s for the gaps and a remark on the job", target, a.Gaps, a.Remarks, want)
+		}
 	}
 }

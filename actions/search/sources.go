@@ -3,7 +3,6 @@ package search
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -96,41 +95,35 @@ func (s engineSource) Search(ctx context.Context, f *logs.Filter, found *logs.Re
 		return err
 	}
 	e, _ := s.Docker.Engine(s.engine)
-	_, _ = e.Now(ctx) // once for all containers; reading a log reports an engine that does not answer
+	now, clockErr := e.Now(ctx) // once for all containers; reading a log reports an engine that does not answer
 
 	var sources []logs.Source
 	var searched []*docker.Container
 	names := s.nameContainers(all)
 	for _, c := range all {
-		isChosen := slices.ContainsFunc(s.tests, func(test containerTest) bool { return test(c) })
-		if hasRun := c.State != docker.Created; isChosen && hasRun && !c.IsScratch() {
+		if hasRun := c.State != docker.Created; hasRun && s.isChosen(c) {
 			sources = append(sources, logs.Container{Title: names[c.ID], Engine: e, Container: c})
 			searched = append(searched, c)
 		}
 	}
-	for _, service := range listNewServices(searched, f.Since.Add(logs.KnownClockError(e))) {
-		found.Remarkf("all web containers of %s on %s are newer than the start of the range; the log of a release that was removed is gone", service, s.engine)
+
+	ahead := logs.KnownClockError(e)
+	var removals []docker.Removal
+	isComplete := false
+	if clockErr == nil { // with a time in its future, the engine would wait for it
+		removals, isComplete, _ = e.ListRemovals(ctx, f.Since.Add(ahead), now) // an error leaves it incomplete
 	}
+	s.noteRemovals(removals, searched, f.Query, ahead, found)
+	if !isComplete {
+		s.remarkOnNew(searched, removals, names, f.Since.Add(ahead), found)
+	}
+
 	found.Search(ctx, f, sources, atOnce, s.limit())
 	return nil
 }
 
-// listNewServices returns the services that have no release from before some time. That is no proof
-// of a loss, since they may have had none.
-func listNewServices(all []*docker.Container, since time.Time) (services []string) {
-	hasOlder := map[string]bool{}
-	for _, c := range all {
-		isColour := c.Labels[fleet.LabelColour] != "" && c.Labels[logs.LabelReplaces] == ""
-		if service := c.Labels[fleet.LabelService]; isColour && service != "" {
-			hasOlder[service] = hasOlder[service] || !c.Created.After(since)
-		}
-	}
-	for _, service := range slices.Sorted(maps.Keys(hasOlder)) {
-		if !hasOlder[service] {
-			services = append(services, service)
-		}
-	}
-	return services
+func (s engineSource) isChosen(c *docker.Container) bool {
+	return !c.IsScratch() && slices.ContainsFunc(s.tests, func(test containerTest) bool { return test(c) })
 }
 
 // nameContainers returns, by ID, what the console calls the containers of one engine. No two are alike.

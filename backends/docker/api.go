@@ -82,6 +82,9 @@ type LogLine struct {
 	Stream Stream
 	Text   string
 	Cut    int
+
+	// The length of the line as it was written, and what JSON's escapes add to that.
+	Bytes, Escapes int
 }
 
 // MaxLogLine is the maximum length of a log line, in bytes.

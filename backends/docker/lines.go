@@ -116,6 +116,8 @@ type splitter struct {
 	at       time.Time
 	line     []byte
 	cut      int
+	bytes    int // of the line, as it was written
+	escapes  int
 	cr       bool // the last byte was a carriage return
 	open     bool // a line is in progress
 }
@@ -196,6 +198,8 @@ func (s *splitter) text(p []byte) int {
 	s.line = append(s.line, body[:room]...)
 	s.cut += len(body) - room
 	s.run += len(body)
+	s.bytes += len(body)
+	s.escapes += countEscapes(body)
 	if len(body) > 0 {
 		s.cr = body[len(body)-1] == '\r'
 	}
@@ -222,7 +226,8 @@ func (s *splitter) end() {
 
 func (s *splitter) finish() {
 	text, cut := logText(s.line)
-	s.emit(LogLine{At: s.at, Stream: s.stream, Text: text, Cut: cut + s.cut})
+	s.emit(LogLine{At: s.at, Stream: s.stream, Text: text, Cut: cut + s.cut, Bytes: s.bytes, Escapes: s.escapes})
+	s.bytes, s.escapes = 0, 0
 	s.line, s.cut, s.cr, s.open, s.at = s.line[:0], 0, false, false, time.Time{}
 	if cap(s.line) > 4<<10 {
 		s.line = nil // do not keep a large buffer because of one long line

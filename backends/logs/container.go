@@ -32,9 +32,6 @@ const (
 	maxTail   = 1_000_000
 )
 
-// storedOverhead is about the bytes that an engine stores with each line.
-const storedOverhead = 70
-
 // LabelReplaces is on a container that Compose has created in place of another.
 const LabelReplaces = "com.docker.compose.replace"
 
@@ -46,7 +43,7 @@ func (c Container) Search(ctx context.Context, f *Filter, found *Results) error 
 	ahead := c.findClockAhead(ctx, found)
 	since, until := f.Since.Add(ahead), f.Until.Add(ahead)
 	if c.Container.Labels[LabelReplaces] != "" && c.Container.Created.After(since) {
-		found.NoteGap(c.Title, "it replaced another container at %s, whose log is gone", describeStart(c.Container.Created.Add(-ahead)))
+		found.NoteGap(c.Title, "it replaced another container at %s, whose log is gone", DescribeTime(c.Container.Created.Add(-ahead)))
 	}
 	hasEndedBefore := c.Container.State == docker.Exited && c.Container.Known && c.Container.Finished.Before(since.Add(-clockSlack))
 	if hasEndedBefore || c.Container.Created.After(until) {
@@ -55,43 +52,41 @@ func (c Container) Search(ctx context.Context, f *Filter, found *Results) error 
 
 	log := c.newLog()
 	matches := sieve{query: f.Query, emit: func(l Line) { found.Add(withoutOwnTime(l)) }}
-	var size int64
-	seen, err := c.readSince(ctx, since.Add(-f.contextSlack()), until.Add(f.contextSlack()), func(l docker.LogLine) {
-		size += int64(len(l.Text) + l.Cut + storedOverhead)
+	var start *logStart // nil if the log begins before the range
+	isFirst := true
+	isCut, err := c.readSince(ctx, since.Add(-f.contextSlack()), func(l docker.LogLine) (wantsMore bool) {
+		if isFirst && l.At.After(since) {
+			start = &logStart{rotation: c.Engine.ReadLogRotation(ctx, c.Container.ID), first: l.At}
+		}
+		isFirst = false
+		if start != nil {
+			start.add(l)
+		}
+
+		if l.At.After(until.Add(f.contextSlack() + clockSlack)) {
+			return start != nil && start.needsMore(l)
+		}
 		matches.add(newContainerLine(log, l, ahead), f.Matches(l.Text))
+		return true
 	})
 	if err != nil {
 		return err
 	}
 	found.NoteSearched(log)
+	if start == nil {
+		return nil
+	}
 
-	start := describeStart(seen.first.Add(-ahead))
-	isShort := seen.reachesEnd && size < maxTail*storedOverhead // so it has fewer lines than were asked for
-	switch {
-	case seen.isCut && !isShort:
-		found.NoteGap(c.Title, "only its last %d lines were searched, from %s on", maxTail, start)
-	case seen.first.After(since) && c.mayHaveRotated(ctx, seen, size):
-		found.NoteGap(c.Title, "its engine rotates it, and has no line from before %s", start)
+	first := DescribeTime(start.first.Add(-ahead))
+	switch loss := start.judge(); {
+	case isCut:
+		found.NoteGap(c.Title, "only its last %d lines were searched, from %s on", maxTail, first)
+	case loss == lossLikely:
+		found.NoteGap(c.Title, "its engine rotates it, and may have dropped lines from before %s", first)
+	case loss == lossUnlikely:
+		found.RemarkOn(c.Title, "these logs seem whole, but their engine rotates them and does not record a loss:")
 	}
 	return nil
-}
-
-// mayHaveRotated is for a log that was read from its first line. size is about what its engine stores of that.
-func (c Container) mayHaveRotated(ctx context.Context, seen extent, size int64) bool {
-	const (
-		silentStart = time.Minute // most programs print something by then
-		smallestLog = 4 << 10     // that anybody lets an engine rotate
-	)
-	beginsLate := seen.first.After(c.Container.Created.Add(silentStart))
-	if !beginsLate && size < smallestLog {
-		return false
-	}
-
-	rotation := c.Engine.ReadLogRotation(ctx, c.Container.ID)
-	if rotation.Keeps > 0 && seen.reachesEnd {
-		return 2*size >= rotation.Keeps // JSON's escapes may take as much again
-	}
-	return rotation.MayDrop && beginsLate
 }
 
 func (c Container) newLog() *Log {
@@ -130,19 +125,13 @@ func (c Container) findClockAhead(ctx context.Context, found *Results) time.Dura
 	return found.compareClock(c.Container.Engine, shown, asked)
 }
 
-// extent is the part of a log that has been read.
-type extent struct {
-	first      time.Time // of its first line
-	isCut      bool      // as many lines were asked for as is allowed
-	reachesEnd bool
-}
-
-// readSince passes on at least the lines of a range.
-func (c Container) readSince(ctx context.Context, since, until time.Time, each func(docker.LogLine)) (extent, error) {
+// readSince passes on at least the lines from some time on, for as long as each wants more. isCut means that
+// the log has more lines since then than may be asked for.
+func (c Container) readSince(ctx context.Context, since time.Time, each func(docker.LogLine) (wantsMore bool)) (isCut bool, _ error) {
 	var last []docker.LogLine
 	err := c.Engine.Logs(ctx, c.Container.ID, docker.LogOptions{Tail: firstTail}, func(l docker.LogLine) { last = append(last, l) })
 	if err != nil || len(last) == 0 {
-		return extent{}, err
+		return false, err
 	}
 
 	first := last[0].At
@@ -151,7 +140,7 @@ func (c Container) readSince(ctx context.Context, since, until time.Time, each f
 		for _, l := range last {
 			each(l)
 		}
-		return extent{first: first, reachesEnd: true}, nil
+		return false, nil
 	}
 
 	end := last[len(last)-1].At
@@ -161,9 +150,11 @@ func (c Container) readSince(ctx context.Context, since, until time.Time, each f
 
 		reachedBefore := first
 		isEnough := func(t time.Time) bool { return t.Before(since) || t.Equal(reachedBefore) || tail == maxTail }
-		if first, err = c.readTail(ctx, tail, until, isEnough, each); err != nil || first.IsZero() || isEnough(first) {
-			isCut := tail == maxTail && first.After(since) && !first.Equal(reachedBefore)
-			return extent{first: first, isCut: isCut, reachesEnd: !end.After(until)}, err
+		var read extent
+		read, err = c.readTail(ctx, tail, isEnough, each)
+		if first = read.first; err != nil || first.IsZero() || isEnough(first) {
+			hasAll := first.Equal(reachedBefore) || (read.reachesEnd && read.records < tail)
+			return tail == maxTail && first.After(since) && !hasAll, err
 		}
 	}
 }
@@ -177,25 +168,32 @@ func hasLongLine(lines []docker.LogLine) bool {
 	return false
 }
 
-// readTail gives up after the first line unless its time is early enough, and returns that time.
-func (c Container) readTail(ctx context.Context, tail int, until time.Time, isEnough func(time.Time) bool, each func(docker.LogLine)) (first time.Time, _ error) {
+// extent is the part of a log that has been read.
+type extent struct {
+	first      time.Time // of its first line
+	records    int       // an engine has one for each 16 KB of a line
+	reachesEnd bool
+}
+
+// readTail gives up after the first line unless its time is early enough.
+func (c Container) readTail(ctx context.Context, tail int, isEnough func(time.Time) bool, each func(docker.LogLine) bool) (read extent, _ error) {
 	reading, stop := context.WithCancel(ctx)
 	defer stop()
 
 	hasStopped := false
 	err := c.Engine.Logs(reading, c.Container.ID, docker.LogOptions{Tail: tail}, func(l docker.LogLine) {
-		if first.IsZero() {
-			first = l.At
-			hasStopped = !isEnough(first)
+		if read.first.IsZero() {
+			read.first = l.At
+			hasStopped = !isEnough(l.At)
 		}
-		if hasStopped = hasStopped || l.At.After(until.Add(clockSlack)); hasStopped {
+		read.records += 1 + l.Bytes/(16<<10)
+		if hasStopped = hasStopped || !each(l); hasStopped {
 			stop()
-		} else {
-			each(l)
 		}
 	})
 	if hasStopped {
-		return first, nil
+		return read, nil
 	}
-	return first, err
+	read.reachesEnd = true
+	return read, err
 }

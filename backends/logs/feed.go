@@ -155,17 +155,19 @@ func awaitRunning(ctx context.Context, e Engine, c *docker.Container) *docker.Co
 // JournalHost reads its own journal. *survey.Host implements it.
 type JournalHost interface {
 	Shell
-	Journal(context.Context, survey.JournalQuery) (lines []string, cursor string, err error)
+	ReadJournal(context.Context, survey.JournalQuery) (survey.JournalReading, error)
 }
 
-// JournalFeed is the journal of a unit, or of a whole host. Its lines begin with their time and their host.
+// JournalFeed is the journal of a unit, or of a whole host. Its lines begin with their time, by the host's
+// clock, and their host. A note says if that clock is wrong.
 type JournalFeed struct {
 	Host  JournalHost
 	Query survey.JournalQuery
 	Limit func(context.Context) (context.Context, context.CancelFunc) // of one reading
 
-	log  *Log
-	last time.Time
+	log   *Log
+	last  time.Time
+	ahead time.Duration // the host's clock
 }
 
 // journalPace is how often a followed journal is read.
@@ -187,14 +189,34 @@ func (f *JournalFeed) Read(ctx context.Context, each func(Line)) error {
 	ctx, cancel := f.Limit(ctx)
 	defer cancel()
 
-	texts, cursor, err := f.Host.Journal(ctx, f.Query)
+	asked := time.Now()
+	r, err := f.Host.ReadJournal(ctx, f.Query)
 	if err == nil {
-		f.Query.After = cursor
+		f.Query.After = r.Cursor
 	}
-	for _, text := range texts {
+
+	var drift time.Duration
+	if !r.Clock.IsZero() {
+		drift = measureClock(r.Clock.Add(-f.ahead), asked)
+	}
+	if f.ahead += drift; f.ahead.Abs() < clockSlack {
+		f.ahead = 0
+	}
+	for _, text := range r.Lines {
 		each(f.parse(text))
 	}
+	if drift != 0 {
+		each(Line{At: time.Now(), Log: f.Log(), Text: f.describeClock(), IsNote: true})
+	}
 	return err
+}
+
+func (f *JournalFeed) describeClock() string {
+	host := f.Host.Spec().Name
+	if f.ahead == 0 {
+		return "the clock of " + host + " is right again"
+	}
+	return describeClock(host, f.ahead) + "; its lines are placed by the corrected time"
 }
 
 // parse reads "2026-03-01T10:00:09+0000 web1 app[7]: panic". A line that continues a message has the time of its start.
@@ -203,7 +225,7 @@ func (f *JournalFeed) parse(text string) Line {
 	if at, rest, hasTime := survey.CutJournalTime(text); hasTime {
 		_, message, _ := strings.Cut(rest, " ")
 		l.messageAt = len(text) - len(message)
-		f.last = at
+		f.last = at.Add(-f.ahead)
 	}
 	l.At = f.last
 	return l

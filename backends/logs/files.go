@@ -5,6 +5,7 @@ import (
 	"maps"
 	"path"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -116,10 +117,49 @@ func (s *hostSearch) searchFamily(name string, family, recent []*file) {
 	s.found.NoteSearched(log)
 
 	// Unless a file was rotated, it has all that was ever written.
-	if oldest := family[0]; oldest.path != name && oldest.first.After(s.since) {
-		s.found.NoteGap(log.Name, "it was rotated, and has no line from before %s", describeStart(oldest.first.Add(-s.ahead)))
+	oldest := family[0]
+	if oldest.path == name || !oldest.first.After(s.since) {
+		return
+	}
+	rotations := len(slices.DeleteFunc(slices.Clone(family), func(f *file) bool { return f.path == name }))
+	if rotations < s.countKeptRotations(name) {
+		s.found.RemarkOn(log.Name, "these logs begin within the range, and seem whole unless an older rotation was deleted:")
+	} else {
+		s.found.NoteGap(log.Name, "it was rotated, and has no line from before %s", DescribeTime(oldest.first.Add(-s.ahead)))
 	}
 }
+
+// countKeptRotations asks logrotate. Of a file that it does not know, more than one rotation is usually kept.
+func (s *hostSearch) countKeptRotations(path string) int {
+	if s.keptRotations == nil {
+		var lines []string
+		s.ask(collecting(&lines, "rotation_rules"))
+		s.keptRotations = parseRotationRules(lines)
+	}
+	if count, isKnown := s.keptRotations[path]; isKnown {
+		return count
+	}
+	return 2
+}
+
+// parseRotationRules returns how many rotations logrotate keeps, by path:
+//
+//	rotating pattern: /var/log/nginx/*.log  after 1 days (14 rotations)
+//	considering log /var/log/nginx/access.log
+func parseRotationRules(lines []string) map[string]int {
+	kept, count := map[string]int{}, 0
+	for _, line := range lines {
+		if path, isFile := strings.CutPrefix(line, "considering log "); isFile {
+			kept[path] = count
+		} else if m := rotationCount.FindStringSubmatch(line); m != nil {
+			count, _ = strconv.Atoi(m[1]) // 0 for "no old logs"
+		}
+	}
+	return kept
+}
+
+// rotationCount is not anchored at the start, since a pattern may have several lines.
+var rotationCount = lazyregexp.New(`\((?:(\d+) rotations|no old logs will be kept)\)$`)
 
 func quoteGlob(path string) string {
 	return strings.NewReplacer("*", "[*]", "?", "[?]", "[", "[[]").Replace(path)

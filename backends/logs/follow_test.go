@@ -121,12 +121,34 @@ type printedJournal struct {
 	Shell
 	name  string
 	lines []string
+	ahead time.Duration
 }
 
 func (j printedJournal) Spec() fleet.Host { return fleet.Host{Name: j.name} }
 
-func (j printedJournal) Journal(context.Context, survey.JournalQuery) ([]string, string, error) {
-	return j.lines, "", nil
+func (j printedJournal) ReadJournal(context.Context, survey.JournalQuery) (survey.JournalReading, error) {
+	return survey.JournalReading{Lines: j.lines, Clock: time.Now().Add(j.ahead)}, nil
+}
+
+func TestAFollowedJournalCorrectsItsClockAndSaysSoOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		host := printedJournal{name: "a", lines: []string{"2026-03-01T12:00:09+0000 a app: up"}, ahead: 2 * time.Hour}
+		feed := &JournalFeed{Host: host, Limit: context.WithCancel}
+		var got []string
+		for range 2 {
+			feed.Read(t.Context(), func(l Line) {
+				if l.IsNote {
+					got = append(got, l.Text)
+				} else {
+					got = append(got, l.At.UTC().Format(time.TimeOnly))
+				}
+			})
+		}
+		want := []string{"10:00:09", "the clock of a is 2h0m0s ahead of this machine's; its lines are placed by the corrected time", "10:00:09"}
+		if !slices.Equal(got, want) {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	})
 }
 
 func TestJournalsAreMergedByTheirOwnTimes(t *testing.T) {

@@ -56,6 +56,8 @@ type hostSearch struct {
 
 	inJournal map[echo]int          // see isInJournal
 	masks     []func(string) string // of its Units
+
+	keptRotations map[string]int // by path; nil until logrotate is asked
 }
 
 // Search implements Source.
@@ -164,7 +166,7 @@ func (s *hostSearch) mentionUnmatched(l listing) {
 	for _, pattern := range s.Expected {
 		isFound := slices.ContainsFunc(l.files, func(f *file) bool { return matchesPath(pattern, f.path) || matchesPath(pattern, f.family()) })
 		if !isFound {
-			s.found.noteUnmatched(pattern, s.Name())
+			s.found.RemarkOn(s.Name(), "no file matches "+pattern+" on")
 		}
 	}
 }

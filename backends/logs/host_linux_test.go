@@ -210,15 +210,20 @@ func TestWhatWasNotSearchedIsNamed(t *testing.T) {
 	t.Parallel()
 	h := startHost(t)
 	h.write("rotated.log.1", "2026-01-01T00:30:00Z x\n", newYear.Add(40*time.Minute))
+	h.write("once.log.1", "2026-01-01T00:30:00Z y\n", newYear.Add(40*time.Minute))
+	h.farm.Script("web1", "logrotate", "echo 'rotating pattern: x after 1 days (1 rotations)'; echo considering log "+h.dir+"/rotated.log")
 	h.write("young.log", "2026-01-01T00:30:00Z x\n", newYear.Add(40*time.Minute))
 	h.write("damaged.log.1", "no gzip", newYear.Add(time.Minute))
 	os.Rename(h.dir+"/damaged.log.1", h.dir+"/damaged.log.1.gz")
 
 	a := searchIn(t, Query{Text: "x", Since: newYear, Until: newYear.Add(time.Hour)}, h.files())
 	got := strings.ReplaceAll(fmt.Sprint(a.Gaps), h.dir+"/", "")
-	want := "[{web1 damaged.log.1.gz gzip cannot unpack it} {web1 rotated.log it was rotated, and has no line from before " + describeStart(newYear.Add(30*time.Minute)) + "}]"
+	want := "[{web1 damaged.log.1.gz gzip cannot unpack it} {web1 rotated.log it was rotated, and has no line from before " + DescribeTime(newYear.Add(30*time.Minute)) + "}]"
 	if got != want || a.Matches != 2 {
 		t.Errorf("got %d matches and %s, want 2 and %s", a.Matches, got, want)
+	}
+	if !strings.Contains(fmt.Sprint(a.Remarks), "once.log") {
+		t.Errorf("got the remarks %q, want one on the file that has had its first rotation", a.Remarks)
 	}
 
 	h.farm.Script("web1", "sh", "echo 'sudo: a password is required' >&2; exit 1")

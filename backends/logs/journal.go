@@ -72,9 +72,9 @@ func (s *hostSearch) searchJournal(start journalStart) (isComplete bool) {
 	case !start.at.After(s.since), start.isFirstEver && start.isPersistent:
 		return true
 	case start.isFirstEver:
-		s.found.NoteGap(name, "it is kept only in memory, and has no line from before %s", describeStart(start.at.Add(-s.ahead)))
+		s.found.NoteGap(name, "it is kept only in memory, and has no line from before %s", DescribeTime(start.at.Add(-s.ahead)))
 	default:
-		s.found.NoteGap(name, "it was rotated, and has no line from before %s", describeStart(start.at.Add(-s.ahead)))
+		s.found.NoteGap(name, "it was rotated, and has no line from before %s", DescribeTime(start.at.Add(-s.ahead)))
 	}
 	return false
 }

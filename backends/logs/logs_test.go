@@ -54,20 +54,19 @@ func TestResultsKeepTheNewestAndCountAll(t *testing.T) {
 type fakeEngine struct {
 	Engine
 	lines, read int
-	rotates     bool
-	keeps       int64
+	rotation    docker.LogRotation
 }
 
 func (e *fakeEngine) Logs(ctx context.Context, _ string, o docker.LogOptions, each func(docker.LogLine)) error {
 	for i := min(o.Tail, e.lines) - 1; i >= 0 && ctx.Err() == nil; i-- {
 		e.read++
-		each(docker.LogLine{At: noon.Add(-time.Duration(i) * time.Second), Text: "x"})
+		each(docker.LogLine{At: noon.Add(-time.Duration(i) * time.Second), Text: "x", Bytes: 68}) // 100 bytes with its record
 	}
 	return ctx.Err()
 }
 
 func (e *fakeEngine) ReadLogRotation(context.Context, string) docker.LogRotation {
-	return docker.LogRotation{MayDrop: e.rotates, Keeps: e.keeps}
+	return e.rotation
 }
 
 func (e *fakeEngine) KnownClockAhead() (time.Duration, bool) { return 0, true }
@@ -78,9 +77,9 @@ func TestAContainersLogIsReadOnlyAsFarBackAsNeeded(t *testing.T) {
 		engine        fakeEngine
 		matches, gaps int
 	}{
-		{fakeEngine{lines: 500_000, rotates: true}, 3601, 0},
-		{fakeEngine{lines: 1000, rotates: true}, 1000, 1},
-		{fakeEngine{lines: 1, rotates: true, keeps: 25e6}, 1, 0},
+		{fakeEngine{lines: 500_000, rotation: docker.LogRotation{MayDrop: true}}, 3601, 0},
+		{fakeEngine{lines: 1000, rotation: docker.LogRotation{MayDrop: true}}, 1000, 1},
+		{fakeEngine{lines: 1, rotation: docker.LogRotation{MayDrop: true, Keeps: 25e6}}, 1, 0},
 		{fakeEngine{lines: 1000}, 1000, 0},
 		{fakeEngine{lines: 200}, 200, 0},
 		{fakeEngine{lines: 0}, 0, 0},
@@ -94,21 +93,39 @@ func TestAContainersLogIsReadOnlyAsFarBackAsNeeded(t *testing.T) {
 	}
 }
 
-func TestAYoungContainerSaysWhichLinesAreGone(t *testing.T) {
-	for want, c := range map[string]struct {
-		engine fakeEngine
-		labels map[string]string
+func TestWhenARotatedLogMayHaveLostLines(t *testing.T) {
+	first := noon.Add(-299 * time.Second)
+	for name, c := range map[string]struct {
+		fileSize, keeps int64
+		lead            time.Duration // from the container's start to its first line
+		gaps, remarks   int
 	}{
-		"its engine rotates it":         {engine: fakeEngine{lines: 300, rotates: true, keeps: 20_000}},
-		"it replaced another container": {engine: fakeEngine{lines: 300}, labels: map[string]string{LabelReplaces: "web-1"}},
+		"its last file is not in use yet":    {fileSize: 16_000, keeps: 32_000, lead: time.Hour},
+		"it begins late":                     {fileSize: 14_000, keeps: 28_000, lead: time.Hour, gaps: 1},
+		"it has had the time to fill a file": {fileSize: 14_000, keeps: 28_000, lead: 50 * time.Second, gaps: 1},
+		"it begins with its container":       {fileSize: 14_000, keeps: 28_000, remarks: 1},
+		"one file, which begins busily":      {fileSize: 40_000, lead: 45 * time.Second, gaps: 1},
+		"one file, which begins slowly":      {fileSize: 10e6, lead: 2 * time.Second, remarks: 1},
 	} {
-		f, _ := Query{Since: noon.Add(-time.Hour), Until: noon}.Compile()
-		found := NewResults(f.Query, 10, nil)
-		young := &docker.Container{Created: noon.Add(-310 * time.Second), Labels: c.labels}
-		err := Container{Engine: &c.engine, Container: young}.Search(t.Context(), f, found)
-		if gaps := found.Answer().Gaps; err != nil || len(gaps) != 1 || !strings.HasPrefix(gaps[0].Why, want) {
-			t.Errorf("got the gaps %v and %v, want one that begins with %q", gaps, err, want)
+		for _, until := range []time.Time{noon, first.Add(time.Second)} {
+			f, _ := Query{Since: noon.Add(-time.Hour), Until: until}.Compile()
+			found := NewResults(f.Query, 10, nil)
+			e := &fakeEngine{lines: 300, rotation: docker.LogRotation{MayDrop: true, FileSize: c.fileSize, Keeps: c.keeps, Began: first.Add(-c.lead)}}
+			err := Container{Engine: e, Container: &docker.Container{}}.Search(t.Context(), f, found)
+			if a := found.Answer(); err != nil || len(a.Gaps) != c.gaps || len(a.Remarks) != c.remarks {
+				t.Errorf("%s, until %v: got %v, %q and %v; want %d gaps and %d remarks", name, until, a.Gaps, a.Remarks, err, c.gaps, c.remarks)
+			}
 		}
+	}
+}
+
+func TestTheLogOfAReplacedContainerIsAGap(t *testing.T) {
+	f, _ := Query{Since: noon.Add(-time.Hour), Until: noon}.Compile()
+	found := NewResults(f.Query, 10, nil)
+	young := &docker.Container{Created: noon.Add(-310 * time.Second), Labels: map[string]string{LabelReplaces: "web-1"}}
+	err := Container{Engine: &fakeEngine{lines: 300}, Container: young}.Search(t.Context(), f, found)
+	if gaps := found.Answer().Gaps; err != nil || len(gaps) != 1 || !strings.HasPrefix(gaps[0].Why, "it replaced another container") {
+		t.Errorf("got the gaps %v and %v, want one for the container that it replaced", gaps, err)
 	}
 }
 

@@ -168,16 +168,51 @@ func readSecondEntry(t *testing.T, journalctl string) time.Time {
 	return time.Unix(int64(seconds)+1, 0)
 }
 
+// startDocker leaves an engine at $PWD/sock, and a function that runs a script in a container.
+const startDocker = `mount -t tmpfs none /etc/docker; mkdir data; mount -t tmpfs none data; export DOCKER_HOST=unix://$PWD/sock
+dockerd -H "$DOCKER_HOST" --data-root "$PWD/data" --storage-driver vfs --bridge none --iptables=false >dockerd.out 2>&1 &
+await 'docker info'
+tar -ch "$(command -v busybox)" $(ldd "$(command -v busybox)" | grep -o '/[^ ]*') | docker import - seed
+run() { # NAME OPTIONS SCRIPT
+	docker run --name "$1" --network none $2 -v "$PWD:/seed" seed "$(command -v busybox)" sh -c "$3" >/dev/null
+}
+`
+
+func TestRealDockerSaysWhatItMayHaveLost(t *testing.T) {
+	t.Parallel()
+	h, began := startHost(t), time.Now()
+	h.runDaemons(startDocker+`lines() { echo "busybox yes '$2' | busybox head -n $1"; }
+run burst '--log-opt max-size=20k' "$(lines 2100 0123456789)"
+run rotated '--log-opt max-size=20k --log-opt max-file=3' "$(lines 450 0123456789)"
+run escaped '--log-opt max-size=20k --log-opt max-file=3' "$(lines 700 '<<<<<<<<<<')"
+run local '--log-driver local --log-opt max-size=20k --log-opt max-file=3' "$(lines 800 0123456789)"
+run quiet '--log-opt max-size=10m' 'echo ready'
+run removed --rm 'echo ready'`, "dockerd", "docker", "busybox")
+
+	e := docker.New(fleet.Engine{Name: "one", Address: "unix://" + h.dir + "/sock"})
+	defer e.Close()
+	for name, written := range map[string]int{"burst": 2100, "rotated": 450, "escaped": 700, "local": 800, "quiet": 1} {
+		c, err := e.Get(t.Context(), name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		a := searchIn(t, Query{Since: began, Until: time.Now()}, Container{Title: name, Engine: e, Container: c})
+		if hasLost := a.Matches < written; hasLost != (a.Gaps != nil) {
+			t.Errorf("%s: got %d of %d lines and the gaps %v, want a gap only for a loss", name, a.Matches, written, a.Gaps)
+		}
+	}
+
+	removals, _, err := e.ListRemovals(t.Context(), began, time.Now())
+	if err != nil || len(removals) != 1 || removals[0].Container.Name != "removed" {
+		t.Errorf("got the removals %v and %v, want one", removals, err)
+	}
+}
+
 func TestRealDockerAgainstItsClient(t *testing.T) {
 	t.Parallel()
 	h, began := startHost(t), time.Now()
 	h.seedMessages()
-	h.runDaemons(`mount -t tmpfs none /etc/docker; mkdir data; mount -t tmpfs none data; export DOCKER_HOST=unix://$PWD/sock
-dockerd -H "$DOCKER_HOST" --data-root "$PWD/data" --storage-driver vfs --bridge none --iptables=false >dockerd.out 2>&1 &
-await 'docker info'
-tar -ch "$(command -v busybox)" $(ldd "$(command -v busybox)" | grep -o '/[^ ]*') | docker import - seed
-docker run --name shop --network none --log-opt max-size=60k --log-opt max-file=20 -v "$PWD:/seed" seed \
-	"$(command -v busybox)" cat /seed/first /seed/second >/dev/null`, "dockerd", "docker", "busybox")
+	h.runDaemons(startDocker+`run shop '--log-opt max-size=60k --log-opt max-file=20' 'busybox cat /seed/first /seed/second'`, "dockerd", "docker", "busybox")
 
 	e := docker.New(fleet.Engine{Name: "one", Address: "unix://" + h.dir + "/sock"})
 	defer e.Close()

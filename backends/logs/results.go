@@ -77,7 +77,7 @@ type Results struct {
 	matched  map[string]bool // by log
 	searched map[string]bool
 
-	unmatched map[string][]string // hosts, by pattern
+	remarked map[string][]string // names, by the text before them
 }
 
 type group struct {
@@ -90,13 +90,13 @@ type group struct {
 // NewResults keeps the newest lines, up to a limit. changed is called whenever a source has ended, and may be nil.
 func NewResults(q Query, limit int, changed func()) *Results {
 	return &Results{
-		limit:     limit,
-		changed:   changed,
-		answer:    Answer{Query: q},
-		groups:    map[string]*group{},
-		matched:   map[string]bool{},
-		searched:  map[string]bool{},
-		unmatched: map[string][]string{},
+		limit:    limit,
+		changed:  changed,
+		answer:   Answer{Query: q},
+		groups:   map[string]*group{},
+		matched:  map[string]bool{},
+		searched: map[string]bool{},
+		remarked: map[string][]string{},
 	}
 }
 
@@ -158,11 +158,11 @@ func (r *Results) Remarkf(format string, args ...any) {
 	})
 }
 
-// noteUnmatched says that a host has no file for a pattern of the user's.
-func (r *Results) noteUnmatched(pattern, host string) {
+// RemarkOn adds a name to the remark that begins with a text.
+func (r *Results) RemarkOn(name, text string) {
 	r.update(func(*Answer) {
-		if !slices.Contains(r.unmatched[pattern], host) {
-			r.unmatched[pattern] = append(r.unmatched[pattern], host)
+		if !slices.Contains(r.remarked[text], name) {
+			r.remarked[text] = append(r.remarked[text], name)
 		}
 	})
 }
@@ -265,8 +265,8 @@ func (r *Results) Answer() Answer {
 	a.Lines = slices.Clone(a.Lines)
 	a.Marks = slices.Clone(a.Marks)
 	a.Remarks = slices.Clone(a.Remarks)
-	for pattern, hosts := range r.unmatched {
-		a.Remarks = append(a.Remarks, sanitize.Line(fmt.Sprintf("no file matches %s on %s", pattern, human.Few(slices.Sorted(slices.Values(hosts)), 5))))
+	for text, names := range r.remarked {
+		a.Remarks = append(a.Remarks, sanitize.Line(text+" "+human.Few(slices.Sorted(slices.Values(names)), 5)))
 	}
 	slices.Sort(a.Remarks)
 	a.Gaps = slices.SortedFunc(slices.Values(a.Gaps), func(x, y Gap) int { return strings.Compare(x.Log, y.Log) })
@@ -280,24 +280,5 @@ func (r *Results) Answer() Answer {
 	return a
 }
 
-// clockSlack is how far a clock may be off without a correction. Hosts tell only whole seconds.
-const clockSlack = 2 * time.Second
-
-// compareClock returns how far a machine's clock is ahead, or 0. It was read at some time since asked, so
-// a slow answer never makes it look wrong.
-func (r *Results) compareClock(machine string, shown, asked time.Time) (ahead time.Duration) {
-	answered := time.Now()
-	if shown.Before(answered.Add(clockSlack)) && shown.After(asked.Add(-clockSlack)) {
-		return 0
-	}
-
-	ahead = shown.Sub(answered).Round(time.Second)
-	direction := "ahead of"
-	if ahead < 0 {
-		direction = "behind"
-	}
-	r.Remarkf("the clock of %s is %s %s this machine's; its times are corrected", machine, ahead.Abs(), direction)
-	return ahead
-}
-
-func describeStart(t time.Time) string { return t.Local().Format("2 Jan 15:04:05") }
+// DescribeTime returns a time as a gap states it.
+func DescribeTime(t time.Time) string { return t.Local().Format("2 Jan 15:04:05") }

@@ -61,7 +61,7 @@ func (s *scan) runPass(name string, before, after int, wants func(hasTime bool) 
 		s.found.NoteGap(name, "%s", c.failure)
 	}
 	if c.size >= maxFileBytes && !p.first.Before(s.since) {
-		s.found.NoteGap(name, "it has over %d MB of matches, and those before %s were left out; narrow the search", maxFileBytes>>20, describeStart(p.first.Add(-s.ahead)))
+		s.found.NoteGap(name, "it has over %d MB of matches, and those before %s were left out; narrow the search", maxFileBytes>>20, DescribeTime(p.first.Add(-s.ahead)))
 	}
 	return p.lacksTime
 }

@@ -1,6 +1,7 @@
 package survey
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -25,16 +26,29 @@ type JournalQuery struct {
 	After string        // the cursor from an earlier call
 }
 
-// journalScript leaves out -q, which would hide that the user may not read the system's journal.
 // unitSettings prints the variables of the unit in "$1", and its files of variables, as far as it may
 // read them. It is one line, like sudo's record of it.
 const unitSettings = `echo; [ "$1" = --system ] || systemctl show -p Environment -p EnvironmentFiles -- "${1#--unit=}" 2>/dev/null | ` +
 	`while read -r l; do case $l in EnvironmentFile*) l=${l#*=}; head -c 262144 "${l% (*}" 2>/dev/null; echo;; *) printf '%s\n' "$l";; esac; done | sed 's/^/ /'; `
 
-const journalScript = unitSettings + `echo ringside:; LC_ALL=C exec journalctl --no-pager --show-cursor "$@"`
+// journalScript leaves out -q, which would hide that the user may not read the system's journal.
+const journalScript = unitSettings + `date '+clock %s'; echo ringside:; LC_ALL=C exec journalctl --no-pager --show-cursor "$@"`
 
-// Journal returns lines that are safe to show, and the cursor after them.
+// JournalReading is the answer to a JournalQuery.
+type JournalReading struct {
+	Lines  []string  // safe to show
+	Cursor string    // after them
+	Clock  time.Time // what the host's clock showed; zero if unknown
+}
+
+// Journal is ReadJournal without the clock.
 func (h *Host) Journal(ctx context.Context, q JournalQuery) (lines []string, cursor string, err error) {
+	r, err := h.ReadJournal(ctx, q)
+	return r.Lines, r.Cursor, err
+}
+
+// ReadJournal may return some lines beside an error.
+func (h *Host) ReadJournal(ctx context.Context, q JournalQuery) (JournalReading, error) {
 	s := ssh.Script{Name: "journal", Text: journalScript, Limit: 16 << 20, Sudo: h.Spec().SSH.Sudo, Args: []string{"--unit=" + q.Unit, "--output=short-iso"}}
 	if q.Unit == "" {
 		s.Args[0] = "--system"
@@ -53,18 +67,20 @@ func (h *Host) Journal(ctx context.Context, q JournalQuery) (lines []string, cur
 
 	r, err := h.Run(ctx, s)
 	if err != nil {
-		return nil, "", err
+		return JournalReading{}, err
 	}
 	if strings.Contains(r.Stderr, "insufficient permissions") || strings.Contains(r.Stderr, "not seeing messages") {
-		return nil, "", &fleet.Error{Where: "host " + h.Spec().Name, Op: "read the journal", Why: "the SSH user cannot read the journal",
+		return JournalReading{}, &fleet.Error{Where: "host " + h.Spec().Name, Op: "read the journal", Why: "the SSH user cannot read the journal",
 			Hint: `add the user to the group systemd-journal, or set "sudo: true" in the host's ssh settings`}
 	}
 
+	clock := findJournalClock(r.Out)
 	if isEmpty := r.Code == 1 && r.Stderr == ""; isEmpty {
-		return nil, q.After, nil
+		return JournalReading{Cursor: q.After, Clock: clock}, nil
 	}
 
-	cursor = q.After
+	var lines []string
+	cursor := q.After
 	for _, line := range safeLines(maskSettings(r.Out)) {
 		if at, isCursor := strings.CutPrefix(line, "-- cursor: "); isCursor {
 			cursor = at
@@ -77,7 +93,18 @@ func (h *Host) Journal(ctx context.Context, q JournalQuery) (lines []string, cur
 	if q.After == "" {
 		lines = lines[max(0, len(lines)-q.Lines):]
 	}
-	return lines, cursor, h.Check(s, r)
+	return JournalReading{Lines: lines, Cursor: cursor, Clock: clock}, h.Check(s, r)
+}
+
+// findJournalClock reads "clock 1799362800", which follows the unit's settings. Those are indented.
+func findJournalClock(out []byte) time.Time {
+	settings, _, _ := bytes.Cut(out, []byte("\nringside:\n"))
+	_, unix, _ := strings.Cut(string(settings), "\nclock ")
+	seconds, err := strconv.ParseInt(unix, 10, 64)
+	if err != nil {
+		return time.Time{}
+	}
+	return time.Unix(seconds, int64(time.Second/2))
 }
 
 // CutJournalTime takes the time off a line of a journal. A line that continues a message has none.

@@ -129,6 +129,10 @@ func printJournals(ctx context.Context, a *cli.App, journals []journal, follows 
 
 	var rows []journalLine
 	printLine := func(l logs.Line) error {
+		if l.IsNote {
+			a.Complain("note: %s", l.Text)
+			return nil
+		}
 		counts[l.Log]++
 		if a.Flags.Output == "table" {
 			a.Printf("%s\n", l.Text)
