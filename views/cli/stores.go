@@ -55,7 +55,10 @@ func (s *Stores) Ledger() actions.Ledger {
 
 func (s *Stores) open() {
 	open := ledger.Open
-	if s.completing {
+	switch {
+	case s.config.Embedded != nil:
+		open = ledger.OpenTemporary
+	case s.completing:
 		open = ledger.OpenCurrent // the shell would hide the message about a migration
 	}
 	start := cmp.Or(s.config.Embedded, &Embedded{})

@@ -51,13 +51,24 @@ func Path(getenv func(string) string) string {
 // Open opens the ledger, creating it if necessary. It rejects a damaged file, or one written
 // by a newer version, with an error that says what to do.
 func Open(ctx context.Context, path string) (*Ledger, error) {
-	return asBroken(openFile(ctx, path, true))
+	return asBroken(openFile(ctx, path, options{upgrade: true}))
 }
 
 // OpenCurrent is like Open, but rejects a ledger that it would have to migrate. It is for
 // callers that cannot show the message of Upgraded.
 func OpenCurrent(ctx context.Context, path string) (*Ledger, error) {
-	return asBroken(openFile(ctx, path, false))
+	return asBroken(openFile(ctx, path, options{}))
+}
+
+// OpenTemporary is like Open, for a file that is removed when the program ends. It never waits for the
+// disk, where one sync can take many seconds while other programs write.
+func OpenTemporary(ctx context.Context, path string) (*Ledger, error) {
+	return asBroken(openFile(ctx, path, options{temporary: true}))
+}
+
+type options struct {
+	upgrade   bool // migrate a ledger that an older version wrote
+	temporary bool // a loss of power may damage it
 }
 
 func asBroken(l *Ledger, err error) (*Ledger, error) {
@@ -67,7 +78,7 @@ func asBroken(l *Ledger, err error) (*Ledger, error) {
 	return l, nil
 }
 
-func openFile(ctx context.Context, path string, upgrade bool) (*Ledger, error) {
+func openFile(ctx context.Context, path string, o options) (*Ledger, error) {
 	if path == "" {
 		return nil, errors.New("ledger: no home directory; set XDG_STATE_HOME to a writable directory")
 	}
@@ -75,7 +86,11 @@ func openFile(ctx context.Context, path string, upgrade bool) (*Ledger, error) {
 		return nil, fmt.Errorf("ledger %s cannot be written: %w; fix the path or its owner, or set XDG_STATE_HOME to another directory", path, err)
 	}
 	l := &Ledger{path: path}
-	l.write = openDB(dsn(path, "_txlock=immediate", "_pragma=journal_mode(WAL)", "_pragma=synchronous(FULL)"))
+	syncing := "FULL"
+	if o.temporary {
+		syncing = "OFF"
+	}
+	l.write = openDB(dsn(path, "_txlock=immediate", "_pragma=synchronous("+syncing+")", "_pragma=journal_mode(WAL)"))
 	l.write.SetMaxOpenConns(1)
 	l.read = openDB(dsn(path, "_pragma=query_only(1)"))
 	l.read.SetMaxOpenConns(2)
@@ -90,7 +105,7 @@ func openFile(ctx context.Context, path string, upgrade bool) (*Ledger, error) {
 	pause := retry.Backoff{Min: 5 * time.Millisecond, Max: 100 * time.Millisecond}
 	var err error
 	for {
-		err = l.migrate(ctx, upgrade)
+		err = l.migrate(ctx, o.upgrade)
 		if !isBusy(err) || !pause.Wait(retries) {
 			break
 		}
