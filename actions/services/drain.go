@@ -40,7 +40,7 @@ func Drain(ctx context.Context, pr actions.Progress, proxies []*traffic.Proxy, c
 		case <-over:
 			if unseen == "" {
 				pr.Log("%s still open on %s after %s", human.Count(left, "session"), c, human.Span(limit))
-			} else {
+			} else if limit > 0 {
 				pr.Log("cannot count open streams on %s, so waited the full %s: %s", c, human.Span(limit), unseen)
 			}
 			return nil

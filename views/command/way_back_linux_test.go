@@ -236,6 +236,7 @@ func TestRealSiteLeavesAReleaseThatHangs(t *testing.T) {
 	const deploy = "ringside deploy shop --swap --start-missing --yes --reason test"
 	const order = "curl -ks -m 60 https://shop.example/cgi-bin/order"
 	const visitors = "(trap 'kill $(jobs -p); exit' TERM; while :; do " + order + " & sleep 1; done) >/dev/null 2>&1 & trap \"kill $!\" EXIT; "
+	mixedVisitors := strings.Replace(visitors, "sleep 1", "curl -ks https://shop.example/; sleep 0.5", 1)
 	touch := func(files string) string {
 		return "ssh ops@server 'docker run --rm -v shop_data:/data -w /data busybox touch " + files + "'; "
 	}
@@ -257,6 +258,10 @@ until curl -ks https://shop.example/ | grep -qx 'release %[2]d'; do kill -0 $pid
 			b.expect(order, "release 2")
 
 			b.expect(touch("order-hangs-9")+visitors+"echo RELEASE=9 >.env; sed -i 's/verify: .*/verify: 15s/' ringside.yaml; ! "+deploy, "no response")
+			b.expect(order, "release 2")
+
+			b.expect(touch("order-hangs-8")+mixedVisitors+"echo RELEASE=8 >.env; ! "+deploy, "which may not work")
+			b.shell("ringside rollback shop --yes --reason test")
 			b.expect(order, "release 2")
 
 			b.expect(failInWatch(3, "order-hangs-2 worker-3"), "NOT ROLLED BACK")

@@ -125,7 +125,7 @@ func matchRecords(p *actions.Plan, run actions.RunRecord) ([]actions.StepRecord,
 		was.Rename(out[i].Name)
 		was.Stage, was.Final = out[i].Stage, cmp.Or(was.Final, out[i].Final)
 		was.Effects = out[i].Effects
-		was.Notes = was.Notes.Without(actions.NoteWaitsFor).Without(verdict.NoteMeasuredUsers)
+		was.Notes = was.Notes.Without(actions.NoteWaitsFor).Without(verdict.NoteMeasuredUsers).Without(verdict.NoteDoubtedUsers)
 		if was.Notes[actions.NotePaused] != nil {
 			was.Notes = maps.Clone(was.Notes)
 			delete(was.Notes, actions.NotePaused)

@@ -124,3 +124,17 @@ func TestASentenceAboutUsersReplacesTheListOfTargets(t *testing.T) {
 		t.Errorf("got %q, want the whole verdict to keep the list", got)
 	}
 }
+
+func TestADoubtIsSaidUnlessUsersWereMeasuredSince(t *testing.T) {
+	doubted := actions.StepRecord{Status: actions.Succeeded, Notes: NoteUsersMayFail("web", "2", "requests are open")}
+	r := &actions.RunRecord{Steps: []actions.StepRecord{doubted}}
+	const want = "Users of web are on 2, which may not work: requests are open."
+	if got := strings.Join(describeUsers(r), " "); got != want || FindUsersDoubt(r) == "" {
+		t.Errorf("got %q and the doubt %q, want %q and a doubt", got, FindUsersDoubt(r), want)
+	}
+
+	r.Steps = append(r.Steps, actions.StepRecord{Notes: NoteUsersStay("web", "3")})
+	if got := FindUsersDoubt(r); got != "" {
+		t.Errorf("after users have left: got the doubt %q, want none", got)
+	}
+}

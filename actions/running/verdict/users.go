@@ -24,6 +24,24 @@ func NoteUsersFail(service, release, fault string) actions.Notes {
 // NoteUsersStay returns the notes of a way back that leaves users where they are, since only that release serves them.
 func NoteUsersStay(service, release string) actions.Notes { return NoteUsersFail(service, release, "") }
 
+// NoteDoubtedUsers is like NoteMeasuredUsers, for a sign of failure that is no proof.
+const NoteDoubtedUsers = "users-in-doubt"
+
+// NoteUsersMayFail returns the notes of a run that cannot vouch for the release on which it leaves users.
+func NoteUsersMayFail(service, release, why string) actions.Notes {
+	return actions.Notes{NoteDoubtedUsers: {service, release, why}}
+}
+
+// FindUsersDoubt returns why a run cannot vouch for the release on which it has left users, or "".
+func FindUsersDoubt(r *actions.RunRecord) string {
+	for _, j := range traceJourneys(r) {
+		if j.doubt != "" && j.measured == "" {
+			return j.doubt
+		}
+	}
+	return ""
+}
+
 // HasKeptUsers reports whether a run has not gone back, for the sake of its users.
 func HasKeptUsers(r *actions.RunRecord) bool {
 	return slices.ContainsFunc(r.Steps, func(s actions.StepRecord) bool {
@@ -52,6 +70,7 @@ type journey struct {
 	undone       bool   // one was rolled back automatically
 
 	measured, fault string // see NoteMeasuredUsers
+	doubted, doubt  string // see NoteDoubtedUsers
 }
 
 // describeUsers says where the users of each service are, as far as its switches agree.
@@ -68,6 +87,8 @@ func describeUsers(r *actions.RunRecord) (lines []string) {
 			where = fmt.Sprintf("are on %s, which does not work: %s", cmp.Or(j.measured, "a release"), j.fault)
 		case j.measured != "":
 			where = "stay on " + j.measured + ", since the previous release cannot serve them"
+		case j.doubt != "":
+			where = fmt.Sprintf("are on %s, which may not work: %s", cmp.Or(j.doubted, "a release"), j.doubt)
 		case j.planned.Headless, j.to == "" && !hasFailedToPrepare:
 			continue
 		case r.WasOvertaken():
@@ -117,6 +138,12 @@ func traceJourneys(r *actions.RunRecord) map[string]journey {
 			j := journeys[users[0]]
 			j.measured = users[1]
 			j.fault = cmp.Or(j.fault, users[2])
+			journeys[users[0]] = j
+		}
+		if users := s.Notes[NoteDoubtedUsers]; len(users) == 3 {
+			j := journeys[users[0]]
+			j.doubted = users[1]
+			j.doubt = users[2]
 			journeys[users[0]] = j
 		}
 	}

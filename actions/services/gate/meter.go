@@ -53,6 +53,12 @@ func (a Requests) Decide() Requests {
 	return a
 }
 
+// CountWaiting returns how many requests wait for either colour. Behind Traefik, that includes every stream that a
+// user has ever broken off, so it shows whether the site has streams.
+func CountWaiting(v *traffic.View) int64 {
+	return max(0, v.Side(fleet.Blue).Waiting) + max(0, v.Side(fleet.Green).Waiting)
+}
+
 // Lost counts a request without an answer as an error.
 func (a Requests) Lost() sitecheck.Counts {
 	return sitecheck.Counts{Responses: a.All(), Errors: a.Errors + a.Unanswered}

@@ -108,6 +108,9 @@ func (r Result) DescribeUnseen() string {
 	return r.users.describeDoubt()
 }
 
+// Suspicion is that of its Users.
+func (r Result) Suspicion() string { return r.users.Suspicion() }
+
 // Fault says how the release fails its users, or returns "". No answer proves nothing by itself: the way there may be at fault.
 func (r Result) Fault() string { return cmp.Or(r.serverError(), r.otherFault()) }
 

@@ -32,9 +32,10 @@ const (
 // Users is what a release's users have got.
 type Users struct {
 	Requests
+	WaitedBefore int64 // see CountWaiting
+
 	isUnread     bool // no proxy has given its counts
 	hidesWaiting bool // requests that still hang may be missing
-	streamsWait  bool // or undecided
 }
 
 // MostFail reports whether counts fail a release. A lower rate may well fail a watch, but such a release is
@@ -66,6 +67,18 @@ func (u Users) Fault() string {
 	return fmt.Sprintf("%d of %d requests of its users have failed", lost.Errors, lost.Responses)
 }
 
+// Suspicion is like Fault, for undecided requests that would fail a release, on a site that has had next to no streams.
+// It moves no user, since the release may be the first that has them.
+func (u Users) Suspicion() string {
+	const unusualFactor = 4
+	ifHanging := u.Plus(Requests{Unanswered: u.Undecided})
+	isUnusual := u.Undecided > unusualFactor*u.WaitedBefore
+	if !isUnusual || !ifHanging.failsUsers() || u.failsUsers() {
+		return ""
+	}
+	return fmt.Sprintf("%d of %d requests of its users are still open; they hang, unless this release has brought streams", u.Undecided, ifHanging.All())
+}
+
 // FareBetterThan reports whether less than half as many of these users' requests have failed. That is also
 // true if none was seen: a release that has passed the rest of the test is better than one that is seen to fail.
 func (u Users) FareBetterThan(other Users) bool {
@@ -83,8 +96,10 @@ func (u Users) describeDoubt() string {
 		return "Not checked: the pages that users request, since the proxy has counted none in the last moments."
 	case halfFail(lost), u.failsUsers():
 		return fmt.Sprintf("Not checked: the pages that users request. %d of their last %d requests failed or got no answer, which is no proof.", lost.Errors, lost.Responses)
-	case u.hidesWaiting, u.streamsWait:
+	case u.hidesWaiting:
 		return "Not checked: requests that still hang."
+	case u.Undecided > strayErrors:
+		return fmt.Sprintf("Not checked: %d open requests, which are streams or hang.", u.Undecided)
 	}
 	return ""
 }
@@ -137,6 +152,7 @@ func (w window) count(ctx context.Context, r Release) Users {
 			continue
 		}
 		meters[i].Read(v.Side(r.Colour), began)
+		users.WaitedBefore += CountWaiting(v)
 		if earlier, isKnown := r.BeforeUsers[r.Proxies[i].Spec().Name]; isKnown {
 			meters[i].includeWaitingSince(earlier)
 		}
@@ -150,7 +166,6 @@ func (w window) count(ctx context.Context, r Release) Users {
 				meters[i].Read(v.Side(r.Colour), time.Now())
 				users.isUnread = false
 				users.hidesWaiting = users.hidesWaiting || usual < 0 || v.Side(r.Colour).Open < 0
-				users.streamsWait = users.streamsWait || v.Side(r.Colour).StreamsWait
 			}
 			now = now.Plus(meters[i].Total(usual))
 			atWorst = atWorst.Plus(meters[i].atWorst(usual))

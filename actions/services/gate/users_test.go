@@ -34,6 +34,7 @@ func TestAVerdictSaysWhatTheCountsLeaveOpen(t *testing.T) {
 		"has counted none":              {},
 		"2 of their last 2 requests":    {Requests: Requests{Unanswered: 2}},
 		"9 of their last 10 requests":   {Requests: Requests{Good: 1, Unanswered: 9}, hidesWaiting: true},
+		"7 open requests":               {Requests: Requests{Good: 9, Undecided: 7}},
 		"requests that still hang":      {Requests: Requests{Good: 9}, hidesWaiting: true},
 	} {
 		if got := (Result{Gate: 200, users: users}).DescribeUnseen(); !strings.Contains(got, want) {
@@ -42,6 +43,23 @@ func TestAVerdictSaysWhatTheCountsLeaveOpen(t *testing.T) {
 	}
 	if got := (Result{Gate: 200, users: Users{Requests: Requests{Good: 9}}}).DescribeUnseen(); got != "" {
 		t.Errorf("served users: got %q, want nothing", got)
+	}
+}
+
+func TestOpenRequestsAreSuspectOnlyOnASiteWithoutStreams(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		users Users
+		want  string
+	}{
+		"one page of two hangs":    {Users{Requests: Requests{Good: 30, Undecided: 27}, WaitedBefore: 1}, "27 of 57 requests"},
+		"each page opens a stream": {Users{Requests: Requests{Good: 30, Undecided: 27}, WaitedBefore: 12}, ""},
+		"a few downloads":          {Users{Requests: Requests{Good: 300, Undecided: 12}}, ""},
+		"it has failed anyway":     {Users{Requests: Requests{Errors: 30, Undecided: 27}}, ""},
+	} {
+		if got := c.users.Suspicion(); !strings.HasPrefix(got, c.want) || (got == "") != (c.want == "") {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
 	}
 }
 

@@ -168,14 +168,25 @@ func (b *wayBack) goBack(ctx context.Context, pr actions.Progress) error {
 		b.restored += " " + b.lastTest.DescribeUnreached(b.plan.oldName())
 		b.finisher.keepsLastGood = true
 	}
-	if b.fault == "" && b.hadUsers && b.lastTest != nil && b.lastTest.DescribeUnseen() != "" {
-		pr.Note(actions.Notes{actions.NoteVerdict: {b.lastTest.DescribeUnseen()}})
+	if b.fault == "" && b.hadUsers {
+		b.noteDoubts(pr)
 	}
 	pr.Detail("%s", b.restored)
 	if b.fault != "" {
 		return b.recordFault(ctx)
 	}
 	return b.finisher.conclude(ctx, pr, b.plan.Was.Run, record.Returned)
+}
+
+// noteDoubts tells the verdict what the last test has left open.
+func (b *wayBack) noteDoubts(pr actions.Progress) {
+	switch test := b.lastTest; {
+	case test == nil:
+	case test.Suspicion() != "":
+		pr.Note(verdict.NoteUsersMayFail(b.service.Name, b.plan.oldName(), test.Suspicion()))
+	case test.DescribeUnseen() != "":
+		pr.Note(actions.Notes{actions.NoteVerdict: {test.DescribeUnseen()}})
+	}
 }
 
 // reopenAndTest sets fault if the old release starts, but does not serve users.

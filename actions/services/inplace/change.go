@@ -11,6 +11,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/reading/record"
+	"ringside/actions/running/verdict"
 	"ringside/actions/services"
 	"ringside/actions/services/gate"
 	"ringside/actions/services/lock"
@@ -303,6 +304,9 @@ func (r *run) watchNew(ctx context.Context, pr actions.Progress) error {
 	}
 	if r.hasInherited {
 		r.recordInheritedWatch(ctx, err)
+	}
+	if err == nil && users.Suspicion() != "" {
+		pr.Note(verdict.NoteUsersMayFail(r.service.Name, r.plan.newName(), users.Suspicion()))
 	}
 	return err
 }

@@ -41,13 +41,13 @@ const (
 	stray  = 2  // errors that never count against a release
 )
 
-// exceeds reports whether the error rate is above the allowed percentage. The excess
-// must be more than chance would explain, until the watch is over.
-func (c counted) exceeds(allowed float64, over bool) bool {
+// exceeds reports whether the error rate is above the allowed percentage. Unless isStrict is set, the
+// excess must be more than chance would explain.
+func (c counted) exceeds(allowed float64, isStrict bool) bool {
 	if c.Errors <= stray || c.percent() <= allowed {
 		return false
 	}
-	return over || (c.Requests >= enough && c.asCounts().ExceedsRate(allowed))
+	return isStrict || (c.Requests >= enough && c.asCounts().ExceedsRate(allowed))
 }
 
 func (c counted) asCounts() sitecheck.Counts {
@@ -65,6 +65,8 @@ type meter struct {
 	logins   int64         // its own requests that have got an excused 401 or 403
 	blind    string        // why the latest reading has no counts, or ""
 	partial  *traffic.Gap  // why sum may lack responses, or nil
+
+	waitedBefore int64 // gate.CountWaiting at the first reading
 }
 
 // read takes a reading.

@@ -62,3 +62,23 @@ func TestAWatchFailsIfUsersGetNoAnswer(t *testing.T) {
 		}
 	}
 }
+
+func TestASteadyShareOfErrorsMayVary(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		base  float64
+		now   counted
+		fails bool
+	}{
+		"by chance":         {10, counted{60, 9}, false},
+		"beyond chance":     {10, counted{1000, 150}, true},
+		"more than doubled": {10, counted{20, 5}, true},
+		"there were none":   {0, counted{100, 3}, true},
+	} {
+		v := verifying{base: c.base}
+		v.s.Gate.Errors = 1
+		if got := c.now.exceeds(v.allowed(), !v.mayErrByChance(c.now)); got != c.fails {
+			t.Errorf("%s: fails is %t, want %t", name, got, c.fails)
+		}
+	}
+}

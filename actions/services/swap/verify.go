@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/running/verdict"
 	"ringside/actions/services"
 	"ringside/actions/services/gate"
 	"ringside/actions/services/workers"
@@ -186,6 +187,9 @@ func (v *verifying) watchUsers(ctx context.Context, pr actions.Progress) error {
 			v.verdictLines = append(v.describeFailingFrontPage(ctx), "Watch: "+summary+".")
 			v.verdictLines = append(v.verdictLines, v.describeUnreached()...)
 			pr.Note(actions.Notes{actions.NoteVerdict: v.verdictLines})
+			if users, _ := v.countUsers(); users.Suspicion() != "" && !v.s.InPlace { // there, further checks follow
+				pr.Note(verdict.NoteUsersMayFail(v.s.Name, v.p.Will.Name(), users.Suspicion()))
+			}
 			v.recordPass(ctx, pr)
 			return nil
 		}
@@ -318,10 +322,15 @@ func (v *verifying) failures(proxy string, view *traffic.View, last bool) error 
 		m.baseline, _ = gate.RequestsOf(view.Side(v.p.From)).Since(before)
 	}
 
+	if m.last == nil {
+		m.waitedBefore = gate.CountWaiting(view)
+	}
+
 	m.success.Read(view.Side(v.p.To), time.Now())
 	m.read(countedBy(view.Side(v.p.To)))
 	m.blind = view.Uncounted()
-	if gone := m.users(); gone.exceeds(v.allowed(), last) {
+	gone := m.users()
+	if gone.exceeds(v.allowed(), last && !v.mayErrByChance(gone)) {
 		if v.s.InPlace {
 			return fmt.Errorf("%.1f %% errors (%d of %d requests through %s), and gate.errors allows %d %%", gone.percent(), gone.Errors, gone.Requests, proxy, v.s.Gate.Errors)
 		}
@@ -332,7 +341,9 @@ func (v *verifying) failures(proxy string, view *traffic.View, last bool) error 
 	now := v.requests(proxy)
 	_, isCompared := v.p.Asked[proxy]
 	_, isShort := fallsShort(now, m.baseline, max(watchMargin, v.s.Gate.Errors))
-	if (isShort && isCompared) || (last && hangsForUsers(now, m.baseline, v.allowed())) {
+	servesFewer := isShort && isCompared
+	hangs := last && hangsForUsers(now, m.baseline, v.allowed())
+	if servesFewer || hangs {
 		return fmt.Errorf("through %s, only %s", proxy, describeRequests(now, m.baseline))
 	}
 	return nil
@@ -353,6 +364,11 @@ func (v *verifying) requests(proxy string) gate.Requests {
 
 // allowed returns the highest acceptable error rate, in percent.
 func (v *verifying) allowed() float64 { return v.base + float64(v.s.Gate.Errors) }
+
+// mayErrByChance reports whether the site had a steady share of errors before, which varies, and has at most twice that now.
+func (v *verifying) mayErrByChance(now counted) bool {
+	return v.base > float64(v.s.Gate.Errors) && now.percent() <= 2*v.base
+}
 
 // probe sends a request as a user would.
 func (v *verifying) probe(ctx context.Context, x *traffic.Proxy) error {
@@ -474,7 +490,7 @@ func (v *verifying) summary(ctx context.Context) string {
 	name := v.nameRelease()
 	span, seen := human.Span(v.p.Verify), human.Count(sum.Requests, "request")+", "+human.Count(sum.Errors, "error")
 	switch {
-	case v.p.Back && (sum.exceeds(v.allowed(), true) || gate.MostFail(sum.asCounts())):
+	case v.p.Back && (sum.exceeds(v.allowed(), !v.mayErrByChance(sum)) || gate.MostFail(sum.asCounts())):
 		v.ill = fmt.Errorf("users are back on %s, but it is unhealthy too: %.0f %% errors (%d of %d requests)", name, sum.percent(), sum.Errors, sum.Requests)
 		return v.ill.Error()
 	case v.p.Back && gate.Users{Requests: now}.Fault() != "":

@@ -47,6 +47,9 @@ func (m *moving) tryWithUsers(ctx context.Context, pr actions.Progress, back fle
 	pr.Detail("users are back on %s; counting their responses", back)
 	users := gate.ObserveUsers(ctx, old, watch)
 	if users.Fault() == "" {
+		if hasNoWatch := back == m.p.From; hasNoWatch && users.Suspicion() != "" {
+			pr.Note(verdict.NoteUsersMayFail(m.s.Name, m.p.Was.Name(), users.Suspicion()))
+		}
 		return ""
 	}
 
@@ -90,12 +93,12 @@ func (m *moving) watchReturn(v *verifying) stepFunc {
 
 // countUsers returns what they have got during the watch, and from the other colour just before.
 func (v *verifying) countUsers() (now, before gate.Users) {
-	var during, earlier gate.Requests
 	for name, m := range v.meters {
-		during = during.Plus(v.requests(name))
-		earlier = earlier.Plus(m.baseline)
+		now.Requests = now.Plus(v.requests(name))
+		now.WaitedBefore += m.waitedBefore
+		before.Requests = before.Plus(m.baseline)
 	}
-	return gate.Users{Requests: during}, gate.Users{Requests: earlier}
+	return now, before
 }
 
 func (m *moving) stayAfterAll(pr actions.Progress, why string) error {
