@@ -90,7 +90,7 @@ func openFile(ctx context.Context, path string, o options) (*Ledger, error) {
 	if o.temporary {
 		syncing = "OFF"
 	}
-	l.write = openDB(dsn(path, "_txlock=immediate", "_pragma=synchronous("+syncing+")", "_pragma=journal_mode(WAL)"))
+	l.write = openDB(dsn(path, "_txlock=immediate", "_pragma=synchronous("+syncing+")"))
 	l.write.SetMaxOpenConns(1)
 	l.read = openDB(dsn(path, "_pragma=query_only(1)"))
 	l.read.SetMaxOpenConns(2)
@@ -105,7 +105,10 @@ func openFile(ctx context.Context, path string, o options) (*Ledger, error) {
 	pause := retry.Backoff{Min: 5 * time.Millisecond, Max: 100 * time.Millisecond}
 	var err error
 	for {
-		err = l.migrate(ctx, o.upgrade)
+		// Among the options, the driver would switch first, and sync for it.
+		if _, err = l.write.ExecContext(ctx, "PRAGMA journal_mode = WAL"); err == nil {
+			err = l.migrate(ctx, o.upgrade)
+		}
 		if !isBusy(err) || !pause.Wait(retries) {
 			break
 		}
