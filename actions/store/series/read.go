@@ -68,7 +68,7 @@ func (r *reading) answer() (a Answer, err error) {
 		return a, err
 	}
 	if lostAt := time.Unix(lost, 0); lostAt.After(r.query.Since) {
-		a.Notes = append(a.Notes, "the file of graphs was "+loss+", so they begin on "+lostAt.Format("2 Jan at 15:04 MST"))
+		a.Notes = append(a.Notes, describeLoss(loss, lostAt))
 	}
 	if leftOut > 0 {
 		a.Notes = append(a.Notes, "this fleet has "+human.Count(leftOut, "number")+` more than Ringside records; name a Prometheus under "graphs:"`)
@@ -87,6 +87,14 @@ func (r *reading) answer() (a Answer, err error) {
 	}
 	a.Sort()
 	return a, nil
+}
+
+func describeLoss(loss string, at time.Time) string {
+	when := at.Format("2 Jan at 15:04 MST")
+	if loss == lossByClock {
+		return "the clock was set back; the minutes that it repeated, last on " + when + ", show their first values"
+	}
+	return "the file of graphs was " + loss + ", so they begin on " + when
 }
 
 func (r *reading) findSeries() error {

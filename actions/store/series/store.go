@@ -36,6 +36,13 @@ CREATE TABLE IF NOT EXISTS state (id INTEGER PRIMARY KEY, last_minute INTEGER DE
 	writer TEXT DEFAULT '', is_serve INTEGER DEFAULT 0, claimed INTEGER DEFAULT 0, loss TEXT DEFAULT '', lost INTEGER DEFAULT 0);
 INSERT OR IGNORE INTO state (id) VALUES (1)`
 
+// The values of state.loss, which is the latest reason for missing numbers.
+const (
+	lossByDeletion = "deleted"
+	lossByDamage   = "damaged"
+	lossByClock    = "clock"
+)
+
 // Store is one SQLite file. Each call opens it, so a file that was deleted or replaced needs no restart.
 // It is safe for concurrent use, also by several processes.
 type Store struct {
@@ -78,13 +85,13 @@ func (s *Store) change(ctx context.Context, now time.Time, f func(*sql.Tx) error
 
 	var loss string
 	if _, err := os.Stat(s.path); errors.Is(err, fs.ErrNotExist) && s.hasWritten.Load() {
-		loss = "deleted"
+		loss = lossByDeletion
 	}
 
 	err := s.write(ctx, now, loss, f)
 	if isDamaged(err) {
 		if err = os.Remove(s.path); err == nil {
-			err = s.write(ctx, now, "damaged", f)
+			err = s.write(ctx, now, lossByDamage, f)
 		}
 	}
 	s.hasFailed.Store(err != nil)

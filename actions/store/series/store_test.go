@@ -121,7 +121,24 @@ func TestAClockThatJumpsLosesNoPast(t *testing.T) {
 	expectColumns(t, s, Range{noon, time.Minute, 4}, "[1 NaN NaN 3] [1 NaN NaN 3]")
 
 	record(t, s, minute(10), 9)
-	expectColumns(t, s, Range{noon, CoarseStep, 2}, "[2 9] [3 9]")
+	expectColumns(t, s, Range{noon, CoarseStep, 2}, "[1 9] [1 9]") // the jump has ended the first ten minutes
+}
+
+func TestAClockThatIsSetBackReplacesNothing(t *testing.T) {
+	s := newStore(t)
+	for _, n := range []int{0, 1, 10, 20, 20} {
+		record(t, s, minute(n), 90)
+	}
+	if notes := read(t, s, Range{noon, time.Minute, 30}).Notes; notes != nil {
+		t.Errorf("after a second writer in one minute, the notes are %q, want none", notes)
+	}
+
+	for _, n := range []int{0, 1, 2, 10, 20, 30} {
+		record(t, s, minute(n), 5)
+	}
+	expectColumns(t, s, Range{noon, time.Minute, 3}, "[90 90 5] [90 90 5]")
+	expectColumns(t, s, Range{noon, CoarseStep, 4}, "[90 90 90 5] [90 90 90 5]")
+	expectNote(t, s, "the clock was set back")
 }
 
 func TestAnotherProcessContinuesTheTenMinutes(t *testing.T) {

@@ -45,8 +45,14 @@ func (w writing) appendMinute(minute int64, samples []Sample) error {
 	if err != nil {
 		return err
 	}
-	if err := w.putSlot(fine, minute, byID); err != nil {
+	wasTaken, err := w.putSlot(fine, minute, byID)
+	if err != nil {
 		return err
+	}
+	if wasTaken && minute != last { // serve may repeat the minute in which it takes over
+		if err := w.exec(`UPDATE state SET loss = ?, lost = ?`, lossByClock, minute*60); err != nil {
+			return err
+		}
 	}
 	return w.exec(`UPDATE state SET last_minute = ?, left_out = ?`, minute, leftOut)
 }
@@ -69,7 +75,8 @@ func (w writing) identify(samples []Sample) (byID map[int64][]int64, leftOut int
 		}
 
 		id, isKnown := ids[s.Key]
-		if len(byID) == MaxSeries || (!isKnown && len(ids) >= maxNames) {
+		hasNoRoomForName := !isKnown && len(ids) >= maxNames
+		if len(byID) == MaxSeries || hasNoRoomForName {
 			leftOut++
 			continue
 		}
@@ -102,7 +109,7 @@ func (w writing) summarise(slot int64) error {
 		}
 	}
 
-	if err := w.putSlot(coarse, slot, byID); err != nil {
+	if _, err := w.putSlot(coarse, slot, byID); err != nil {
 		return err
 	}
 	if endsHour := (first+minutesPerCoarseSlot)%fine.slots == 0; !endsHour {
@@ -119,23 +126,30 @@ func (w writing) readPeriod(base int64) (byID map[int64][]byte, err error) {
 	return byID, err
 }
 
-// putSlot sets one slot of some series. It writes the period again in order, which leaves its pages full.
-func (w writing) putSlot(t tier, slot int64, byID map[int64][]int64) error {
+// putSlot sets one slot of some series. It replaces no value, so a clock that is set back cannot erase the past.
+// It writes the period again in order, which leaves its pages full.
+func (w writing) putSlot(t tier, slot int64, byID map[int64][]int64) (wasTaken bool, err error) {
 	base := t.baseOf(slot)
 	blocks, err := w.readPeriod(base)
 	if err != nil {
-		return err
+		return false, err
 	}
 
+	index := int(slot % t.slots * t.values)
 	var values []int64
 	for id, added := range byID {
-		values = put(decode(values, blocks[id]), int(slot%t.slots*t.values), added...)
+		values = decode(values, blocks[id])
+		if index < len(values) && values[index] != gap {
+			wasTaken = true
+			continue
+		}
+		values = put(values, index, added...)
 		blocks[id] = t.encode(values)
 	}
 	if err := w.dropOldPeriods(t, base); err != nil {
-		return err
+		return false, err
 	}
-	return w.writePeriod(base, blocks)
+	return wasTaken, w.writePeriod(base, blocks)
 }
 
 func (w writing) writePeriod(base int64, blocks map[int64][]byte) error {
