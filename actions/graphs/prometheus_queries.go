@@ -29,7 +29,9 @@ const (
 // expressions compute what the Meter does.
 var expressions = map[string]expression{
 	series.HostCPU: {
-		text: `100 * sum by ($HOST) (RATE(node_cpu_seconds_total{$WHO,mode!~"idle|iowait"})) / sum by ($HOST) (RATE(node_cpu_seconds_total{$WHO}))`,
+		// A small counter may pass its old value soon after a reboot. That of idle time shows the restart.
+		text: `100 * sum by ($HOST) (RATE(node_cpu_seconds_total{$WHO,mode!~"idle|iowait"})) / sum by ($HOST) (RATE(node_cpu_seconds_total{$WHO}))` +
+			` and on ($HOST) RATE(node_cpu_seconds_total{$WHO,mode="idle"})`,
 	},
 	series.HostMemory: {
 		text: `max by ($HOST) (100 - 100 * (node_memory_MemAvailable_bytes{$WHO} + ` + zfsCache + `) / node_memory_MemTotal_bytes{$WHO})`,
@@ -52,7 +54,8 @@ var expressions = map[string]expression{
 		text: `max by ($HOST, device) (RATE(node_network_receive_errs_total` + links + `) + RATE(node_network_transmit_errs_total` + links + `))`,
 		part: "device",
 	},
-	series.ContainerCPU:    {text: `100 * sum by ($HOST, name) (RATE(container_cpu_usage_seconds_total{$WHO,name!=""}))`},
+	// The series of a replaced container overlap with those of its successor, which has another id.
+	series.ContainerCPU:    {text: `100 * max by ($HOST, name) (sum by ($HOST, name, id) (RATE(container_cpu_usage_seconds_total{$WHO,name!=""})))`},
 	series.ContainerMemory: {text: `max by ($HOST, name) (container_memory_working_set_bytes{$WHO,name!=""})`},
 
 	// Each copy of serve reports the same numbers, so these take one.
@@ -73,8 +76,14 @@ var expressions = map[string]expression{
 
 var rateCall = lazyregexp.New(`RATE\(([^}]*\})\)`)
 
-// expand returns the query. rate needs two scrapes in its window, so irate stands in where they are a minute apart.
+// expand returns the query.
 func (e expression) expand(hostLabel, matchers string, interval time.Duration) string {
-	text := rateCall.ReplaceAllString(e.text, fmt.Sprintf("(rate(${1}[%ds]) or irate(${1}[150s]))", int(interval.Seconds())))
+	// rate needs two scrapes in its window, so irate stands in where they are a minute apart. Both would bridge
+	// a counter's restart, and irate would go on after a failed scrape.
+	const growth = `((rate(${1}[%ds]) unless resets(${1}[%ds]) > 0) or (irate(${1}[150s]) and ${1} unless resets(${1}[150s]) > 0))`
+	const scrapeBefore = 30 // seconds; a restart may lie between two windows
+
+	window := int(interval.Seconds())
+	text := rateCall.ReplaceAllString(e.text, fmt.Sprintf(growth, window, window+scrapeBefore))
 	return strings.NewReplacer("$HOST", hostLabel, "$WHO", matchers).Replace(text)
 }

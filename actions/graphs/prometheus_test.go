@@ -5,12 +5,14 @@ import (
 	"maps"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"ringside/actions/store/series"
 	"ringside/backends/fleet"
+	"ringside/backends/lab/amtest"
 )
 
 func TestWhichSeriesAreAHosts(t *testing.T) {
@@ -68,5 +70,69 @@ func TestPrometheusGetsItsLoginAndItsGapsAreKept(t *testing.T) {
 	}
 	if !a.IsPartial || !strings.Contains(fmt.Sprint(a.Notes), `check "credential"`) {
 		t.Errorf("the notes are %q, partial: %t; want one for the server that refused", a.Notes, a.IsPartial)
+	}
+}
+
+// writePast returns ten minutes of a host and of its containers, as node_exporter and cAdvisor report them.
+// In the sixth minute the host's counters and those of db start again, and a new container replaces web.
+func writePast(scrapeInterval time.Duration) string {
+	const restart, end = 5*time.Minute + 20*time.Second, 10 * time.Minute
+	var text strings.Builder
+	write := func(name string, from, to time.Duration, value func(time.Duration) float64) {
+		for at := 7 * time.Second; at < to; at += scrapeInterval {
+			if at >= from {
+				fmt.Fprintf(&text, "%s %g %d\n", name, value(at), noon.Add(at).Unix())
+			}
+		}
+	}
+	level := func(n float64) func(time.Duration) float64 { return func(time.Duration) float64 { return n } }
+	counter := func(perSecond float64) func(time.Duration) float64 {
+		return func(at time.Duration) float64 {
+			if at < restart {
+				return perSecond * (time.Hour + at).Seconds()
+			}
+			return perSecond * (time.Minute + at - restart).Seconds()
+		}
+	}
+
+	const node, cAdvisor = `instance="web1:9100"`, `instance="web1:8080"`
+	write(`node_uname_info{nodename="web1",`+node+`}`, 0, end, level(1))
+	for mode, share := range map[string]float64{"idle": 0.75, "user": 0.25, "steal": 0} {
+		write(`node_cpu_seconds_total{cpu="0",mode="`+mode+`",`+node+`}`, 0, end, counter(share))
+	}
+
+	const cpu = `container_cpu_usage_seconds_total{cpu="total",` + cAdvisor
+	write(cpu+`,id="/"}`, 0, end, counter(2)) // the whole machine
+	write(cpu+`,id="/docker/d",name="db"}`, 0, end, counter(0.5))
+	write(cpu+`,id="/docker/a",name="web"}`, 0, restart, counter(0.25))
+	write(cpu+`,id="/docker/b",name="web"}`, restart, end, counter(0.25))
+	write(`container_memory_working_set_bytes{id="/docker/d",name="db",`+cAdvisor+`}`, 0, end, level(300))
+	write(`container_memory_working_set_bytes{id="/docker/b",name="web",`+cAdvisor+`}`, restart, end, level(100))
+	return text.String()
+}
+
+func TestRealPrometheusHasContainersAndGapsAtRestarts(t *testing.T) {
+	for scrapeInterval, want := range map[time.Duration][]string{
+		15 * time.Second: {"web1 [25 25 NaN 25 25 25]", "e/db [50 50 NaN 50 50 50]", "e/db [300 300 300 300 300 300]", "e/web [25 25 25 25 25 25]", "e/web [NaN NaN 100 100 100 100]"},
+		time.Minute:      {"web1 [25 25 25 NaN 25 25]", "e/db [50 50 50 NaN 50 50]", "e/db [300 300 300 300 300 300]", "e/web [25 25 25 NaN 25 25]", "e/web [NaN NaN NaN 100 100 100]"},
+	} {
+		f := fleetOf("web1")
+		f.Engines = []fleet.Engine{{Name: "e", Host: "web1"}}
+		fleet.GraphSources.Set(f, fleet.GraphSource{Prometheus: amtest.PrometheusWithPast(t, writePast(scrapeInterval)).URL})
+		r := newRig(t, f)
+
+		within := series.Range{Since: minute(3), Step: time.Minute, Columns: 6}
+		targets, err := r.Find(t.Context(), []string{"web1", "db", "web"}, within)
+		must(t, err)
+		a, err := r.Read(t.Context(), targets, within)
+		must(t, err)
+
+		var got []string
+		for _, g := range a.Graphs {
+			got = append(got, fmt.Sprintf("%s %.3g", Target{Subject: g.Subject}.Name(), g.Parts[0].Peak))
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("with a scrape every %v:\ngot  %q\nwant %q", scrapeInterval, got, want)
+		}
 	}
 }

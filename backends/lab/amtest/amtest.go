@@ -73,6 +73,18 @@ func PrometheusWith(t testing.TB, config string) *Server {
 	return start(t, "prometheus", config, "--storage.tsdb.path="+t.TempDir())
 }
 
+// PrometheusWithPast starts a Prometheus that scrapes nothing, and has the samples of a text in OpenMetrics.
+func PrometheusWithPast(t testing.TB, samples string) *Server {
+	file, data := filepath.Join(t.TempDir(), "samples"), t.TempDir()
+	if err := os.WriteFile(file, []byte(samples+"# EOF\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if out, err := exec.Command(Need(t, "promtool"), "tsdb", "create-blocks-from", "openmetrics", file, data).CombinedOutput(); err != nil {
+		t.Fatalf("promtool: %v: %s", err, out)
+	}
+	return start(t, "prometheus", "", "--storage.tsdb.path="+data)
+}
+
 func start(t testing.TB, program, config string, args ...string) *Server {
 	path, file, address := Need(t, program), filepath.Join(t.TempDir(), "config.yml"), Address(t)
 	if err := os.WriteFile(file, []byte(config), 0o600); err != nil {
