@@ -1,6 +1,7 @@
 package demo
 
 import (
+	"cmp"
 	"context"
 	"hash/crc32"
 	"maps"
@@ -13,6 +14,7 @@ import (
 	"ringside/actions/problem"
 	"ringside/actions/store/series"
 	"ringside/actions/store/timeline"
+	"ringside/backends/base/retry"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh/survey"
@@ -27,6 +29,7 @@ import (
 type past struct {
 	app     *cli.App
 	until   time.Time // from then on, the console records
+	readyBy time.Time // a console has the proxies' rates by then; zero for a command
 	history []timeline.Event
 	own     series.Source
 	state   func() *watch.State
@@ -43,6 +46,8 @@ func newPast(a *cli.App, history []timeline.Event, now time.Time) func(series.So
 		p := &past{app: a, until: now.Add(firstRates), history: history, own: own, state: state, levels: map[series.Key]float64{}}
 		if state == nil {
 			p.readOnce()
+		} else {
+			p.readyBy = now.Add(15 * time.Second)
 		}
 		return p
 	}
@@ -72,6 +77,9 @@ func (p *past) Read(ctx context.Context, q series.Query) (series.Answer, error) 
 	}
 
 	levels := p.findLevels(ctx, q)
+	for len(levels) == 0 && p.awaitsFirstRate(q) && retry.Sleep(ctx, 200*time.Millisecond) == nil {
+		levels = p.findLevels(ctx, q)
+	}
 	if err := q.CheckSize(len(levels)); err != nil {
 		return a, err
 	}
@@ -89,9 +97,18 @@ func (p *past) Read(ctx context.Context, q series.Query) (series.Answer, error) 
 	return a, nil
 }
 
+// awaitsFirstRate reports whether a query is about a service whose proxies the console has just begun to read.
+// An empty answer would stay on Home for a minute.
+func (p *past) awaitsFirstRate(q series.Query) bool {
+	isAsked := func(s fleet.Service) bool {
+		return len(s.Traffic) > 0 && slices.Contains(q.Subjects, fleet.KindService+":"+s.Name)
+	}
+	return time.Now().Before(p.readyBy) && slices.ContainsFunc(p.app.Fleet.Services, isAsked)
+}
+
 // findLevels returns the usual value of each series that a query asks for.
 func (p *past) findLevels(ctx context.Context, q series.Query) map[series.Key]float64 {
-	current := slices.Concat(p.measureFleet(), p.measureContainers(ctx, q))
+	current := slices.Concat(p.measureFleet(q), p.measureContainers(ctx, q))
 
 	isAsked := func(key series.Key) bool {
 		return slices.Contains(q.Metrics, key.Metric) && (q.Subjects == nil || slices.Contains(q.Subjects, key.Subject))
@@ -101,7 +118,8 @@ func (p *past) findLevels(ctx context.Context, q series.Query) map[series.Key]fl
 	defer p.mu.Unlock()
 	for _, s := range current {
 		isPolledOnce := s.Metric == series.ContainerCPU
-		if _, isKnown := p.levels[s.Key]; !isKnown && (isAsked(s.Key) || isPolledOnce) && !math.IsNaN(s.Value) {
+		isWanted := isAsked(s.Key) || isPolledOnce
+		if _, isKnown := p.levels[s.Key]; !isKnown && isWanted && !math.IsNaN(s.Value) {
 			p.levels[s.Key] = s.Value
 		}
 	}
@@ -115,13 +133,16 @@ func (p *past) findLevels(ctx context.Context, q series.Query) map[series.Key]fl
 	return levels
 }
 
-func (p *past) measureFleet() []series.Sample {
+// measureFleet skips Swift and the hosts unless the query has them, since they cost the most.
+func (p *past) measureFleet(q series.Query) []series.Sample {
 	f, state, now := p.app.Fleet, p.state(), time.Now()
-	all := graphs.ListGauges(f, state, swift.LatestOfAll(f, state, now), now)
-	for _, h := range f.Hosts {
-		if facts, _ := survey.Latest(state, h.Name); facts != nil {
-			all = append(all, graphs.MeasureSinceBoot(h.Name, facts)...)
-		}
+	var clusters []*swift.Overview
+	if slices.Contains(q.Metrics, series.SwiftSpace) {
+		clusters = swift.LatestOfAll(f, state, now)
+	}
+	all := graphs.ListGauges(f, state, clusters, now)
+	if slices.Contains(q.Metrics, series.HostCPU) {
+		all = append(all, p.measureHosts(q)...)
 	}
 
 	for _, proxy := range watch.Latest[*traffic.Facts](state) {
@@ -135,17 +156,45 @@ func (p *past) measureFleet() []series.Sample {
 	return all
 }
 
+// measureHosts gives a host that has not been read the levels of the first that has. Most of the demo's hosts
+// are read only while they are on screen.
+func (p *past) measureHosts(q series.Query) (all []series.Sample) {
+	state := p.state()
+	var typical *survey.Facts
+	for _, h := range p.app.Fleet.Hosts {
+		if typical, _ = survey.Latest(state, h.Name); typical != nil {
+			break
+		}
+	}
+	if typical == nil {
+		return nil
+	}
+
+	for _, h := range p.app.Fleet.Hosts {
+		if q.Subjects == nil || slices.Contains(q.Subjects, timeline.Subject(h.Target())) {
+			facts, _ := survey.Latest(state, h.Name)
+			all = append(all, graphs.MeasureSinceBoot(h.Name, cmp.Or(facts, typical))...)
+		}
+	}
+	return all
+}
+
 // measureContainers polls those of the query that have no level yet.
 func (p *past) measureContainers(ctx context.Context, q series.Query) (all []series.Sample) {
 	const gap = 20 * time.Millisecond
+	asksForAll := q.Subjects == nil && slices.Contains(q.Metrics, series.ContainerMemory)
 	for _, facts := range watch.Latest[*docker.Facts](p.state()) {
 		subjects := map[string]string{} // by ID
 		for _, c := range facts.Containers {
 			subject := timeline.Subject(c.Target())
-			isAsked := slices.Contains(q.Subjects, subject) || (q.Subjects == nil && slices.Contains(q.Metrics, series.ContainerMemory))
+			isAsked := asksForAll || slices.Contains(q.Subjects, subject)
 			if isAsked && c.State == docker.Running && !p.hasLevel(series.Key{Subject: subject, Metric: series.ContainerCPU}) {
 				subjects[c.ID] = subject
 			}
+		}
+
+		if len(subjects) == 0 {
+			continue
 		}
 
 		engine, _ := p.app.Docker.Engine(facts.Engine)

@@ -10,7 +10,7 @@ import (
 type Bar struct {
 	Value float64
 	Style Style
-	Gap   bool // no reading, so nothing is drawn
+	Gap   bool // no reading; it is a dot, so that it differs from zero
 
 	Failed      float64 // a part of Value, drawn as crosses at the foot of the bar
 	FailedStyle Style
@@ -43,17 +43,13 @@ func (t *Theme) Bars(bars []Bar, rows int, axis string) []string {
 	return append(out, t.Dim.Paint(Fit("0", BarsMargin-3, true, ""))+t.Border.Paint(" "+t.Glyph.BL+t.Glyph.H)+axis)
 }
 
-// Plot draws bars from zero to top, without a scale. A gap is a dot, so that it differs from zero.
+// Plot draws bars from zero to top, without a scale.
 func (t *Theme) Plot(bars []Bar, rows int, top float64) []string {
 	lines := make([]string, rows)
 	for row := range rows {
 		var line Inked
 		for _, b := range bars {
-			if b.Gap && row == 0 {
-				line.Add(b.Style, t.Glyph.Bullet)
-			} else {
-				line.Add(t.barCell(b, top, row, rows))
-			}
+			line.Add(t.barCell(b, top, row, rows))
 		}
 		lines[rows-1-row] = line.String()
 	}
@@ -61,6 +57,10 @@ func (t *Theme) Plot(bars []Bar, rows int, top float64) []string {
 }
 
 func (t *Theme) barCell(b Bar, top float64, row, rows int) (Style, string) {
+	if b.Gap && row == 0 {
+		return t.Dim, t.Glyph.Bullet
+	}
+
 	cellsPerUnit := float64(rows) / max(top, b.Value)
 	if row < b.countFailedCells(cellsPerUnit) {
 		return b.FailedStyle, t.Glyph.Failed

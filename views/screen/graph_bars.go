@@ -11,9 +11,9 @@ import (
 	"ringside/views/kit"
 )
 
-// columnsAt returns the columns of a range that a cell shows, if the range is drawn in width cells. The last is
+// ColumnsAt returns the columns of a range that a cell shows, if the range is drawn in width cells. The last is
 // not included. Several cells may show one column.
-func columnsAt(cell, width, columns int) (from, to int) {
+func ColumnsAt(cell, width, columns int) (from, to int) {
 	from = cell * columns / width
 	return from, max(from+1, (cell+1)*columns/width)
 }
@@ -27,8 +27,8 @@ func GraphBars(t *kit.Theme, g graphs.Graph, width int) []kit.Bar {
 
 	bars := make([]kit.Bar, width)
 	for cell := range bars {
-		bars[cell] = kit.Bar{Gap: true, Style: t.Dim}
-		from, to := columnsAt(cell, width, len(g.Parts[0].Peak))
+		bars[cell] = kit.Bar{Gap: true}
+		from, to := ColumnsAt(cell, width, len(g.Parts[0].Peak))
 		for column := from; column < to; column++ {
 			if peak := g.At(column).Peak; !math.IsNaN(peak) {
 				bars[cell] = kit.Bar{Value: max(peak, bars[cell].Value), Style: style}

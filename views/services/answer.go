@@ -7,7 +7,6 @@ import (
 
 	"ringside/actions/monitoring/rules/endpointrules"
 	"ringside/actions/reading/deployed"
-	"ringside/actions/store/series"
 	"ringside/backends/base/human"
 	"ringside/views/kit"
 	"ringside/views/screen"
@@ -88,9 +87,7 @@ func preview(s *Screen, it *item, w, h int) lists.Preview {
 	d, t := s.previewed, s.look.Theme
 	d.refresh()
 
-	answer := it.answer(t, &s.snap)
-	answer.Past = s.snap.PastOf(it.target(), series.ServiceRequests, series.ServiceErrors)
-	lines := answer.Lines(s.look, s.snap.Now, w, max(2, h/3))
+	lines := it.answer(t, &s.snap).Lines(s.look, s.snap.Now, w, max(2, h/3))
 	lines = slices.DeleteFunc(lines, func(line string) bool { return line == "" })
 	sheet := kit.Sheet{Theme: t}
 	var past []string

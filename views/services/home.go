@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"ringside/actions"
 	"ringside/actions/monitoring/rules/servicerules"
@@ -183,27 +182,21 @@ func proxies(f *fleet.Fleet) map[string][]string {
 	return out
 }
 
-// withGraphs adds a graph of each service's requests, for large screens. Each column covers
-// more time as the graph fills, so eventually the graph changes only once a minute.
+// withGraphs adds a graph of each service's requests, for large screens.
 func withGraphs(g screen.HomePane) screen.HomePane {
-	read, papers := g.Read, map[string]*paper{}
+	read := g.Read
 	g.Read = func(s screen.Snapshot) summary.Content {
 		c := read(s)
 		for _, svc := range s.Services[:min(len(s.Services), graphsMost)] {
-			if papers[svc.Name] == nil {
-				papers[svc.Name] = &paper{}
-			}
-			p := papers[svc.Name]
-			p.take(svc.Proxies)
-			if requests, _ := p.since(time.Time{}); requests > 0 && !hasSilentProxy(&svc) { // an idle service causes no redraws
+			if hour := readLastHour(&s, &svc); hour.hasTraffic() {
 				c.Graphs = append(c.Graphs, summary.Graph{Title: svc.Name, Draw: func(t *kit.Theme, w, h int) []string {
-					return p.draw(t, time.Time{}, w, h-graphFrame, 2)
+					return hour.draw(t, w, h-graphFrame)
 				}})
 			}
 		}
 		return c
 	}
-	g.Small = newSmallPane(g.Read, papers)
+	g.Small = newSmallPane(g.Read)
 	return g
 }
 

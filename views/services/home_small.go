@@ -2,7 +2,6 @@ package services
 
 import (
 	"fmt"
-	"time"
 
 	"ringside/actions/monitoring/rules/endpointrules"
 	"ringside/actions/reading/deployed"
@@ -25,7 +24,7 @@ const sparkCells = 20
 
 // newSmallPane returns the pane of a small site: each service's release and traffic, and below them its
 // sites and its backup. It rewords the rows of the usual pane.
-func newSmallPane(read func(screen.Snapshot) summary.Content, papers map[string]*paper) *screen.HomePane {
+func newSmallPane(read func(screen.Snapshot) summary.Content) *screen.HomePane {
 	columns := []kit.Column{
 		{Min: 1, Want: 1},
 		{Min: 6, Want: 18, Middle: true},
@@ -37,14 +36,14 @@ func newSmallPane(read func(screen.Snapshot) summary.Content, papers map[string]
 	return &screen.HomePane{Pane: summary.Pane{Good: 3, Whole: true, Leads: true, Columns: columns}, Read: func(s screen.Snapshot) summary.Content {
 		c := read(s)
 		for i := range c.Rows {
-			describeForSmallSite(&c.Rows[i], &s, &s.Services[i], papers[s.Services[i].Name])
+			describeForSmallSite(&c.Rows[i], &s, &s.Services[i])
 		}
 		return c
 	}}
 }
 
-// describeForSmallSite keeps the status of a service that is unhealthy. p may be nil.
-func describeForSmallSite(r *summary.Row, s *screen.Snapshot, svc *deployed.Service, p *paper) {
+// describeForSmallSite keeps the status of a service that is unhealthy.
+func describeForSmallSite(r *summary.Row, s *screen.Snapshot, svc *deployed.Service) {
 	r.Details = listSitesAndBackup(s, svc)
 	seen := svc.LiveWhereRead()
 	if seen == "" {
@@ -69,19 +68,10 @@ func describeForSmallSite(r *summary.Row, s *screen.Snapshot, svc *deployed.Serv
 		r.Cells[homeRates] = "traffic unknown"
 	}
 
-	if hasTraffic := p != nil && len(p.seconds) > 1 && live.Rate.Known; hasTraffic && r.Sign == summary.Good {
+	if hour := readLastHour(s, svc); hour.hasTraffic() && r.Sign == summary.Good {
 		r.Cells[homeStatus] = ""
-		r.Drawn = summary.Drawn{At: homeStatus, Text: func(t *kit.Theme, _ int) string { return p.drawSpark(t) }}
+		r.Drawn = summary.Drawn{At: homeStatus, Text: func(t *kit.Theme, _ int) string { return t.BarRow(hour.listBars(t, sparkCells)) }}
 	}
-}
-
-// drawSpark draws the requests in one line, which fills from the left as the graph does.
-func (p *paper) drawSpark(t *kit.Theme) string {
-	var bars []kit.Bar
-	for _, c := range p.columns(sparkCells, time.Time{}) {
-		bars = append(bars, c.bar(t, t.Focus))
-	}
-	return t.BarRow(bars)
 }
 
 // listSitesAndBackup returns what is known of the service's first site, and of its backup.

@@ -10,6 +10,7 @@ import (
 	tea "charm.land/bubbletea/v2"
 
 	"ringside/actions"
+	"ringside/actions/graphs"
 	"ringside/actions/reading/deployed"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -25,12 +26,13 @@ var noon = time.Date(2026, 11, 26, 12, 0, 0, 0, time.UTC)
 
 // world is a hand-built fleet of services.
 type world struct {
-	fleet *fleet.Fleet
-	store *watch.Store
-	runs  []actions.RunRecord
-	holds []actions.Hold
-	now   time.Time
-	facts map[string]*docker.Facts
+	recent *graphs.Recent
+	fleet  *fleet.Fleet
+	store  *watch.Store
+	runs   []actions.RunRecord
+	holds  []actions.Hold
+	now    time.Time
+	facts  map[string]*docker.Facts
 }
 
 func newFleet() *world {
@@ -100,7 +102,7 @@ func (w *world) snapshot() screen.Snapshot {
 	for name, f := range w.facts {
 		w.store.Put(fleet.Reading{Source: "docker/" + name, At: w.now, Facts: f})
 	}
-	s := screen.Snapshot{Fleet: w.fleet, State: w.store.State(), Runs: w.runs, Holds: w.holds, Now: w.now}
+	s := screen.Snapshot{Fleet: w.fleet, State: w.store.State(), Runs: w.runs, Holds: w.holds, Now: w.now, Recent: w.recent}
 	s.Services = deployed.Services(s.Fleet, s.State)
 	return s
 }

@@ -63,11 +63,17 @@ func (d *detail) boxes(w int) (lines []string) {
 	return lines
 }
 
-// drawGraph leaves out a graph that has stopped, since its end would pass for the present.
+// drawGraph shows the last hour. While a release changes, or if nothing is recorded, it shows each second.
 func (d *detail) drawGraph(w, rows int) []string {
 	t := d.s.look.Theme
+	run, _ := d.run()
+	isChanging := run != nil || d.it.svc.Share().Percent > 0
+	if hour := readLastHour(&d.s.snap, d.it.svc); hour.hasTraffic() && !isChanging {
+		return hour.draw(t, w, rows)
+	}
+
 	lines := d.paper.draw(t, d.countedFrom(), w, rows, paperWide(w))
-	if hasSilentProxy(d.it.svc) {
+	if hasSilentProxy(d.it.svc) { // the end of a graph that has stopped would pass for the present
 		copy(lines[1:], kit.Lines(" "+t.Unknown.Paint(t.Glyph.Unknown+" unknown while a proxy does not answer"), w, len(lines)-1))
 	}
 	return lines
