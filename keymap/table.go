@@ -162,6 +162,7 @@ const (
 	Prune         ID = "images.prune"
 
 	ShowMap  ID = "power.map"
+	ShowHeat ID = "power.heat"
 	ShowPart ID = "power.part" // has no key of its own: FollowAdvice leads to it
 
 	Login       ID = "hosts.ssh"
@@ -371,6 +372,7 @@ var Table = []Binding{
 	{Group, Power, []string{"z"}, "group", "group by finding, site, rack or tag", 65},
 	{Fold, Power, []string{"-"}, "", "collapse or expand the group", 0},
 	{ShowMap, Power, []string{"m"}, "map", "show or hide the map", 70},
+	{ShowHeat, Power, []string{"p"}, "", "map hosts unlike peers: 1 h, 24 h, 14 d", 0},
 	{ActOn, Power, []string{"U"}, "power on", "power on", 12},
 	{ActOff, Power, []string{"X"}, "shut down", "shut down gracefully", 13},
 	{ActForce, Power, []string{"F"}, "force", "force off (cut the power)", 0},

@@ -7,10 +7,10 @@ import (
 	"math"
 	"path"
 	"slices"
-	"strings"
 
 	"ringside/actions/store/series"
 	"ringside/backends/base/lazyregexp"
+	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh/survey"
 	"ringside/backends/swift"
@@ -128,9 +128,17 @@ func (r Rank) Target() Target {
 	return Target{Subject: r.Subject, Parts: []string{r.Part}}
 }
 
+// Title names the host, disk or link. A Swift disk has its name in the ring.
+func (r Rank) Title(f *fleet.Fleet, state *watch.State, clusters []*swift.Overview) string {
+	if disk, _ := r.SwiftDisk(state, clusters); disk != nil {
+		return sanitize.Line(disk.Label() + " (" + r.Part + ")")
+	}
+	return r.Target().Title(f)
+}
+
 // SwiftDisk returns the disk of a ring that is mounted from the ranked one, and its cluster, or nil.
 func (r Rank) SwiftDisk(state *watch.State, clusters []*swift.Overview) (disk *swift.DeviceView, cluster string) {
-	host := strings.TrimPrefix(r.Subject, fleet.KindHost+":")
+	host := r.Target().Name()
 	facts, _ := survey.Latest(state, host)
 	if facts == nil || r.Metric != series.DiskLatency {
 		return nil, ""

@@ -18,7 +18,8 @@ const maxRecent = 64
 
 // Recent has the last hour of the subjects on screen, which never waits for it.
 type Recent struct {
-	reader  Reader
+	Reader Reader
+
 	changed func()
 	wanted  chan struct{}
 
@@ -34,7 +35,7 @@ type recentQuery struct {
 
 // NewRecent calls changed whenever Run has read more.
 func NewRecent(reader Reader, changed func()) *Recent {
-	return &Recent{reader: reader, changed: changed, wanted: make(chan struct{}, 1), answers: map[string]Answer{}}
+	return &Recent{Reader: reader, changed: changed, wanted: make(chan struct{}, 1), answers: map[string]Answer{}}
 }
 
 // Get returns what has been read of a subject, and asks for it if that is out of date. Its Columns are 0 until then.
@@ -100,7 +101,7 @@ func (r *Recent) next() (q recentQuery, isWanted bool) {
 func (r *Recent) read(ctx context.Context, q recentQuery) {
 	ctx, cancel := context.WithTimeout(ctx, readLimit)
 	defer cancel()
-	a, err := r.reader.readGraphs(ctx, []Target{{Subject: q.subject}}, q.within)
+	a, err := r.Reader.readGraphs(ctx, []Target{{Subject: q.subject}}, q.within)
 	if err != nil { // the page of graphs says why
 		a = Answer{Range: q.within}
 	}

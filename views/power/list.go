@@ -15,6 +15,7 @@ import (
 	"ringside/backends/ssh/survey"
 	"ringside/keymap"
 	"ringside/views/kit"
+	"ringside/views/screen/graphview"
 	"ringside/views/screen/hosts"
 	"ringside/views/screen/lists"
 	"ringside/views/screen/waves"
@@ -74,6 +75,9 @@ type list struct {
 	waves waves.Board    // the maintenance under way, if any
 	above []string       // its summary
 
+	hosts []hosts.Host   // of the items
+	peers graphview.Heat // while it is on, it replaces the map of states
+
 	powered    bool // some host has a BMC
 	mapped     bool // whether the map is enabled
 	powerWidth int
@@ -106,6 +110,11 @@ func (l *list) do(id keymap.ID) tea.Cmd {
 	case id == keymap.ShowMap:
 		l.mapped = !l.mapped
 		l.fit()
+	case id == keymap.ShowHeat:
+		l.mapped = true
+		l.peers.Next()
+		l.fit()
+		return l.peers.Refresh(&l.s.snap)
 	case id == keymap.Copy:
 		return l.s.copyMenu(l.Items())
 	}
@@ -151,6 +160,7 @@ func (l *list) refresh() {
 		reports[r.Name] = r
 	}
 	list := hosts.ReadWith(snap.Fleet, snap.State, snap.Now, func(name string) bool { return reports[name] != nil })
+	l.hosts = list
 	if l.fleet != snap.Fleet {
 		l.powered = slices.ContainsFunc(list, func(h hosts.Host) bool { return h.Spec.BMC != nil })
 		l.SetColumns(l.columns())
@@ -213,7 +223,10 @@ func (l *list) fit() {
 		return
 	}
 	l.mapRows = 0
-	if l.mapped && l.powered && len(l.items) > 0 && !l.IsZoomed() {
+	switch showsMap := l.mapped && len(l.items) > 0 && !l.IsZoomed(); {
+	case showsMap && l.peers.IsOn():
+		l.mapRows = l.peers.Lay(l.s.look.Theme, l.hosts, l.s.w, l.s.h/3)
+	case showsMap && l.powered:
 		l.mapRows = l.heat.Lay(l.s.w, l.s.h/3)
 	}
 	l.above = nil
@@ -227,11 +240,18 @@ func (l *list) fit() {
 
 func (l *list) view() string {
 	l.heat.Cursor = -1
+	selected := "the selection"
 	if it, ok := l.Current(); ok {
 		l.heat.Cursor = it.place
+		selected = it.Spec.Name
 	}
+
 	lines := []string{l.Status()}
-	if l.mapRows > 0 {
+	switch {
+	case l.mapRows == 0:
+	case l.peers.IsOn():
+		lines = append(lines, l.peers.Lines(&l.s.snap, selected, l.s.w)...)
+	default:
 		lines = append(lines, l.heat.Lines()...)
 	}
 	return l.ViewBelow(append(lines, l.above...)...)

@@ -186,6 +186,10 @@ func (s *Screen) Back() bool {
 
 // Update handles the results of this screen's commands.
 func (s *Screen) Update(msg tea.Msg) tea.Cmd {
+	if s.list.peers.Update(msg) {
+		s.list.fit()
+	}
+
 	switch m := msg.(type) {
 	case answer:
 		if s.detail != nil && m.to == s.detail {
@@ -238,7 +242,7 @@ func (s *Screen) Refresh(snap screen.Snapshot) tea.Cmd {
 		s.wanted, s.then = "", ""
 		return s.Do(then)
 	}
-	return tea.Batch(s.refreshOutage(), s.refreshSensors())
+	return tea.Batch(s.refreshOutage(), s.refreshSensors(), s.list.peers.Refresh(&s.snap))
 }
 
 func (s *Screen) View() string {

@@ -11,6 +11,7 @@ import (
 	tea "charm.land/bubbletea/v2"
 
 	"ringside/actions"
+	"ringside/actions/graphs"
 	"ringside/actions/reading/powerlog"
 	"ringside/backends/bmc"
 	"ringside/backends/bmc/bmcstate"
@@ -26,11 +27,12 @@ var noon = time.Date(2026, 11, 23, 12, 0, 0, 0, time.UTC)
 // world is a hand-built fleet: racks of healthy hosts at two sites, and one host with each
 // kind of problem.
 type world struct {
-	fleet *fleet.Fleet
-	store *watch.Store
-	runs  []actions.RunRecord
-	asked []powerlog.Request
-	now   time.Time
+	recent *graphs.Recent
+	fleet  *fleet.Fleet
+	store  *watch.Store
+	runs   []actions.RunRecord
+	asked  []powerlog.Request
+	now    time.Time
 }
 
 // ring returns a fleet of powered-on hosts sw001, sw002…, with perRack hosts per rack and
@@ -99,7 +101,7 @@ func (w *world) fail(name string, trouble bmcstate.Trouble, why, hint string) {
 }
 
 func (w *world) snapshot() screen.Snapshot {
-	return screen.Snapshot{Fleet: w.fleet, State: w.store.State(), Runs: w.runs, Asked: w.asked, Now: w.now}
+	return screen.Snapshot{Fleet: w.fleet, State: w.store.State(), Runs: w.runs, Asked: w.asked, Now: w.now, Recent: w.recent}
 }
 
 // robot drives a screen as the console does, commands included.

@@ -4,11 +4,17 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 	"time"
 
 	"ringside/actions/graphs"
 	"ringside/actions/store/series"
+	"ringside/backends/base/safe"
+	"ringside/backends/fleet"
+	"ringside/backends/ssh/survey"
+	"ringside/backends/swift"
+	"ringside/backends/watch"
 	"ringside/views/cli"
 	"ringside/views/screen/graphview"
 )
@@ -127,6 +133,7 @@ type rankRow struct {
 	Subject     string      `json:"subject"`
 	Metric      string      `json:"metric"`
 	Part        string      `json:"part"`
+	SwiftDisk   string      `json:"swift_disk"`
 	Unit        series.Unit `json:"unit"`
 	Mean        float64     `json:"mean"`
 	PeersMedian float64     `json:"peers_median"`
@@ -143,11 +150,17 @@ func (p printer) printRanking(ctx context.Context, within series.Range) error {
 		return err
 	}
 
+	state := p.readSwiftDisks(ctx, ranking.Ranks[:min(len(ranking.Ranks), maxRows)])
+	clusters := swift.LatestOfAll(p.Fleet, state, p.now)
+
 	var rows []rankRow
 	for _, r := range ranking.Ranks {
 		row := rankRow{Subject: r.Subject, Metric: r.Metric, Part: r.Part, Mean: r.Mean, PeersMedian: r.Median, Peers: r.Peers, Factor: r.Factor}
 		row.Unit = series.MetricNamed(r.Metric).Unit
-		row.title = r.Target().Title(p.Fleet)
+		row.title = r.Title(p.Fleet, state, clusters)
+		if disk, _ := r.SwiftDisk(state, clusters); disk != nil {
+			row.SwiftDisk = disk.Label()
+		}
 		rows = append(rows, row)
 	}
 	if p.isForPeople() {
@@ -161,6 +174,38 @@ func (p printer) printRanking(ctx context.Context, within series.Range) error {
 		return err
 	}
 	return p.finish(ranking.Origin)
+}
+
+// readSwiftDisks reads the rings, and the mounts of the monitored hosts that have a disk among the ranks.
+// A disk whose host or ring does not answer in time keeps the kernel's name.
+func (p printer) readSwiftDisks(ctx context.Context, ranks []graphs.Rank) *watch.State {
+	const timeout = 5 * time.Second
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+
+	hasRankedDisk := map[string]bool{}
+	for _, r := range ranks {
+		if r.Metric == series.DiskLatency {
+			hasRankedDisk[r.Target().Name()] = true
+		}
+	}
+	hosts := slices.DeleteFunc(p.Survey.Watched(), func(h *survey.Host) bool { return !hasRankedDisk[h.Spec().Name] })
+	store := watch.NewStore()
+	if len(hosts) == 0 || len(p.Fleet.Clusters) == 0 {
+		return store.State()
+	}
+
+	var reads safe.Group
+	reads.Go("read mounts", func() { survey.ReadAll(ctx, hosts, store.Put) })
+	for _, c := range p.Swift.All() {
+		reads.Go("read rings", func() {
+			if rings, err := c.ReadRings(ctx); err == nil {
+				store.Put(fleet.Reading{Source: swift.RingsSource(c.Spec().Name), At: p.now, Facts: rings})
+			}
+		})
+	}
+	reads.Wait()
+	return store.State()
 }
 
 var rankColumns = []cli.Column[rankRow]{

@@ -3,7 +3,6 @@ package graphview
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	tea "charm.land/bubbletea/v2"
@@ -11,7 +10,6 @@ import (
 	"ringside/actions/graphs"
 	"ringside/actions/store/series"
 	"ringside/backends/base/human"
-	"ringside/backends/fleet"
 	"ringside/keymap"
 	"ringside/views/kit"
 	"ringside/views/screen"
@@ -129,7 +127,7 @@ func (p *Page) drawRanking(w, h int) []string {
 	for i := r.top; i < min(r.top+rows, len(r.answer.Ranks)); i++ {
 		x := r.answer.Ranks[i]
 		m, sign := series.MetricNamed(x.Metric), heatOf(t, x.Factor)
-		text := row(p.titleOf(x), m.Title, m.Unit.Format(x.Mean), m.Unit.Format(x.Median), fmt.Sprint(x.Peers), fmt.Sprintf("%.1f", x.Factor))
+		text := row(x.Title(p.snap.Fleet, p.snap.State, p.snap.Clusters), m.Title, m.Unit.Format(x.Mean), m.Unit.Format(x.Median), fmt.Sprint(x.Peers), fmt.Sprintf("%.1f", x.Factor))
 		if i == r.row {
 			lines = append(lines, t.Focus.Paint(t.Glyph.Cursor)+sign.Style.Paint(sign.Glyph)+t.Selected.Paint(text))
 		} else {
@@ -139,47 +137,14 @@ func (p *Page) drawRanking(w, h int) []string {
 	return append(lines, notes...)
 }
 
-// heatLevels are the factors from which a sign grows.
-var heatLevels = []float64{1, 1.5, graphs.Unlike, 5}
-
-// heatOf gives each level its own shape. A factor of 0 is unknown.
-func heatOf(t *kit.Theme, factor float64) kit.HeatSign {
-	sign := kit.HeatSign{Glyph: t.Glyph.Unknown, Style: t.Unknown}
-	styles := []kit.Style{t.Dim, t.Text, t.Warn, t.Warn.And(t.Strong)}
-	for i, level := range heatLevels {
-		if factor >= level {
-			sign = kit.HeatSign{Glyph: t.Glyph.Spark[i*(len(t.Glyph.Spark)-1)/(len(heatLevels)-1)], Style: styles[i]}
-		}
-	}
-	return sign
-}
-
 // drawMap shows each host's highest factor at its place in the racks.
 func (p *Page) drawMap(w, maxRows int) []string {
-	t, f := p.theme, p.snap.Fleet
-	factors := map[string]float64{}
-	for _, x := range p.ranking.answer.Ranks {
-		factors[x.Subject] = max(factors[x.Subject], x.Factor)
+	list := make([]hosts.Host, len(p.snap.Fleet.Hosts))
+	for i := range list {
+		list[i].Spec = &p.snap.Fleet.Hosts[i]
 	}
-	factorOf := func(i int) float64 { return factors[fleet.KindHost+":"+f.Hosts[i].Name] }
 
-	// It has no cursor, which would invert the fullest sign into a blank.
-	heat := kit.HeatMap{Theme: t, Whole: true, Cursor: -1, Sign: func(i int) kit.HeatSign { return heatOf(t, factorOf(i)) }}
-	heat.Count = func(group int) string {
-		unlike := slices.DeleteFunc(slices.Clone(heat.Items(group)), func(i int) bool { return factorOf(i) < graphs.Unlike })
-		return fmt.Sprintf("%d of %d unlike their peers", len(unlike), len(heat.Items(group)))
-	}
-	list := make([]hosts.Host, len(f.Hosts))
-	for i := range f.Hosts {
-		list[i].Spec = &f.Hosts[i]
-	}
-	heat.SetGroups(hosts.Groups(list))
+	heat := newHeatMap(p.theme, list, findWorst(p.ranking.answer))
 	heat.Lay(w, maxRows)
-
-	var legend []string
-	for _, level := range heatLevels {
-		sign := heatOf(t, level)
-		legend = append(legend, sign.Style.Paint(sign.Glyph)+t.Dim.Paint(fmt.Sprintf(" from %g", level)))
-	}
-	return append(heat.Lines(), " "+t.Dim.Paint("factor: ")+strings.Join(legend, "  ")+"  "+t.Unknown.Paint(t.Glyph.Unknown)+t.Dim.Paint(" not compared"))
+	return append(heat.Lines(), " "+drawLegend(p.theme))
 }

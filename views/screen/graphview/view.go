@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"ringside/actions/graphs"
 	"ringside/backends/base/human"
 	"ringside/backends/base/sanitize"
 	"ringside/keymap"
@@ -192,12 +191,4 @@ func (p *Page) listKeys() []string {
 		add(p.keyOf(keymap.Up)+" "+p.keyOf(keymap.Down), "scroll through the graphs")
 	}
 	return lines
-}
-
-// titleOf names a rank's host, disk or link. A Swift disk has its name in the ring.
-func (p *Page) titleOf(r graphs.Rank) string {
-	if disk, _ := r.SwiftDisk(p.snap.State, p.snap.Clusters); disk != nil {
-		return sanitize.Line(disk.Label() + " (" + r.Part + ")")
-	}
-	return r.Target().Title(p.snap.Fleet)
 }
