@@ -1,7 +1,6 @@
 package demo
 
 import (
-	"cmp"
 	"context"
 	"hash/crc32"
 	"maps"
@@ -14,12 +13,11 @@ import (
 	"ringside/actions/problem"
 	"ringside/actions/store/series"
 	"ringside/actions/store/timeline"
-	"ringside/backends/base/retry"
+	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh/survey"
 	"ringside/backends/swift"
-	"ringside/backends/traffic"
 	"ringside/backends/watch"
 	"ringside/views/cli"
 )
@@ -29,7 +27,6 @@ import (
 type past struct {
 	app     *cli.App
 	until   time.Time // from then on, the console records
-	readyBy time.Time // a console has the proxies' rates by then; zero for a command
 	history []timeline.Event
 	own     series.Source
 	state   func() *watch.State
@@ -37,6 +34,10 @@ type past struct {
 	mu     sync.Mutex
 	levels map[series.Key]float64 // as first seen, so that the past does not change
 }
+
+// usualRequests has the simulated users' requests per second. A proxy's first rates cannot stand in: they come
+// after Home is drawn, and are too low.
+var usualRequests = map[string]float64{"web": 8, "search": 5, "shop": 8, "wiki": 2}
 
 // firstRates is how long a console needs to record its first rates.
 const firstRates = 2 * time.Minute
@@ -46,8 +47,6 @@ func newPast(a *cli.App, history []timeline.Event, now time.Time) func(series.So
 		p := &past{app: a, until: now.Add(firstRates), history: history, own: own, state: state, levels: map[series.Key]float64{}}
 		if state == nil {
 			p.readOnce()
-		} else {
-			p.readyBy = now.Add(15 * time.Second)
 		}
 		return p
 	}
@@ -77,9 +76,6 @@ func (p *past) Read(ctx context.Context, q series.Query) (series.Answer, error) 
 	}
 
 	levels := p.findLevels(ctx, q)
-	for len(levels) == 0 && p.awaitsFirstRate(q) && retry.Sleep(ctx, 200*time.Millisecond) == nil {
-		levels = p.findLevels(ctx, q)
-	}
 	if err := q.CheckSize(len(levels)); err != nil {
 		return a, err
 	}
@@ -95,15 +91,6 @@ func (p *past) Read(ctx context.Context, q series.Query) (series.Answer, error) 
 	a.From = "the demo's past"
 	a.Sort()
 	return a, nil
-}
-
-// awaitsFirstRate reports whether a query is about a service whose proxies the console has just begun to read.
-// An empty answer would stay on Home for a minute.
-func (p *past) awaitsFirstRate(q series.Query) bool {
-	isAsked := func(s fleet.Service) bool {
-		return len(s.Traffic) > 0 && slices.Contains(q.Subjects, fleet.KindService+":"+s.Name)
-	}
-	return time.Now().Before(p.readyBy) && slices.ContainsFunc(p.app.Fleet.Services, isAsked)
 }
 
 // findLevels returns the usual value of each series that a query asks for.
@@ -145,18 +132,18 @@ func (p *past) measureFleet(q series.Query) []series.Sample {
 		all = append(all, p.measureHosts(q)...)
 	}
 
-	for _, proxy := range watch.Latest[*traffic.Facts](state) {
-		if proxy.BlueRate.Known || proxy.GreenRate.Known {
-			subject := fleet.KindService + ":" + proxy.Service
+	for _, s := range f.Services {
+		subject := fleet.KindService + ":" + s.Name
+		for _, proxy := range s.Traffic {
 			all = append(all,
-				series.Sample{Key: series.Key{Subject: subject, Metric: series.ServiceRequests, Part: proxy.Proxy}, Value: proxy.BlueRate.Requests + proxy.GreenRate.Requests},
-				series.Sample{Key: series.Key{Subject: subject, Metric: series.ServiceErrors, Part: proxy.Proxy}, Value: proxy.BlueRate.Errors + proxy.GreenRate.Errors})
+				series.Sample{Key: series.Key{Subject: subject, Metric: series.ServiceRequests, Part: proxy.Name}, Value: usualRequests[s.Name] / float64(len(s.Traffic))},
+				series.Sample{Key: series.Key{Subject: subject, Metric: series.ServiceErrors, Part: proxy.Name}})
 		}
 	}
 	return all
 }
 
-// measureHosts gives a host that has not been read the levels of the first that has. Most of the demo's hosts
+// measureHosts gives a running host that has not been read the levels of the first that has. Most of the demo's hosts
 // are read only while they are on screen.
 func (p *past) measureHosts(q series.Query) (all []series.Sample) {
 	state := p.state()
@@ -170,10 +157,18 @@ func (p *past) measureHosts(q series.Query) (all []series.Sample) {
 		return nil
 	}
 
+	isOn := map[string]bool{}
+	for _, bmc := range watch.Latest[*bmcstate.Facts](state) {
+		isOn[bmc.Host] = bmc.Power == bmcstate.On
+	}
 	for _, h := range p.app.Fleet.Hosts {
-		if q.Subjects == nil || slices.Contains(q.Subjects, timeline.Subject(h.Target())) {
-			facts, _ := survey.Latest(state, h.Name)
-			all = append(all, graphs.MeasureSinceBoot(h.Name, cmp.Or(facts, typical))...)
+		facts, _ := survey.Latest(state, h.Name)
+		if facts == nil && isOn[h.Name] {
+			facts = typical
+		}
+		isAsked := q.Subjects == nil || slices.Contains(q.Subjects, timeline.Subject(h.Target()))
+		if facts != nil && isAsked {
+			all = append(all, graphs.MeasureSinceBoot(h.Name, facts)...)
 		}
 	}
 	return all

@@ -3,7 +3,6 @@ package registries
 import (
 	"fmt"
 
-	"ringside/actions/store/series"
 	"ringside/backends/base/human"
 	"ringside/backends/registry"
 	"ringside/views/screen"
@@ -37,7 +36,6 @@ func (s *Screen) answerFor(p *pair) screen.Answer {
 func previewSync(s *Screen, p *pair, w, h int) lists.Preview {
 	const mostCopyRows = 5
 	answer := s.answerFor(p)
-	answer.Past = s.snap.PastOf(p.Target, series.TagsBehind)
 	brief := answer
 	brief.Lately = nil // the last copies say more
 	lines := s.drawState(p, brief, w, h)
@@ -56,7 +54,7 @@ func previewSync(s *Screen, p *pair, w, h int) lists.Preview {
 
 func (s *Screen) drawState(p *pair, answer screen.Answer, w, h int) (lines []string) {
 	if isCopying := len(p.Progress.Runs) > 0 || p.Flowing; !isCopying { // otherwise its transfers need the room
-		lines = screen.Indent(answer.Lines(s.look, s.snap.Now, w-1, max(2, h/4)+len(answer.Past)))
+		lines = screen.Indent(answer.Lines(s.look, s.snap.Now, w-1, max(2, h/4)))
 	}
 	return append(lines, s.panelLines(p, w+1, max(1, h-len(lines)))...)
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/store/series"
 	"ringside/backends/base/human"
 	"ringside/backends/registry"
 	"ringside/views/kit"
@@ -26,6 +27,10 @@ func (s *Screen) panelLines(p *pair, w, h int) []string {
 			g.Dim("and " + human.Count(more, "more line"))
 		}
 		return g.Lines
+	}
+	for _, past := range s.snap.PastOf(p.Target, series.TagsBehind) {
+		const labelWidth = 18
+		g.Plain("tags behind", screen.DrawPast(s.look.Theme, past, w-labelWidth))
 	}
 	if why := p.Insecure(); why != "" {
 		g.Fact(warn, "not verified", why)

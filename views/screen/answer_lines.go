@@ -111,7 +111,8 @@ func (a Answer) Lines(look Look, now time.Time, w, rows int) []string {
 	}
 
 	for _, g := range a.Past {
-		page.lines = append(page.lines, rankedLine{rankPast, drawPast(t, g, labelWidth, w)})
+		title := t.Dim.Paint(kit.Fit(g.Metric.Title, labelWidth, false, ""))
+		page.lines = append(page.lines, rankedLine{rankPast, title + DrawPast(t, g, w-labelWidth)})
 	}
 
 	page.startParagraph(len(a.Facts) + len(a.Lately))

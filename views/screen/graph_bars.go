@@ -44,10 +44,10 @@ func (s *Snapshot) PastOf(t fleet.Target, metrics ...string) []graphs.Graph {
 	return slices.DeleteFunc(all, func(g graphs.Graph) bool { return !slices.Contains(metrics, g.Metric.Name) })
 }
 
-// drawPast returns one line for a preview: the graph's title, its last hour, and its scale.
-func drawPast(t *kit.Theme, g graphs.Graph, labelWidth, w int) string {
+// DrawPast returns one line for a preview: the graph's last hour, and its scale.
+func DrawPast(t *kit.Theme, g graphs.Graph, w int) string {
 	const scaleWidth = 22
 	top := g.Top()
-	bars := GraphBars(t, g, max(1, min(graphs.RecentMinutes, w-labelWidth-scaleWidth)))
-	return t.Dim.Paint(kit.Fit(g.Metric.Title, labelWidth, false, "")) + t.Plot(bars, 1, top)[0] + t.Dim.Paint(" 1 h, 0 to "+g.Metric.Unit.Format(top))
+	bars := GraphBars(t, g, max(1, min(graphs.RecentMinutes, w-scaleWidth)))
+	return t.Plot(bars, 1, top)[0] + t.Dim.Paint(" 1 h, 0 to "+g.Metric.Unit.Format(top))
 }
