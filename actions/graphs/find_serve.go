@@ -1,6 +1,7 @@
 package graphs
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -72,17 +73,34 @@ type serveFinder struct {
 	notes        *accounts.Notes
 	fingerprints func() []string
 
-	turn     chan struct{} // guards the rest
-	at       time.Time
-	client   *serveClient
-	failures []string
+	turn  chan struct{} // guards the rest
+	at    time.Time
+	found serveSearch
 }
 
-// find returns nil if no serve answers. It then says why, for each place that has one or could not be asked.
-func (f *serveFinder) find(ctx context.Context) (_ *serveClient, failures []string) {
+// serveSearch is the result of looking for serve.
+type serveSearch struct {
+	client   *serveClient // nil if none answers for this fleet
+	failures []string     // for each place that should have one, or could not be asked
+	misses   []string     // for the other places
+}
+
+// add takes the result for one place. err is nil if no serve runs there.
+func (s *serveSearch) add(name string, err error) {
+	switch {
+	case err == nil:
+		s.misses = append(s.misses, "found no "+name)
+	case errors.Is(err, errOtherFleet):
+		s.misses = append(s.misses, name+" monitors another fleet, or has other names and addresses for this one")
+	default:
+		s.failures = append(s.failures, describeFailure(name, err))
+	}
+}
+
+func (f *serveFinder) find(ctx context.Context) serveSearch {
 	leave, err := bound.Turn(ctx, f.turn, readLimit)
 	if err != nil {
-		return nil, nil
+		return serveSearch{}
 	}
 	defer leave()
 
@@ -90,10 +108,10 @@ func (f *serveFinder) find(ctx context.Context) (_ *serveClient, failures []stri
 		// The result is shared, so it must not depend on one caller's patience.
 		limited, cancel := context.WithTimeout(context.WithoutCancel(ctx), findLimit)
 		defer cancel()
-		f.client, f.failures = f.search(limited)
+		f.found = f.search(limited)
 		f.at = time.Now()
 	}
-	return f.client, f.failures
+	return f.found
 }
 
 // forget makes the next find look again.
@@ -103,29 +121,30 @@ func (f *serveFinder) forget() {
 	<-f.turn
 }
 
-func (f *serveFinder) search(ctx context.Context) (_ *serveClient, failures []string) {
+func (f *serveFinder) search(ctx context.Context) (found serveSearch) {
 	client, err := f.askThisMachine(ctx)
 	if client != nil {
-		return client, nil
+		return serveSearch{client: client}
 	} else if err != nil {
-		failures = append(failures, describeFailure("serve", err))
+		found.add("serve", err)
 	}
 
 	servers, areNamed := f.listServers()
 	clients, errs := make([]*serveClient, len(servers)), make([]error, len(servers))
 	safe.Each("look for serve", servers, safe.AllAtOnce, func(i int, h *ssh.Host) { clients[i], errs[i] = f.askServer(ctx, h) })
 	for i, h := range servers {
-		if clients[i] != nil {
-			return clients[i], nil
-		}
-		if errs[i] == nil && areNamed {
-			errs[i] = errors.New("none runs there for this fleet")
-		}
-		if errs[i] != nil {
-			failures = append(failures, describeFailure("serve on "+h.Spec().Name, errs[i]))
+		name := "serve on " + h.Spec().Name
+		switch {
+		case clients[i] != nil:
+			return serveSearch{client: clients[i]}
+		case areNamed:
+			missing := errors.New("none has left its address in " + accounts.SharedDir + " there")
+			found.failures = append(found.failures, describeFailure(name, cmp.Or(errs[i], missing)))
+		default:
+			found.add(name, errs[i])
 		}
 	}
-	return nil, failures
+	return found
 }
 
 func describeFailure(name string, err error) string {
@@ -205,7 +224,7 @@ func parseListeners(notes string, own []string) (addresses []string) {
 	return addresses[:min(len(addresses), maxListeners)]
 }
 
-// try returns the first listener that answers for this fleet. That of another fleet is no failure.
+// try returns the first listener that answers for this fleet. Its error is errOtherFleet only if none has failed.
 func (f *serveFinder) try(ctx context.Context, name string, addresses []string, dial func(context.Context, string, string) (net.Conn, error)) (_ *serveClient, failure error) {
 	for _, address := range addresses {
 		client := &serveClient{name: name, fingerprints: f.fingerprints()}
@@ -213,7 +232,7 @@ func (f *serveFinder) try(ctx context.Context, name string, addresses []string, 
 		switch err := client.probe(ctx); {
 		case err == nil:
 			return client, nil
-		case !errors.Is(err, errOtherFleet):
+		case failure == nil, !errors.Is(err, errOtherFleet):
 			failure = err
 		}
 	}

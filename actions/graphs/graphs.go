@@ -95,10 +95,12 @@ type Origin struct {
 	From      string
 	Notes     []string
 	IsPartial bool // a source did not answer
+
+	isFromOtherAccount bool
 }
 
 func originOf(a series.Answer) Origin {
-	return Origin{From: a.From, Notes: a.Notes, IsPartial: a.IsPartial}
+	return Origin{From: a.From, Notes: a.Notes, IsPartial: a.IsPartial, isFromOtherAccount: a.IsFromOtherAccount}
 }
 
 // LatestMinute returns the end of the last minute that has been recorded by now.
@@ -118,6 +120,9 @@ func (r Reader) Read(ctx context.Context, targets []Target, within series.Range)
 
 	if a.Marks, err = r.readMarks(ctx, targets, within); err != nil {
 		a.Notes = append(a.Notes, "some runs and problems are not marked: "+fleet.Reason(err))
+	}
+	if a.isFromOtherAccount && len(a.Marks) == 0 {
+		a.Notes = append(a.Notes, "marks come from your history or your team's, not from that of "+a.From)
 	}
 	return a, nil
 }

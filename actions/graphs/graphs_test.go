@@ -85,7 +85,7 @@ func TestTargets(t *testing.T) {
 	f.Services = []fleet.Service{{Name: "shop"}}
 	r := newRig(t, f)
 	r.record(t, noon, sample("container:e1/db", series.ContainerMemory, "", 1e9), sample("container:e2/db", series.ContainerMemory, "", 1e9),
-		sample("container:web1/email", series.ContainerMemory, "", 1e9))
+		sample("container:e1/shop-green-1mbyjreqkze5b", series.ContainerMemory, "", 1e9), sample("container:web1/email", series.ContainerMemory, "", 1e9))
 
 	for text, want := range map[string]string{
 		"web[1-2] web1": "[{host:web1 []} {host:web2 []}]",
@@ -94,6 +94,7 @@ func TestTargets(t *testing.T) {
 		"web1/email":    "[{container:web1/email []}]",
 		"service:shop":  "[{service:shop []}]",
 		"db":            "[{container:e1/db []} {container:e2/db []}]",
+		"shop-green":    "[{container:e1/shop-green-1mbyjreqkze5b []}]",
 		"e2/db":         "[{container:e2/db []}]",
 	} {
 		if got, err := r.Find(t.Context(), strings.Fields(text), afterNoon); err != nil || fmt.Sprint(got) != want {

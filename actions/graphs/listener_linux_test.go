@@ -50,8 +50,15 @@ func TestAnotherAccountReadsTheServeOfItsOwnFleet(t *testing.T) {
 	if got, want := describe(operator.read(t, afterNoon, "web1")), "[[NaN 42 NaN]] from serve"; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
-	if a := newRigSharing(t, at(".other.invalid"), shared).read(t, afterNoon, "web1"); len(a.Graphs) > 0 || a.IsPartial {
-		t.Errorf("a third fleet with the same names gets %s, partial: %t; want nothing", describe(a), a.IsPartial)
+	operator.record(t, minute(0), sample("host:web1", series.HostCPU, "", 5))
+	operator.record(t, minute(1), sample("host:web1", series.HostCPU, "", 6))
+	if got, want := describe(operator.read(t, afterNoon, "web1")), "[[5 42 NaN]] from serve"; got != want {
+		t.Errorf("with what a console has recorded, got %s, want %s", got, want)
+	}
+
+	third := newRigSharing(t, at(".other.invalid"), shared).read(t, afterNoon, "web1")
+	if len(third.Graphs) > 0 || third.IsPartial || !strings.Contains(third.Notes[0], "another fleet") {
+		t.Errorf("a third fleet with the same names gets %s and %q, partial: %t; want only a note", describe(third), third.Notes, third.IsPartial)
 	}
 
 	production.Close()

@@ -54,8 +54,7 @@ func usesPrometheus(f *fleet.Fleet) bool {
 }
 
 func (s *Sources) hasServe(ctx context.Context) bool {
-	client, _ := s.serve.find(ctx)
-	return client != nil
+	return s.serve.find(ctx).client != nil
 }
 
 // Read implements series.Source.
@@ -64,14 +63,18 @@ func (s *Sources) Read(ctx context.Context, q series.Query) (series.Answer, erro
 		return readAll(ctx, s.prometheus, q)
 	}
 
-	client, failures := s.serve.find(ctx)
-	if client != nil {
-		a, err := client.Read(ctx, q)
-		if err == nil || errors.Is(err, series.ErrTooLarge) || ctx.Err() != nil {
+	found := s.serve.find(ctx)
+	if found.client != nil {
+		a, err := found.client.Read(ctx, q)
+		if err == nil {
+			s.addOwnRecord(ctx, &a, q)
+			return a, nil
+		}
+		if errors.Is(err, series.ErrTooLarge) || ctx.Err() != nil {
 			return a, err
 		}
 		s.serve.forget()
-		failures = []string{describeFailure(client.name, err)}
+		found = serveSearch{failures: []string{describeFailure(found.client.name, err)}}
 	}
 
 	if s.Own == nil {
@@ -79,7 +82,24 @@ func (s *Sources) Read(ctx context.Context, q series.Query) (series.Answer, erro
 	}
 	a, err := s.Own.Read(ctx, q)
 	a.From = "this account's record"
-	a.Notes = slices.Concat(failures, a.Notes)
-	a.IsPartial = failures != nil
+	a.Notes = slices.Concat(found.failures, a.Notes)
+	a.IsPartial = found.failures != nil
+	if len(a.Series) == 0 {
+		a.Notes = append(a.Notes, found.misses...)
+	}
 	return a, err
+}
+
+// addOwnRecord fills the times without serve with what this account's consoles have recorded.
+func (s *Sources) addOwnRecord(ctx context.Context, a *series.Answer, q series.Query) {
+	if s.Own == nil || s.Own.IsWrittenByServe(ctx) { // serve has answered from this very file
+		return
+	}
+
+	a.IsFromOtherAccount = true
+	own, err := s.Own.Read(ctx, q)
+	if err != nil {
+		a.Notes = append(a.Notes, err.Error())
+	}
+	a.FillGaps(own)
 }

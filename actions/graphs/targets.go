@@ -153,7 +153,7 @@ func (r Reader) Find(ctx context.Context, names []string, within series.Range) (
 		}
 		if found == nil {
 			return nil, fmt.Errorf("%s: %w; a target is a host, a range, rack:NAME, HOST/DISK, HOST/LINK, a service, an endpoint, "+
-				"a Swift cluster, a sync, or a container that was recorded in that time", name, ErrUnknownTarget)
+				"a Swift cluster, a sync, or a container that Ringside or cAdvisor has recorded in that time", name, ErrUnknownTarget)
 		}
 		all = append(all, found...)
 	}
@@ -202,7 +202,9 @@ func (r Reader) findContainers(ctx context.Context, text string, within series.R
 		t := Target{Subject: s.Subject}
 		engine, name, _ := strings.Cut(t.Name(), "/")
 		wanted := strings.TrimPrefix(text, engine+"/")
-		if deployed.IsCalled(r.Fleet, &docker.Container{Name: name}, wanted) || name == wanted {
+		isOfDeploy := r.Fleet.NameParts(name) != name
+		isOfColour := isOfDeploy && wanted == name[:strings.LastIndexByte(name, '-')] // web-green, without the run's ID
+		if name == wanted || isOfColour || deployed.IsCalled(r.Fleet, &docker.Container{Name: name}, wanted) {
 			all = append(all, t)
 		}
 	}

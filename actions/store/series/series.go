@@ -121,6 +121,30 @@ type Answer struct {
 	Notes  []string `json:"notes,omitempty"` // why numbers are missing
 
 	IsPartial bool `json:"-"` // a source that may have more did not answer
+
+	IsFromOtherAccount bool `json:"-"` // whose history this one cannot read
+}
+
+// FillGaps takes the series and columns that it lacks from another answer to the same query.
+func (a *Answer) FillGaps(other Answer) {
+	known := make(map[Key]Series, len(a.Series))
+	for _, s := range a.Series {
+		known[s.Key] = s
+	}
+
+	for _, from := range other.Series {
+		into, isKnown := known[from.Key]
+		if !isKnown {
+			a.Series = append(a.Series, from)
+		}
+		for i, peak := range into.Peak {
+			if math.IsNaN(peak) {
+				into.Mean[i] = from.Mean[i]
+				into.Peak[i] = from.Peak[i]
+			}
+		}
+	}
+	a.Sort()
 }
 
 // Sort puts the series in order.

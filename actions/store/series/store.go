@@ -24,7 +24,7 @@ import (
 const (
 	maxFileSize = 512 << 20
 	pageSize    = 4096
-	minFree     = 256 << 20 // the ledger shares the disk, and matters more
+	minFree     = 256_000_000 // the ledger shares the disk, and matters more
 )
 
 // The table state has one row. Its times are in Unix seconds.
@@ -162,6 +162,12 @@ func (s *Store) Claim(ctx context.Context, w Writer, now time.Time) (isGranted b
 		return err
 	})
 	return isGranted && err == nil, err
+}
+
+// IsWrittenByServe reports whether the latest writer was a serve.
+func (s *Store) IsWrittenByServe(ctx context.Context) (isServe bool) {
+	err := s.inTransaction(ctx, "deferred", func(tx *sql.Tx) error { return tx.QueryRowContext(ctx, `SELECT is_serve FROM state`).Scan(&isServe) })
+	return err == nil && isServe
 }
 
 // eachRow scans each row of a query into the same variables, and calls f.
