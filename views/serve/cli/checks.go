@@ -6,21 +6,24 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"ringside/actions/monitoring/alerts"
 	"ringside/actions/monitoring/engineholds"
 	"ringside/actions/monitoring/messages"
 	"ringside/actions/monitoring/rules/endpointrules"
 	"ringside/backends/alertmanager"
+	"ringside/backends/base/human"
 	"ringside/backends/endpoint"
 	"ringside/backends/fleet"
 	"ringside/backends/notify"
+	"ringside/backends/prometheus"
 	"ringside/views/cli"
 	"ringside/views/screen"
 )
 
-// Checks returns the tests of the Alertmanagers, the receivers and the heartbeat, for "ringside check".
-// They send nothing.
+// Checks returns the tests of the Alertmanagers, Prometheus, the receivers and the heartbeat, for
+// "ringside check". They send nothing.
 func Checks(a *cli.App) (out []screen.Check) {
 	const unsent = "settings readable; nothing was sent"
 
@@ -28,6 +31,13 @@ func Checks(a *cli.App) (out []screen.Check) {
 		out = append(out, screen.Check{Kind: kindAlertmanager, Name: c.Spec.Name, Do: func(ctx context.Context) (string, error) {
 			return checkAlertmanager(ctx, a.Fleet, c)
 		}})
+	}
+	for _, source := range fleet.GraphSources.Of(a.Fleet) {
+		if source.Prometheus != "" {
+			out = append(out, screen.Check{Kind: "prometheus", Name: source.Prometheus, Do: func(ctx context.Context) (string, error) {
+				return checkPrometheus(ctx, prometheus.NewClient(a.Fleet, source))
+			}})
+		}
 	}
 	for _, to := range a.Fleet.Receivers {
 		out = append(out, screen.Check{Kind: messages.KindReceiver, Name: to.Name, Do: func(ctx context.Context) (string, error) {
@@ -49,6 +59,15 @@ func checkAlertmanager(ctx context.Context, f *fleet.Fleet, c *alertmanager.Clie
 	}
 	delays := alerts.ListDelays(f, c.Spec, status)
 	return strings.Join(append([]string{"version " + status.Version}, delays...), "; "), screen.CaveatIf(delays != nil)
+}
+
+func checkPrometheus(ctx context.Context, c *prometheus.Client) (string, error) {
+	now := time.Now()
+	nodes, err := c.Series(ctx, "node_uname_info", now.Add(-time.Hour), now)
+	if err != nil {
+		return "", err
+	}
+	return "has node_exporter's series of " + human.Count(len(nodes), "machine"), nil
 }
 
 // kindsWithSources are the checks that read a project's files.
