@@ -8,11 +8,12 @@ exec 3<&0 5>&1 2>/dev/null
 end() { printf '\n%s end\n' "$mark"; }
 failed() { printf '\n%s failed %s\n' "$mark" "$*" >&5; }
 
-# The input ends when the search is cancelled, and so does the program.
+# The input ends when the search is cancelled, and so does the program. GNU's timeout has a process group, and
+# does not pass on a signal that comes just after it has started the program.
 guarded() {
 	{ $deadline "$@" <&4 & } 4<&0
 	job=$!
-	{ while read -r _; do :; done <&3; kill "$job"; } >/dev/null 5>&- &
+	{ while read -r _; do :; done <&3; kill -TERM "-$job" "$job"; } >/dev/null 5>&- &
 	guard=$!
 	wait "$job"
 	code=$?
