@@ -87,7 +87,7 @@ type group struct {
 	logs    map[string]bool
 }
 
-// NewResults keeps the newest lines, up to a limit. changed is called whenever a source has ended, and may be nil.
+// NewResults keeps the newest lines, up to a limit. changed is called whenever a log or a source has ended, and may be nil.
 func NewResults(q Query, limit int, changed func()) *Results {
 	return &Results{
 		limit:    limit,
@@ -123,10 +123,14 @@ func (r *Results) Search(ctx context.Context, f *Filter, sources []Source, atOnc
 		}
 
 		r.update(func(a *Answer) { a.Pending-- })
-		if r.changed != nil {
-			r.changed()
-		}
+		r.announce()
 	})
+}
+
+func (r *Results) announce() {
+	if r.changed != nil {
+		r.changed()
+	}
 }
 
 func (r *Results) update(change func(*Answer)) {
@@ -135,8 +139,11 @@ func (r *Results) update(change func(*Answer)) {
 	change(&r.answer)
 }
 
-// NoteSearched counts a log.
-func (r *Results) NoteSearched(l *Log) { r.update(func(*Answer) { r.searched[l.Name] = true }) }
+// NoteSearched counts a log. Its lines can be shown now, while its host's other logs are searched.
+func (r *Results) NoteSearched(l *Log) {
+	r.update(func(*Answer) { r.searched[l.Name] = true })
+	r.announce()
+}
 
 // NoteGap says why a log, or a part of it, was not searched.
 func (r *Results) NoteGap(log, format string, args ...any) {
