@@ -21,7 +21,7 @@ func (s engineSource) noteRemovals(removals []docker.Removal, present []*docker.
 
 		name := s.nameContainers([]*docker.Container{c})[c.ID]
 		successor := slices.IndexFunc(present, func(x *docker.Container) bool { return x.Name == c.Name })
-		isOfAService := (c.Project != "" && !c.IsOneOff()) || c.Labels[fleet.LabelColour] != ""
+		isOfAService := (c.Project != "" && !c.IsOneOff()) || isOfARelease(c)
 		switch {
 		case successor >= 0 && present[successor].Labels[logs.LabelReplaces] != "": // its own search says so
 		case successor >= 0 || isOfAService:
@@ -32,12 +32,16 @@ func (s engineSource) noteRemovals(removals []docker.Removal, present []*docker.
 	}
 }
 
+func isOfARelease(c *docker.Container) bool {
+	return c.Labels[fleet.LabelColour] != "" || c.Labels[fleet.LabelRoleColour] != ""
+}
+
 // remarkOnNew is for an engine that has forgotten its removals. A new container is no proof of a loss, since it
 // may be the first. since is by the engine's clock.
 func (s engineSource) remarkOnNew(present []*docker.Container, removals []docker.Removal, names map[string]string, since time.Time, found *logs.Results) {
 	for _, c := range present {
 		wasRemoved := slices.ContainsFunc(removals, func(r docker.Removal) bool { return r.Container.Name == c.Name })
-		isSaidElsewhere := wasRemoved || c.Labels[fleet.LabelColour] != "" || c.Labels[logs.LabelReplaces] != ""
+		isSaidElsewhere := wasRemoved || isOfARelease(c) || c.Labels[logs.LabelReplaces] != ""
 		if c.Created.After(since) && !isSaidElsewhere {
 			found.RemarkOn(names[c.ID], "these containers are newer than the start of the range, and the log of any earlier one is gone:")
 		}

@@ -69,7 +69,9 @@ func findFirstStart(in client.ContainerInspectResult) time.Time {
 
 	started, _ := time.Parse(time.RFC3339Nano, state.StartedAt)
 	finished, _ := time.Parse(time.RFC3339Nano, state.FinishedAt)
-	if finished.IsZero() && started.After(created) {
+	startedAtOnce := in.Container.RestartCount == 0 && started.Sub(created) < 2*time.Second
+	isFirstRun := finished.IsZero() || startedAtOnce
+	if isFirstRun && started.After(created) {
 		return started
 	}
 	return created
