@@ -114,6 +114,32 @@ func TestLiveEvents(t *testing.T) {
 	})
 }
 
+func TestLiveUsageMeter(t *testing.T) {
+	e := live(t, "A")
+	id := run(t, e, func(_ *container.Config, h *container.HostConfig) { h.NanoCPUs = 3e8 }, "-burn")
+	var meter UsageMeter
+	measure := func() *Stats {
+		c, err := e.Get(soon(t), id)
+		must(t, err)
+		all, err := meter.Next(soon(t), e, []*Container{c})
+		must(t, err)
+		return all[id]
+	}
+
+	if first := measure(); first == nil || first.Memory <= 0 || !math.IsNaN(first.CPU) {
+		t.Fatalf("the first poll gives %+v, want memory and no CPU", first)
+	}
+	until(t, "the CPU of a container held to 30 %", func() bool {
+		cpu := measure().CPU
+		return cpu >= 1 && cpu <= 60
+	})
+
+	must(t, e.Restart(soon(t), id, new(time.Duration)))
+	if cpu := measure().CPU; !math.IsNaN(cpu) {
+		t.Errorf("after a restart the CPU is %g, want a gap", cpu)
+	}
+}
+
 func TestLiveStats(t *testing.T) {
 	e := live(t, "A")
 	id := run(t, e, func(_ *container.Config, h *container.HostConfig) { h.NanoCPUs = 3e8 }, "-burn")
