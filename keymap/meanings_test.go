@@ -74,7 +74,7 @@ var onlyLook = []ID{Quit, Interrupt, Suspend, Back, Help, Palette, Refresh, Redr
 	Open, Mark, MarkTo, MarkAll, Sort, Reverse, Group, Fold, Copy, ShowTrace, ShowMap, Preview, WhatIf, SafeSet, Locate, PickCluster,
 	Reveal, Follow, Wrap, Times, Streams, Search, Previous, Earlier, Since, Save, ShowHistory,
 	SearchLogs, ShowPatterns, ShowGaps, OnlySource, LaterBar, Level,
-	ShowGraphs, ZoomOut, PreviousMark, NextMark, ShowRanking, ShowHeat,
+	ShowWhy, ShowGraphs, ZoomOut, PreviousMark, NextMark, ShowRanking, ShowHeat,
 	SideLog, ShowReleases, ShowEnded, HalfDown, HalfUp, RawLog, ProjectActs, CheckImages}
 
 // meaning returns a binding's effect, and the key that it must have.

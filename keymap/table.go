@@ -22,6 +22,7 @@ const (
 	Detail      Scope = "container detail"
 	Logs        Scope = "logs"
 	Graphs      Scope = "graphs"
+	Why         Scope = "why"
 	Ranking     Scope = "ranking of peers"
 	Images      Scope = "images"
 	Trace       Scope = "image trace"
@@ -84,6 +85,7 @@ var ScopeSets = [][]Scope{
 	{Logs, Movement},
 	{Graphs, Movement},
 	{Ranking, Movement},
+	{Why, Movement},
 	{Images, List, Movement, Pages},
 	{Trace, Movement},
 	{Volumes, List, Movement, Pages},
@@ -274,6 +276,7 @@ const (
 	Acknowledge  ID = "acknowledge"
 	FollowAdvice ID = "follow_advice"
 
+	ShowWhy      ID = "why"
 	ShowGraphs   ID = "graphs"
 	ZoomOut      ID = "graphs.zoom_out"
 	PreviousMark ID = "graphs.previous_mark"
@@ -303,6 +306,7 @@ var Table = []Binding{
 	{ShowHistory, Global, []string{"<"}, "history", "show what happened to the selection", 0},
 	{SearchLogs, Global, []string{`\`}, "search logs", "search all logs, or the selection's", 0},
 	{ShowGraphs, Global, []string{"%"}, "graphs", "show the graphs of the selection", 0},
+	{ShowWhy, Global, []string{"#"}, "why", "show what differs since the trouble began", 0},
 	{Refresh, Global, []string{"r"}, "refresh", "refresh everything now", 0},
 	{Redraw, Global, []string{"ctrl+l"}, "redraw", "redraw the screen", 0},
 	{Suspend, Global, []string{"ctrl+z"}, "suspend", "suspend Ringside; fg brings it back", 0},
@@ -508,6 +512,7 @@ var Table = []Binding{
 	{PrevPane, Home, []string{"shift+tab"}, "", "go to the previous pane", 0},
 	{Copy, Home, []string{"c"}, "copy", "copy the selected name", 0},
 
+	{ShowWhy, HomeProblem, []string{"#"}, "why", "show what differs since the trouble began", 12},
 	{Acknowledge, HomeProblem, []string{"!"}, "ack", "acknowledge this problem", 32},
 	{FollowAdvice, HomeAdvice, []string{"J"}, "next step", "take the next step: fix or inspect", 15},
 
@@ -596,6 +601,13 @@ var Table = []Binding{
 	{ShowRanking, Graphs, []string{"p"}, "peers", "rank hosts, disks and links by peers", 35},
 	{PreviousMark, Graphs, []string{"["}, "mark", "go to the previous run or problem", 60},
 	{NextMark, Graphs, []string{"]"}, "", "go to the next run or problem", 0},
+
+	{Open, Why, []string{"enter"}, "open", "open the run, the lines or the graph", 10},
+	{ActRollback, Why, []string{"b"}, "roll back", "roll back to the previous colour", 20},
+	{ShowLogs, Why, []string{"l"}, "logs", "list all lines of both times", 30},
+	{ShowGraphs, Why, []string{"%"}, "graphs", "show all its graphs", 40},
+	{Save, Why, []string{">"}, "save", "save the page as Markdown", 50},
+	{Refresh, Why, []string{"r"}, "again", "compare again, up to now", 60},
 
 	{Open, Ranking, []string{"enter"}, "graphs", "show its graphs", 10},
 	{WhatIf, Ranking, []string{"i"}, "what if", "simulate losing this Swift disk", 15},

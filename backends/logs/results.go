@@ -68,6 +68,7 @@ type Answer struct {
 type Results struct {
 	limit   int
 	changed func()
+	stream  func(Line) // if set, it gets the lines, and the answer none
 
 	mu       sync.Mutex
 	answer   Answer
@@ -98,6 +99,13 @@ func NewResults(q Query, limit int, changed func()) *Results {
 		searched: map[string]bool{},
 		remarked: map[string][]string{},
 	}
+}
+
+// NewStream passes each line on, from several goroutines, and gathers only the rest of an answer.
+func NewStream(q Query, changed func(), each func(Line)) *Results {
+	r := NewResults(q, 0, changed)
+	r.stream = each
+	return r
 }
 
 // Search returns once all sources have ended. It asks so many at once, and gives each at most the given time.
@@ -193,6 +201,11 @@ func (r *Results) Extend(until time.Time) {
 
 // Add takes a match, a line of its context, or a note.
 func (r *Results) Add(l Line) {
+	if r.stream != nil {
+		r.stream(l)
+		return
+	}
+
 	var pattern logline.Pattern
 	isMatch := !l.IsContext && !l.IsNote
 	if isMatch {

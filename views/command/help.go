@@ -19,7 +19,7 @@ import (
 var jobs = []struct{ title, commands string }{
 	{"Every day:", "status deploy rollback containers hosts runs"},
 	{"Get started:", "demo init check"},
-	{"Be on call:", "open search graph ack hold history handover do"},
+	{"Be on call:", "open why search graph ack hold history handover do"},
 	{"Release:", "services swap retire diff build endpoints"},
 	{"Manage Docker:", "projects images volumes engines registry sync trace sandbox"},
 	{"Manage machines and storage:", "power units apply changes install test plugins instances cost swift"},

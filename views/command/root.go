@@ -45,7 +45,7 @@ install it in /usr/share/doc/ringside/docs.`,
 	root.SetErr(a.Err)
 	globalFlags(a, root)
 	root.Flags().BoolVar(&a.Flags.Mouse, "mouse", a.Embedded != nil, "use the mouse in the console: click selects, double click opens, the wheel scrolls")
-	root.AddCommand(statusCommand(a), openCommand(a), searchcli.Command(a), graphscli.Command(a), historyCommand(a), handover(a))
+	root.AddCommand(statusCommand(a), openCommand(a), whyCommand(a), searchcli.Command(a), graphscli.Command(a), historyCommand(a), handover(a))
 	for _, s := range a.Entries() {
 		root.AddCommand(s.Commands()...)
 	}

@@ -10,6 +10,7 @@ import (
 	"ringside/views/screen"
 	"ringside/views/screen/graphview"
 	"ringside/views/screen/logview"
+	"ringside/views/screen/whyview"
 )
 
 // display is what the terminal can show.
@@ -52,7 +53,7 @@ func (d *display) drawTooSmall() string {
 // place renders a dialog and returns its centred position.
 func (d *display) place(overlay kit.Overlay) (box []string, x, y int) {
 	switch overlay.(type) {
-	case *logview.Page, *graphview.Page:
+	case *logview.Page, *graphview.Page, *whyview.Page:
 		return strings.Split(overlay.View(d.w, d.h-above), "\n"), 0, above
 	}
 

@@ -13,6 +13,7 @@ import (
 	"ringside/views/screen"
 	"ringside/views/screen/graphview"
 	"ringside/views/screen/logview"
+	"ringside/views/screen/whyview"
 )
 
 // This file lets the user act on the hosts, daemons or containers whose output a dialog shows.
@@ -176,7 +177,7 @@ func (tc *typedCommands) findSuspect(subjects []fleet.Target) screen.NextStep {
 func (s *dialogStack) closeOutputs() {
 	s.list = slices.DeleteFunc(s.list, func(d dialog) bool {
 		switch d.Overlay.(type) {
-		case *outputDialog, *logview.Page, *graphview.Page:
+		case *outputDialog, *logview.Page, *graphview.Page, *whyview.Page:
 			return true
 		}
 		return false

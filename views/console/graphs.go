@@ -21,7 +21,10 @@ func (tc *typedCommands) showGraphs() tea.Cmd {
 	if tc.o.Graphs.Fleet == nil {
 		return screen.Error("this console has no graphs")
 	}
+	return tc.dialogs.open(tc.newGraphsPage(tc.chooseGraphs()), nil)
+}
 
+func (tc *typedCommands) newGraphsPage(targets []graphs.Target) *graphview.Page {
 	options := graphview.Options{
 		Life:       cmp.Or(tc.life, context.Background()),
 		Reader:     func() graphs.Reader { return tc.o.Graphs },
@@ -29,7 +32,7 @@ func (tc *typedCommands) showGraphs() tea.Cmd {
 		IsSlowLink: tc.display.slow,
 		SearchLogs: func(r logsearch.Request) tea.Cmd { return tc.dialogs.open(logview.NewPage(tc.logOptions(), r), nil) },
 	}
-	return tc.dialogs.open(graphview.NewPage(options, tc.chooseGraphs(), tc.overview.snap, tc.display.w), nil)
+	return graphview.NewPage(options, targets, tc.overview.snap, tc.display.w)
 }
 
 func (tc *typedCommands) chooseGraphs() []graphs.Target {

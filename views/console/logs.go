@@ -78,11 +78,14 @@ func (tc *typedCommands) openLogs(page *logview.Page) tea.Cmd {
 	return tc.dialogs.open(page, nil)
 }
 
+// readingPage reads logs until it is closed.
+type readingPage interface{ Close() }
+
 // stopClosedLogs ends the readings of the pages that are no longer shown, whichever key closed them.
 func (tc *typedCommands) stopClosedLogs() {
-	var shown []*logview.Page
+	var shown []readingPage
 	for _, d := range tc.dialogs.list {
-		if page, isLog := d.Overlay.(*logview.Page); isLog {
+		if page, isLog := d.Overlay.(readingPage); isLog {
 			shown = append(shown, page)
 		}
 	}

@@ -32,7 +32,7 @@ func ReadKeys(f *fleet.Fleet) (*keymap.Map, []error) {
 
 		key, err := keymap.Normal(c.Key)
 		id, _ := keys.Lookup([]keymap.Scope{keymap.List, keymap.Movement, keymap.Pages, keymap.HomeActs}, key)
-		if id == keymap.ShowGraphs { // 0.9 left its key to the user
+		if id == keymap.ShowGraphs || id == keymap.ShowWhy { // 0.9 left their keys to the user
 			id = ""
 		}
 		if other := cmp.Or(string(id), taken[[2]string{c.For, key}]); err == nil && other != "" {

@@ -18,7 +18,6 @@ import (
 	"ringside/backends/base/sanitize"
 	"ringside/backends/base/shellquote"
 	"ringside/views/screen"
-	"ringside/views/screen/logview"
 )
 
 // Shell is the command line, as the console uses it. Words never include the program's name. Only
@@ -48,7 +47,7 @@ type Usage struct {
 type typedCommands struct {
 	life     context.Context // cancelled when the console exits
 	outputs  []*outputDialog // of the commands that may still run
-	logPages []*logview.Page // those that may still read
+	logPages []readingPage   // those that may still read
 
 	o        *Options
 	display  *display

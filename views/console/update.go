@@ -9,6 +9,7 @@ import (
 	uv "github.com/charmbracelet/ultraviolet"
 
 	logsearch "ringside/actions/search"
+	"ringside/actions/why"
 	"ringside/backends/base/safe"
 	"ringside/keymap"
 	"ringside/views/screen"
@@ -110,6 +111,8 @@ func (m *model) handle(msg tea.Msg) tea.Cmd {
 		switch r := msg.Plan.(type) {
 		case logsearch.Request:
 			return m.typed.search(r)
+		case why.Request:
+			return m.typed.askWhy(r)
 		case logview.Followed:
 			return m.typed.follow(r)
 		}
@@ -315,6 +318,7 @@ func init() { // set here to avoid an initialisation cycle
 		keymap.ShowHistory: func(m *model) tea.Cmd { return m.nav.showHistory(m.nav.selection()) },
 		keymap.SearchLogs:  func(m *model) tea.Cmd { return m.typed.askSearch() },
 		keymap.ShowGraphs:  func(m *model) tea.Cmd { return m.typed.showGraphs() },
+		keymap.ShowWhy:     func(m *model) tea.Cmd { return m.typed.showWhy() },
 		keymap.HostLogs:    func(m *model) tea.Cmd { return m.typed.showLogs(m.nav.selection()) },
 		keymap.Hold:        func(m *model) tea.Cmd { return holdNote.start(m.notes, m.nav.selection()) },
 		keymap.SideLog:     (*model).togglePreviews,

@@ -1,6 +1,7 @@
 package alerts
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"fmt"
 	"maps"
@@ -10,6 +11,7 @@ import (
 	"ringside/actions/problem"
 	"ringside/backends/base/redact"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 )
 
 // CatchUp is how long a new tracker needs to read its sources, and for their problems to fire.
@@ -43,6 +45,7 @@ type Wording struct {
 	Detail   string `json:"detail,omitempty"`
 	Suspect  string `json:"suspect,omitempty"`
 	Command  string `json:"command,omitempty"`
+	Why      string `json:"why,omitempty"`  // the command that shows what differs
 	Site     string `json:"site,omitempty"` // the failing one, if the headline is about that
 }
 
@@ -63,7 +66,21 @@ func wordProblem(p problem.Problem, effects []problem.Problem) Wording {
 	if p.Advice != nil {
 		w.Command = text(redact.Free(p.Advice.String()))
 	}
+	if name := nameForWhy(lead); name != "" {
+		w.Why = text(advice.Command("why", name).String())
+	}
 	return w
+}
+
+// nameForWhy returns "" for a problem whose subject has no logs.
+func nameForWhy(p problem.Problem) string {
+	switch t := p.Subject; t.Kind {
+	case fleet.KindService, fleet.KindEndpoint, fleet.KindContainer, fleet.KindEngine, fleet.KindHost, fleet.KindUnit, fleet.KindCluster, problem.KindHosts:
+		return cmp.Or(p.Service, t.String())
+	case fleet.KindProxy, fleet.KindNode, fleet.KindDevice:
+		return t.Scope
+	}
+	return ""
 }
 
 // Digest is for the moment of the last Update.

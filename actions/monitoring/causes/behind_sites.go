@@ -136,18 +136,8 @@ func (parts *siteParts) addFrom(facts *docker.Facts, site problem.Problem, servi
 		found = slices.Clone(entrances)
 	}
 
-	for next := 0; next < len(found); next++ {
-		own := found[next]
-		parts.hasApplication = parts.hasApplication || !sharing.RunsWebServer(own)
-		caller := engine.CallerOf(own)
-		for _, c := range facts.Containers {
-			isSibling := own.Project != "" && c.Project == own.Project
-			isNeeded := isSibling || sharing.IsTiedTo(own, c) || caller.NameFor(c) != ""
-			if isNeeded && !slices.Contains(found, c) {
-				found = append(found, c)
-			}
-		}
-	}
+	found = addNeeded(facts, engine, found)
+	parts.hasApplication = parts.hasApplication || slices.ContainsFunc(found, func(c *docker.Container) bool { return !sharing.RunsWebServer(c) })
 	parts.containers = slices.Concat(parts.containers, found, entrances)
 }
 

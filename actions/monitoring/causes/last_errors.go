@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -15,6 +14,7 @@ import (
 	"ringside/backends/base/safe"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
+	"ringside/backends/logs"
 	"ringside/backends/ssh/survey"
 	"ringside/backends/webserver"
 )
@@ -56,14 +56,14 @@ func (s SurveyedHosts) ReadJournal(ctx context.Context, host string, q survey.Jo
 	return lines, err
 }
 
-// LastErrors keeps the last error line of the applications behind failing sites, and of containers in a crash
+// LastErrors keeps the top new error of the applications behind failing sites, and of containers in a crash
 // loop. It is safe for concurrent use.
 type LastErrors struct {
 	ReadLog LogReader  // nil reads no container
 	Hosts   HostReader // nil reads no host
 
 	mu           sync.Mutex
-	lines        map[string]loggedErrors      // by the application's key, dated by this machine's clock
+	top          map[problem.ID]logs.News     // dated by this machine's clock
 	routes       map[string][]webserver.Route // by host
 	routesAt     time.Time
 	readRoutesOf []string // the hosts that were read since then
@@ -90,7 +90,7 @@ func (e *LastErrors) ListDue(problems []problem.Problem, now time.Time) (due []p
 	e.readAt = now
 	e.readFor = ids
 	if due == nil {
-		e.lines = nil
+		e.top = nil
 	}
 	if due == nil || now.Sub(e.routesAt) >= routesEvery {
 		e.routesAt = now
@@ -102,15 +102,32 @@ func (e *LastErrors) ListDue(problems []problem.Problem, now time.Time) (due []p
 // Read takes a few seconds at most. If a log cannot be read, or has no error now, its earlier line stays.
 func (e *LastErrors) Read(ctx context.Context, w deployed.Picture, sites []problem.Problem) {
 	e.readRoutes(ctx, w, sites)
-	due := e.chooseApplications(w, sites)
+	due, bySite := e.chooseApplications(w, sites)
 
 	ctx, cancel := context.WithTimeout(ctx, logsLimit)
 	defer cancel()
-	safe.Each("read the log behind a site", due, maxLogs, func(_ int, a application) {
-		if found := findErrors(e.readLog(ctx, w, a)); found.last.Text != "" {
-			e.keep(a, found)
+	read := make([][]docker.LogLine, len(due))
+	safe.Each("read the log behind a site", due, maxLogs, func(i int, a application) { read[i] = e.readLog(ctx, w, a) })
+
+	now := time.Now()
+	found := map[problem.ID]logs.News{}
+	for _, site := range sites {
+		start := FindOutageStart(w, site, now)
+		tally := logs.NewTally(logs.Period{From: start.Add(-time.Hour), Start: start, Until: now})
+		for i, a := range due {
+			if !slices.Contains(bySite[site.ID], a.key()) {
+				continue
+			}
+			log := &logs.Log{Name: a.String()}
+			for _, line := range read[i] {
+				tally.Add(logs.Line{At: line.At, Log: log, Text: line.Text})
+			}
 		}
-	})
+		if top, hasError := tally.FindTopError(); hasError {
+			found[site.ID] = top
+		}
+	}
+	e.keep(found)
 }
 
 func (e *LastErrors) readRoutes(ctx context.Context, w deployed.Picture, sites []problem.Problem) {
@@ -147,22 +164,23 @@ func (e *LastErrors) chooseProxyHosts(w deployed.Picture, sites []problem.Proble
 	return due
 }
 
-// chooseApplications also forgets the lines of all others.
-func (e *LastErrors) chooseApplications(w deployed.Picture, sites []problem.Problem) (due []application) {
+// chooseApplications also returns the keys of each site's.
+func (e *LastErrors) chooseApplications(w deployed.Picture, sites []problem.Problem) (due []application, bySite map[problem.ID][]string) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 
 	var keys []string
+	bySite = map[problem.ID][]string{}
 	for _, site := range sites {
 		for _, a := range listApplications(w, site, e.routes) {
+			bySite[site.ID] = append(bySite[site.ID], a.key())
 			if len(due) < maxLogs && !slices.Contains(keys, a.key()) {
 				due = append(due, a)
 				keys = append(keys, a.key())
 			}
 		}
 	}
-	maps.DeleteFunc(e.lines, func(key string, _ loggedErrors) bool { return !slices.Contains(keys, key) })
-	return due
+	return due, bySite
 }
 
 // readLog dates the lines by this machine's clock. It drops errors, since the site's problem stands without a log.
@@ -218,52 +236,31 @@ func parseUnitLog(journal []string) (log []docker.LogLine) {
 	return log
 }
 
-func (e *LastErrors) keep(a application, found loggedErrors) {
+// keep also forgets the errors of the problems that are over.
+func (e *LastErrors) keep(found map[problem.ID]logs.News) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if e.lines == nil {
-		e.lines = map[string]loggedErrors{}
+	for id, earlier := range e.top {
+		if _, isRenewed := found[id]; !isRenewed && slices.Contains(e.readFor, id) {
+			found[id] = earlier
+		}
 	}
-	e.lines[a.key()] = found
+	e.top = found
 }
 
 // Quote sets LastError on the problems of failing sites and crash loops.
 func (e *LastErrors) Quote(w deployed.Picture, problems []problem.Problem, now time.Time) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if len(e.lines) == 0 {
-		return
-	}
-
 	for i, p := range problems {
-		if !slices.Contains(e.readFor, p.ID) {
-			continue
-		}
-
-		start := findOutageStart(w, p, now)
-		var newest docker.LogLine
-		var hasFatal bool
-		for _, a := range listApplications(w, p, e.routes) {
-			found := e.lines[a.key()]
-			line, isFatal := found.last, found.fatal.At.After(start)
-			if isFatal {
-				line = found.fatal
-			}
-
-			isBetter := isFatal
-			if isFatal == hasFatal {
-				isBetter = line.At.After(newest.At)
-			}
-			if isBetter && line.At.After(start) {
-				newest, hasFatal = line, isFatal
-				problems[i].LastError = fmt.Sprintf("%s (%s, %s)", line.Text, a, line.At.Local().Format(time.TimeOnly))
-			}
+		if top, isKnown := e.top[p.ID]; isKnown && top.Last.After(FindOutageStart(w, p, now)) {
+			problems[i].LastError = fmt.Sprintf("%s (%s, %s)", top.Text, top.Log.Name, top.Last.Local().Format(time.TimeOnly))
 		}
 	}
 }
 
-// findOutageStart returns the earliest time at which an error may belong to the present failure of a site or container.
-func findOutageStart(w deployed.Picture, site problem.Problem, now time.Time) time.Time {
+// FindOutageStart returns the earliest time at which an error may belong to the present failure of a site or container.
+func FindOutageStart(w deployed.Picture, site problem.Problem, now time.Time) time.Time {
 	began := cmp.Or(site.Since, now)
 	if site.Suspect != nil && site.Since.IsZero() { // an application that has died logs nothing more
 		began = cmp.Or(site.Suspect.Since, now)

@@ -134,6 +134,10 @@ func (e *entry) explain() (lines []string) {
 		}
 	}
 
+	if why := "Why: " + e.Why; e.Why != "" && fitLine(why) == why {
+		lines = append(lines, why)
+	}
+
 	command := "Run: " + e.Command
 	if e.Command == "" || fitLine(command) != command { // a shortened command could do something else
 		command = "Run: " + advice.Command("status").String()

@@ -63,6 +63,15 @@ func NewPage(o Options, targets []graphs.Target, snap screen.Snapshot, width int
 	return p
 }
 
+// ZoomTo shows the hours around a time, before the page opens.
+func (p *Page) ZoomTo(at time.Time) {
+	p.span = 1
+	if p.snap.Now.Sub(at) < spans[0]*3/4 {
+		p.span = 0
+	}
+	p.moveTo(at)
+}
+
 // Open begins to read.
 func (p *Page) Open() tea.Cmd { return p.load() }
 

@@ -290,7 +290,7 @@ func TestSaveWritesNothingOver(t *testing.T) {
 	lines := []kit.LogLine{{At: noon, Text: "one"}, {At: noon, Source: "web", Err: true, Text: "two"}, {At: noon, Note: true, Text: "restarted"}}
 	var paths []string
 	for range 2 {
-		p, err := writeLog("../web:注 1.log", lines)
+		p, err := screen.SaveFile("../web:注 1.log", formatLog(lines))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -1,10 +1,7 @@
 package logview
 
 import (
-	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"strings"
 	"time"
 
@@ -12,7 +9,6 @@ import (
 
 	"ringside/backends/base/human"
 	"ringside/backends/base/redact"
-	"ringside/backends/base/secrets"
 	"ringside/views/kit"
 	"ringside/views/screen"
 )
@@ -30,7 +26,7 @@ func (p *Page) save() tea.Cmd {
 		for i := range lines {
 			lines[i].Text = redact.Text(lines[i].Text)
 		}
-		path, err := writeLog(name, lines)
+		path, err := screen.SaveFile(name, formatLog(lines))
 		if err != nil {
 			return screen.Toast{Bad: true, Text: "could not save the log: " + err.Error()}
 		}
@@ -38,33 +34,7 @@ func (p *Page) save() tea.Cmd {
 	}
 }
 
-// writeLog creates a file that only its owner can read. If the name is taken, it picks
-// another rather than overwrite the file.
-func writeLog(name string, lines []kit.LogLine) (path string, err error) {
-	name = strings.Map(func(r rune) rune {
-		if r == '-' || r == '.' || r == '_' || r >= '0' && r <= '9' || r >= 'A' && r <= 'Z' || r >= 'a' && r <= 'z' {
-			return r
-		}
-		return '_'
-	}, name)
-	base, ext := strings.TrimSuffix(name, filepath.Ext(name)), filepath.Ext(name)
-	var f *os.File
-	for n := 1; ; n++ {
-		path = name
-		if n > 1 {
-			path = fmt.Sprintf("%s-%d%s", base, n, ext)
-		}
-		if path, err = filepath.Abs(path); err != nil {
-			return "", err
-		}
-		f, err = os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-		if err == nil {
-			break
-		}
-		if !errors.Is(err, os.ErrExist) || n == 100 {
-			return "", err
-		}
-	}
+func formatLog(lines []kit.LogLine) string {
 	var b strings.Builder
 	for _, l := range lines {
 		b.WriteString(l.At.UTC().Format("2006-01-02T15:04:05.000000000Z"))
@@ -78,6 +48,5 @@ func writeLog(name string, lines []kit.LogLine) (path string, err error) {
 		}
 		b.WriteByte('\n')
 	}
-	_, err = f.WriteString(secrets.Mask(b.String()))
-	return path, errors.Join(err, f.Close())
+	return b.String()
 }

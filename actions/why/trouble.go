@@ -1,0 +1,225 @@
+package why
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"ringside/actions/monitoring/causes"
+	"ringside/actions/monitoring/watcher"
+	"ringside/actions/problem"
+	"ringside/actions/store/timeline"
+	"ringside/backends/fleet"
+	"ringside/backends/logs"
+)
+
+// The times that are compared.
+const (
+	timeBefore = time.Hour
+	maxSince   = time.Hour        // a cause shows at the start
+	untroubled = 15 * time.Minute // without a problem
+	lead       = time.Minute      // before a problem is noticed
+	nearby     = 30 * time.Minute // of the time that the user has named
+)
+
+// Trouble is a problem of the subject, or of something that it needs.
+type Trouble struct {
+	Subject    string
+	Text       string
+	Detail     string // its evidence, or the cause that the rules of problems name
+	IsCritical bool
+	Since      time.Time // zero if unknown
+	Until      time.Time // zero while it lasts
+
+	start time.Time // the earliest at which a line may belong to it
+	isOwn bool
+}
+
+// Change is a run, or something that has happened without one.
+type Change struct {
+	At     time.Time
+	Text   string
+	By     string
+	Result string // of a run that has ended
+	Run    string // "" if Ringside did not make it
+}
+
+// isOwn reports whether a target is a subject, a part of one, or one's site.
+func (q Question) isOwn(t fleet.Target, service string) bool {
+	names := append(timeline.SubjectsOf(timeline.Unfold(t)), fleet.KindService+":"+service)
+	return slices.ContainsFunc(q.Subjects, func(s fleet.Target) bool { return slices.Contains(names, timeline.Subject(s)) })
+}
+
+// isNeeded is isOwn for any part. A host's containers are no part of it, unless its engine is one.
+func (q Question) isNeeded(t fleet.Target) bool {
+	if t.Kind == problem.KindHosts || t.Kind == problem.KindMember {
+		t.Kind = fleet.KindHost
+	}
+	names := timeline.SubjectsOf(timeline.Unfold(t))
+	if t.Kind == fleet.KindEngine {
+		names = append(names, fleet.KindHost+":"+q.Fleet.HostOf(t))
+	}
+	return slices.ContainsFunc(q.Parts, func(part fleet.Target) bool { return slices.Contains(names, timeline.Subject(part)) })
+}
+
+func (q Question) listPresentTroubles() (all []Trouble) {
+	for _, p := range q.Problems {
+		singles := append(p.Singles(), p)
+		isOwn := slices.ContainsFunc(singles, func(x problem.Problem) bool { return q.isOwn(x.Subject, x.Service) })
+		if !isOwn && !slices.ContainsFunc(singles, func(x problem.Problem) bool { return q.isNeeded(x.Subject) }) {
+			continue
+		}
+
+		t := Trouble{Subject: p.Subject.String(), Text: p.Line(), Detail: p.Why, IsCritical: p.Severity == problem.Critical, Since: p.Since, isOwn: isOwn}
+		if p.Suspect != nil {
+			t.Detail = p.Before
+		}
+		if !p.Since.IsZero() {
+			t.start = causes.FindOutageStart(q.Picture, p, q.Now)
+		}
+		if p.Probe != nil && !p.Since.IsZero() { // what users get comes first
+			all = slices.Insert(all, 0, t)
+		} else {
+			all = append(all, t)
+		}
+	}
+	return q.sortByHarm(all)
+}
+
+// listPastTroubles returns the problems that were open at the time asked for, or began near it. events are oldest first.
+func (q Question) listPastTroubles(events []timeline.Event) (all []Trouble) {
+	open := map[string]int{}
+	for _, e := range events {
+		i, isOpen := open[e.Key]
+		switch {
+		case e.Kind != timeline.Problem || !slices.ContainsFunc(e.Targets, q.isNeededOrSite):
+		case e.Verb == timeline.Opened && !isOpen:
+			open[e.Key] = len(all)
+			since := cmp.Or(e.Since, e.At)
+			t := Trouble{Subject: timeline.Names(e.Targets), Text: e.Text, IsCritical: e.Severity == problem.Critical.String(), Since: since, start: since.Add(-lead)}
+			t.isOwn = q.isOwn(e.Targets[0], "") || e.Targets[0].Kind == fleet.KindEndpoint
+			if e.HasSuspect {
+				t.Detail = e.Before
+			}
+			all = append(all, t)
+		case e.Verb == timeline.Closed && isOpen:
+			all[i].Until = e.At
+			delete(open, e.Key)
+		}
+	}
+
+	distance := func(t Trouble) time.Duration {
+		return max(0, t.Since.Sub(q.Around), q.Around.Sub(cmp.Or(t.Until, q.Now)))
+	}
+	all = slices.DeleteFunc(all, func(t Trouble) bool { return distance(t) > nearby })
+	slices.SortStableFunc(all, func(a, b Trouble) int {
+		return cmp.Or(cmp.Compare(distance(a), distance(b)), cmp.Compare(a.Since.Sub(q.Around).Abs(), b.Since.Sub(q.Around).Abs()))
+	})
+	return q.sortByHarm(all)
+}
+
+func (q Question) isNeededOrSite(t fleet.Target) bool {
+	return q.isNeeded(t) || slices.Contains(q.listSites(), timeline.Subject(t))
+}
+
+// isTimely is false for a standing problem of something that the subject needs, which says nothing about the time.
+func (q Question) isTimely(t Trouble) bool {
+	return t.isOwn || t.Since.IsZero() || cmp.Or(q.Around, q.Now).Sub(t.Since) < timeBefore
+}
+
+// sortByHarm puts the subject's own before the others, and the critical ones before warnings.
+func (q Question) sortByHarm(all []Trouble) []Trouble {
+	rank := func(t Trouble) int {
+		switch {
+		case t.IsCritical && t.isOwn:
+			return 0
+		case t.IsCritical && q.isTimely(t):
+			return 1
+		case t.isOwn:
+			return 2
+		}
+		return 3
+	}
+	slices.SortStableFunc(all, func(a, b Trouble) int { return rank(a) - rank(b) })
+	return all
+}
+
+// choosePeriod begins with the first trouble, or with another that began just before it.
+func (q Question) choosePeriod(troubles []Trouble) (p logs.Period, isTroubled bool) {
+	const together = 10 * time.Minute
+
+	timely := slices.DeleteFunc(slices.Clone(troubles), func(t Trouble) bool { return !q.isTimely(t) })
+	isTroubled = !q.Since.IsZero() || slices.ContainsFunc(timely, func(t Trouble) bool { return t.IsCritical || !t.Since.IsZero() })
+
+	p = logs.Period{Start: q.Now.Add(-untroubled), Until: q.Now}
+	if !q.Around.IsZero() {
+		p = logs.Period{Start: q.Around.Add(-untroubled / 3), Until: q.Around.Add(untroubled)}
+	}
+	if first := slices.IndexFunc(timely, func(t Trouble) bool { return !t.start.IsZero() }); first >= 0 {
+		p.Start = timely[first].start
+		for _, t := range timely {
+			if t.start.Before(p.Start) && timely[first].start.Sub(t.start) < together {
+				p.Start = t.start
+			}
+		}
+		p.Until = cmp.Or(timely[first].Until, q.Now)
+	}
+	if !q.Since.IsZero() {
+		p = logs.Period{Start: q.Since, Until: q.Now}
+	}
+
+	p.From = p.Start.Add(-timeBefore)
+	p.Until = slices.MinFunc([]time.Time{p.Until, q.Now, p.Start.Add(maxSince)}, time.Time.Compare)
+	return p, isTroubled
+}
+
+// listChanges returns the last one before the trouble first, then the earlier ones, and then those since.
+func (q Question) listChanges(events []timeline.Event, p logs.Period, began time.Time) (all []Change) {
+	started := map[string]int{}
+	for _, e := range events {
+		if i, hasStarted := started[e.Run]; hasStarted && e.Kind == timeline.Run && e.Verb == timeline.Ended {
+			all[i].Result = e.Value
+		}
+		isInPeriod := !e.At.Before(p.From) && !e.At.After(p.Until)
+		if !isInPeriod || !slices.ContainsFunc(e.Targets, q.isNeededOrNeighbour) {
+			continue
+		}
+
+		switch {
+		case e.Kind == timeline.Run && e.Verb != timeline.Ended && !watcher.OnlyLooks(e.Detail):
+			started[e.Run] = len(all)
+			all = append(all, Change{At: e.At, Text: e.Says(), By: e.By, Run: e.Run})
+		case e.Kind == timeline.Change:
+			all = append(all, Change{At: e.At, Text: timeline.Names(e.Targets) + ": " + e.Says()})
+		}
+	}
+	all = append(all, q.listUnrecordedStops(all, p)...)
+
+	slices.SortStableFunc(all, func(a, b Change) int {
+		if a.At.After(began) || b.At.After(began) {
+			return a.At.Compare(b.At)
+		}
+		return b.At.Compare(a.At)
+	})
+	return all
+}
+
+// isNeededOrNeighbour adds the containers on its hosts, which may take their memory or their ports.
+func (q Question) isNeededOrNeighbour(t fleet.Target) bool {
+	return q.isNeeded(t) || (t.Kind == fleet.KindContainer && q.isNeeded(fleet.Target{Kind: fleet.KindEngine, Name: t.Scope}))
+}
+
+// listUnrecordedStops returns what somebody has stopped while nothing was monitoring.
+func (q Question) listUnrecordedStops(recorded []Change, p logs.Period) (all []Change) {
+	for _, stop := range q.Stops {
+		isRecorded := slices.ContainsFunc(recorded, func(c Change) bool {
+			return strings.Contains(c.Text, stop.Target.Name) && c.At.Sub(stop.Since).Abs() < lead
+		})
+		isInPeriod := stop.Since.After(p.From) && stop.Since.Before(p.Until)
+		if q.isNeeded(stop.Target) && isInPeriod && !isRecorded {
+			all = append(all, Change{At: stop.Since, Text: stop.Target.String() + ": " + stop.State})
+		}
+	}
+	return all
+}

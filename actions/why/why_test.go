@@ -1,0 +1,144 @@
+package why
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"testing"
+	"time"
+
+	"ringside/actions/graphs"
+	"ringside/actions/problem"
+	"ringside/actions/store/series"
+	"ringside/actions/store/timeline"
+	"ringside/backends/fleet"
+	"ringside/backends/logs"
+	"ringside/backends/watch"
+)
+
+var (
+	now  = time.Date(2027, 1, 10, 3, 19, 0, 0, time.UTC)
+	web1 = fleet.Target{Kind: fleet.KindHost, Name: "web1"}
+)
+
+func ago(minutes int) time.Time { return now.Add(-time.Duration(minutes) * time.Minute) }
+
+func askAboutWeb1(problems ...problem.Problem) Question {
+	p := Present{Problems: problems, Now: now}
+	p.Fleet = &fleet.Fleet{Hosts: []fleet.Host{{Name: "web1"}, {Name: "web2"}}}
+	p.State = watch.NewStore().State()
+	return p.AskAbout([]fleet.Target{web1})
+}
+
+func TestThePeriodBeginsWithTheTrouble(t *testing.T) {
+	web2 := fleet.Target{Kind: fleet.KindHost, Name: "web2"}
+	for name, c := range map[string]struct {
+		problems     []problem.Problem
+		start, until time.Time
+		isTroubled   bool
+	}{
+		"another host's":        {[]problem.Problem{{Subject: web2, Since: ago(7)}}, ago(15), now, false},
+		"its own":               {[]problem.Problem{{Subject: web1, Since: ago(7)}}, ago(8), now, true},
+		"nobody saw it begin":   {[]problem.Problem{{Subject: web1, Severity: problem.Critical}}, ago(15), now, true},
+		"a warning of any age":  {[]problem.Problem{{Subject: web1}}, ago(15), now, false},
+		"it has lasted long":    {[]problem.Problem{{Subject: web1, Since: ago(300)}}, ago(301), ago(241), true},
+		"one led to the other":  {[]problem.Problem{{Subject: web1, Since: ago(7)}, {Subject: web1, Since: ago(12)}}, ago(13), now, true},
+		"beside a standing one": {[]problem.Problem{{Subject: web1, Since: ago(7)}, {Subject: web1, Since: ago(900)}}, ago(8), now, true},
+	} {
+		q := askAboutWeb1(c.problems...)
+		p, isTroubled := q.choosePeriod(q.listPresentTroubles())
+		if !p.Start.Equal(c.start) || !p.Until.Equal(c.until) || isTroubled != c.isTroubled {
+			t.Errorf("%s: got %+v and %t, want %v to %v and %t", name, p, isTroubled, c.start, c.until, c.isTroubled)
+		}
+	}
+}
+
+func TestAPastProblemComesFromTheTimeline(t *testing.T) {
+	event := func(minutes int, kind timeline.Kind, verb, text string) timeline.Event {
+		return timeline.Event{At: ago(minutes), Kind: kind, Verb: verb, Text: text, Key: text, Targets: []fleet.Target{web1}}
+	}
+	events := []timeline.Event{
+		event(400, timeline.Problem, timeline.Opened, "fan"),
+		event(390, timeline.Problem, timeline.Closed, "fan"),
+		event(130, timeline.Change, "boot", "rebooted"),
+		event(122, timeline.Change, "edit", "edited"),
+		event(120, timeline.Problem, timeline.Opened, "disk"),
+		event(110, timeline.Change, "edit", "mended"),
+		event(100, timeline.Problem, timeline.Closed, "disk"),
+		event(50, timeline.Change, "edit", "later"),
+	}
+	q := askAboutWeb1()
+	q.Around = ago(115)
+
+	troubles := q.listPastTroubles(events)
+	p, _ := q.choosePeriod(troubles)
+	if len(troubles) != 1 || !p.Start.Equal(ago(121)) || !p.Until.Equal(ago(100)) {
+		t.Fatalf("got %+v in %+v, want only the disk, from a minute before it until its end", troubles, p)
+	}
+
+	var got []string
+	for _, c := range q.listChanges(events, p, troubles[0].Since) {
+		got = append(got, c.Text)
+	}
+	if want := []string{"web1: edited", "web1: rebooted", "web1: mended"}; !slices.Equal(got, want) {
+		t.Errorf("got the changes %q, want %q", got, want)
+	}
+}
+
+func TestWhichGraphsHaveMoved(t *testing.T) {
+	gap := math.NaN()
+	for name, c := range map[string]struct {
+		metric        string
+		before, since series.Values
+		want          string
+	}{
+		"errors begin":        {series.ServiceErrors, series.Values{0, 0, 0, 0, 0}, series.Values{0, 5}, "0 to 5"},
+		"users stay away":     {series.ServiceRequests, series.Values{8, 9, 8, 7, 8}, series.Values{1, 0}, "8 to 0"},
+		"a disk fills":        {series.DiskSpace, series.Values{60, 60, 60, 60, 60}, series.Values{70, 99}, "60 to 99"},
+		"it always varies":    {series.HostCPU, series.Values{10, 80, 15, 85, 20}, series.Values{90, 88}, "steady"},
+		"one spike":           {series.HostCPU, series.Values{10, 10, 10, 10, 10}, series.Values{10, 95, 10, 10, 10}, "steady"},
+		"tripled, and little": {series.ResponseTime, series.Values{0.01, 0.01}, series.Values{0.03, 0.03}, "steady"},
+		"no numbers before":   {series.HostCPU, series.Values{gap, gap}, series.Values{99, 99}, "unknown"},
+	} {
+		values := slices.Concat(c.before, c.since)
+		a := graphs.Answer{Range: series.Range{Since: ago(len(values)), Step: time.Minute, Columns: len(values)}}
+		a.Graphs = []graphs.Graph{{Metric: series.MetricNamed(c.metric), Parts: []series.Series{{Mean: values, Peak: values}}}}
+
+		got := "unknown"
+		if moves, steady := compareGraphs(a, ago(len(c.since))); moves != nil {
+			got = fmt.Sprint(moves[0].Before, " to ", moves[0].After)
+		} else if steady != nil {
+			got = "steady"
+		}
+		if got != c.want {
+			t.Errorf("%s: got %s, want %s", name, got, c.want)
+		}
+	}
+}
+
+func TestEveryMetricHasAThreshold(t *testing.T) {
+	for _, m := range series.Metrics {
+		if limit := thresholds[m.Name]; limit.points == 0 && limit.noise == 0 {
+			t.Errorf("%s has no threshold", m.Name)
+		}
+	}
+}
+
+func TestSwiftIsJudgedByItsProxies(t *testing.T) {
+	const proxy = "10.0.0.9 10.0.0.9 10/Jan/2027/03/01/40 PUT /v1/AUTH_shop/live/s4 HTTP/1.0 201 - curl - 3000 - - tx42 - %s - - 1 2 0"
+	tally := newSwiftTally(ago(5))
+	for range 5 {
+		tally.add(logs.Line{At: ago(20), Text: fmt.Sprintf(proxy, "0.0400")})
+		tally.add(logs.Line{At: ago(2), Text: fmt.Sprintf(proxy, "20.7178")})
+		tally.add(logs.Line{At: ago(2), Text: `10.0.0.6 - - [10/Jan/2027:03:17:00 +0000] "PUT /d2/26/AUTH_shop/live/s4" 201 - "-" "tx42" "proxy-server 61" 99.0`})
+		tally.add(logs.Line{At: ago(2), Text: "ERROR with Object server 10.0.0.5:6200/d1 re: Expect: 100-continue"})
+	}
+
+	want := Timing{Method: "PUT", Requests: 5, Before: 41 * time.Millisecond, Since: 20718 * time.Millisecond}
+	if got := tally.listTimings(); len(got) != 1 || got[0] != want || !got[0].IsSlower() {
+		t.Errorf("got %+v, want %+v, which is slower", got, want)
+	}
+	if got := tally.listBlames(&fleet.Fleet{}); len(got) != 1 || got[0].Node != "10.0.0.5" || got[0].Errors != 5 || got[0].Disks[0] != "d1" {
+		t.Errorf("got %+v, want 5 errors at d1 of 10.0.0.5", got)
+	}
+}

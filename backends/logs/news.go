@@ -1,0 +1,301 @@
+package logs
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"ringside/backends/base/lazyregexp"
+	"ringside/backends/base/redact"
+	"ringside/backends/base/sanitize"
+)
+
+// News is a pattern that is new in a period, or far more frequent than before.
+type News struct {
+	Text    string // of its latest line; masked and short
+	Log     *Log
+	Count   int
+	First   time.Time
+	Last    time.Time
+	IsError bool
+
+	Factor     float64 // how many times more frequent; 0 if it is new
+	HourBefore float64 // lines an hour
+	Literal    string  // a text that its lines contain
+}
+
+// When a difference counts.
+const (
+	minFactor      = 5
+	minErrorFactor = 3
+	minRepeats     = 5
+	byChance       = 1e-4
+	minErrors      = 3 // new ones, without other trouble
+	minSpread      = time.Minute
+	minQuiet       = 10 * time.Minute
+	minShare       = 0.25 // of all requests, for those that have not failed
+)
+
+type novelty int
+
+const (
+	usual novelty = iota
+	doubtful
+	frequent
+	novel
+)
+
+// finding is a kind that has lines in the period.
+type finding struct {
+	*kind
+	novelty novelty
+	news    News
+	place   int // among those of its log
+}
+
+// ListNews returns the most telling first. isTroubled says that something is known to be wrong. Without that, it
+// leaves out what a healthy log has now and then.
+func (t *Tally) ListNews(isTroubled bool) (all []News) {
+	for _, f := range t.rank(isTroubled) {
+		if f.novelty > doubtful || (isTroubled && f.novelty == doubtful) {
+			all = append(all, f.quote())
+		}
+	}
+	return all
+}
+
+// FindTopError returns the first error of ListNews, or else the period's most frequent one. It leaves out failed requests.
+func (t *Tally) FindTopError() (News, bool) {
+	for _, f := range t.rank(true) {
+		if f.severity >= failure {
+			return f.quote(), true
+		}
+	}
+	return News{}, false
+}
+
+func (t *Tally) rank(isTroubled bool) []finding {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+
+	j := judge{Period: t.period, isTroubled: isTroubled, rarities: map[rarityKey]int{}}
+	kinds := mergeVariants(t.kinds)
+	for _, k := range kinds {
+		j.note(k)
+	}
+
+	var all []finding
+	for _, k := range kinds {
+		if k.since > 0 {
+			all = append(all, j.judge(k))
+		}
+	}
+
+	// Of two that come equally often, the later is the exception below its headline.
+	slices.SortFunc(all, func(a, b finding) int {
+		return cmp.Or(b.weight()-a.weight(), b.news.Count-a.news.Count, b.sample.At.Compare(a.sample.At), b.order-a.order)
+	})
+	places := map[string]int{}
+	for i, f := range all {
+		all[i].place = places[f.sample.Log.Name]
+		places[f.sample.Log.Name]++
+	}
+	slices.SortStableFunc(all, func(a, b finding) int { // so that one log does not fill the screen
+		return cmp.Or(cmp.Compare(min(b.novelty, frequent), min(a.novelty, frequent)), (b.weight()-b.place)-(a.weight()-a.place))
+	})
+	return all[:min(len(all), maxNews)]
+}
+
+const maxNews = 50
+
+func (f finding) weight() int { return 2*int(f.severity) + int(f.novelty) }
+
+// mergeVariants joins the patterns that differ in one word, such as a user's name, if there are several.
+func mergeVariants(kinds map[kindKey]*kind) (merged []*kind) {
+	const minVariants, minWords = 4, 4
+
+	listFamilies := func(k *kind) (families []kindKey) {
+		words := strings.Split(k.pattern, " ")
+		for i := 0; i < len(words) && len(words) >= minWords; i++ {
+			key := k.kindKey
+			key.pattern = strings.Join(words[:i], " ") + " \x01 " + strings.Join(words[i+1:], " ")
+			families = append(families, key)
+		}
+		return families
+	}
+	sizes := map[kindKey]int{}
+	for _, k := range kinds {
+		for _, family := range listFamilies(k) {
+			sizes[family]++
+		}
+	}
+
+	byFamily := map[kindKey]*kind{}
+	for _, k := range kinds {
+		best, size := k.kindKey, minVariants-1
+		for _, family := range listFamilies(k) {
+			if sizes[family] > size {
+				best, size = family, sizes[family]
+			}
+		}
+		if byFamily[best] == nil {
+			byFamily[best] = new(*k)
+			merged = append(merged, byFamily[best])
+		} else {
+			byFamily[best].absorb(k)
+		}
+	}
+	return merged
+}
+
+func (k *kind) absorb(other *kind) {
+	k.before += other.before
+	k.since += other.since
+	if other.first.Before(k.first) {
+		k.first = other.first
+		k.firstLog = other.firstLog
+	}
+	if other.since > 0 && (k.firstSince.IsZero() || other.firstSince.Before(k.firstSince)) {
+		k.firstSince = other.firstSince
+	}
+	if cmp.Or(other.sample.At.Compare(k.sample.At), other.order-k.order) > 0 {
+		k.sample = other.sample
+		k.continues = other.continues
+		k.order = other.order
+	}
+}
+
+type rarityKey struct {
+	log      *logState
+	severity severity
+}
+
+type judge struct {
+	Period
+	isTroubled bool
+
+	requests int               // in the period
+	rarities map[rarityKey]int // patterns that came once, before the period: so often that log has something new
+}
+
+func (j *judge) note(k *kind) {
+	if k.isRequest {
+		j.requests += k.since
+	}
+	if k.before == 1 && k.since == 0 {
+		j.rarities[rarityKey{k.firstLog, k.severity}]++
+	}
+}
+
+// findBeginning returns from when on a log would have had a line, had there been one.
+func (j *judge) findBeginning(s *logState) time.Time {
+	const busy = 20 // lines; such a log may have been rotated, or cut short
+	if s.lines >= busy && s.first.Before(j.Start) {
+		return s.first
+	}
+	if c, isContainer := s.log.Source.(Container); isContainer && c.Container.Created.After(j.From) {
+		return c.Container.Created
+	}
+	return j.From
+}
+
+func (j *judge) judge(k *kind) finding {
+	f := finding{kind: k, news: k.describe()}
+	beginning := j.findBeginning(k.firstLog)
+	before, since := max(0, j.Start.Sub(beginning)), j.Until.Sub(j.Start)
+	isMinorRequest := k.isRequest && k.severity == plain && float64(k.since) < minShare*float64(j.requests)
+
+	switch quiet := k.first.Sub(beginning); {
+	case isMinorRequest:
+	case k.before == 0:
+		f.novelty = j.judgeUnseen(k, before, since)
+	case quiet >= minQuiet && isUnlikely(k.before+k.since, k.before+k.since, j.Until.Sub(k.first), quiet): // it began before anybody noticed
+		f.novelty = novel
+		f.news.Count += k.before
+		f.news.First = k.first
+	default:
+		f.news.HourBefore = float64(k.before) / before.Hours()
+		f.news.Factor = float64(k.since) / since.Hours() / f.news.HourBefore
+		isFarMore := f.news.Factor >= minFactor || (k.severity > warning && f.news.Factor >= minErrorFactor)
+		if isFarMore && k.since >= minRepeats && isUnlikely(k.since, k.since+k.before, since, before) {
+			f.novelty = frequent
+		}
+	}
+
+	isBriefChatter := k.severity <= warning && f.news.Last.Sub(f.news.First) < minSpread
+	if isBriefChatter && !j.isTroubled {
+		f.novelty = min(f.novelty, doubtful)
+	}
+	return f
+}
+
+// judgeUnseen is for a pattern without a line before the period.
+func (j *judge) judgeUnseen(k *kind, before, since time.Duration) novelty {
+	const habit = 3
+	isOftenNew := j.rarities[rarityKey{k.firstLog, k.severity}] >= habit
+	isError := k.severity > warning
+
+	switch {
+	case isUnlikely(k.since, k.since, since, before) && k.since >= minErrors:
+		return novel
+	case isError && !isOftenNew && (j.isTroubled || k.since >= minErrors):
+		return novel
+	case j.isTroubled && !isOftenNew && before >= minSpread: // otherwise the log itself is new, and says that it starts
+		return novel
+	case k.isRequest && !isError:
+		return usual
+	}
+	return doubtful
+}
+
+// isUnlikely reports whether chance would hardly put so many of all lines into one of two times. It uses Chernoff's bound.
+func isUnlikely(lines, all int, within, other time.Duration) bool {
+	p, q := within.Seconds()/(within+other).Seconds(), float64(lines)/float64(all)
+	if q <= p || p <= 0 {
+		return q > p
+	}
+	surprise := float64(lines) * math.Log(q/p)
+	if rest := all - lines; rest > 0 {
+		surprise += float64(rest) * math.Log((1-q)/(1-p))
+	}
+	return surprise > -math.Log(byChance)
+}
+
+func (k *kind) describe() News {
+	return News{Log: k.sample.Log, Count: k.since, First: k.firstSince, Last: k.sample.At, IsError: k.severity > warning}
+}
+
+// leadingTime matches the time with which a line begins, as in "2027/01/04 21:00:00 " or "[2027-01-04T21:00:00.123Z] ".
+var leadingTime = lazyregexp.New(`^\[?\d{4}[-/]\d\d[-/]\d\d[ T]\d\d:\d\d:\d\d[\d.,:+Z-]*( UTC| [+-]\d{4})?\]? `)
+
+// quote returns the news with its texts. Masking is slow, so it is only for what is shown.
+func (f finding) quote() News {
+	text := strings.TrimSpace(f.sample.Message())
+	if f.isRequest {
+		text = describeRequest(text, f.pattern)
+	}
+	text = sanitize.Line(redact.Free(strings.Join(append([]string{redact.Free(text)}, f.continues...), " ")))
+
+	n := f.news
+	n.Text = fmt.Sprintf("%.240s", strings.TrimPrefix(text, leadingTime.FindString(text)))
+	n.Literal = f.findLiteral()
+	return n
+}
+
+// findLiteral returns the longest part of the pattern that the sample has, also if that is JSON. It has no secret.
+func (f finding) findLiteral() (longest string) {
+	if f.isRequest && strings.Contains(f.sample.Text, " "+f.pattern+" ") {
+		return " " + f.pattern + " "
+	}
+
+	masked := redact.Free(f.sample.Text)
+	for _, part := range slices.Concat(strings.Split(f.pattern, "\x00"), strings.Fields(f.pattern)) {
+		if part = strings.TrimSpace(part); len(part) > len(longest) && strings.Contains(masked, part) {
+			longest = part
+		}
+	}
+	return longest
+}

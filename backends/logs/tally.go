@@ -1,0 +1,256 @@
+package logs
+
+import (
+	"strings"
+	"sync"
+	"time"
+
+	"ringside/backends/base/evidence"
+	"ringside/backends/base/lazyregexp"
+	"ringside/backends/base/logline"
+)
+
+// Period is a time that is compared with the one before it.
+type Period struct {
+	From  time.Time // of the time before
+	Start time.Time
+	Until time.Time
+}
+
+// Tally counts the lines of each pattern before and since the start of a period. It is safe for concurrent use,
+// as long as the lines of each log come in their order.
+type Tally struct {
+	period Period
+
+	mu       sync.Mutex
+	kinds    map[kindKey]*kind
+	perLevel map[severity]int // how many kinds there are
+	logs     map[string]*logState
+	lines    int
+	skipped  int
+}
+
+// maxKinds is for each severity, so that chatter leaves room for errors.
+const maxKinds = 3000
+
+type severity int
+
+const (
+	plain severity = iota
+	warning
+	failedRequest
+	failure
+	fatal
+)
+
+type kindKey struct {
+	severity  severity
+	isRequest bool
+	pattern   string
+}
+
+// kind is the lines of one pattern.
+type kind struct {
+	kindKey
+	before, since int
+	first         time.Time // of all
+	firstSince    time.Time
+	firstLog      *logState
+
+	sample    Line // the latest
+	continues []string
+	order     int // of the sample among all lines
+}
+
+type logState struct {
+	log   *Log
+	first time.Time
+	lines int
+
+	open        *kind // the one whose sample the next line may continue
+	isInFrames  bool  // the last line was indented
+	isTraceback bool  // and those follow the start of a traceback
+}
+
+// NewTally returns an empty one.
+func NewTally(p Period) *Tally {
+	return &Tally{period: p, kinds: map[kindKey]*kind{}, perLevel: map[severity]int{}, logs: map[string]*logState{}}
+}
+
+// Add counts a line. One that continues another only lengthens that one's sample.
+func (t *Tally) Add(l Line) {
+	text := l.Message()
+	key, isCounted := classify(text)
+
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	log := t.logs[l.Log.Name]
+	if log == nil {
+		log = &logState{log: l.Log, first: l.At}
+		t.logs[l.Log.Name] = log
+	}
+	log.lines++
+	t.lines++
+
+	if log.endsTraceback(text) {
+		key.severity = max(failure, log.openSeverity())
+	} else if log.takeContinuation(l.At, text) {
+		return
+	}
+	*log = logState{log: log.log, first: log.first, lines: log.lines}
+	if isCounted {
+		log.open = t.count(key, l, log)
+	}
+}
+
+// count returns the kind if the line has become its sample.
+func (t *Tally) count(key kindKey, l Line, log *logState) *kind {
+	k := t.kinds[key]
+	if k == nil && t.perLevel[key.severity] >= maxKinds {
+		t.skipped++
+		return nil
+	}
+	if k == nil {
+		k = &kind{kindKey: key, first: l.At, firstLog: log}
+		t.kinds[key] = k
+		t.perLevel[key.severity]++
+	}
+	if l.At.Before(k.first) {
+		k.first = l.At
+		k.firstLog = log
+	}
+
+	if l.At.Before(t.period.Start) {
+		k.before++
+		return nil
+	}
+	k.since++
+	if k.firstSince.IsZero() || l.At.Before(k.firstSince) {
+		k.firstSince = l.At
+	}
+	if l.At.Before(k.sample.At) {
+		return nil
+	}
+	k.sample = l
+	k.continues = nil
+	k.order = t.lines
+	return k
+}
+
+// Skipped returns how many lines were not counted, because the logs have too many patterns.
+func (t *Tally) Skipped() int {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.skipped
+}
+
+var (
+	// qualifiedException matches a Python library's, whose name need not end in Error, as in "jinja2.exceptions.TemplateNotFound: ".
+	qualifiedException = lazyregexp.New(`^[a-z_][\w.]*\.[A-Z]\w*(: |$)`)
+
+	// anyException matches the last line of a Python traceback, as in "StopIteration" or "NotConfigured: no key".
+	anyException = lazyregexp.New(`^[\w.]+(: |$)`)
+)
+
+// endsTraceback reports whether a line is an exception, right below its indented stack frames.
+func (s *logState) endsTraceback(text string) bool {
+	return s.isInFrames && anyException.MatchString(text) && (s.isTraceback || qualifiedException.MatchString(text))
+}
+
+func (s *logState) openSeverity() severity {
+	if s.open == nil || !s.isTraceback {
+		return plain
+	}
+	return s.open.severity
+}
+
+// takeContinuation reports whether a line belongs to the one before: it is indented, or follows an error's colon.
+//
+//	failed to connect to `user=shop database=shop`:
+//		172.18.0.2:5432 (db): dial error: connection refused
+func (s *logState) takeContinuation(at time.Time, text string) bool {
+	const maxLines = 4
+
+	if evidence.BeginsTraceback(text) {
+		s.isTraceback = true
+		return true
+	}
+
+	k := s.open
+	isIndented := strings.HasPrefix(text, " ") || strings.HasPrefix(text, "\t")
+	isSameMoment := k != nil && at.Sub(k.sample.At) <= time.Second
+	followsColon := isSameMoment && k.severity >= failure && k.continues == nil && strings.HasSuffix(k.sample.Text, ":")
+	if !isIndented && (!followsColon || s.isInFrames) {
+		return false
+	}
+
+	s.isInFrames = isIndented
+	isFrame := s.isTraceback || evidence.IsStackFrame(text) || evidence.IsTracebackFrame(text)
+	if isSameMoment && !isFrame && len(k.continues) < maxLines {
+		k.continues = append(k.continues, strings.TrimSpace(text))
+	}
+	return true
+}
+
+var fatalWord = lazyregexp.New(`(?i)(^|[^\w-])(fatal|emerg|panic|panicked)\b`)
+
+// classify takes all requests with one status for one pattern, since their paths and browsers vary without end.
+func classify(text string) (key kindKey, isCounted bool) {
+	pattern := logline.PatternOf(text).Key
+	isError := mayBeError(text) && evidence.IsErrorLine(text)
+	if status := findStatus(pattern); status != "" && findMethod(text) != "" && !isError {
+		key = kindKey{isRequest: true, pattern: status}
+		if status >= "500" {
+			key.severity = failedRequest
+		}
+		return key, key.severity == failedRequest || !isOwnRequest(text)
+	}
+
+	key = kindKey{severity: rate(text, isError), pattern: withoutDates(pattern)}
+	return key, key.pattern != "" && (key.severity > plain || !isAboutLogin(text))
+}
+
+func rate(text string, isError bool) severity {
+	level, _, _ := logline.FindLevelWord(text)
+	switch {
+	case level == logline.Warning:
+		return warning
+	case level == logline.Plain && !isError:
+		return plain
+	case fatalWord.MatchString(text):
+		return fatal
+	}
+	return failure
+}
+
+// mayBeError spares most lines the regular expressions of evidence.IsErrorLine.
+func mayBeError(text string) bool {
+	return containsAny(strings.ToLower(text), "err", "fatal", "panic", "exception", "crit", "emerg", "failed", "caused by", `"level":`)
+}
+
+// isAboutLogin knows what a host logs for each login, and so for each time that Ringside looks.
+func isAboutLogin(text string) bool {
+	return containsAny(text, "Accepted publickey", ":session): session ", "systemd-logind", "ession-", "Session ", " for UID ", " of UID ", "user@", "user-runtime-dir@",
+		"disconnected by user", "Disconnected from user", "Reached target ", "Stopped target ", "Startup finished in", "Queued start job for default target")
+}
+
+func containsAny(text string, parts ...string) bool {
+	for _, part := range parts {
+		if strings.Contains(text, part) {
+			return true
+		}
+	}
+	return false
+}
+
+// withoutDates blanks the names of days and months, which would make every line new at midnight.
+func withoutDates(pattern string) string {
+	const names = " Mon Tue Wed Thu Fri Sat Sun Jan Feb Mar Apr May Jun Jul Aug Sep Oct Nov Dec "
+	words := strings.Fields(pattern)
+	for i, word := range words {
+		if name := strings.Trim(word, "[],/:-+\x00"); len(name) == 3 && strings.Contains(names, " "+name+" ") {
+			words[i] = "\x00"
+		}
+	}
+	return strings.Join(words, " ")
+}

@@ -1,0 +1,188 @@
+package whyview
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"ringside/actions/why"
+	"ringside/views/kit"
+	"ringside/views/screen"
+)
+
+// painter draws a sheet at one width.
+type painter struct {
+	Sheet
+	theme *kit.Theme
+	width int
+}
+
+// Draw returns the whole sheet, with the most telling entries of each section.
+func (s Sheet) Draw(t *kit.Theme, width int) []string {
+	const maxEntries, maxTroubles = 12, 6
+	p := painter{s, t, width}
+	lines := p.drawHead(maxTroubles)
+	for _, x := range s.listSections() {
+		lines = append(lines, p.drawHeading(x.title, len(x.entries)-maxEntries))
+		for _, e := range x.entries[:min(len(x.entries), maxEntries)] {
+			lines = append(lines, p.drawEntry(e, false)...)
+		}
+	}
+	return append(lines, p.drawRest()...)
+}
+
+func (p painter) wrap(style kit.Style, glyph, text string, most int) (lines []string) {
+	for _, line := range wrapWithin(text, p.width-4, most, p.theme.Glyph.Ellipsis) {
+		lines = append(lines, " "+style.Paint(glyph+" "+line))
+		glyph = " "
+	}
+	return lines
+}
+
+func wrapWithin(text string, width, most int, ellipsis string) []string {
+	lines := kit.Wrap(text, max(10, width))
+	if len(lines) > most {
+		lines = append(lines[:most-1], kit.Cut(strings.Join(lines[most-1:], " "), width, ellipsis))
+	}
+	return lines
+}
+
+// drawHead says what users get, and since when.
+func (p painter) drawHead(maxTroubles int) (lines []string) {
+	t, troubles := p.theme, p.Report.Troubles
+	if len(troubles) == 0 {
+		lines = p.wrap(t.Strong, t.Glyph.Good, p.describeCalm(), 2)
+	}
+	for i, trouble := range troubles[:min(len(troubles), maxTroubles)] {
+		style, glyph := t.Warn, t.Glyph.Warn
+		if trouble.IsCritical {
+			style, glyph = t.Bad, t.Glyph.Bad
+		}
+		if i > 0 {
+			lines = append(lines, p.wrap(style, glyph, p.describeTrouble(trouble), 1)...)
+			continue
+		}
+		lines = append(lines, p.wrap(style, glyph, p.describeTrouble(trouble), 2)...)
+		if trouble.Detail != "" {
+			lines = append(lines, p.wrap(t.Text, " ", p.tell(trouble.Detail), 1)...)
+		}
+	}
+
+	period := p.describePeriod()
+	if more := len(troubles) - maxTroubles; more > 0 {
+		period = fmt.Sprintf("and %d more; %s", more, period)
+	}
+	return append(lines, "   "+t.Dim.Paint(period))
+}
+
+func (p painter) drawHeading(title string, hidden int) string {
+	t, more := p.theme, ""
+	if hidden > 0 {
+		more = fmt.Sprintf(" %d more ", hidden)
+	}
+	rule := strings.Repeat(t.Glyph.H, max(0, p.width-len(title)-len(more)-4))
+	return t.Border.Paint(t.Glyph.H) + " " + t.Title.Paint(title) + " " + t.Border.Paint(rule) + t.Dim.Paint(more) + t.Border.Paint(t.Glyph.H)
+}
+
+func (p painter) drawEntry(e entry, isChosen bool) (lines []string) {
+	t, marker := p.theme, "  "
+	if isChosen {
+		marker = t.Focus.Paint(t.Glyph.Cursor) + " "
+	}
+	if m, isMove := e.of.(why.Move); isMove {
+		return []string{marker + p.drawMove(e, m)}
+	}
+
+	style, most := t.Text, 1
+	if e.isBad {
+		style = t.Warn
+	}
+	if e.wraps {
+		most = 2
+	}
+	label := kit.Fit(e.label, max(8, len(e.label))+2, false, "")
+	room := p.width - 3 - len(label)
+	if e.aside != "" {
+		text := kit.Join(style.Paint(e.text), t.Dim.Paint(" "+e.aside), room, t.Glyph.Ellipsis)
+		return []string{marker + t.Dim.Paint(label) + text}
+	}
+	for _, line := range wrapWithin(e.text, room, most, t.Glyph.Ellipsis) {
+		lines = append(lines, marker+t.Dim.Paint(label)+style.Paint(line))
+		label = strings.Repeat(" ", len(label))
+	}
+	return lines
+}
+
+// drawMove leaves out the time before the first number, and marks where the period starts.
+func (p painter) drawMove(e entry, m why.Move) string {
+	const valuesWidth = 22
+	t := p.theme
+	nameWidth := min(40, p.width/3)
+	cells := max(10, p.width-4-nameWidth-valuesWidth)
+
+	bars := screen.GraphBars(t, m.Graph, cells)
+	at := min(cells-1, p.Report.Columns.ColumnOf(p.Report.Start)*cells/p.Report.Columns.Columns)
+	plot := t.Plot(bars[:at], 1, m.Top())[0] + t.Busy.Paint(t.Glyph.V) + t.Plot(bars[at:], 1, m.Top())[0]
+	name := kit.Fit(kit.Middle(e.label, nameWidth-1, t.Glyph.Ellipsis), nameWidth, false, "")
+	return name + plot + kit.Fit(e.aside, valuesWidth, true, t.Glyph.Ellipsis)
+}
+
+func (p painter) drawRest() []string {
+	if rest := p.describeRest(); rest != "" {
+		return []string{"  " + p.theme.Dim.Paint(rest)}
+	}
+	return nil
+}
+
+func (p painter) drawGaps(most int) (lines []string) {
+	t, gaps := p.theme, p.ListGaps()
+	for i, text := range gaps[:min(len(gaps), most)] {
+		if i == most-1 && len(gaps) > most {
+			text = fmt.Sprintf("(and %d more) %s", len(gaps)-most, text)
+		}
+		lines = append(lines, p.wrap(t.Unknown, t.Glyph.Unknown, text, 1)...)
+	}
+	return lines
+}
+
+// place is an entry among the sections.
+type place struct{ section, entry int }
+
+// drawWithin gives the sections their lines in turn, so that each shows its first entries. The one with the
+// cursor scrolls.
+func (p painter) drawWithin(sections []section, cursor place, height int) []string {
+	head := p.drawHead(max(2, height/8))
+	foot := slices.Concat(p.drawRest(), p.drawGaps(max(1, height/10)))
+	room := height - len(head) - len(foot) - len(sections)
+
+	shown, rows := make([]int, len(sections)), make([]int, len(sections))
+	for hasGrown := true; hasGrown; {
+		hasGrown = false
+		for i, x := range sections {
+			if shown[i] == len(x.entries) {
+				continue
+			}
+			if needs := len(p.drawEntry(x.entries[shown[i]], false)); needs <= room {
+				room -= needs
+				rows[i] += needs
+				shown[i]++
+				hasGrown = true
+			}
+		}
+	}
+
+	lines := head
+	for i, x := range sections {
+		var body []string
+		last := shown[i]
+		if i == cursor.section {
+			last = max(last, cursor.entry+1)
+		}
+		for j, e := range x.entries[:last] {
+			body = append(body, p.drawEntry(e, cursor == place{i, j})...)
+		}
+		lines = append(lines, p.drawHeading(x.title, len(x.entries)-shown[i]))
+		lines = append(lines, body[len(body)-rows[i]:]...)
+	}
+	return append(lines, foot...)
+}

@@ -1,0 +1,227 @@
+// Package whyview shows what is different since a subject's trouble began: as a page of the console, for the
+// command line, and as Markdown.
+package whyview
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"ringside/actions/graphs"
+	"ringside/actions/why"
+	"ringside/backends/base/human"
+	"ringside/backends/base/redact"
+	"ringside/backends/base/sanitize"
+	"ringside/backends/fleet"
+	"ringside/backends/logs"
+)
+
+// Sheet puts a report into words.
+type Sheet struct {
+	why.Question
+	Report why.Report
+}
+
+// section is a heading with its entries.
+type section struct {
+	title   string
+	entries []entry
+}
+
+// entry is one finding.
+type entry struct {
+	label, text, aside string
+	isBad              bool
+	wraps              bool // its text may take several lines
+
+	of any // a why.Change, logs.News, why.Move, why.Blame or graphs.Rank, which it opens; or nil
+}
+
+// tell makes outside text fit to be shown and handed on.
+func (s Sheet) tell(text string) string { return sanitize.Line(redact.Free(s.Fleet.NameParts(text))) }
+
+func (s Sheet) clock(t time.Time) string {
+	if t.Local().Format(time.DateOnly) == s.Now.Local().Format(time.DateOnly) {
+		return t.Local().Format("15:04")
+	}
+	return t.Local().Format("Jan 2 15:04")
+}
+
+// describeTrouble returns what is wrong, and since when.
+func (s Sheet) describeTrouble(t why.Trouble) string {
+	when := ""
+	switch {
+	case !t.Until.IsZero():
+		when = fmt.Sprintf(", from %s to %s", s.clock(t.Since), s.clock(t.Until))
+	case !t.Since.IsZero():
+		when = fmt.Sprintf(", since %s (%s)", s.clock(t.Since), human.About(s.Now.Sub(t.Since)))
+	}
+	return s.tell(t.Subject+": "+t.Text) + when
+}
+
+// describeCalm is the first line of a subject without a problem.
+func (s Sheet) describeCalm() string {
+	r := s.Report
+	text := s.Title() + " has no problem"
+	if !s.Around.IsZero() {
+		text = s.Title() + " has no recorded problem around " + s.clock(s.Around)
+	}
+
+	switch {
+	case r.Start.IsZero(), len(r.Pending) > 0:
+		return text
+	case r.Differs():
+		return text + ", but something differs"
+	case len(r.Unread) > 0:
+		return text + ", and nothing differs in what could be read"
+	}
+	return text + ", and nothing differs"
+}
+
+func (s Sheet) describePeriod() string {
+	r := s.Report
+	if r.Start.IsZero() {
+		return ""
+	}
+	return fmt.Sprintf("compares %s to %s with the hour before", s.clock(r.Start), r.Until.Local().Format("15:04"))
+}
+
+// listSections leaves out those without an entry.
+func (s Sheet) listSections() []section {
+	all := []section{
+		{"Changed just before", s.listChanges()},
+		{"Swift's proxies", s.listSwift()},
+		{"New in the logs", s.listNews()},
+		{"Moved most", s.listMoves()},
+	}
+	return slices.DeleteFunc(all, func(x section) bool { return len(x.entries) == 0 })
+}
+
+func (s Sheet) listChanges() (all []entry) {
+	for _, c := range s.Report.Changes {
+		aside := strings.TrimSpace(c.By + "  " + c.Result)
+		if c.Run == "" {
+			aside = "not by Ringside"
+		}
+		all = append(all, entry{label: c.At.Local().Format(time.TimeOnly), text: s.tell(c.Text), aside: sanitize.Line(aside), of: c})
+	}
+	return all
+}
+
+func (s Sheet) listNews() (all []entry) {
+	for _, n := range s.Report.News {
+		e := entry{text: n.Log.Name + ": " + n.Text, isBad: n.IsError, wraps: true, of: n}
+		e.label = fmt.Sprintf("%s %5d", n.First.Local().Format(time.TimeOnly), n.Count)
+		if n.Factor > 0 {
+			e.text += " (" + describeFactor(n) + ")"
+		}
+		all = append(all, e)
+	}
+	return all
+}
+
+func describeFactor(n logs.News) string {
+	return fmt.Sprintf("%.0f times as often; was %.0f an hour", n.Factor, max(1, n.HourBefore))
+}
+
+func (s Sheet) listSwift() (all []entry) {
+	r := s.Report
+	for _, b := range r.Blames {
+		text := fmt.Sprintf("%s, at %s, is named by %s", b.Node, human.Few(b.Disks, 4), human.Count(b.Errors, "error"))
+		all = append(all, entry{label: b.First.Local().Format(time.TimeOnly), text: sanitize.Line(text), isBad: true, of: b})
+	}
+
+	var times []string
+	for _, t := range r.Timings {
+		if t.IsSlower() {
+			times = append(times, fmt.Sprintf("%s %s (was %s)", t.Method, human.Rounded(t.Since), human.Rounded(t.Before)))
+		} else {
+			times = append(times, t.Method+" "+human.Rounded(t.Since))
+		}
+	}
+	if times != nil {
+		timing := entry{label: "requests", text: "9 of 10 within: " + strings.Join(times, ", "), isBad: slices.ContainsFunc(r.Timings, why.Timing.IsSlower), wraps: true}
+		all = slices.Insert(all, 0, timing)
+	}
+
+	for _, rank := range r.Outliers {
+		name := rank.Target().Title(s.Fleet)
+		if disk, _ := rank.SwiftDisk(s.State, s.Clusters); disk != nil {
+			name = sanitize.Line(disk.Label())
+		}
+		text := fmt.Sprintf("%s waits %s; its peers %s", name, human.Rounded(asDuration(rank.Mean)), human.Rounded(asDuration(rank.Median)))
+		all = append(all, entry{label: "ranking", text: text, isBad: true, of: rank})
+	}
+	return all
+}
+
+func asDuration(seconds float64) time.Duration { return time.Duration(seconds * float64(time.Second)) }
+
+func (s Sheet) listMoves() (all []entry) {
+	for _, m := range s.Report.Moves {
+		unit := m.Metric.Unit
+		all = append(all, entry{label: s.nameGraph(m.Graph), aside: unit.Format(m.Before) + " to " + unit.Format(m.After), of: m})
+	}
+	return all
+}
+
+func targetOf(g graphs.Graph) graphs.Target {
+	t := graphs.Target{Subject: g.Subject}
+	if part := g.Parts[0].Part; part != "" && g.Metric.Kind == fleet.KindHost {
+		t.Parts = []string{part}
+	}
+	return t
+}
+
+// nameGraph returns "db memory". One engine's name would only take room.
+func (s Sheet) nameGraph(g graphs.Graph) string {
+	name := targetOf(g).Title(s.Fleet)
+	if g.Metric.Kind == fleet.KindContainer && len(s.Fleet.Engines) == 1 {
+		name = strings.TrimPrefix(name, s.Fleet.Engines[0].Name+"/")
+	}
+	title := g.Metric.Title
+	if title != strings.ToUpper(title) {
+		title = strings.ToLower(title)
+	}
+	return name + " " + title
+}
+
+// describeRest says what was compared without a finding, or returns "".
+func (s Sheet) describeRest() string {
+	r := s.Report
+	if r.Start.IsZero() || len(r.Pending) > 0 {
+		return "still reading: " + cmp.Or(strings.Join(r.Pending, ", "), "the timeline")
+	}
+
+	withNews := map[string]bool{}
+	for _, n := range r.News {
+		withNews[n.Log.Name] = true
+	}
+	var steady, sentences []string
+	if n := r.Logs - len(withNews); n > 0 {
+		steady = append(steady, human.Count(n, "log"))
+	}
+	if len(r.Steady) > 0 {
+		steady = append(steady, human.Count(len(r.Steady), "graph"))
+	}
+	if steady != nil {
+		sentences = append(sentences, "As before: "+strings.Join(steady, " and ")+".")
+	}
+	if len(r.Changes) == 0 {
+		sentences = append(sentences, "No change is recorded.")
+	}
+	return strings.Join(sentences, " ")
+}
+
+// ListGaps returns what the report lacks, the failures first.
+func (s Sheet) ListGaps() (all []string) {
+	for _, text := range s.Report.Unread {
+		all = append(all, "not read: "+s.tell(text))
+	}
+	for _, text := range s.Report.Remarks {
+		all = append(all, s.tell(text))
+	}
+	return all
+}
