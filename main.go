@@ -46,6 +46,7 @@ func startDemo(choice demo.Choice) (*demo.World, error) {
 	d.Faults = &demo.Faults{
 		CutPower:   func(host string) { l.BMC(host).Cut() },
 		SetRunning: func(engine, container string, on bool) { l.Engine(engine).SetRunning(container, on) },
+		FailUsers:  l.FailUsers,
 		Unpush:     l.Unpush,
 		Hurry:      l.Hurry,
 		Patched:    lab.Patched(),

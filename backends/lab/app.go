@@ -147,6 +147,11 @@ func (a *app) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		a.stream(w, r)
 	case a.release.Login:
 		http.Error(w, "log in first", http.StatusUnauthorized)
+	case a.version != "" && a.engine.lab.failing.Load() == a.version:
+		a.engine.mu.Lock()
+		a.engine.write(a.c, stderr, fmt.Sprintf("ERROR timeout after 5s calling payments order=%d\n", 8800+n))
+		a.engine.mu.Unlock()
+		http.Error(w, "something went wrong", http.StatusInternalServerError)
 	case n > 0 && n <= int64(a.release.GoodFor):
 		fmt.Fprintln(w, a.name, a.version)
 	case int(sim.Mix(a.c.seed, uint64(n+time.Now().UnixNano()))%100) < a.release.Errors:
@@ -160,6 +165,9 @@ func (a *app) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		fmt.Fprintln(w, a.name, a.version)
 	}
 }
+
+// FailUsers makes the apps of one release fail their pages, and log why. Their health checks pass. "" mends them.
+func (l *Lab) FailUsers(tag string) { l.failing.Store(tag) }
 
 // awake blocks while the container is paused and reports whether to continue.
 func (a *app) awake(ctx context.Context) bool {

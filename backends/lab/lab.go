@@ -15,6 +15,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"ringside/backends/base/safe"
@@ -49,8 +50,9 @@ type Lab struct {
 	ownDir   string // removed on Close
 	engines  []*Engine
 	services []*labService
-	ports    ports.Set  // the services' ports
-	apps     safe.Group // running apps
+	ports    ports.Set    // the services' ports
+	apps     safe.Group   // running apps
+	failing  atomic.Value // the tag of a release; see FailUsers
 	fronts   fronts
 	bmcs     *bmc.BMCs
 	cluster  *swift.Cluster // nil if there is none

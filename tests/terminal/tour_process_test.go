@@ -17,15 +17,12 @@ import (
 func watchTour(tb testing.TB) *ptytest.Session {
 	s := ptytest.Open(tb, ptytest.Options{Env: state(tb)}, binary(tb), "demo", "--tour")
 	moments := [][]string{
-		{"tour 1/7", "Without 3 marked hosts", "✗ down", "lose quorum"},
-		{"tour 1/7", "BLOCKED", "✗ down", "quorum", "Not blocked: sw[003,014]"},
-		{"tour 2/7", "Users are on GREEN 1.9.2.", "0 failed requests"},
-		{"tour 3/7", "Rolled back automatically. Users are on GREEN 1.9.2."},
-		{"tour 4/7", "sw054", "U power on", "└ "},
-		{"tour 5/7", "tyo-sha"},
-		{"tour 6/7", "search.example", "cause: search-db-1"},
-		{"tour 6/7", "cannot reach the database"},
-		{"tour 7/7", "40 of 40 hosts done", "0 failed requests · 0 partitions below quorum"},
+		{"tour 1/4", "Without 3 marked hosts", "✗ down", "lose quorum"},
+		{"tour 1/4", "BLOCKED", "✗ down", "quorum", "Not blocked: sw[003,014]"},
+		{"tour 2/4", "Users are on GREEN 1.9.2.", "0 failed requests"},
+		{"tour 3/4", "tyo-sha"},
+		{"tour 4/4", "Changed just before", "deploy web 1.9.3", "timeout after 5s calling payments"},
+		{"tour 4/4", "the graph recovers"},
 		{"That was the tour", "Try this"},
 	}
 	for _, texts := range moments {
@@ -48,10 +45,43 @@ func TestTheTourShowsItsMoments(t *testing.T) {
 	}
 	t.Parallel()
 	s := watchTour(t)
-	moment(s, "tour 2/7", "Users are on BLUE 1.9.1.", "GREEN 1.9.2") // the tour has reset the fleet and restarted
-	moment(s, "tour 2/7", "Users are on GREEN 1.9.2.")
+	moment(s, "tour 2/4", "Users are on BLUE 1.9.1.", "GREEN 1.9.2") // the tour has reset the fleet and restarted
+	moment(s, "tour 2/4", "Users are on GREEN 1.9.2.")
 	s.Press("z")
 	s.See("Over to you")
+}
+
+func TestTheOtherScenesShowTheirMoments(t *testing.T) {
+	if os.Getenv("RINGSIDE_TEST_ALL") == "" {
+		t.Skip("they take minutes: set RINGSIDE_TEST_ALL=1")
+	}
+	t.Parallel()
+	s := ptytest.Open(t, ptytest.Options{Env: state(t)}, binary(t), "demo")
+	for _, scene := range [][]string{
+		{"d", "Rolled back automatically. Users are on BLUE 1.9.1."},
+		{"p", "sw054", "U power on", "└ "},
+		{"i", "search.example", "cause: search-db-1"},
+		{"W", "40 of 40 hosts done", "0 failed requests · 0 partitions below quorum"},
+	} {
+		moment(s, "Try this")
+		s.Press(scene[0])
+		presentUntil(s, scene[1:]...)
+		presentUntil(s, "Try this")
+	}
+}
+
+// presentUntil is moment, but presses space whenever the scene waits for that.
+func presentUntil(s *ptytest.Session, texts ...string) {
+	for hasAll := false; !hasAll; {
+		s.Until(strings.Join(texts, ", "), 5*time.Minute, func(screen string) bool {
+			hasAll = !slices.ContainsFunc(texts, func(text string) bool { return !strings.Contains(screen, text) })
+			return hasAll || strings.Contains(screen, "space: next")
+		})
+		if !hasAll {
+			s.Press("space")
+			time.Sleep(time.Second)
+		}
+	}
 }
 
 func TestTheDemoStartsHealthyAndWaitsForItsPresenter(t *testing.T) {
@@ -98,8 +128,8 @@ func TestEverySceneCanBeSkipped(t *testing.T) {
 	s := ptytest.Open(t, ptytest.Options{Env: state(t)}, binary(t), "demo")
 	moment(s, "Try this")
 	s.Press("t")
-	for scene := 1; scene <= 7; scene++ {
-		moment(s, fmt.Sprintf("tour %d/7", scene))
+	for scene := 1; scene <= 4; scene++ {
+		moment(s, fmt.Sprintf("tour %d/4", scene))
 		s.Press("n")
 	}
 	moment(s, "Try this")

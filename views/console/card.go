@@ -1,6 +1,7 @@
 package console
 
 import (
+	"slices"
 	"strings"
 
 	tea "charm.land/bubbletea/v2"
@@ -10,7 +11,7 @@ import (
 )
 
 // cardKey opens a tour's card, wherever the key is otherwise unbound. When the card
-// is open, it plays every scene.
+// is open, it plays the tour.
 const cardKey = "t"
 
 // card is a tour's "Try this" welcome dialog. Its result is the scenes to play, or a key
@@ -46,6 +47,7 @@ func (c *card) Update(msg tea.Msg) (cmd tea.Cmd, result any, done bool) {
 		return nil, nil, false
 	}
 	all := c.scenes
+	wholeTour := slices.DeleteFunc(slices.Clone(all), func(s tour.Scene) bool { return !s.IsInTour })
 	switch k := key.String(); k {
 	case "up", "k":
 		c.at = max(0, c.at-1)
@@ -54,10 +56,10 @@ func (c *card) Update(msg tea.Msg) (cmd tea.Cmd, result any, done bool) {
 	case "esc":
 		return nil, nil, true
 	case cardKey:
-		return nil, all, true
+		return nil, wholeTour, true
 	case "enter":
 		if c.at == len(all) {
-			return nil, all, true
+			return nil, wholeTour, true
 		}
 		return nil, all[c.at : c.at+1], true
 	default:
@@ -91,6 +93,6 @@ func (c *card) View(w, h int) string {
 		line(i, s.Key, s.Title, s.Promise)
 	}
 	lines = append(lines, "")
-	line(len(c.scenes), cardKey, "Play the whole tour", "space continues")
+	line(len(c.scenes), cardKey, "Play the tour", "five minutes; space continues")
 	return t.Dialog("Try this", "everything here is safe to break", append(lines, ""), w, h, "enter", "play", "esc", "explore on your own")
 }

@@ -21,6 +21,7 @@ import (
 // show is the tour of one fleet, and the names that its scenes use.
 type show struct {
 	script []scene
+	tour   int // so many of its first scenes make the tour
 
 	swapped string   // the service that is swapped and deployed
 	doomed  []string // the hosts of the first scene
@@ -33,6 +34,10 @@ type show struct {
 	stricken, engine, database string
 }
 
+func (s show) isInTour(x scene) bool {
+	return slices.ContainsFunc(s.script[:s.tour], func(other scene) bool { return other.Key == x.Key })
+}
+
 // The scenes of both fleets. Where the console has a key for what a scene does, the scene has that key.
 var (
 	shipBadRelease = scene{"d", "Ship a bad release", "it rolls back automatically", badRelease, web}
@@ -43,12 +48,14 @@ var largeShow = show{
 	script: []scene{
 		{"X", "Shut down the wrong host", "see what would break", shutdown, web},
 		{"s", "Swap web under load", "8 requests a second, none fail", swap, web},
+		{"y", "Copy a release to Shanghai", "only the missing layers are sent", copyRelease, shanghai},
+		{"#", "Find out why a site fails", "from the alarm to the rollback", lateFailure, web},
 		shipBadRelease,
 		{"p", "Pull the plug on a server", "one cause, not a flood of alarms", powerLoss, server},
-		{"y", "Copy a release to Shanghai", "only the missing layers are sent", copyRelease, shanghai},
 		traceOutage,
 		{"W", "Reboot forty hosts", "in waves that no user notices", maintain, racks},
 	},
+	tour:     4,
 	swapped:  "web",
 	tags:     map[fleet.Colour]string{fleet.Blue: "1.9.1", fleet.Green: newVersion},
 	buggyTag: "1.9.6",
@@ -64,6 +71,7 @@ var smallShow = show{
 		shipBadRelease,
 		{"m", "Ship a migration that fails", "users stay on the old release", badMigration, web},
 	},
+	tour:     5,
 	swapped:  "shop",
 	tags:     map[fleet.Colour]string{fleet.Blue: "20251009-100412", fleet.Green: "20251009-110547"},
 	buggyTag: "20251009-120233",
@@ -76,9 +84,10 @@ const badMigrationTag = "20251009-120851"
 
 // Names used in the scenes of the large fleet.
 const (
-	unplugged  = "sw054" // a storage node
-	repository = "team/web"
-	newVersion = "1.9.2" // missing from the Shanghai registry
+	unplugged   = "sw054" // a storage node
+	repository  = "team/web"
+	newVersion  = "1.9.2" // missing from the Shanghai registry
+	treacherous = "1.9.3" // passes its watch, and fails later
 )
 
 var (
@@ -208,6 +217,7 @@ func shutdown(p *player) {
 // resetWeb restores the original release of each colour, with users on BLUE. Deploys can
 // target only the idle colour, so this takes up to two deploys and two swaps.
 func resetWeb(p *player) {
+	p.Faults.FailUsers("")
 	p.idle(p.service())
 	for range 4 {
 		var svc deployed.Service

@@ -29,6 +29,7 @@ type Faults struct {
 	CutPower   func(host string)
 	Unpush     func(site, repository, tag string)
 	SetRunning func(engine, container string, on bool)
+	FailUsers  func(tag string)    // that release fails its pages from now on; "" for none
 	Hurry      func(on bool) error // makes replication quick, for the reboots of Patched
 	Patched    []string
 }
@@ -44,7 +45,7 @@ func newScript(o *console.Options, faults Faults, choice Choice, changeFleet fun
 	var left leftovers
 	s := &tour.Script{Owns: func(run string) bool { _, ok := own.Load(run); return ok }}
 	for _, x := range show.script {
-		s.Scenes = append(s.Scenes, tour.Scene{Key: x.Key, Title: x.Title, Promise: x.Promise})
+		s.Scenes = append(s.Scenes, tour.Scene{Key: x.Key, Title: x.Title, Promise: x.Promise, IsInTour: show.isInTour(x)})
 	}
 	other := tour.Scene{Key: "n", Title: "Take over after a bad night", Promise: "a fleet full of problems to fix"}
 	if !choice.Healthy {
@@ -183,11 +184,12 @@ func (p *player) reset(sets []*set) {
 	}
 }
 
-// Loop plays every scene repeatedly until ctx is done, for example at a meetup booth. If a
+// Loop plays the tour repeatedly until ctx is done, for example at a meetup booth. If a
 // round fails, Loop reports it and starts a new round from the beginning.
 func (t *stage) Loop(ctx context.Context, failed func(error)) {
+	scenes := slices.DeleteFunc(slices.Clone(t.script), func(s scene) bool { return !t.isInTour(s) })
 	for p := (&player{ctx: ctx}); p.err == nil; p.rest(4 * time.Second) {
-		if err := t.Play(ctx, t.script); err != nil && ctx.Err() == nil {
+		if err := t.Play(ctx, scenes); err != nil && ctx.Err() == nil {
 			failed(err)
 		}
 	}

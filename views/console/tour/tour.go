@@ -24,7 +24,10 @@ type Script struct {
 }
 
 // Scene is one entry of the "Try this" card.
-type Scene struct{ Key, Title, Promise string }
+type Scene struct {
+	Key, Title, Promise string
+	IsInTour            bool // otherwise only the card offers it
+}
 
 // Caption tells the viewer what to watch.
 type Caption struct {
