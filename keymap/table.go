@@ -306,7 +306,7 @@ var Table = []Binding{
 	{ShowHistory, Global, []string{"<"}, "history", "show what happened to the selection", 0},
 	{SearchLogs, Global, []string{`\`}, "search logs", "search all logs, or the selection's", 0},
 	{ShowGraphs, Global, []string{"%"}, "graphs", "show the graphs of the selection", 0},
-	{ShowWhy, Global, []string{"#"}, "why", "show what differs since the trouble began", 0},
+	{ShowWhy, Global, []string{"#"}, "why", "show what differs since the problem", 0},
 	{Refresh, Global, []string{"r"}, "refresh", "refresh everything now", 0},
 	{Redraw, Global, []string{"ctrl+l"}, "redraw", "redraw the screen", 0},
 	{Suspend, Global, []string{"ctrl+z"}, "suspend", "suspend Ringside; fg brings it back", 0},
@@ -512,7 +512,7 @@ var Table = []Binding{
 	{PrevPane, Home, []string{"shift+tab"}, "", "go to the previous pane", 0},
 	{Copy, Home, []string{"c"}, "copy", "copy the selected name", 0},
 
-	{ShowWhy, HomeProblem, []string{"#"}, "why", "show what differs since the trouble began", 12},
+	{ShowWhy, HomeProblem, []string{"#"}, "why", "show what differs since the problem", 12},
 	{Acknowledge, HomeProblem, []string{"!"}, "ack", "acknowledge this problem", 32},
 	{FollowAdvice, HomeAdvice, []string{"J"}, "next step", "take the next step: fix or inspect", 15},
 

@@ -72,7 +72,18 @@ func (m *Meter) Next(ctx context.Context, state *watch.State, now time.Time) []s
 	for i, c := range m.Fleet.Clusters {
 		clusters = append(clusters, swift.Latest(m.Fleet, c, state, now, &m.clusters[i]))
 	}
-	return slices.Concat(m.measureServices(state), ListGauges(m.Fleet, state, clusters, now), m.measureHosts(state, now), m.measureContainers(ctx, state, now))
+	gauges := m.dropOldResponses(ListGauges(m.Fleet, state, clusters, now), state, now)
+	return slices.Concat(m.measureServices(state), gauges, m.measureHosts(state, now), m.measureContainers(ctx, state, now))
+}
+
+// dropOldResponses leaves a gap between the probes of an endpoint, since it may have died meanwhile.
+func (m *Meter) dropOldResponses(all []series.Sample, state *watch.State, now time.Time) []series.Sample {
+	isOld := map[string]bool{}
+	for _, t := range endpoint.Of(m.Fleet) {
+		_, entry := endpoint.Latest(state, t)
+		isOld[subjectOf(fleet.KindEndpoint, t.Name)] = !isCurrent(entry, now, maxAge)
+	}
+	return slices.DeleteFunc(all, func(s series.Sample) bool { return isOld[s.Subject] })
 }
 
 // ListGauges returns the numbers of endpoints, Swift, syncs and BMCs, which need no earlier reading.

@@ -9,6 +9,7 @@ import (
 
 	"ringside/actions/store/series"
 	"ringside/backends/docker"
+	"ringside/backends/endpoint"
 	"ringside/backends/fleet"
 	"ringside/backends/lab"
 	"ringside/backends/sitecheck"
@@ -106,4 +107,15 @@ func TestContainersAreRecordedByNameAndAConsoleYieldsToServe(t *testing.T) {
 	if want := []string{"container_cpu[false true false]", "container_memory[true true false]"}; !slices.Equal(got, want) {
 		t.Errorf("the minutes with values are %q, want %q", got, want)
 	}
+}
+
+func TestAnEndpointHasAValueOnlyWhenItWasProbed(t *testing.T) {
+	f := &fleet.Fleet{}
+	fleet.Endpoints.Set(f, fleet.Endpoint{Name: "shop", URL: "https://shop.example/"})
+	readings, meter := watch.NewStore(), &Meter{Fleet: f}
+	readings.Put(fleet.Reading{Source: endpoint.Of(f)[0].Source(), At: time.Now(), Facts: &endpoint.Report{}})
+	held := []series.Sample{{Key: series.Key{Subject: "endpoint:shop", Metric: series.ResponseTime}, Value: 0.002}}
+
+	expectSamples(t, "just after a probe", meter.dropOldResponses(slices.Clone(held), readings.State(), time.Now()), "response_time  0.002")
+	expectSamples(t, "three minutes later", meter.dropOldResponses(held, readings.State(), time.Now().Add(3*time.Minute)))
 }

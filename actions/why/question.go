@@ -47,7 +47,7 @@ type Question struct {
 // ErrUnknownTarget is wrapped by the error for a name that nothing has.
 var ErrUnknownTarget = errors.New("nothing has that name")
 
-// ErrNoProblem is the error for a request without a name, if all is well.
+// ErrNoProblem is the error for a request without a name, on a healthy fleet.
 var ErrNoProblem = errors.New("there is no problem; name a service, a host, a container or a Swift cluster")
 
 // maxSubjects bounds a selection, since each has logs and graphs to read.

@@ -26,7 +26,6 @@ import (
 	"ringside/backends/fleet"
 	"ringside/backends/lab/ports"
 	"ringside/backends/lab/sim"
-	"ringside/backends/sitecheck"
 )
 
 // Proxy simulates HAProxy in front of a service. It routes requests using a map of hosts to
@@ -305,7 +304,7 @@ func (b *backend) forward(w http.ResponseWriter, r *http.Request) {
 		},
 		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, err error) {
 			// HAProxy counts no error for a client that leaves. A simulated user who does stands for its time-out.
-			if isCancelledProbe := r.Context().Err() != nil && r.UserAgent() == sitecheck.UserAgent; isCancelledProbe {
+			if isCancelledProbe := r.Context().Err() != nil && r.UserAgent() == "ringside"; isCancelledProbe {
 				return
 			}
 			b.classes[5].Add(1)

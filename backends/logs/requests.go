@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"ringside/backends/base/lazyregexp"
-	"ringside/backends/sitecheck"
 )
 
 // findStatus returns that of a request's pattern, which has no other digits, or "".
@@ -27,7 +26,7 @@ func findMethod(text string) string {
 }
 
 func isOwnRequest(text string) bool {
-	return containsAny(text, `"`+sitecheck.UserAgent, " "+sitecheck.UserAgent, "="+sitecheck.UserAgent, "/recon/")
+	return containsAny(text, `"ringside`, " ringside", "=ringside", "/recon/") // its User-Agent
 }
 
 // describeRequest shortens the line of an access log to "504 POST /orders". It leaves other lines as they are.

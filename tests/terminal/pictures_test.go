@@ -80,6 +80,17 @@ func TestPictureOfASmallSite(t *testing.T) {
 	c.still("site", "Home of a small site: its problems, services and servers", "91%", "backup", "req/s")
 }
 
+func TestPictureOfWhy(t *testing.T) {
+	if *pictures == "" {
+		t.Skip("run scripts/pictures")
+	}
+	c := &camera{t: t, Session: ptytest.Open(t, ptytest.Options{Env: append(state(t), "TZ=UTC")}, binary(t), "demo")}
+	c.See("Try this", "all OK")
+	c.Press("#")
+	presentUntil(c.Session, "Changed just before")
+	c.still("why", "Why a site fails: the deploy just before, and a new error in its log", "timeout after 5s", "As before")
+}
+
 func TestPictures(t *testing.T) {
 	if *pictures == "" {
 		t.Skip("run scripts/pictures")

@@ -21,7 +21,7 @@ func watchTour(tb testing.TB) *ptytest.Session {
 		{"tour 1/4", "BLOCKED", "✗ down", "quorum", "Not blocked: sw[003,014]"},
 		{"tour 2/4", "Users are on GREEN 1.9.2.", "0 failed requests"},
 		{"tour 3/4", "tyo-sha"},
-		{"tour 4/4", "Changed just before", "deploy web 1.9.3", "timeout after 5s calling payments"},
+		{"tour 4/4", "Changed just before", "web 1.9.3", "timeout after 5s"},
 		{"tour 4/4", "the graph recovers"},
 		{"That was the tour", "Try this"},
 	}

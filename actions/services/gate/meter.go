@@ -54,7 +54,7 @@ func (a Requests) Decide() Requests {
 }
 
 // CountWaiting returns how many requests wait for either colour. Behind Traefik, that includes every stream that a
-// user has ever broken off, so it shows whether the site has streams.
+// user has ever interrupted, so it shows whether the site has streams.
 func CountWaiting(v *traffic.View) int64 {
 	return max(0, v.Side(fleet.Blue).Waiting) + max(0, v.Side(fleet.Green).Waiting)
 }

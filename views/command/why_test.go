@@ -1,0 +1,25 @@
+package command
+
+import (
+	"strings"
+	"testing"
+
+	"ringside/views/cli"
+)
+
+func TestWhyShowsAContainersNewError(t *testing.T) {
+	t.Parallel()
+	b := newBench(t)
+	b.expectLine(t, cli.ExitDone, "why dev/db", "dev/db has no problem, and nothing differs")
+
+	for range 3 {
+		b.lab.Engine("dev").Log("db", "stderr", "FATAL: sorry, too many clients already")
+	}
+	b.expectLine(t, cli.ExitDone, "why dev/db", "something differs", "New in the logs", "3  dev/db: FATAL: sorry, too many clients already")
+	if r := b.run(t, "why", "dev/db", "-o", "json"); !strings.Contains(r.out, `"kind":"pattern","subject":"dev/db"`) {
+		t.Errorf("got %+v, want the pattern in JSON", r)
+	}
+
+	b.expectLine(t, cli.ExitUsage, "why nobody", "nothing has that name")
+	b.expectLine(t, cli.ExitUsage, "why dev/db --around 1h --since 2h", "cannot be combined")
+}
