@@ -185,9 +185,6 @@ func Command(text string) string {
 	text = quoted.ReplaceAllStringFunc(Text(text), func(q string) string {
 		return q[:1] + Command(q[1:len(q)-1]) + q[len(q)-1:]
 	})
-	if strings.Contains(text, "|") {
-		text = replaceGroups(piped, text, nil)
-	}
 	at := shellWords.FindAllStringIndex(text, -1)
 	if len(at) < 2 {
 		return text

@@ -18,17 +18,23 @@ func Free(text string) string {
 		text = replaceGroups(urlLogin, text, func(_, value string) bool { return !portAndPath.MatchString(value) })
 	}
 	if strings.Contains(text, " -") {
-		text = maskShapes(text, flagShapes())
+		text = maskShapes(text, commandShapes())
 	}
 
-	lower := strings.ToLower(text)
-	if !slices.ContainsFunc(secretStems, func(stem string) bool { return strings.Contains(lower, stem) }) {
+	if !hasSecretStem(text) {
 		return text
 	}
 	text = replaceGroups(settings, maskNamedShapes(text), isSecretSetting)
-	return replaceGroups(labelled, text, func(name, value string) bool {
-		return secretName(name) && (strong(value) || isKey(value))
-	})
+	return replaceGroups(labelled, text, isLabelledSecret)
+}
+
+func isLabelledSecret(name, value string) bool {
+	return (strong(value) || isKey(value)) && secretName(name)
+}
+
+func hasSecretStem(text string) bool {
+	lower := strings.ToLower(text)
+	return slices.ContainsFunc(secretStems, func(stem string) bool { return strings.Contains(lower, stem) })
 }
 
 // Lines returns a copy of some lines with Free applied to each, and without the body of a private key.
@@ -47,8 +53,8 @@ func Lines(lines []string) []string {
 	return out
 }
 
-// flagShapes match the passwords of well-known programs, in a command that a sentence quotes.
-var flagShapes = sync.OnceValue(func() (shapes []shape) {
+// commandShapes match the passwords of well-known programs, in a command that a sentence quotes.
+var commandShapes = sync.OnceValue(func() (shapes []shape) {
 	for _, f := range flags {
 		programs := strings.NewReplacer(" ", "|", "login", "(?:docker|podman|skopeo|registry) login").Replace(f.programs)
 		flag := f.flag
@@ -56,6 +62,21 @@ var flagShapes = sync.OnceValue(func() (shapes []shape) {
 			flag += " ?"
 		}
 		shapes = append(shapes, shape{" " + f.flag, lazyregexp.New(`\b(?:` + programs + `) (?:[^;|&\n]*? )??` + flag + `['"]?([^\s'";$-][^\s'";\]]*)`)})
+	}
+
+	const arguments = ` (?:(?:[^;|&\n]|&\w)*? )??` // a URL may have an &
+	for _, l := range logins {
+		flag := l.flag
+		if len(flag) == 2 {
+			flag = "-[fksSLv]*" + flag[1:] // curl -su
+		}
+		program := `\b(?:` + strings.ReplaceAll(l.programs, " ", "|") + `)`
+		login := `[ =]?(?:'[^':]*:([^'$][^']*)|\\?"[^":]*:([^"$][^"\\]*)|[^\s:%'"]*[:%]([^\s'";$][^\s'";]*))`
+		shapes = append(shapes, shape{" -", lazyregexp.New(program + arguments + flag + login)})
+	}
+	for _, p := range places {
+		before := `\b` + p.program + arguments + p.after + strings.Repeat(` [^\s;|&]+`, p.nth-1)
+		shapes = append(shapes, shape{p.program + " ", lazyregexp.New(before + ` (?:'([^']+)|"([^"$][^"]*)|([^\s'";$][^\s'";]*))`)})
 	}
 	return shapes
 })
@@ -66,7 +87,7 @@ var secretStems = []string{"pass", "pw", "secret", "token", "key", "cred", "auth
 var (
 	keyLine     = lazyregexp.New(`[A-Za-z0-9+/=]{20,}`)
 	urlLogin    = lazyregexp.New(`://([^\s/@:"']*):([^\s"']+)@`)
-	portAndPath = lazyregexp.New(`^\d+[/?]`)
+	portAndPath = lazyregexp.New(`^\d+\\*[/?]`)
 
 	// settings matches NAME=value and "name": "value"; labelled matches "token: value" and "Bearer value".
 	settings = lazyregexp.New(`([A-Za-z][\w.-]*)(?:(?:=| = |\\?["']: ?)(?:` + quotedList + `|"([^"]*)|'([^']*))|(?:=| = )([^\s;&"'\\]+))`)
@@ -74,7 +95,7 @@ var (
 )
 
 func isSecretSetting(name, value string) bool {
-	mayNameAPart := slices.Contains(lastWords, name) && name != "pwd" // as in --role auth=worker
+	mayNameAPart := slices.Contains(lastWords, name) && name != "pwd" && name != "cookie" // as in --role auth=worker
 	isPlaceholder := strings.IndexAny(value, "{<") == 0 || expansion.MatchString(value)
 	return secretAssignment(name, value) && !mayNameAPart && !isPlaceholder
 }

@@ -1,6 +1,7 @@
 package redact
 
 import (
+	"slices"
 	"strings"
 
 	"ringside/backends/base/lazyregexp"
@@ -29,10 +30,10 @@ var sureShapes = []shape{
 	{"A", lazyregexp.New(`\bA[KS]IA[A-Z0-9]{16}[\s:,/]+([A-Za-z0-9/+]{40,})`)}, // an AWS access key and secret key together
 	{"A", lazyregexp.New(`\bA[KS]IA[A-Z0-9]{16}:([^\s"',]+)`)},                 // other S3 services may use short secrets
 	// Chat webhook URLs, which are themselves secrets.
-	{"hooks.", lazyregexp.New(`hooks\.slack\.com/(?:services|workflows)/([^\s"']+)`)},
-	{"discord", lazyregexp.New(`discord(?:app)?\.com/api/webhooks/([^\s"']+)`)},
-	{"webhook.", lazyregexp.New(`webhook\.office\.com/([^\s"']+)`)},
-	{"telegram", lazyregexp.New(`api\.telegram\.org/bot([^\s/"']+)`)},
+	{"hooks.", lazyregexp.New(`hooks\.slack\.com\\*/(?:services|workflows|triggers)\\*/([^\s"']+)`)},
+	{"discord", lazyregexp.New(`discord(?:app)?\.com\\*/api\\*/webhooks\\*/([^\s"']+)`)},
+	{"webhook.", lazyregexp.New(`webhook\.office\.com\\*/([^\s"']+)`)},
+	{"telegram", lazyregexp.New(`api\.telegram\.org\\*/bot([^\s/"']+)`)},
 	{"eyJ", lazyregexp.New(`\beyJ[\w-]{8,}\.[\w-]{8,}(?:\.[\w-]*)*`)}, // JSON Web Token (RFC 7519)
 	{"-----BEGIN", lazyregexp.New(`(?s)-----BEGIN [A-Z ]*PRIVATE KEY.*?(?:-----END [A-Z ]*-----|$)`)},
 	{"_", lazyregexp.New(`\b(?:gh[pousr]_|github_pat_|[sr]k_live_|whsec_|dckr_pat_)\w{16,}`)},
@@ -49,16 +50,21 @@ var sureShapes = []shape{
 
 // likelyShapes may also match a name or a sentence.
 var likelyShapes = []shape{
-	// Logins in URLs, matched up to the last @ to catch unescaped passwords:
-	// scheme://user:secret@host, user:secret@tcp(host), //secret@host
-	{"@", lazyregexp.New(`[A-Za-z][A-Za-z0-9+.-]*://[^\s/@:"']*:([^\s"']+)@`)},
+	// Logins beside those of schemeLogin: user:secret@tcp(host), //secret@host, and a percent-encoded URL.
 	{"@", lazyregexp.New(`(?:^|[\s=,;"'(])[\w.-]+:([^\s/@:"']+)@(?:[^s]|s[^h])`)}, // not image:tag@sha256:…
-	{"@", lazyregexp.New(`://([\w-]{16,})@`)},
+	{"@", lazyregexp.New(`:\\*/\\*/([\w-]{16,})@`)},
+	{"%40", lazyregexp.New(`(?i)%3A%2F%2F[\w.-]*%3A([^\s&"']+)%40`)},
 	{"://", lazyregexp.New(`\b(?:slack|discord|telegram|tgram|teams|msteams|gotify|pushover|pover)://([^\s"']+)`)}, // shoutrrr and Apprise URLs
 	{"LoginModule", lazyregexp.New(`\buser_[\w-]+\s*=\s*["']([^"']+)`)},                                            // Java JAAS: user_aoi="secret"
 	{"define(", lazyregexp.New(`define\(\s*['"]\w*(?:PASSWORD|SECRET|KEY|SALT|TOKEN)['"]\s*,\s*['"]([^'"]+)`)},     // PHP
-	// HTTP authorization headers.
-	{" ", lazyregexp.New(`(?i)\b(?:basic|bearer)\s+([A-Za-z0-9+/=._~-]{8,})`)},
+	{"|", piped},
+	// Logins in the traces of Redis, SMTP, IMAP, FTP and PHP, and MySQL's first password.
+	{`" "`, lazyregexp.New(`(?i)"(?:auth|requirepass|masterauth)" (?:"[^"]*" )?"([^"]+)"`)},
+	{"AUTH ", lazyregexp.New(`\bAUTH (?:PLAIN|LOGIN|XOAUTH2) ([A-Za-z0-9+/]{12,}=*)`)},
+	{" LOGIN ", lazyregexp.New(`\b[A-Za-z]*\d+ LOGIN (?:"[^"]*"|\S+@\S+) (\S+)`)},
+	{"PASS ", lazyregexp.New(`(?:> |[Cc]ommand: |", ")PASS ([^\s"]+)`)},
+	{"PDO", lazyregexp.New(`PDO(?:->__construct|::connect)\('[^']*', '[^']*', '([^']+)`)},
+	{"temporary password", lazyregexp.New(`temporary password is generated for \S+ (\S+)`)},
 	// API keys with a vendor prefix.
 	{"", lazyregexp.New(`\b(?:gh[pousr]_|github_pat_|glpat-|gl[a-z]{2,5}-|npm_|pypi-|dckr_[a-z]+_|dop_v1_|hv[sbr]\.|xox[a-z]-|xapp-|sk-|[srp]k_(?:live|test)_|whsec_|SG\.|AIza|ya29\.|AGE-SECRET-KEY-|PMAK-|shp[a-z]{2}_|sq0[a-z]{3}-|lin_api_|sntr[a-z]{1,2}_|hf_|key-)[\w.+/=-]{12,}`)},
 	{":", lazyregexp.New(`\b\d{8,10}:[\w-]{35}\b`)},
@@ -70,6 +76,11 @@ var likelyShapes = []shape{
 var namedShapes = []shape{
 	{",", lazyregexp.New(`["']([A-Za-z][\w.-]*)["'],\s*b?["']([^"']*)`)},        // ('password', 'value'), as Python and Node print pairs
 	{`\x22`, lazyregexp.New(`\\x22([\w.-]+)\\x22\s*:\s*\\x22(.*?)(?:\\x22|$)`)}, // JSON in nginx's log
+	{`";s:`, lazyregexp.New(`"([\w.-]+)\\?";s:\d+:\\?"([^"]*)`)},                // PHP's serialize
+	{"&quot;", lazyregexp.New(`&quot;([\w.-]+)&quot;: ?&quot;(.*?)(?:&quot;|$)`)},
+	{"%5", lazyregexp.New(`%5[Bb]([\w.-]+)%5[Dd](?:%5[Bb]\d*%5[Dd])?=([^\s&"']+)`)},       // user[password]=value in a query
+	{"%22", lazyregexp.New(`%22([\w.-]+)%22(?:%3[Aa]|:)(?:%20|\+)?%22(.*?)(?:%22|\s|$)`)}, // JSON in a query
+	{"%3D", lazyregexp.New(`%(?:3F|26)([\w.-]+)%3D([^\s&"']+?)(?:%26|[\s&"']|$)`)},        // a query in a query
 	{"</", lazyregexp.New(`<([\w.:-]+)>([^<]+)</`)},
 }
 
@@ -85,9 +96,38 @@ func maskNamedShapes(text string) string {
 	return text
 }
 
+var sessionID = lazyregexp.New(`(?i)(sess(?:ion)?[_-]?id|session|\bsid)[\\"']*(?:=>?|:) ?[\\"']*([\w%.+/=~-]+)`)
+
+// opaqueShapes match a name that often has a harmless value, such as code=404 or session=closed.
+// What they need may be in any letter case.
+var opaqueShapes = []shape{
+	{"=", lazyregexp.New(`(?i)(?:[?&]|&amp;|\\u0026)(code|code_verifier|ticket|assertion|client_assertion|SAMLResponse|hmac)=([\w%.+/=~-]+)`)},
+	{"sess", sessionID},
+	{"sid", sessionID},
+	{"authorization", lazyregexp.New(`(?i)(authorization)[\\"']*\s*(?:=>?|[:,])\s*\[?b?[\\"']*(?:(?:AWS4-[\w-]+|[a-z-]+) +)?([\w+/:.~-]+=*)`)},
+	// Links in mails, and webhooks.
+	{"/", lazyregexp.New(`(?i)[/_-](reset|password|confirm|confirmation|verify|activate|invite|invitation|magic-link|hook|webhook|api/push|hc-ping\.com)s?\\*/(?:[\w-]{1,13}\\*/)?([\w:.=-]+)`)},
+}
+
+// isOpaque reports whether a value is too long and too mixed to be a word, a status or a number.
+func isOpaque(_, value string) bool {
+	hasDigit := strings.ContainsAny(value, "0123456789")
+	hasLower, hasUpper := strings.ToUpper(value) != value, strings.ToLower(value) != value
+	if hasDigit {
+		return len(value) >= 14 && (hasLower || hasUpper)
+	}
+	return len(value) >= 20 && hasLower && hasUpper && !strings.Contains(value, ".")
+}
+
 var (
+	// schemeLogin matches scheme://user:secret@host up to the last @, to catch unescaped passwords. JSON may escape the slashes.
+	schemeLogin = lazyregexp.New(`([A-Za-z][A-Za-z0-9+.-]*):\\*/\\*/[^\s/@:"']*:([^\s"']+)@`)
+	authScheme  = lazyregexp.New(`(?i)\b(basic|bearer)\s+([A-Za-z0-9+/=._~-]{8,})`)
+	longFlag    = lazyregexp.New(`(?:^|[\s"'])(--[\w-]+) +(?:\\+"([^"\\]*)|"([^"]*)|'([^']*)|([^\s;"'\\-](?:[^\s;"'\\]|\\[^"n])*))`)
+
 	// assignments matches name=value, "name": "value", "name": ["one", "two"] and ['name'] = 'value'.
-	assignments = lazyregexp.New(`([\w.-]*[A-Za-z][\w.-]*)[\\"'\]]*\s*(?:=>?|:)\s*(?:` + quotedList + `|\\?"([^"\\]*)|'([^']*)|([^\s;&"'\\]+))`)
+	// Its first group includes the separator.
+	assignments = lazyregexp.New(`([\w.-]*[A-Za-z][\w.-]*[\\"'\]]*\s*(?:=>?|:)\s*)(?:` + quotedList + `|\\+"([^"\\]*)|(?:string\(\d+\) )?"((?:[^"\\]|\\.)*)|b?'([^']*)|([^\s;&"'\\]+))`)
 	// connections matches connection strings, whose values end only at a semicolon (ADO.NET,
 	// ODBC, Azure).
 	connections = lazyregexp.New(`([A-Za-z][\w .-]*?)\s*=\s*(?:\{([^}]*)\}|"([^"]*)"|([^;"{][^;]*))(?:;|$)`)
@@ -104,10 +144,24 @@ func maskShapes(text string, shapes []shape) string {
 
 // Text masks whatever may be a secret in text from outside.
 func Text(text string) string {
-	text = maskShapes(maskShapes(text, sureShapes), likelyShapes)
+	text = maskShapes(text, sureShapes)
+	if strings.Contains(text, "@") {
+		text = replaceGroups(schemeLogin, text, isURLPassword)
+	}
+	text = replaceGroups(authScheme, text, func(_, value string) bool { return !isProse(value) })
+	text = maskShapes(maskShapes(text, likelyShapes), commandShapes())
 	text = maskNamedShapes(text)
-	if strings.Contains(text, " -") {
-		text = maskShapes(text, flagShapes())
+	lower := strings.ToLower(text)
+	for _, s := range opaqueShapes {
+		if strings.Contains(lower, s.needs) {
+			text = replaceGroups(s.re, text, isOpaque)
+		}
+	}
+	if strings.Contains(text, "--") {
+		text = replaceGroups(longFlag, text, isSecretFlag)
+	}
+	if hasSecretStem(text) {
+		text = replaceGroups(spelledOut, text, isLabelledSecret)
 	}
 	if !strings.ContainsAny(text, "=:") {
 		return text
@@ -115,15 +169,57 @@ func Text(text string) string {
 	if strings.Contains(text, ";") && !strings.Contains(text, "\n") {
 		text = replaceGroups(connections, text, secretAssignment)
 	}
-	return replaceGroups(assignments, text, secretAssignment)
+	return replaceGroups(assignments, text, func(label, value string) bool {
+		name := strings.TrimRight(label, "\\\"']=>: \t\r\n")
+		beginsCause := label == name+": " && isProse(value) // failed to refresh token: connection refused
+		return !beginsCause && secretAssignment(name, value)
+	})
 }
+
+// isURLPassword leaves the port and path of http://web:8080/users/bob@example.com.
+func isURLPassword(scheme, value string) bool {
+	isWeb := slices.Contains([]string{"http", "https", "ws", "wss"}, scheme)
+	return !isWeb || !portAndPath.MatchString(value)
+}
+
+func isSecretFlag(flag, value string) bool {
+	takesNoValue := strings.HasSuffix(flag, "-stdin") || strings.HasPrefix(flag, "--no-")
+	isReference := variable.MatchString(value) || strings.HasPrefix(value, "id=") // docker build --secret id=npm
+	return !takesNoValue && !isReference && !isProse(value) && isSecretSetting(flag, value)
+}
+
+// proseWords begin the cause of an error, or go on with a sentence. They are listed, since a word
+// that is not known may be a weak password.
+var proseWords = strings.Fields(`a an and are as at be by can cannot could does for from has in is must not of or requires the to was will with
+	argument authentication authorization credentials flag option required
+	bad broken certificate connect connection context deadline denied dial empty eof error exit expired failed forbidden get
+	i/o illegal incorrect invalid lookup malformed mismatch missing network oauth2 open operation parse permission post read refused
+	rejected request resource revoked rpc signature stat status timed timeout tls too unable unauthorized unavailable unexpected
+	unknown unsupported wrong x509`)
+
+func isProse(word string) bool {
+	return slices.Contains(proseWords, strings.ToLower(strings.TrimRight(word, ":,.)")))
+}
+
+var (
+	// spelledOut matches "with password value" and "the token is value".
+	spelledOut = lazyregexp.New(`([A-Za-z][\w.-]*)(?: is:?)? +["']?([^\s,;"']{8,})`)
+	variable   = lazyregexp.New(`^\$\{?[A-Za-z_]+\}?$`)
+	plainPath  = lazyregexp.New(`^/[a-z0-9_./-]* ?$`)
+	cacheKey   = lazyregexp.New(`^[a-z_-]{1,16}(?::(?:[a-z_-]{1,16}|\d{1,10})){2,}$`) // user:42:profile
+)
 
 // lookup matches source code up to the quoted name of a setting, as in KEY = os.environ["KEY"].
 var lookup = lazyregexp.New(`^(?:[A-Za-z_]+(?:\.[A-Za-z_]+)+|\$?_?(?i:env|environ|getenv|config))[\[(]$`)
 
 func secretAssignment(name, value string) bool {
 	isURL := strings.HasPrefix(value, "//") // https://…
-	if !secretName(name) || harmlessValue(value) || isURL || lookup.MatchString(value) {
+	if !secretName(name) || harmlessValue(strings.TrimRight(value, " ,.)}]")) || isURL || lookup.MatchString(value) {
+		return false
+	}
+	isDirectory := name == "PWD" && plainPath.MatchString(value) // as sudo logs it
+	isCacheKey := name == "key" && cacheKey.MatchString(value)
+	if isDirectory || isCacheKey {
 		return false
 	}
 	return !isTokenCount(name, value) && !isRefusedToken(name, value)
