@@ -67,10 +67,13 @@ func newHostSource(c choice, shell logs.Shell, configured, files []string) logs.
 		return source
 	}
 
+	source.UnitFiles = map[string][]string{}
 	for _, unit := range c.units[h.Name] {
-		source.Files = append(source.Files, findUnitFiles(known, unit.Name)...)
+		own := findUnitFiles(known, unit.Name)
+		source.Files = append(source.Files, own...)
 		if unit.Systemd != "" {
 			source.Units = append(source.Units, unit.Systemd)
+			source.UnitFiles[unit.Systemd] = own
 		} else { // its lines cannot be told from others
 			source.Whole = true
 		}
@@ -115,7 +118,7 @@ func (s engineSource) Search(ctx context.Context, f *logs.Filter, found *logs.Re
 	}
 	s.noteRemovals(removals, searched, f.Query, ahead, found)
 	if !isComplete {
-		s.remarkOnNew(searched, removals, names, f.Since.Add(ahead), found)
+		s.noteNew(ctx, searched, removals, names, f.Since.Add(ahead), found)
 	}
 
 	found.Search(ctx, f, sources, atOnce, s.limit())

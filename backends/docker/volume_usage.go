@@ -42,6 +42,9 @@ type VolumeUsage struct {
 	path string // its directory on the host
 }
 
+// Project returns the Compose project that has made the volume, or "".
+func (v *VolumeUsage) Project() string { return v.Labels[composeProject] }
+
 // Volumes reads the engine's volumes. The engine walks all of their files to measure them.
 func (e *Engine) Volumes(ctx context.Context) (*Volumes, error) {
 	sizes, err := e.VolumeSizes(ctx)

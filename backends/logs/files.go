@@ -40,6 +40,10 @@ type listing struct {
 	denied []string // files, and folders with a slash at their end
 }
 
+func (l listing) hasMatch(pattern string) bool {
+	return slices.ContainsFunc(l.files, func(f *file) bool { return matchesPath(pattern, f.path) || matchesPath(pattern, f.family()) })
+}
+
 // parseListing reads "5120 1799362800 2049:131 /var/log/syslog". A file with two names counts once.
 func parseListing(lines []string) (l listing) {
 	isListed := map[string]bool{}
@@ -67,9 +71,32 @@ const deniedAdvice = `the SSH user may not read it; add the user to its group, u
 
 func (s *hostSearch) searchFiles(l listing) {
 	families := map[string][]*file{}
-	var recent []*file
 	for _, f := range l.files {
 		families[f.family()] = append(families[f.family()], f)
+	}
+	recent := s.probeRecent(l)
+
+	for _, name := range slices.Sorted(maps.Keys(families)) {
+		family := families[name]
+		isUnread := func(f *file) bool { return slices.Contains(l.denied, f.path) }
+		if !slices.ContainsFunc(family, func(f *file) bool { return !isUnread(f) }) {
+			continue
+		}
+		if moved := s.findMovedName(name, family); moved != "" && families[moved] == nil {
+			var lines []string
+			s.ask(newListing(&lines, []string{quoteGlob(moved)}))
+			old := parseListing(lines)
+			family = append(family, old.files...)
+			recent = append(recent, s.probeRecent(old)...)
+		}
+		slices.SortStableFunc(family, byAge)
+		s.searchFamily(name, family, recent)
+	}
+}
+
+// probeRecent returns the files that may have lines of the range, with their first times. It names those that are denied.
+func (s *hostSearch) probeRecent(l listing) (recent []*file) {
+	for _, f := range l.files {
 		if f.size > 0 && !f.modified.Before(s.since) && !slices.Contains(l.denied, f.path) {
 			recent = append(recent, f)
 		}
@@ -82,16 +109,31 @@ func (s *hostSearch) searchFiles(l listing) {
 			s.found.NoteGap(s.nameFile(f.family()), deniedAdvice)
 		}
 	}
-
 	s.probeStarts(recent)
-	for _, name := range slices.Sorted(maps.Keys(families)) {
-		family := families[name]
-		slices.SortStableFunc(family, byAge)
-		isUnread := func(f *file) bool { return slices.Contains(l.denied, f.path) }
-		if slices.ContainsFunc(family, func(f *file) bool { return !isUnread(f) }) {
-			s.searchFamily(name, family, recent)
-		}
+	return recent
+}
+
+// findMovedName returns the name that a log has in logrotate's olddir, or "" if it has none, or needs none for the range.
+func (s *hostSearch) findMovedName(name string, family []*file) string {
+	// A rotation beside the log may be from before olddir was set, so only the present file counts.
+	at := slices.IndexFunc(family, func(f *file) bool { return f.path == name })
+	if at < 0 {
+		return ""
 	}
+	present := family[at]
+	beginsBefore := !present.first.IsZero() && !present.first.After(s.since)
+	if beginsBefore || present.modified.Before(s.since) {
+		return ""
+	}
+
+	dir := s.findRotationRule(name).oldDir
+	if dir == "" {
+		return ""
+	}
+	if !path.IsAbs(dir) {
+		dir = path.Join(path.Dir(name), dir)
+	}
+	return path.Join(dir, path.Base(name))
 }
 
 // byAge puts the oldest first. Within one second, that is "log.2" before "log.1" before "log".
@@ -122,40 +164,51 @@ func (s *hostSearch) searchFamily(name string, family, recent []*file) {
 		return
 	}
 	rotations := len(slices.DeleteFunc(slices.Clone(family), func(f *file) bool { return f.path == name }))
-	if rotations < s.countKeptRotations(name) {
+	if rotations < s.findRotationRule(name).kept {
 		s.found.RemarkOn(log.Name, "these logs begin within the range, and seem whole unless an older rotation was deleted:")
 	} else {
 		s.found.NoteGap(log.Name, "it was rotated, and has no line from before %s", DescribeTime(oldest.first.Add(-s.ahead)))
 	}
 }
 
-// countKeptRotations asks logrotate. Of a file that it does not know, more than one rotation is usually kept.
-func (s *hostSearch) countKeptRotations(path string) int {
-	if s.keptRotations == nil {
-		var lines []string
-		s.ask(collecting(&lines, "rotation_rules"))
-		s.keptRotations = parseRotationRules(lines)
-	}
-	if count, isKnown := s.keptRotations[path]; isKnown {
-		return count
-	}
-	return 2
+// rotationRule is what logrotate does with a log.
+type rotationRule struct {
+	kept   int    // rotations
+	oldDir string // where it moves them; it may be relative to the log's folder
 }
 
-// parseRotationRules returns how many rotations logrotate keeps, by path:
+// findRotationRule asks logrotate. Of a file that it does not know, more than one rotation is usually kept.
+func (s *hostSearch) findRotationRule(path string) rotationRule {
+	if s.rotationRules == nil {
+		var lines []string
+		s.ask(collecting(&lines, "rotation_rules"))
+		s.rotationRules = parseRotationRules(lines)
+	}
+	if rule, isKnown := s.rotationRules[path]; isKnown {
+		return rule
+	}
+	return rotationRule{kept: 2}
+}
+
+// parseRotationRules returns logrotate's rules, by path:
 //
 //	rotating pattern: /var/log/nginx/*.log  after 1 days (14 rotations)
+//	olddir is old, empty log files are rotated, old logs are removed
 //	considering log /var/log/nginx/access.log
-func parseRotationRules(lines []string) map[string]int {
-	kept, count := map[string]int{}, 0
+func parseRotationRules(lines []string) map[string]rotationRule {
+	rules := map[string]rotationRule{}
+	var rule rotationRule
 	for _, line := range lines {
 		if path, isFile := strings.CutPrefix(line, "considering log "); isFile {
-			kept[path] = count
+			rules[path] = rule
+		} else if rest, isOldDir := strings.CutPrefix(line, "olddir is "); isOldDir {
+			rule.oldDir, _, _ = strings.Cut(rest, ", ")
 		} else if m := rotationCount.FindStringSubmatch(line); m != nil {
-			count, _ = strconv.Atoi(m[1]) // 0 for "no old logs"
+			count, _ := strconv.Atoi(m[1]) // 0 for "no old logs"
+			rule = rotationRule{kept: count}
 		}
 	}
-	return kept
+	return rules
 }
 
 // rotationCount is not anchored at the start, since a pattern may have several lines.

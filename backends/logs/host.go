@@ -33,6 +33,9 @@ type Host struct {
 	Units []string // those whose journals to search, unless it is Whole
 	Files []string // patterns of the shell
 
+	// UnitFiles are the patterns among Files that belong to each of Units. They do for a host without a journal.
+	UnitFiles map[string][]string
+
 	// Expected are the patterns among Files that the user has asked for. One without a file is said.
 	Expected []string
 
@@ -57,7 +60,7 @@ type hostSearch struct {
 	inJournal map[echo]int          // see isInJournal
 	masks     []func(string) string // of its Units
 
-	keptRotations map[string]int // by path; nil until logrotate is asked
+	rotationRules map[string]rotationRule // by path; nil until logrotate is asked
 }
 
 // Search implements Source.
@@ -96,7 +99,7 @@ func (h Host) Search(ctx context.Context, f *Filter, found *Results) error {
 	}
 
 	var further []string
-	if hasJournal && !s.searchJournal(parseJournalStart(start)) && h.Whole {
+	if hasJournal && !s.searchJournal(parseJournalStart(start), parseListing(listing)) && h.Whole {
 		further = slices.Clone(syslogFiles)
 	}
 	if webServer != nil {
@@ -164,8 +167,7 @@ func matchesPath(pattern, file string) bool {
 
 func (s *hostSearch) mentionUnmatched(l listing) {
 	for _, pattern := range s.Expected {
-		isFound := slices.ContainsFunc(l.files, func(f *file) bool { return matchesPath(pattern, f.path) || matchesPath(pattern, f.family()) })
-		if !isFound {
+		if !l.hasMatch(pattern) {
 			s.found.RemarkOn(s.Name(), "no file matches "+pattern+" on")
 		}
 	}

@@ -49,7 +49,10 @@ list() (
 has_web_server() { [ -d /etc/nginx ] || [ -d /etc/apache2 ] || [ -d /etc/httpd ] || [ -d /etc/caddy ] && echo yes; }
 
 # In its debug mode, logrotate changes nothing and runs no script.
-rotation_rules() { PATH=$PATH:/usr/sbin logrotate -d -s /dev/null /etc/logrotate.conf 2>&1 </dev/null | grep -e '^considering log ' -e ')$'; }
+rotation_rules() {
+	PATH=$PATH:/usr/sbin logrotate -d -s /dev/null /etc/logrotate.conf 2>&1 </dev/null |
+		grep -e '^considering log ' -e '^olddir is ' -e ')$'
+}
 
 # probe FILE BLOCK COUNT prints blocks of 4 KB.
 probe() { dd if="$1" bs=4096 skip="$2" count="$3"; }

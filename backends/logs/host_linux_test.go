@@ -232,6 +232,48 @@ func TestWhatWasNotSearchedIsNamed(t *testing.T) {
 	}
 }
 
+func TestRotationsInAnOldDirAreSearched(t *testing.T) {
+	t.Parallel()
+	h := startHost(t)
+	if err := os.Mkdir(h.dir+"/old", 0o700); err != nil {
+		t.Fatal(err)
+	}
+	lines := []string{"2026-01-01T00:00:00Z a", "2026-01-01T00:10:00Z b", "2026-01-01T00:30:00Z c"}
+	h.write("old/app.log.1.gz", lines[0]+"\n", newYear)
+	h.write("old/idle.log.1", "2025-12-31T23:00:00Z early\n"+lines[1]+"\n", newYear.Add(10*time.Minute))
+	h.write("app.log", lines[2]+"\n", newYear.Add(30*time.Minute))
+	h.write("idle.log", "", newYear.Add(20*time.Minute))
+	h.farm.Script("web1", "logrotate", `rule() {
+	echo "rotating pattern: x after 1 days (3 rotations)"
+	echo "olddir is $1, empty log files are rotated, old logs are removed"
+	echo "considering log $2"
+}
+dir=`+h.dir+`
+rule old $dir/app.log
+rule $dir/old $dir/idle.log`)
+
+	expectTexts(t, searchIn(t, Query{Since: newYear, Until: newYear.Add(time.Hour)}, h.files()), lines...)
+}
+
+func TestAUnitsFilesDoWithoutAJournal(t *testing.T) {
+	t.Parallel()
+	h := startHost(t)
+	h.farm.Script("web1", "journalctl", "true")
+	h.farm.Script("web1", "systemctl", "true")
+	h.write("nginx.log", "2026-01-01T00:00:00Z order\n", newYear)
+	q := Query{Since: newYear, Until: newYear.Add(time.Hour)}
+
+	source := h.files()
+	source.Units = []string{"nginx"}
+	source.UnitFiles = map[string][]string{"nginx": source.Files}
+	expectTexts(t, searchIn(t, q, source), "2026-01-01T00:00:00Z order")
+
+	source.Units = append(source.Units, "cron")
+	if gaps := searchIn(t, q, source).Gaps; len(gaps) != 1 || gaps[0].Why != "the host has none" {
+		t.Errorf("got the gaps %v, want one for the journal, since cron has no file", gaps)
+	}
+}
+
 func TestAWrongClockIsCorrected(t *testing.T) {
 	t.Parallel()
 	h, now := startHost(t), time.Now().Truncate(time.Second)
@@ -247,7 +289,7 @@ func TestAWrongClockIsCorrected(t *testing.T) {
 func TestACancelledSearchEndsItsGrep(t *testing.T) {
 	t.Parallel()
 	h := startHost(t)
-	h.write("app.log", "2026-01-01T00:30:00Z x\n", newYear.Add(time.Hour))
+	h.write("app.log", "2026-01-01T00:00:00Z x\n", newYear.Add(time.Hour))
 	h.farm.Script("web1", "grep", `[ "$1" != -aqF ] || exit 0; echo $$ >"$HOME/pid.new"; mv "$HOME/pid.new" "$HOME/pid"; exec sleep 600`)
 
 	ctx, cancel := context.WithCancel(t.Context())

@@ -46,14 +46,14 @@ func parseJournalStart(lines []string) (start journalStart) {
 }
 
 // searchJournal reports whether the journal has all of the range.
-func (s *hostSearch) searchJournal(start journalStart) (isComplete bool) {
+func (s *hostSearch) searchJournal(start journalStart, files listing) (isComplete bool) {
 	name := s.Name() + " journal"
 	switch {
 	case start.isDenied:
 		s.found.NoteGap(name, `the SSH user may not read it; add the user to the group systemd-journal, or set "sudo: true" in the host's ssh settings`)
 		return false
 	case start.at.IsZero():
-		if !s.Whole {
+		if !s.Whole && !s.hasFilesOfAllUnits(files) {
 			s.found.NoteGap(name, "the host has none")
 		}
 		return false
@@ -77,6 +77,11 @@ func (s *hostSearch) searchJournal(start journalStart) (isComplete bool) {
 		s.found.NoteGap(name, "it was rotated, and has no line from before %s", DescribeTime(start.at.Add(-s.ahead)))
 	}
 	return false
+}
+
+func (s *hostSearch) hasFilesOfAllUnits(files listing) bool {
+	lacksFiles := func(unit string) bool { return !slices.ContainsFunc(s.UnitFiles[unit], files.hasMatch) }
+	return s.Units != nil && !slices.ContainsFunc(s.Units, lacksFiles)
 }
 
 func (s *hostSearch) searchUnit(unit string) {

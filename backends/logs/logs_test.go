@@ -105,6 +105,10 @@ func TestWhenARotatedLogMayHaveLostLines(t *testing.T) {
 		"it has had the time to fill a file": {fileSize: 14_000, keeps: 28_000, lead: 50 * time.Second, gaps: 1},
 		"it begins with its container":       {fileSize: 14_000, keeps: 28_000, remarks: 1},
 		"one file, which begins busily":      {fileSize: 40_000, lead: 45 * time.Second, gaps: 1},
+		"one file, with a small burst":       {fileSize: 10e6, lead: 59 * time.Second, remarks: 1},
+		"one file, which begins late":        {fileSize: 10e6, lead: time.Hour, remarks: 1},
+		"one file, late and well filled":     {fileSize: 100_000, lead: time.Hour, gaps: 1},
+		"a journal, which begins late":       {lead: time.Hour, remarks: 1},
 		"one file, which begins slowly":      {fileSize: 10e6, lead: 2 * time.Second, remarks: 1},
 	} {
 		for _, until := range []time.Time{noon, first.Add(time.Second)} {

@@ -186,12 +186,12 @@ run burst '--log-opt max-size=20k' "$(lines 2100 0123456789)"
 run rotated '--log-opt max-size=20k --log-opt max-file=3' "$(lines 450 0123456789)"
 run escaped '--log-opt max-size=20k --log-opt max-file=3' "$(lines 700 '<<<<<<<<<<')"
 run local '--log-driver local --log-opt max-size=20k --log-opt max-file=3' "$(lines 800 0123456789)"
-run quiet '--log-opt max-size=10m' 'echo ready'
+run quiet '--log-opt max-size=10m' 'busybox seq 500'
 run removed --rm 'echo ready'`, "dockerd", "docker", "busybox")
 
 	e := docker.New(fleet.Engine{Name: "one", Address: "unix://" + h.dir + "/sock"})
 	defer e.Close()
-	for name, written := range map[string]int{"burst": 2100, "rotated": 450, "escaped": 700, "local": 800, "quiet": 1} {
+	for name, written := range map[string]int{"burst": 2100, "rotated": 450, "escaped": 700, "local": 800, "quiet": 500} {
 		c, err := e.Get(t.Context(), name)
 		if err != nil {
 			t.Fatal(err)

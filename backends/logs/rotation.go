@@ -20,7 +20,7 @@ type loss int
 
 const (
 	lostNothing  loss = iota
-	lossUnlikely      // the log is large enough, but begins slowly, and with its container
+	lossUnlikely      // a loss is possible, but nothing points to one
 	lossLikely
 )
 
@@ -42,10 +42,15 @@ func (s *logStart) beginsLate() bool {
 	return s.first.After(s.rotation.Began.Add(time.Minute)) // most programs print something by then
 }
 
+// beginsBusily reports whether the container may have filled a file before its first line, at a like pace.
+func (s *logStart) beginsBusily() bool {
+	return s.rotation.FileSize > 0 && s.opening >= s.rotation.FileSize/10
+}
+
 // needsMore reports whether the lines after one could change the result of judge.
 func (s *logStart) needsMore(l docker.LogLine) bool {
-	isInOpening := !s.beginsLate() && !l.At.After(s.openingEnd())
-	return s.rotation.MayDrop && (s.size < s.rotation.Keeps || isInOpening)
+	mayBecomeBusy := s.rotation.FileSize > 0 && !s.beginsBusily() && !l.At.After(s.openingEnd())
+	return s.rotation.MayDrop && (s.size < s.rotation.Keeps || mayBecomeBusy)
 }
 
 func (s *logStart) judge() loss {
@@ -53,12 +58,12 @@ func (s *logStart) judge() loss {
 	switch {
 	case !r.MayDrop, s.size < r.Keeps:
 		return lostNothing
-	case s.beginsLate():
+	case r.Began.IsZero(), s.beginsBusily(): // without Began, the engine has not answered
 		return lossLikely
-	case r.FileSize == 0: // such as journald, which drops only old lines
+	case s.beginsLate() && r.Keeps > 0: // with one file, a late line may just be the first
+		return lossLikely
+	case !s.beginsLate() && r.FileSize == 0: // such as journald, which drops only old lines
 		return lostNothing
-	case s.opening >= min(r.FileSize/10, 32<<10):
-		return lossLikely
 	}
 	return lossUnlikely
 }
