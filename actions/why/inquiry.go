@@ -38,6 +38,7 @@ type Report struct {
 	Pending []string // what is still being read
 	Unread  []string // what could not be read, and why
 	Remarks []string // nothing has failed because of these
+	Details []string // the search's remarks, most of which a healthy fleet has too
 }
 
 // Differs reports whether the logs or graphs show anything.
@@ -265,7 +266,7 @@ func (x *Inquiry) Report() Report {
 
 	answer := found.Answer()
 	r.Logs = answer.Searched
-	r.Remarks = slices.Concat(r.Remarks, answer.Remarks)
+	r.Details = answer.Remarks
 	r.Unread = slices.Clone(r.Unread)
 	for _, gap := range answer.Gaps {
 		r.Unread = append(r.Unread, gap.Log+": "+gap.Why)

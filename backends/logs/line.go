@@ -46,6 +46,7 @@ type Line struct {
 	Cut       int    // bytes that were dropped from its end
 	IsStderr  bool
 	IsContext bool
+	IsUndated bool   // its file has no times, so At is that of the last change
 	IsNote    bool   // Ringside's own, such as "the container restarted"
 	Pattern   string // the key of its Group, unless it is context
 

@@ -60,7 +60,8 @@ type finding struct {
 // leaves out what a healthy log has now and then.
 func (t *Tally) ListNews(isTroubled bool) (all []News) {
 	for _, f := range t.rank(isTroubled) {
-		if f.novelty > doubtful || (isTroubled && f.novelty == doubtful) {
+		isChatter := f.severity == plain && f.place >= maxPlain
+		if !isChatter && (f.novelty > doubtful || (isTroubled && f.novelty == doubtful)) {
 			all = append(all, f.quote())
 		}
 	}
@@ -109,7 +110,10 @@ func (t *Tally) rank(isTroubled bool) []finding {
 	return all[:min(len(all), maxNews)]
 }
 
-const maxNews = 50
+const (
+	maxNews  = 50
+	maxPlain = 3 // of one log, counting its errors too
+)
 
 func (f finding) weight() int { return 2*int(f.severity) + int(f.novelty) }
 
@@ -209,7 +213,7 @@ func (j *judge) judge(k *kind) finding {
 	isMinorRequest := k.isRequest && k.severity == plain && float64(k.since) < minShare*float64(j.requests)
 
 	switch quiet := k.first.Sub(beginning); {
-	case isMinorRequest:
+	case isMinorRequest, k.isRequest && k.pattern < "400" && before < minSpread:
 	case k.before == 0:
 		f.novelty = j.judgeUnseen(k, before, since)
 	case quiet >= minQuiet && isUnlikely(k.before+k.since, k.before+k.since, j.Until.Sub(k.first), quiet): // it began before anybody noticed
@@ -273,7 +277,7 @@ var leadingTime = lazyregexp.New(`^\[?\d{4}[-/]\d\d[-/]\d\d[ T]\d\d:\d\d:\d\d[\d
 
 // quote returns the news with its texts. Masking is slow, so it is only for what is shown.
 func (f finding) quote() News {
-	text := strings.TrimSpace(f.sample.Message())
+	text := withoutNginxDetails(strings.TrimSpace(f.sample.Message()))
 	if f.isRequest {
 		text = describeRequest(text, f.pattern)
 	}

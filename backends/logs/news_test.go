@@ -67,6 +67,7 @@ func (d *diary) writeHealthySite() {
 	d.write("web", night.From, 0.5, always("ERROR client has gone away"))
 	d.write("apache", night.From, 60, func(at time.Time) string { return at.Format("[Mon Jan 02 15:04:05 2006]") + " [warn] slow client" })
 	d.write("db", night.From, 12, always("LOG:  checkpoint starting: time"))
+	d.lines = append(d.lines, slices.Repeat([]Line{{At: night.Until, Log: d.logs["nginx"], Text: "ERROR of any age", IsUndated: true}}, 50)...)
 	d.write("journal", night.Start, 200, always("sshd[81]: Accepted publickey for ops from 10.0.0.1 port 4001 ssh2"))
 }
 
@@ -108,6 +109,7 @@ func TestTheTellingLineComesFirstAmongTheNoise(t *testing.T) {
 		"a new error":            {log: "web", text: "ERROR timeout after 5s calling payments", from: night.Start, perHour: 400},
 		"a quiet log speaks":     {log: "redis", text: "# Can't save in background: fork: Cannot allocate memory", from: night.Start, perHour: 60},
 		"it was noticed late":    {log: "web", text: "ERROR disk is full", from: night.Start.Add(-30 * time.Minute), perHour: 200},
+		"nginx names each path":  {log: "nginx", text: `[error] 45#45: *19 connect() failed, client: 10.0.0.1, request: "GET /a HTTP/1.1"`, want: "[error] connect() failed", from: night.Start, perHour: 400},
 		"a secret":               {log: "db", text: "FATAL: cannot use postgres://shop:hunter22@db/shop", want: "FATAL: cannot use postgres://shop:", from: night.Start, perHour: 100},
 		"requests fail far more": {log: "nginx", text: `10.0.0.1 - - "POST /orders?id=7 HTTP/1.1" 502 0`, want: "502 POST /orders", from: night.Start, perHour: 900, isFrequent: true},
 	} {

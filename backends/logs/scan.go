@@ -78,7 +78,7 @@ func (p *pass) add(text string, cut int) {
 	}
 
 	text = strings.TrimLeft(strings.TrimSuffix(text, "\r"), "\x00") // a crash leaves NULs before the next line
-	l := Line{Log: p.log, Text: text, Cut: cut}
+	l := Line{Log: p.log, Text: text, Cut: cut, IsUndated: !p.fixed.IsZero()}
 	stamp, hasTime := p.clock.Find(text)
 	if hasTime {
 		p.noteTime(stamp)

@@ -79,6 +79,9 @@ func NewTally(p Period) *Tally {
 
 // Add counts a line. One that continues another only lengthens that one's sample.
 func (t *Tally) Add(l Line) {
+	if l.IsUndated {
+		return
+	}
 	text := l.Message()
 	key, isCounted := classify(text)
 
@@ -196,6 +199,7 @@ var fatalWord = lazyregexp.New(`(?i)(^|[^\w-])(fatal|emerg|panic|panicked)\b`)
 
 // classify takes all requests with one status for one pattern, since their paths and browsers vary without end.
 func classify(text string) (key kindKey, isCounted bool) {
+	text = withoutNginxDetails(text)
 	pattern := logline.PatternOf(text).Key
 	isError := mayBeError(text) && evidence.IsErrorLine(text)
 	if status := findStatus(pattern); status != "" && findMethod(text) != "" && !isError {
@@ -208,6 +212,17 @@ func classify(text string) (key kindKey, isCounted bool) {
 
 	key = kindKey{severity: rate(text, isError), pattern: withoutDates(pattern)}
 	return key, key.pattern != "" && (key.severity > plain || !isAboutLogin(text))
+}
+
+// nginxIDs matches the process and the connection in "[error] 451#451: *191 connect() failed".
+var nginxIDs = lazyregexp.New(`\d+#\d+: \*\d+ `)
+
+// withoutNginxDetails drops the request that follows each of its errors, since that would make a pattern of every path.
+func withoutNginxDetails(text string) string {
+	if cause, _, hasRequest := strings.Cut(text, ", client: "); hasRequest && nginxIDs.MatchString(cause) {
+		return nginxIDs.ReplaceAllString(cause, "")
+	}
+	return text
 }
 
 func rate(text string, isError bool) severity {

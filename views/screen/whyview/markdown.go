@@ -26,7 +26,7 @@ func (s Sheet) Markdown() string {
 			fmt.Fprintf(&b, "- %s\n", quote(strings.Join(strings.Fields(e.label+" "+e.text+" "+e.aside), " ")))
 		}
 	}
-	if gaps := s.ListGaps(); gaps != nil {
+	if gaps := s.listAllGaps(); gaps != nil {
 		b.WriteString("\n## Missing\n\n")
 		for _, text := range gaps {
 			fmt.Fprintf(&b, "- %s\n", quote(text))

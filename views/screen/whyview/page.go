@@ -293,7 +293,7 @@ func (p *Page) listKeys(w int) []string {
 		lines = append(lines, " "+p.theme.Key.Paint(kit.Fit(keymap.Label(b.Keys[0]), 12, false, ""))+b.Help)
 	}
 	lines = append(lines, "")
-	for _, text := range p.sheet.ListGaps() {
+	for _, text := range p.sheet.listAllGaps() {
 		lines = append(lines, painter{p.sheet, p.theme, w}.wrap(p.theme.Unknown, p.theme.Glyph.Unknown, text, 3)...)
 	}
 	return lines

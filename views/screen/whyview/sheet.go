@@ -215,6 +215,15 @@ func (s Sheet) describeRest() string {
 	return strings.Join(sentences, " ")
 }
 
+// listAllGaps adds what only the help and the Markdown have room for.
+func (s Sheet) listAllGaps() []string {
+	all := s.ListGaps()
+	for _, text := range s.Report.Details {
+		all = append(all, s.tell(text))
+	}
+	return all
+}
+
 // ListGaps returns what the report lacks, the failures first.
 func (s Sheet) ListGaps() (all []string) {
 	for _, text := range s.Report.Unread {
