@@ -87,7 +87,8 @@ func (q Question) listPresentTroubles() (all []Trouble) {
 	return q.sortByHarm(all)
 }
 
-// listPastTroubles returns the problems that were open at the time asked for, or began near it. events are oldest first.
+// listPastTroubles returns the problem that is nearest to the time asked for, and those that were open with it.
+// events are oldest first.
 func (q Question) listPastTroubles(events []timeline.Event) (all []Trouble) {
 	open := map[string]int{}
 	for _, e := range events {
@@ -116,7 +117,15 @@ func (q Question) listPastTroubles(events []timeline.Event) (all []Trouble) {
 	slices.SortStableFunc(all, func(a, b Trouble) int {
 		return cmp.Or(cmp.Compare(distance(a), distance(b)), cmp.Compare(a.Since.Sub(q.Around).Abs(), b.Since.Sub(q.Around).Abs()))
 	})
-	return q.sortByHarm(all)
+	if len(all) == 0 {
+		return nil
+	}
+
+	nearest := all[0]
+	isApart := func(t Trouble) bool {
+		return t.start.After(cmp.Or(nearest.Until, q.Now).Add(-lead)) || cmp.Or(t.Until, q.Now).Before(nearest.Since)
+	}
+	return q.sortByHarm(append([]Trouble{nearest}, slices.DeleteFunc(all[1:], isApart)...))
 }
 
 func (q Question) isNeededOrSite(t fleet.Target) bool {

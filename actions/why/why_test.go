@@ -60,6 +60,8 @@ func TestAPastProblemComesFromTheTimeline(t *testing.T) {
 	events := []timeline.Event{
 		event(400, timeline.Problem, timeline.Opened, "fan"),
 		event(390, timeline.Problem, timeline.Closed, "fan"),
+		event(133, timeline.Problem, timeline.Opened, "load"),
+		event(131, timeline.Problem, timeline.Closed, "load"),
 		event(130, timeline.Change, "boot", "rebooted"),
 		event(122, timeline.Change, "edit", "edited"),
 		event(120, timeline.Problem, timeline.Opened, "disk"),

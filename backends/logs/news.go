@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"math"
+	"math/bits"
 	"slices"
 	"strings"
 	"time"
@@ -21,6 +22,7 @@ type News struct {
 	First   time.Time
 	Last    time.Time
 	IsError bool
+	IsOver  bool // it came often, and has stopped within the period
 
 	Factor     float64 // how many times more frequent; 0 if it is new
 	HourBefore float64 // lines an hour
@@ -90,12 +92,11 @@ func (t *Tally) rank(isTroubled bool) []finding {
 
 	var all []finding
 	for _, k := range kinds {
-		if k.since > 0 {
+		if k.since > 0 && !k.isHeadline {
 			all = append(all, j.judge(k))
 		}
 	}
 
-	// Of two that come equally often, the later is the exception below its headline.
 	slices.SortFunc(all, func(a, b finding) int {
 		return cmp.Or(b.weight()-a.weight(), b.news.Count-a.news.Count, b.sample.At.Compare(a.sample.At), b.order-a.order)
 	})
@@ -115,7 +116,14 @@ const (
 	maxPlain = 3 // of one log, counting its errors too
 )
 
-func (f finding) weight() int { return 2*int(f.severity) + int(f.novelty) }
+func (f finding) weight() int {
+	const overCosts = 5 // so that a warning that goes on comes before an error that has stopped
+	weight := 2*int(f.severity) + int(f.novelty)
+	if f.news.IsOver {
+		weight -= overCosts
+	}
+	return weight
+}
 
 // mergeVariants joins the patterns that differ in one word, such as a user's name, if there are several.
 func mergeVariants(kinds map[kindKey]*kind) (merged []*kind) {
@@ -157,6 +165,8 @@ func mergeVariants(kinds map[kindKey]*kind) (merged []*kind) {
 
 func (k *kind) absorb(other *kind) {
 	k.before += other.before
+	k.minutes |= other.minutes
+	k.isHeadline = k.isHeadline || other.isHeadline
 	k.since += other.since
 	if other.first.Before(k.first) {
 		k.first = other.first
@@ -216,6 +226,8 @@ func (j *judge) judge(k *kind) finding {
 	case isMinorRequest, k.isRequest && k.pattern < "400" && before < minSpread:
 	case k.before == 0:
 		f.novelty = j.judgeUnseen(k, before, since)
+	case k.cameInBursts(before) && k.since >= minRepeats: // as in an earlier outage
+		f.novelty = novel
 	case quiet >= minQuiet && isUnlikely(k.before+k.since, k.before+k.since, j.Until.Sub(k.first), quiet): // it began before anybody noticed
 		f.novelty = novel
 		f.news.Count += k.before
@@ -229,11 +241,22 @@ func (j *judge) judge(k *kind) finding {
 		}
 	}
 
+	usualPause := f.news.Last.Sub(f.news.First) / time.Duration(f.news.Count)
+	f.news.IsOver = f.news.Count >= minErrors && j.Until.Sub(f.news.Last) > max(minSpread, 10*usualPause)
+
 	isBriefChatter := k.severity <= warning && f.news.Last.Sub(f.news.First) < minSpread
 	if isBriefChatter && !j.isTroubled {
 		f.novelty = min(f.novelty, doubtful)
 	}
 	return f
+}
+
+// cameInBursts reports whether the usual minute before the period had no such line, nor had the last one, while a
+// few had many.
+func (k *kind) cameInBursts(before time.Duration) bool {
+	const many = 5
+	minutes := bits.OnesCount64(k.minutes)
+	return k.minutes&1 == 0 && float64(minutes) < before.Minutes()/2 && k.before >= many*minutes
 }
 
 // judgeUnseen is for a pattern without a line before the period.

@@ -109,7 +109,7 @@ func TestTheTellingLineComesFirstAmongTheNoise(t *testing.T) {
 		"a new error":            {log: "web", text: "ERROR timeout after 5s calling payments", from: night.Start, perHour: 400},
 		"a quiet log speaks":     {log: "redis", text: "# Can't save in background: fork: Cannot allocate memory", from: night.Start, perHour: 60},
 		"it was noticed late":    {log: "web", text: "ERROR disk is full", from: night.Start.Add(-30 * time.Minute), perHour: 200},
-		"nginx names each path":  {log: "nginx", text: `[error] 45#45: *19 connect() failed, client: 10.0.0.1, request: "GET /a HTTP/1.1"`, want: "[error] connect() failed", from: night.Start, perHour: 400},
+		"nginx names each path":  {log: "nginx", text: `[error] 45#45: *19 connect() failed, client: 10.0.0.1, request: "GET /a HTTP/1.1", upstream: "http://10.0.0.2:80/a"`, want: "[error] connect() failed 10.0.0.2:80", from: night.Start, perHour: 400},
 		"a secret":               {log: "db", text: "FATAL: cannot use postgres://shop:hunter22@db/shop", want: "FATAL: cannot use postgres://shop:", from: night.Start, perHour: 100},
 		"requests fail far more": {log: "nginx", text: `10.0.0.1 - - "POST /orders?id=7 HTTP/1.1" 502 0`, want: "502 POST /orders", from: night.Start, perHour: 900, isFrequent: true},
 	} {
@@ -127,6 +127,26 @@ func TestTheTellingLineComesFirstAmongTheNoise(t *testing.T) {
 		} else if n := news[0]; !strings.Contains(c.text, n.Literal) || n.Literal == "" || strings.Contains(n.Text+n.Literal, "hunter22") {
 			t.Errorf("%s: got the text %q and the literal %q, want a part of the line, and no secret", name, n.Text, n.Literal)
 		}
+	}
+}
+
+func TestAnEarlierOutageHidesNothing(t *testing.T) {
+	t.Parallel()
+	d := newDiary(1)
+	d.writeHealthySite()
+	burst := func(at time.Time, texts ...string) {
+		for range 200 {
+			for _, text := range texts {
+				d.lines = append(d.lines, Line{At: at, Log: d.logs["web"], Text: text})
+			}
+		}
+	}
+	burst(night.From.Add(time.Minute), "ERROR no database")
+	burst(night.Start.Add(time.Minute), "ERROR in app", "Traceback (most recent call last):", `  File "app.py", line 1`, "KeyError: 'price'")
+	d.write("web", night.Until.Add(-2*time.Minute), 600, always("ERROR no database"))
+
+	if got, want := quoteAll(d.tally().ListNews(false)), []string{"ERROR no database", "KeyError: 'price'"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q: what goes on before what is over, and no headline", got, want)
 	}
 }
 

@@ -53,6 +53,8 @@ type kindKey struct {
 type kind struct {
 	kindKey
 	before, since int
+	minutes       uint64    // a bit for each with a line, backwards from the start of the period
+	isHeadline    bool      // of a traceback, whose exception says more
 	first         time.Time // of all
 	firstSince    time.Time
 	firstLog      *logState
@@ -96,7 +98,7 @@ func (t *Tally) Add(l Line) {
 	t.lines++
 
 	if log.endsTraceback(text) {
-		key.severity = max(failure, log.openSeverity())
+		key.severity = max(failure, log.takeHeadline())
 	} else if log.takeContinuation(l.At, text) {
 		return
 	}
@@ -125,6 +127,7 @@ func (t *Tally) count(key kindKey, l Line, log *logState) *kind {
 
 	if l.At.Before(t.period.Start) {
 		k.before++
+		k.minutes |= 1 << min(63, t.period.Start.Sub(l.At)/time.Minute)
 		return nil
 	}
 	k.since++
@@ -160,10 +163,12 @@ func (s *logState) endsTraceback(text string) bool {
 	return s.isInFrames && anyException.MatchString(text) && (s.isTraceback || qualifiedException.MatchString(text))
 }
 
-func (s *logState) openSeverity() severity {
-	if s.open == nil || !s.isTraceback {
+// takeHeadline returns the severity of the line above a traceback, which then is no news of its own.
+func (s *logState) takeHeadline() severity {
+	if s.open == nil || !s.isTraceback || s.open.severity < failure {
 		return plain
 	}
+	s.open.isHeadline = true
 	return s.open.severity
 }
 
@@ -217,12 +222,18 @@ func classify(text string) (key kindKey, isCounted bool) {
 // nginxIDs matches the process and the connection in "[error] 451#451: *191 connect() failed".
 var nginxIDs = lazyregexp.New(`\d+#\d+: \*\d+ `)
 
-// withoutNginxDetails drops the request that follows each of its errors, since that would make a pattern of every path.
+// withoutNginxDetails drops the request that follows each of its errors, since that would make a pattern of every
+// path. It keeps the address of the upstream.
 func withoutNginxDetails(text string) string {
-	if cause, _, hasRequest := strings.Cut(text, ", client: "); hasRequest && nginxIDs.MatchString(cause) {
-		return nginxIDs.ReplaceAllString(cause, "")
+	cause, request, hasRequest := strings.Cut(text, ", client: ")
+	if !hasRequest || !nginxIDs.MatchString(cause) {
+		return text
 	}
-	return text
+
+	_, upstream, _ := strings.Cut(request, `upstream: "`)
+	_, upstream, _ = strings.Cut(upstream, "://")
+	address, _, _ := strings.Cut(upstream, "/")
+	return strings.TrimSpace(nginxIDs.ReplaceAllString(cause, "") + " " + address)
 }
 
 func rate(text string, isError bool) severity {

@@ -15,7 +15,6 @@ import (
 	"ringside/backends/base/redact"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
-	"ringside/backends/logs"
 )
 
 // Sheet puts a report into words.
@@ -115,15 +114,14 @@ func (s Sheet) listNews() (all []entry) {
 		e := entry{text: n.Log.Name + ": " + n.Text, isBad: n.IsError, wraps: true, of: n}
 		e.label = fmt.Sprintf("%s %5d", n.First.Local().Format(time.TimeOnly), n.Count)
 		if n.Factor > 0 {
-			e.text += " (" + describeFactor(n) + ")"
+			e.text = fmt.Sprintf("(was %.0f an hour) %s", max(1, n.HourBefore), e.text)
+		}
+		if n.IsOver {
+			e.text = "(until " + n.Last.Local().Format("15:04") + ") " + e.text
 		}
 		all = append(all, e)
 	}
 	return all
-}
-
-func describeFactor(n logs.News) string {
-	return fmt.Sprintf("%.0f times as often; was %.0f an hour", n.Factor, max(1, n.HourBefore))
 }
 
 func (s Sheet) listSwift() (all []entry) {
