@@ -136,7 +136,7 @@ func (p *Proxy) Read(ctx context.Context) fleet.Reading {
 	if err == nil {
 		f := &Facts{Service: p.service, Proxy: p.spec.Name, Kind: p.spec.Kind(), View: v, Access: access}
 		if wantsCounts(ctx) {
-			own := p.countOwn()
+			own := p.CountOwn()
 			f.BlueRate, f.GreenRate, f.Samples = p.rates.next(began, v, own)
 			f.Users = p.usage.next(began, v, own)
 		}

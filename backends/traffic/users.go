@@ -103,8 +103,8 @@ func sumCounts(v *View, colours []fleet.Colour) (sum sitecheck.Counts, isCounted
 	return sum, colours != nil
 }
 
-// countOwn returns those of this process's responses that are in the proxy's counters.
-func (p *Proxy) countOwn() sitecheck.Counts {
+// CountOwn returns those of this process's responses that are in the proxy's counters.
+func (p *Proxy) CountOwn() sitecheck.Counts {
 	if !p.CountsProbes() {
 		return sitecheck.Counts{}
 	}

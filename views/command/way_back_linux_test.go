@@ -240,7 +240,7 @@ func TestRealSiteLeavesAReleaseThatHangs(t *testing.T) {
 	touch := func(files string) string {
 		return "ssh ops@server 'docker run --rm -v shop_data:/data -w /data busybox touch " + files + "'; "
 	}
-	failInWatch := func(release int, files string) string {
+	failInWatch := func(visitors string, release int, files string) string {
 		return fmt.Sprintf(`%secho RELEASE=%d >.env; sed -i 's/verify: .*/verify: 20s/' ringside.yaml; %s >../log 2>&1 & pid=$!
 until curl -ks https://shop.example/ | grep -qx 'release %[2]d'; do kill -0 $pid || { cat ../log; exit 1; }; sleep 0.2; done; sleep 3
 %[4]swait $pid || cat ../log`, visitors, release, deploy, touch(files))
@@ -264,11 +264,22 @@ until curl -ks https://shop.example/ | grep -qx 'release %[2]d'; do kill -0 $pid
 			b.shell("ringside rollback shop --yes --reason test")
 			b.expect(order, "release 2")
 
-			b.expect(failInWatch(3, "order-hangs-2 worker-3"), "NOT ROLLED BACK")
+			b.expect(failInWatch(visitors, 3, "order-hangs-2 worker-3"), "NOT ROLLED BACK")
 			b.expect(order, "release 3")
 
 			b.shell("echo RELEASE=4 >.env; sed -i 's/verify: .*/verify: 10s/' ringside.yaml; " + deploy + " --override test")
 			b.expect(touch("order-hangs-3 order-hangs-4")+visitors+"ringside rollback shop --yes --reason test >../log 2>&1; echo exit $? $(grep -om1 'have got no answer' ../log); cat ../log", "exit 3 have got no answer")
+
+			b.shell("echo RELEASE=5 >.env; sed -i 's/verify: .*/verify: 1s/' ringside.yaml; " + deploy)
+			oldHangsBesideHome := failInWatch(mixedVisitors, 6, "order-hangs-5 worker-6")
+			if strategy == "in-place" {
+				b.expect(oldHangsBesideHome, "which may not work")
+				return
+			}
+			b.expect(oldHangsBesideHome, "NOT ROLLED BACK")
+			b.expect(order, "release 6")
+			b.expect("ringside status || true", "not ready")
+			b.expect("echo RELEASE=7 >.env; sed -i 's/verify: .*/verify: 1s/' ringside.yaml; "+deploy+" 2>&1", "cannot take over")
 		})
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/reading/deployed"
 	"ringside/actions/services/data"
+	"ringside/actions/services/swap"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/traffic"
@@ -133,6 +134,8 @@ func row(s *deployed.Service, holds []actions.Hold, now time.Time) Row {
 		r.OtherState = "not ready"
 	case r.HeldBy != "":
 		r.OtherState = "held"
+	case swap.HadFailedUsers(other):
+		r.OtherState = "not ready"
 	default:
 		r.OtherState = "ready"
 	}

@@ -97,7 +97,7 @@ type Release struct {
 
 	HomeWorked bool `json:"home_worked,omitempty"` // "/" gave no server error at the end of a watch
 
-	// The last requests of its users before they were moved away, if most of those failed.
+	// The last requests of its users before they were moved away, if more failed than a watch allows.
 	LastRequests int64 `json:"last_requests,omitempty"`
 	LastFailures int64 `json:"last_failures,omitempty"`
 

@@ -42,6 +42,14 @@ func FindUsersDoubt(r *actions.RunRecord) string {
 	return ""
 }
 
+// DoubtsRelease reports whether a run has seen a sign that a release fails its users.
+func DoubtsRelease(r *actions.RunRecord, release string) bool {
+	return slices.ContainsFunc(r.Steps, func(s actions.StepRecord) bool {
+		users := s.Notes[NoteDoubtedUsers]
+		return len(users) == 3 && users[1] == release
+	})
+}
+
 // HasKeptUsers reports whether a run has not gone back, for the sake of its users.
 func HasKeptUsers(r *actions.RunRecord) bool {
 	return slices.ContainsFunc(r.Steps, func(s actions.StepRecord) bool {

@@ -47,16 +47,16 @@ func (a Requests) All() int64 { return a.Good + a.Refused + a.Errors + a.Unanswe
 func (a Requests) Decide() Requests {
 	const waitingPerAnswer = 20
 	if a.Undecided > waitingPerAnswer*(a.Good+a.Refused) {
-		a.Unanswered += a.Undecided
-		a.Undecided = 0
+		return a.ifHanging()
 	}
 	return a
 }
 
-// CountWaiting returns how many requests wait for either colour. Behind Traefik, that includes every stream that a
-// user has ever interrupted, so it shows whether the site has streams.
-func CountWaiting(v *traffic.View) int64 {
-	return max(0, v.Side(fleet.Blue).Waiting) + max(0, v.Side(fleet.Green).Waiting)
+// ifHanging takes all undecided requests for unanswered.
+func (a Requests) ifHanging() Requests {
+	a.Unanswered += a.Undecided
+	a.Undecided = 0
+	return a
 }
 
 // Lost counts a request without an answer as an error.
@@ -69,10 +69,14 @@ const hangsAfter = 2 * time.Second
 
 // Meter adds up the requests to one colour through one proxy, across resets of its counters.
 type Meter struct {
+	// MayBeLongPolls leaves waiting requests undecided, also where the proxy tells them from streams.
+	MayBeLongPolls bool
+
 	sum       Requests
 	last      *traffic.Side
 	inherited int64     // requests that were open at the first reading
 	waiting   []backlog // of the last hangsAfter, and one reading before
+	history   []int64   // the backlog of every reading
 }
 
 // backlog is how many more requests were waiting than at the first reading.
@@ -96,10 +100,21 @@ func (m *Meter) Read(now traffic.Side, at time.Time) {
 	}
 
 	m.last = &now
+	m.history = append(m.history, next.requests)
 	m.waiting = append(m.waiting, next)
 	for len(m.waiting) > 1 && at.Sub(m.waiting[1].at) >= hangsAfter {
 		m.waiting = m.waiting[1:]
 	}
+}
+
+// IsPilingUp reports whether the waiting requests have kept growing in the later half of the readings. Those for a
+// page that hangs do, while long polls stop at one for each user.
+func (m *Meter) IsPilingUp() bool {
+	if len(m.history) == 0 {
+		return false
+	}
+	halfway, now := m.history[(len(m.history)-1)/2], m.history[len(m.history)-1]
+	return now-halfway > max(strayErrors, now/4)
 }
 
 // includeWaitingSince follows the first reading. It includes the requests that have begun to wait since an earlier one.
@@ -136,7 +151,7 @@ func (m *Meter) sumWith(backlog int64, usual int, variation int64) Requests {
 	if backlog > 0 && usual >= 0 {
 		yetToMove := max(0, int64(usual)-m.inherited)
 		unusual := max(0, backlog-yetToMove-variation)
-		if m.last.StreamsWait {
+		if m.last.StreamsWait || m.MayBeLongPolls {
 			sum.Undecided = unusual
 		} else {
 			sum.Unanswered += unusual

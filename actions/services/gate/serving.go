@@ -55,6 +55,7 @@ type Release struct {
 	// before it got them, so that those count who hang before the count begins. Either may be nil.
 	Usual       Open
 	BeforeUsers map[string]traffic.Side
+	Before      Baseline // may be zero
 
 	HomeWorked bool
 	LastUsers  sitecheck.Counts // what its users got just before they left it, if it has none now

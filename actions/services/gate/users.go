@@ -32,7 +32,7 @@ const (
 // Users is what a release's users have got.
 type Users struct {
 	Requests
-	WaitedBefore int64 // see CountWaiting
+	Before Baseline
 
 	isUnread     bool // no proxy has given its counts
 	hidesWaiting bool // requests that still hang may be missing
@@ -47,6 +47,12 @@ func MostFail(users sitecheck.Counts) bool {
 // halfFail is also true of too few requests for a verdict.
 func halfFail(users sitecheck.Counts) bool {
 	return users.Errors > 0 && 2*users.Errors >= users.Responses
+}
+
+// HadFailed reports whether the recorded counts of a release may be those of a fault. They do not tell errors from
+// requests without an answer, so the lower limit applies.
+func HadFailed(last sitecheck.Counts) bool {
+	return Requests{Good: last.Responses - last.Errors, Unanswered: last.Errors}.failsUsers()
 }
 
 // failsUsers has a lower limit for requests without an answer, since the long polls that end beside them are no pages.
@@ -67,16 +73,23 @@ func (u Users) Fault() string {
 	return fmt.Sprintf("%d of %d requests of its users have failed", lost.Errors, lost.Responses)
 }
 
-// Suspicion is like Fault, for undecided requests that would fail a release, on a site that has had next to no streams.
-// It moves no user, since the release may be the first that has them.
+// Suspicion is like Fault, for many more requests without an answer than the site had before. By itself it moves no
+// user, since the release may be the first that has streams or long polls.
 func (u Users) Suspicion() string {
-	const unusualFactor = 4
-	ifHanging := u.Plus(Requests{Unanswered: u.Undecided})
-	isUnusual := u.Undecided > unusualFactor*u.WaitedBefore
-	if !isUnusual || !ifHanging.failsUsers() || u.failsUsers() {
+	worst := u.ifHanging()
+	switch {
+	case worst.Unanswered < manyRequests, u.failsUsers(), u.Before.explains(u.Requests):
 		return ""
+	case u.Undecided == 0:
+		return fmt.Sprintf("%d of %d requests of its users have got no answer, far more than before", worst.Unanswered, worst.All())
 	}
-	return fmt.Sprintf("%d of %d requests of its users are still open; they hang, unless this release has brought streams", u.Undecided, ifHanging.All())
+	return fmt.Sprintf("%d of %d requests of its users are still open; they hang, unless this release has brought streams or long polls", worst.Unanswered, worst.All())
+}
+
+// IfHanging returns what users have got if none of their open requests is a stream.
+func (u Users) IfHanging() Users {
+	u.Requests = u.ifHanging()
+	return u
 }
 
 // FareBetterThan reports whether less than half as many of these users' requests have failed. That is also
@@ -140,7 +153,7 @@ func (w window) chooseLength(now, atWorst Requests) time.Duration {
 func (w window) count(ctx context.Context, r Release) Users {
 	isCounted := func(v *traffic.View) bool { return v != nil && v.Uncounted() == "" }
 	first := livestate.ReadProxies(ctx, r.Proxies)
-	users := Users{isUnread: true}
+	users := Users{Before: Baseline{Lately: r.Before.Lately, Open: r.Before.Open}, isUnread: true}
 	if !slices.ContainsFunc(first, isCounted) {
 		return users
 	}
@@ -152,10 +165,14 @@ func (w window) count(ctx context.Context, r Release) Users {
 			continue
 		}
 		meters[i].Read(v.Side(r.Colour), began)
-		users.WaitedBefore += CountWaiting(v)
+		waited := CountWaiting(v)
 		if earlier, isKnown := r.BeforeUsers[r.Proxies[i].Spec().Name]; isKnown {
 			meters[i].includeWaitingSince(earlier)
+			if earlier.Requests >= 0 { // what has begun to wait since then is this release's own
+				waited = max(0, earlier.Waiting)
+			}
 		}
+		users.Before.Ever += waited
 	}
 
 	for retry.Sleep(ctx, countPace) == nil {

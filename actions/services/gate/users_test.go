@@ -46,18 +46,27 @@ func TestAVerdictSaysWhatTheCountsLeaveOpen(t *testing.T) {
 	}
 }
 
-func TestOpenRequestsAreSuspectOnlyOnASiteWithoutStreams(t *testing.T) {
+func TestUnansweredRequestsAreSuspectOnlyIfTheSiteHadFewer(t *testing.T) {
 	t.Parallel()
+	quiet := Requests{Good: 26}
 	for name, c := range map[string]struct {
-		users Users
-		want  string
+		now    Requests
+		before Baseline
+		want   string
 	}{
-		"one page of two hangs":    {Users{Requests: Requests{Good: 30, Undecided: 27}, WaitedBefore: 1}, "27 of 57 requests"},
-		"each page opens a stream": {Users{Requests: Requests{Good: 30, Undecided: 27}, WaitedBefore: 12}, ""},
-		"a few downloads":          {Users{Requests: Requests{Good: 300, Undecided: 12}}, ""},
-		"it has failed anyway":     {Users{Requests: Requests{Errors: 30, Undecided: 27}}, ""},
+		"one page of two hangs":         {Requests{Good: 30, Undecided: 27}, Baseline{Ever: 1}, "27 of 57 requests"},
+		"one page of four hangs":        {Requests{Good: 45, Undecided: 13}, Baseline{Lately: quiet, Open: 1, Ever: 40}, "13 of 58 requests"},
+		"its users give up":             {Requests{Good: 45, Unanswered: 13}, Baseline{Lately: quiet}, "13 of 58 requests"},
+		"streams came and went":         {Requests{Good: 15, Undecided: 34}, Baseline{Lately: quiet, Open: 2, Ever: 12}, "34 of 49 requests"},
+		"each page opens a stream":      {Requests{Good: 30, Undecided: 27}, Baseline{Lately: Requests{Good: 12, Undecided: 9}, Ever: 99}, ""},
+		"streams, and no baseline":      {Requests{Good: 30, Undecided: 27}, Baseline{Ever: 12}, ""},
+		"streams reconnect":             {Requests{Good: 30, Undecided: 27}, Baseline{Lately: quiet, Open: 25, Ever: 25}, ""},
+		"some users have always left":   {Requests{Good: 570, Unanswered: 30}, Baseline{Lately: Requests{Good: 195, Unanswered: 5}}, ""},
+		"some leave, and few came then": {Requests{Good: 570, Unanswered: 30}, Baseline{Lately: quiet}, ""},
+		"a few downloads":               {Requests{Good: 300, Undecided: 9}, Baseline{}, ""},
+		"it has failed anyway":          {Requests{Errors: 30, Undecided: 27}, Baseline{}, ""},
 	} {
-		if got := c.users.Suspicion(); !strings.HasPrefix(got, c.want) || (got == "") != (c.want == "") {
+		if got := (Users{Requests: c.now, Before: c.before}).Suspicion(); !strings.HasPrefix(got, c.want) || (got == "") != (c.want == "") {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}
 	}

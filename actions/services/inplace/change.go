@@ -44,6 +44,7 @@ func (r *run) closeSite(ctx context.Context, pr actions.Progress) error {
 	}
 
 	r.countLeavingUsers(ctx)
+	r.takeBaseline(ctx)
 	begun := r.beginChange(now)
 	if begun.LastGood != "" && !r.plan.isRollback() && r.liveServes(ctx, now) { // somebody has fixed the site
 		begun.LastGood = ""

@@ -140,6 +140,9 @@ type params struct {
 	Open      gate.Open   `json:"open,omitempty"`       // its open requests, if it has served users
 	SkipsHome bool        `json:"skips_home,omitempty"` // no way back requests "/"
 
+	Counters  map[string]counters      `json:"counters,omitempty"` // by proxy, if that release has served users
+	baselines map[string]gate.Baseline // see takeBaseline
+
 	Routes []fleet.FurtherRoute `json:"routes,omitempty"` // those that must answer
 
 	Hooks     []fleet.Hook       `json:"hooks,omitempty"`

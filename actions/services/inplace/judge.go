@@ -57,7 +57,7 @@ func (l launch) test(ctx context.Context, pr actions.Progress) error {
 	l.awaitRouters(ctx)
 
 	if l.plan.AsksFront && !l.visitor.isWayBack && !actions.IsOverridden(ctx) {
-		return l.awaitAnswer(ctx, func(ctx context.Context) error { return l.askFrontPage(ctx, l.colour) })
+		return l.awaitAnswer(ctx, l.askFrontPage)
 	}
 	return nil
 }
@@ -202,7 +202,7 @@ func (l launch) watch(ctx context.Context, pr actions.Progress) (users gate.User
 		if !actions.IsOverridden(ctx) { // failing now would leave the old release on migrated data
 			watched.FrontPageAt = l.plan.FrontAt
 		}
-		users, err = swap.Watch(ctx, pr, l.world, l.service, watched)
+		users, err = swap.Watch(ctx, pr, l.world, l.service, watched, l.plan.baselines)
 	} else {
 		err = l.watchOwnProxy(ctx, pr)
 	}

@@ -58,6 +58,7 @@ func (p *planner) noteLiveAnswers(ctx context.Context) {
 	}
 	if p.plan.Live.Serves() {
 		p.plan.Open = gate.ListOpen(p.present.Proxies, p.plan.From)
+		p.noteCounters()
 	}
 	asking.Wait()
 	p.plan.AsksFront = p.canTestFrontPage() && !p.plan.Live.HomeFails()

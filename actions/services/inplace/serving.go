@@ -64,6 +64,7 @@ func hasJustStarted(context.Context) bool { return true }
 func (l launch) forCounting() gate.Release {
 	release := l.asUsersGetIt(l.colour)
 	release.Usual = l.plan.Open
+	release.Before = l.plan.sumBaselines()
 	return release
 }
 

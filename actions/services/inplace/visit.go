@@ -24,7 +24,7 @@ import (
 // errRefuses marks an answer that shows a running application, which more time will not fix.
 var errRefuses = errors.New("check gate.path, gate.host, gate.headers and gate.status")
 
-// frontPageLimit is how long "/" may take. A slow one is left to the watch.
+// frontPageLimit is how long "/" may take, unless it is known to have worked. A slow one is left to the watch.
 const frontPageLimit = 5 * time.Second
 
 // visit requests a page at an address of the server. Only the service's own proxy has a further port for HTTPS.
@@ -134,12 +134,21 @@ func (l launch) askWeb(ctx context.Context) error {
 	return nil
 }
 
-// askFrontPage fails only for a server error.
-func (srv server) askFrontPage(ctx context.Context, colour fleet.Colour) error {
-	ctx, cancel := context.WithTimeout(ctx, frontPageLimit)
+// askFrontPage fails for a server error, and if a page hangs that the live release has answered.
+func (l launch) askFrontPage(ctx context.Context) error {
+	limit := frontPageLimit
+	if l.plan.Live.HomeWorks() {
+		limit = gate.SlowHomeLimit
+	}
+	began := time.Now()
+	limited, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 
-	seen, _ := srv.visitWeb(ctx, colour, "/")
+	seen, _ := l.visitWeb(limited, l.colour, "/")
+	hangs := seen.Status == 0 && time.Since(began) >= limit
+	if hangs && l.plan.Live.HomeWorks() && l.answers(ctx) {
+		return fmt.Errorf("GET / gets no answer within %s; %w", human.Span(limit), errFrontPage)
+	}
 	if sitecheck.Release.Fails(seen, nil) {
 		return fmt.Errorf("GET / returned %d; %w", seen.Status, errFrontPage)
 	}

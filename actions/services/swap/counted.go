@@ -66,7 +66,7 @@ type meter struct {
 	blind    string        // why the latest reading has no counts, or ""
 	partial  *traffic.Gap  // why sum may lack responses, or nil
 
-	waitedBefore int64 // gate.CountWaiting at the first reading
+	before gate.Baseline
 }
 
 // read takes a reading.

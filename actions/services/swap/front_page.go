@@ -10,6 +10,7 @@ import (
 	"ringside/actions/reading/deployed"
 	"ringside/actions/services"
 	"ringside/actions/services/gate"
+	"ringside/backends/base/human"
 	"ringside/backends/base/retry"
 	"ringside/backends/fleet"
 	"ringside/backends/sitecheck"
@@ -78,7 +79,7 @@ func (p Params) frontPageSteps(w services.World, s fleet.Service) []actions.Step
 	return []actions.Step{services.Check(step, func(ctx context.Context, _ actions.Progress) error { return p.testFrontPage(ctx, w, s) })}
 }
 
-// testFrontPage keeps users from a release whose "/" gives a server error, while that of the live one works.
+// testFrontPage keeps users from a release whose "/" gives a server error or hangs, while that of the live one works.
 func (p Params) testFrontPage(ctx context.Context, w services.World, s fleet.Service) error {
 	if actions.IsOverridden(ctx) || s.Gate.Path == "/" {
 		return nil
@@ -89,13 +90,29 @@ func (p Params) testFrontPage(ctx context.Context, w services.World, s fleet.Ser
 	if pages.view != nil && pages.view.Live == p.To { // a resumed run leaves it to the watch, which takes users back
 		return nil
 	}
+	isSilent := false
 	loss := confirmFault(ctx, func() string {
-		return findLoss(p.To, "/", func(c fleet.Colour) []sitecheck.Response { return pages.read(ctx, c, "/") })
+		own := pages.read(ctx, p.To, "/")
+		isSilent = !slices.ContainsFunc(own, hasStatus)
+		return findLoss(p.To, "/", own, func() []sitecheck.Response { return pages.read(ctx, p.From, "/") })
 	})
+	if isSilent && p.FrontPageAt != "" {
+		loss = findHangingHome(ctx, s.Gate.Path, pages.release(p.To), pages.release(p.From))
+	}
 	if loss == "" {
 		return ctx.Err()
 	}
 	return fmt.Errorf("%s, so users are not moved. Fix the release; --override skips this test, but not the watch", loss)
+}
+
+// findHangingHome follows a request for "/" that has got no answer. The page gets more time now, as a cold start needs.
+// The other requests show that neither the way there nor something that both releases share is at fault.
+func findHangingHome(ctx context.Context, gatePath string, newer, live gate.Release) string {
+	answers := func(r gate.Release, path string) bool { return slices.ContainsFunc(r.Read(ctx, path), hasStatus) }
+	if !answers(newer, gatePath) || answers(newer, "/") || !answers(live, "/") {
+		return ""
+	}
+	return fmt.Sprintf("%s gives no answer to GET / within %s, and %s does", newer.Colour, human.Span(gate.SlowHomeLimit), live.Colour)
 }
 
 // confirmFault repeats a test, so that a page which fails now and then, or while it warms up, does not count.

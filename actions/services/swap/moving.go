@@ -35,6 +35,8 @@ type moving struct {
 
 	hasGoneForward atomic.Bool // so an undo is automatic, and no person has asked for it
 
+	watch *verifying // nil if the plan only follows a switch
+
 	hasCompared atomic.Bool // tryWithUsers has seen both colours with users
 
 	engines sync.Once // populates the seen field before the first switch is undone

@@ -11,6 +11,7 @@ import (
 	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/record"
 	"ringside/actions/running/runner"
+	"ringside/actions/running/verdict"
 	"ringside/actions/services"
 	"ringside/actions/services/lock"
 	"ringside/backends/docker"
@@ -90,7 +91,7 @@ func (p Params) AddEnding(plan *actions.Plan, env *actions.Env, w services.World
 	p.addLastTest(plan, w, s)
 	switch {
 	case s.StopOld:
-		p.stopNewColourIf(plan, w, s, func(context.Context) bool { return true })
+		p.stopNewColourIf(plan, env, w, s, func(context.Context) bool { return true })
 	case p.Back:
 		p.reportUsersAfterFailure(plan, w, s)
 	default:
@@ -100,7 +101,7 @@ func (p Params) AddEnding(plan *actions.Plan, env *actions.Env, w services.World
 
 // StopFailedRelease makes a plan stop the new colour if its release fails the gate, a canary or the watch.
 func (p Params) StopFailedRelease(plan *actions.Plan, env *actions.Env, w services.World, s fleet.Service) {
-	p.stopNewColourIf(plan, w, s, func(ctx context.Context) bool {
+	p.stopNewColourIf(plan, env, w, s, func(ctx context.Context) bool {
 		failure := services.HistoryIn(services.Runs(ctx, env, s), s).Failure(p.Will.Run, "")
 		return failure != nil && failure.Trial != record.Rollback
 	})
@@ -116,13 +117,16 @@ func (p Params) reportUsersAfterFailure(plan *actions.Plan, w services.World, s 
 }
 
 // stopNewColourIf asks isUnwanted once the plan has ended early. The users' colour is tested after that.
-func (p Params) stopNewColourIf(plan *actions.Plan, w services.World, s fleet.Service, isUnwanted func(context.Context) bool) {
+func (p Params) stopNewColourIf(plan *actions.Plan, env *actions.Env, w services.World, s fleet.Service, isUnwanted func(context.Context) bool) {
 	if !p.hasTwoReleases() {
 		return
 	}
 	plan.AddAfterFailure(func(ctx context.Context, pr actions.Progress) string {
 		if !isUnwanted(ctx) {
 			return ""
+		}
+		if p.doubtsOldColour(ctx, env, s) {
+			return fmt.Sprintf("Ringside left %s running, since %s may not serve users.", p.To, p.From)
 		}
 		return p.stopNewColour(ctx, pr, w, s)
 	})
@@ -142,6 +146,13 @@ func (p Params) stopNewColourIf(plan *actions.Plan, w services.World, s fleet.Se
 		}
 		return test(ctx, pr)
 	}
+}
+
+// doubtsOldColour reports whether this run has taken users back to a release whose pages may hang.
+func (p Params) doubtsOldColour(ctx context.Context, env *actions.Env, s fleet.Service) bool {
+	return slices.ContainsFunc(services.Runs(ctx, env, s), func(r actions.RunRecord) bool {
+		return r.ID == p.Run && verdict.DoubtsRelease(&r, p.Was.Name())
+	})
 }
 
 // stopCanaryStep ends an abort with stop_old. It is for a canary whose run has died: a live one stops its own.
@@ -168,7 +179,7 @@ func stopCanaryStep(env *actions.Env, w services.World, s fleet.Service, canary 
 }
 
 // stopNewColour leaves the colour running unless the users' colour works, and no proxy can lead to the new one.
-func (p Params) stopNewColour(ctx context.Context, pr actions.Progress, w services.World, s fleet.Service) (verdict string) {
+func (p Params) stopNewColour(ctx context.Context, pr actions.Progress, w services.World, s fleet.Service) (line string) {
 	looking, cancel := context.WithTimeout(ctx, pageLimit)
 	defer cancel()
 	leadsElsewhere := func(v *traffic.View) bool { return v == nil || !v.Only(p.From) }

@@ -34,11 +34,10 @@ func isWorseThanAny(own sitecheck.Response, others []sitecheck.Response, policy 
 	return slices.ContainsFunc(others, func(other sitecheck.Response) bool { return sitecheck.Compare(other, own, policy) != "" })
 }
 
-// findLoss describes a page that every server of a colour fails, and the other colour does not. get returns
-// the response of each server of a colour.
-func findLoss(to fleet.Colour, path string, get func(fleet.Colour) []sitecheck.Response) string {
-	own := get(to)
-	if allServersFail(own) && isWorseThanAny(own[0], get(to.Other()), sitecheck.Release) {
+// findLoss describes a page that every server of a colour fails, and the other colour does not. It asks
+// the other colour only if that decides.
+func findLoss(to fleet.Colour, path string, own []sitecheck.Response, getOther func() []sitecheck.Response) string {
+	if allServersFail(own) && isWorseThanAny(own[0], getOther(), sitecheck.Release) {
 		return fmt.Sprintf("%s returns %d for GET %s, and %s does not", to, own[0].Status, path, to.Other())
 	}
 	return ""

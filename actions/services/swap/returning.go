@@ -35,7 +35,7 @@ func (p Params) whyStay(ctx context.Context, test gate.Serving, pages pageReader
 	target := pages.release(old)
 	target.HomeWorked = p.homeWorkedIn(old)
 	target.LastUsers = p.LastUsers[old]
-	if old == p.From && pages.proxy != nil && target.LastUsers.Errors == 0 { // the watch may not have begun
+	if old == p.From && pages.proxy != nil && !gate.HadFailed(target.LastUsers) { // the watch may not have begun
 		target.LastUsers = p.countBeforeSwitch(pages.proxy.Spec().Name, pages.view)
 	}
 

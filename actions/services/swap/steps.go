@@ -71,6 +71,7 @@ func Steps(env *actions.Env, w services.World, s fleet.Service, p Params, stage 
 		add(st)
 	}
 	v := &verifying{World: w, s: s, p: p, there: m.there}
+	m.watch = v
 	if !p.Headless || !p.Back {
 		watch := v.watch
 		if p.Back {

@@ -100,6 +100,8 @@ type Params struct {
 	Before map[string]counted `json:"before,omitempty"`
 	// Asked is like Before, for all requests. It is empty if there is no old release to compare with.
 	Asked map[string]gate.Requests `json:"asked,omitempty"`
+	// Waiting is like Before, for the requests that were waiting.
+	Waiting map[string]int64 `json:"waiting,omitempty"`
 	// Open holds the old colour's open requests at planning time, if it was running.
 	Open gate.Open `json:"open,omitempty"`
 	// FrontPageAt is the proxy through which "/" was a page at planning time, or "".
@@ -110,7 +112,7 @@ type Params struct {
 	ReportsFrontPage bool `json:"reports_front_page,omitempty"`
 	// HomeWorked holds the colours whose releases had a working "/" when they passed their watch.
 	HomeWorked []fleet.Colour `json:"home_worked,omitempty"`
-	// LastUsers holds, by colour, the record of a release whose users were failing when they left it.
+	// LastUsers holds, by colour, the record of a release whose users were getting errors when they left it.
 	LastUsers map[fleet.Colour]sitecheck.Counts `json:"last_users,omitempty"`
 	// SkipsHome keeps the ways back from requesting "/".
 	SkipsHome bool `json:"skips_home,omitempty"`
@@ -301,6 +303,7 @@ func Prepare(env *actions.Env, st services.Present, run string) Params {
 	p.SkipsHome = env.Fleet.NoProbes
 	p.HomeWorked = listWorkingHomes(st.Service)
 	p.LastUsers = listLastUsers(st.Service)
+	p.Waiting = map[string]int64{}
 	p.Asked, p.Adopted = map[string]gate.Requests{}, adoptedRoles(st.Service)
 	p.Roles, p.Hooks, p.Headless = lasting(st.Service), services.Hooks(st.Service.Service, fleet.BeforeSwap, fleet.AfterSwap, fleet.AfterRollback), st.Headless()
 	if old := st.Colour(p.From); !old.Empty() && !stopped(old) {
@@ -314,6 +317,7 @@ func Prepare(env *actions.Env, st services.Present, run string) Params {
 				p.Blind = append(p.Blind, x.Name)
 			} else if !st.Colour(p.From).Empty() {
 				p.Asked[x.Name] = gate.RequestsOf(x.View.Side(p.From))
+				p.Waiting[x.Name] = x.View.Side(p.From).Waiting
 			}
 		}
 	}

@@ -14,6 +14,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/reading/deployed"
+	"ringside/actions/reading/record"
 	"ringside/actions/services"
 	"ringside/actions/services/lock"
 	"ringside/backends/fleet"
@@ -102,12 +103,14 @@ func TestADeployEndsAnUnfinishedSwap(t *testing.T) {
 		killedAt   string
 		canary     []int
 		isOldGone  bool
+		hasStayed  bool // the watch has failed, and then the old release has failed its users
 		says, idle string
 	}{
 		"it works":             {killedAt: "watch", says: "watches it for", idle: "2"},
 		"it has passed":        {killedAt: "stop-workers", says: "has passed its watch", idle: "2"},
 		"its home page fails":  {unproven: lab.Release{Errors: 100}, killedAt: "watch", says: "rolls back to green good", idle: "good"},
 		"there is no way back": {unproven: lab.Release{Errors: 100}, killedAt: "watch", isOldGone: true, says: "cannot take over", idle: "2"},
+		"users had to stay":    {killedAt: "watch", hasStayed: true, says: "cannot take over", idle: "2"},
 		"it is a canary":       {killedAt: "stage/10", canary: []int{10}, says: "only some of the users", idle: "good"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -130,6 +133,9 @@ func TestADeployEndsAnUnfinishedSwap(t *testing.T) {
 			if c.isOldGone {
 				r.stopWeb(t, fleet.Green)
 			}
+			if c.hasStayed {
+				r.recordNotRolledBack(t)
+			}
 
 			p := r.withNewLedger(t).deployUnattended(t, release("3"))
 			if !strings.Contains(p.Outcome, c.says) {
@@ -141,6 +147,23 @@ func TestADeployEndsAnUnfinishedSwap(t *testing.T) {
 				t.Errorf("the swap of run %s is still unproven", run)
 			}
 		})
+	}
+}
+
+func (r *rig) recordNotRolledBack(t *testing.T) {
+	st := r.look(t)
+	live := st.Colour(st.Live).Record()
+	for _, name := range r.s.Engines {
+		e, _ := r.world.Engine(name)
+		err := services.Amend(t.Context(), e, r.s.Name, func(h *record.History) {
+			h.Outcomes = slices.Insert(h.Outcomes, 0, record.Outcome{Release: live.Run, Run: live.SwappedBy, Trial: record.Watch, Failed: true, At: time.Now().UnixMilli()})
+			old := h.Release(st.Colour(st.Live.Other()).Record().Run)
+			old.LastRequests = 12
+			old.LastFailures = 9
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
 	}
 }
 

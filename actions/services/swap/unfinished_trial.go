@@ -101,5 +101,13 @@ func (t colourTest) findFailedContainer(c fleet.Colour) string {
 
 // canTakeUsers is false if the old colour fails, and the other one serves.
 func (t colourTest) canTakeUsers(ctx context.Context, old fleet.Colour) bool {
-	return t.state.Headless() || t.known.whyStay(ctx, t.known.servingTest(t.state.Service), t.pages, old) == ""
+	if t.state.Headless() {
+		return true
+	}
+
+	// A deploy is about to bring a further release, so a recorded failure counts even if no user comes just now.
+	if HadFailedUsers(t.state.Colour(old)) && t.known.servesAgain(ctx, t.pages.world, t.state.Service, old.Other()) {
+		return false
+	}
+	return t.known.whyStay(ctx, t.known.servingTest(t.state.Service), t.pages, old) == ""
 }

@@ -85,7 +85,9 @@ func (v *verifying) testReturn(ctx context.Context, pr actions.Progress) error {
 // requireNoFault leaves the colour that users have left running, if a rollback has found the other one unwell.
 func (v *verifying) requireNoFault() actions.Precondition {
 	return actions.Precondition{Text: string(v.p.To) + " works", Holds: func(ctx context.Context) error {
-		if v.p.Back && (v.ill != nil || v.p.testAsUser(ctx, v.World, v.s, v.p.To, nil).Fault() != "") {
+		users, _ := v.countUsers()
+		isInDoubt := v.ill != nil || users.Suspicion() != ""
+		if v.p.Back && (isInDoubt || v.p.testAsUser(ctx, v.World, v.s, v.p.To, nil).Fault() != "") {
 			return actions.LeftOut(fmt.Errorf("%s may be failing", v.p.To))
 		}
 		return nil
@@ -110,6 +112,8 @@ type verifying struct {
 	ill      error                        // problem found at the end; users are not moved back
 
 	unreached map[string]error // why this machine's probes get no answer, by proxy; see excuseOwnTrouble
+
+	beforeClosing map[string]gate.Baseline // in place, by proxy
 
 	hasRecordedUsers bool // see recordLastUsers
 
@@ -186,10 +190,11 @@ func (v *verifying) watchUsers(ctx context.Context, pr actions.Progress) error {
 			pr.Detail("%s", summary)
 			v.verdictLines = append(v.describeFailingFrontPage(ctx), "Watch: "+summary+".")
 			v.verdictLines = append(v.verdictLines, v.describeUnreached()...)
-			pr.Note(actions.Notes{actions.NoteVerdict: v.verdictLines})
+			notes := actions.Notes{}
 			if users, _ := v.countUsers(); users.Suspicion() != "" && !v.s.InPlace { // there, further checks follow
-				pr.Note(verdict.NoteUsersMayFail(v.s.Name, v.p.Will.Name(), users.Suspicion()))
+				notes = verdict.NoteUsersMayFail(v.s.Name, v.p.Will.Name(), users.Suspicion())
 			}
+			pr.Note(notes.With(actions.NoteVerdict, v.verdictLines...))
 			v.recordPass(ctx, pr)
 			return nil
 		}
@@ -238,6 +243,14 @@ func (v *verifying) nameRelease() string {
 	return string(v.p.To)
 }
 
+// nameBaseline names what base was measured on.
+func (v *verifying) nameBaseline() string {
+	if v.s.InPlace || v.p.Back {
+		return "the site"
+	}
+	return "the old colour"
+}
+
 // catchUp waits for the proxies' logs, so that the last check judges every response.
 func (v *verifying) catchUp(ctx context.Context, began time.Time) {
 	limit := logLimit
@@ -273,7 +286,7 @@ func (v *verifying) look(ctx context.Context, last bool) error {
 		if err := v.servers(view.Side(v.p.To)); err != nil {
 			return err
 		}
-		if err := v.failures(x.Spec().Name, view, last); err != nil && !v.p.Back {
+		if err := v.failures(x.Spec().Name, view, time.Now(), last); err != nil && !v.p.Back {
 			return err
 		}
 		if err := v.probe(ctx, x); err != nil {
@@ -311,31 +324,23 @@ func (v *verifying) servers(side traffic.Side) error {
 }
 
 // failures compares the new colour's error rate with the old colour's.
-func (v *verifying) failures(proxy string, view *traffic.View, last bool) error {
+func (v *verifying) failures(proxy string, view *traffic.View, at time.Time, last bool) error {
 	m := v.meters[proxy]
-	if before, known := v.p.Before[proxy]; known && m.last == nil {
-		if old, ok := countedBy(view.Side(v.p.From)).since(before); ok && old.Requests >= enough {
-			v.base = max(v.base, old.percent())
-		}
-	}
-	if before, known := v.p.Asked[proxy]; known && m.last == nil {
-		m.baseline, _ = gate.RequestsOf(view.Side(v.p.From)).Since(before)
-	}
-
 	if m.last == nil {
-		m.waitedBefore = gate.CountWaiting(view)
+		v.takeBaseline(proxy, view)
 	}
 
-	m.success.Read(view.Side(v.p.To), time.Now())
+	m.success.Read(view.Side(v.p.To), at)
+	m.success.MayBeLongPolls = !last || !m.success.IsPilingUp()
 	m.read(countedBy(view.Side(v.p.To)))
 	m.blind = view.Uncounted()
 	gone := m.users()
 	if gone.exceeds(v.allowed(), last && !v.mayErrByChance(gone)) {
-		if v.s.InPlace {
+		if v.s.InPlace && v.base == 0 {
 			return fmt.Errorf("%.1f %% errors (%d of %d requests through %s), and gate.errors allows %d %%", gone.percent(), gone.Errors, gone.Requests, proxy, v.s.Gate.Errors)
 		}
-		return fmt.Errorf("%.1f %% errors (%d of %d requests through %s); the old colour had %.1f %%, and the limit is %s above that",
-			gone.percent(), gone.Errors, gone.Requests, proxy, v.base, human.Count(v.s.Gate.Errors, "percentage point"))
+		return fmt.Errorf("%.1f %% errors (%d of %d requests through %s); %s had %.1f %%, and the limit is %s above that",
+			gone.percent(), gone.Errors, gone.Requests, proxy, v.nameBaseline(), v.base, human.Count(v.s.Gate.Errors, "percentage point"))
 	}
 
 	now := v.requests(proxy)
@@ -509,17 +514,17 @@ func (v *verifying) summary(ctx context.Context) string {
 	case sum.Requests == 0:
 		return fmt.Sprintf("%s stayed up for %s; %s: no user requests were seen", name, span, unchecked)
 	case sum.percent() > float64(v.s.Gate.Errors) && sum.Errors > stray:
-		return fmt.Sprintf("%s stayed up for %s: %s; the old colour had %.1f %% errors", name, span, seen, v.base)
+		return fmt.Sprintf("%s stayed up for %s: %s; %s had %.1f %% errors", name, span, seen, v.nameBaseline(), v.base)
 	case sum.Requests < enough:
 		return fmt.Sprintf("%s stayed up for %s: %s, too few for an error rate", name, span, seen)
 	}
 	return fmt.Sprintf("%s healthy for %s: %s", name, span, seen)
 }
 
-// Watch is the watch of a swap, for a release in place. The old colour's counters include its downtime, so
-// gate.errors alone is the limit. It also returns what users have got.
-func Watch(ctx context.Context, pr actions.Progress, w services.World, s fleet.Service, p Params) (gate.Users, error) {
-	v := &verifying{World: w, s: s, p: p, there: func() []*traffic.Proxy { return w.Proxies(s.Name) }}
+// Watch is the watch of a swap, for a release in place. before is what each proxy has counted until
+// the site was closed, and may be nil. It also returns what users have got.
+func Watch(ctx context.Context, pr actions.Progress, w services.World, s fleet.Service, p Params, before map[string]gate.Baseline) (gate.Users, error) {
+	v := &verifying{World: w, s: s, p: p, beforeClosing: before, there: func() []*traffic.Proxy { return w.Proxies(s.Name) }}
 	err := v.watch(ctx, pr)
 	users, _ := v.countUsers()
 	if err == nil && p.Back {

@@ -3,6 +3,7 @@ package swap
 import (
 	"math/rand/v2"
 	"testing"
+	"time"
 
 	"ringside/backends/fleet"
 	"ringside/backends/traffic"
@@ -15,7 +16,7 @@ func takenBack(rnd *rand.Rand, n int, base int64, fails func(i int) bool) bool {
 		p: Params{From: fleet.Blue, To: fleet.Green, Before: map[string]counted{"edge": {}}}}
 	view := &traffic.View{Blue: traffic.Side{Requests: 100, Errors: base}, Green: traffic.Side{Requests: 900, Errors: 800}} // an earlier release's
 	for i := 0; ; {
-		if v.failures("edge", view, i == n) != nil {
+		if v.failures("edge", view, time.Now(), i == n) != nil {
 			return true
 		}
 		if i == n {

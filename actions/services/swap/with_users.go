@@ -1,6 +1,7 @@
 package swap
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
@@ -16,7 +17,7 @@ import (
 // Only users show whether a release fails the pages that they need, and an idle colour has none. So every way
 // back ends by counting their responses.
 
-// tryWithUsers follows a switch back to a colour. If that fails most users, and the other colour then does
+// tryWithUsers follows a switch back to a colour. If that fails most users, or seems to, and the other colour then does
 // better with them, they stay there, and it returns the fault. Otherwise they are back, and it returns "".
 func (m *moving) tryWithUsers(ctx context.Context, pr actions.Progress, back fleet.Colour, beforeUsers map[string]traffic.Side) (fault string) {
 	if !m.p.hasTwoReleases() {
@@ -40,34 +41,60 @@ func (m *moving) tryWithUsers(ctx context.Context, pr actions.Progress, back fle
 	old.Proxies = proxies
 	old.Usual = m.p.Open
 	old.BeforeUsers = beforeUsers
+	hasOwnWatch := back == m.p.To // as a person's rollback has
 	watch := m.p.Verify
-	if back == m.p.To { // a person's rollback has a watch of its own
+	if hasOwnWatch {
 		watch = 0
+	} else if m.watch != nil {
+		watched, _ := m.watch.countUsers()
+		old.Before = watched.Before
 	}
 	pr.Detail("users are back on %s; counting their responses", back)
 	users := gate.ObserveUsers(ctx, old, watch)
-	if users.Fault() == "" {
-		if hasNoWatch := back == m.p.From; hasNoWatch && users.Suspicion() != "" {
-			pr.Note(verdict.NoteUsersMayFail(m.s.Name, m.p.Was.Name(), users.Suspicion()))
+
+	fault = users.Fault()
+	countOther := gate.AwaitUsers
+	isSuspect := !hasOwnWatch && users.Suspicion() != ""
+	if isSuspect && users.IfHanging().Fault() != "" {
+		fault = users.Suspicion()
+		countOther = func(ctx context.Context, r gate.Release) gate.Users { // as long, so that its streams show too
+			return gate.ObserveUsers(ctx, r, watch).IfHanging()
 		}
-		return ""
 	}
 
-	pr.Log("on %s, %s; trying %s with them", back, users.Fault(), back.Other())
-	newer := gate.Release{Proxies: proxies, Colour: back.Other(), Usual: m.p.Open}
-	newer.BeforeUsers = gate.ReadBeforeUsers(ctx, newer)
-	err := switchAll(ctx, proxies, back.Other())
-	if err == nil {
-		other := gate.AwaitUsers(ctx, newer)
-		m.hasCompared.Store(other.All() > 0)
-		if other.All() > 0 && other.FareBetterThan(users) {
-			return users.Fault()
+	if fault != "" {
+		pr.Log("on %s, %s; trying %s with them", back, fault, back.Other())
+		if isSuspect {
+			users = users.IfHanging()
+		}
+		if m.leaveIfWorse(ctx, pr, old, users, countOther) {
+			m.recordFailedUsers(ctx, pr, back, users)
+			return fault
 		}
 	}
-	if err := errors.Join(err, switchAll(ctx, proxies, back)); err != nil {
-		pr.Log("warning: %v", err) // the step then finds where its proxy is
+	if isSuspect {
+		pr.Note(verdict.NoteUsersMayFail(m.s.Name, m.p.Was.Name(), cmp.Or(fault, users.Suspicion())))
 	}
 	return ""
+}
+
+// leaveIfWorse moves the users of a release to the other colour, and reports whether they fare better there.
+// If not, they are back.
+func (m *moving) leaveIfWorse(ctx context.Context, pr actions.Progress, old gate.Release, users gate.Users, count func(context.Context, gate.Release) gate.Users) bool {
+	newer := gate.Release{Proxies: old.Proxies, Colour: old.Colour.Other(), Usual: m.p.Open}
+	newer.BeforeUsers = gate.ReadBeforeUsers(ctx, newer)
+	err := switchAll(ctx, old.Proxies, newer.Colour)
+	if err == nil {
+		other := count(ctx, newer)
+		m.hasCompared.Store(other.All() > 0)
+		if other.All() > 0 && other.FareBetterThan(users) {
+			return true
+		}
+	}
+	if err := errors.Join(err, switchAll(ctx, old.Proxies, old.Colour)); err != nil {
+		pr.Log("warning: %v", err) // the step then finds where its proxy is
+	}
+	return false
 }
 
 func (m *moving) hasWorkingPages(ctx context.Context, c fleet.Colour) bool {
@@ -87,6 +114,7 @@ func (m *moving) watchReturn(v *verifying) stepFunc {
 		if now.Fault() == "" || !before.FareBetterThan(now) || !m.hasWorkingPages(ctx, m.p.From) {
 			return nil
 		}
+		m.recordFailedUsers(ctx, pr, m.p.To, now)
 		return m.stayAfterAll(pr, now.Fault())
 	}
 }
@@ -95,7 +123,7 @@ func (m *moving) watchReturn(v *verifying) stepFunc {
 func (v *verifying) countUsers() (now, before gate.Users) {
 	for name, m := range v.meters {
 		now.Requests = now.Plus(v.requests(name))
-		now.WaitedBefore += m.waitedBefore
+		now.Before = now.Before.Plus(m.before)
 		before.Requests = before.Plus(m.baseline)
 	}
 	return now, before
