@@ -138,11 +138,18 @@ func (s ErrorSource) Read(ctx context.Context, report func(fleet.Reading)) {
 	}
 
 	s.Source.Read(ctx, note)
-	for s.isInDoubt(seen, lastError) && retry.Sleep(ctx, lookPause) == nil {
+	for ctx.Value(glanceKey{}) == nil && s.isInDoubt(seen, lastError) && retry.Sleep(ctx, lookPause) == nil {
 		if r := s.Proxy.Read(ctx); r.Err == nil { // a failure may only be the end of ctx
 			note(r)
 		}
 	}
+}
+
+type glanceKey struct{}
+
+// WithGlance makes an ErrorSource read only once, for a command that learns of errors from a watcher's record.
+func WithGlance(ctx context.Context) context.Context {
+	return context.WithValue(ctx, glanceKey{}, true)
 }
 
 func (s ErrorSource) isInDoubt(seen Usage, lastError time.Time) bool {

@@ -11,6 +11,7 @@ import (
 	"ringside/actions/planning/livestate"
 	"ringside/actions/store/timeline"
 	"ringside/actions/why"
+	"ringside/backends/traffic"
 	"ringside/views/cli"
 	"ringside/views/screen/whyview"
 	searchcli "ringside/views/search/cli"
@@ -74,6 +75,9 @@ func askWhy(ctx context.Context, a *cli.App, r why.Request) error {
 	if err != nil {
 		return err
 	}
+	if isWatched(ctx, a) {
+		ctx = traffic.WithGlance(ctx)
+	}
 	snap, err := snapshot(ctx, a, f)
 	if err != nil {
 		return err
@@ -90,6 +94,14 @@ func askWhy(ctx context.Context, a *cli.App, r why.Request) error {
 		return ctx.Err()
 	}
 	return printWhy(a, whyview.Sheet{Question: q, Report: inquiry.Report()})
+}
+
+// isWatched reports whether serve or a console records problems in this timeline.
+func isWatched(ctx context.Context, a *cli.App) bool {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	beats, _, err := a.Stores.Timeline().Observations(ctx, 0, timeline.WatchingKey)
+	return err == nil && len(beats) > 0 && timeline.IsWatched(beats[0], time.Now())
 }
 
 func printWhy(a *cli.App, s whyview.Sheet) error {
