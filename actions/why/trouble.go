@@ -31,9 +31,9 @@ type Trouble struct {
 	IsCritical bool
 	Since      time.Time // zero if unknown
 	Until      time.Time // zero while it lasts
+	IsOwn      bool      // the subject's
 
 	start time.Time // the earliest at which a line may belong to it
-	isOwn bool
 }
 
 // Change is a run, or something that has happened without one.
@@ -71,7 +71,7 @@ func (q Question) listPresentTroubles() (all []Trouble) {
 			continue
 		}
 
-		t := Trouble{Subject: p.Subject.String(), Text: p.Line(), Detail: p.Why, IsCritical: p.Severity == problem.Critical, Since: p.Since, isOwn: isOwn}
+		t := Trouble{Subject: p.Subject.String(), Text: p.Line(), Detail: p.Why, IsCritical: p.Severity == problem.Critical, Since: p.Since, IsOwn: isOwn}
 		if p.Suspect != nil {
 			t.Detail = p.Before
 		}
@@ -99,7 +99,7 @@ func (q Question) listPastTroubles(events []timeline.Event) (all []Trouble) {
 			open[e.Key] = len(all)
 			since := cmp.Or(e.Since, e.At)
 			t := Trouble{Subject: timeline.Names(e.Targets), Text: e.Text, IsCritical: e.Severity == problem.Critical.String(), Since: since, start: since.Add(-lead)}
-			t.isOwn = q.isOwn(e.Targets[0], "") || e.Targets[0].Kind == fleet.KindEndpoint
+			t.IsOwn = q.isOwn(e.Targets[0], "") || e.Targets[0].Kind == fleet.KindEndpoint
 			if e.HasSuspect {
 				t.Detail = e.Before
 			}
@@ -134,18 +134,18 @@ func (q Question) isNeededOrSite(t fleet.Target) bool {
 
 // isTimely is false for a standing problem of something that the subject needs, which says nothing about the time.
 func (q Question) isTimely(t Trouble) bool {
-	return t.isOwn || t.Since.IsZero() || cmp.Or(q.Around, q.Now).Sub(t.Since) < timeBefore
+	return t.IsOwn || t.Since.IsZero() || cmp.Or(q.Around, q.Now).Sub(t.Since) < timeBefore
 }
 
 // sortByHarm puts the subject's own before the others, and the critical ones before warnings.
 func (q Question) sortByHarm(all []Trouble) []Trouble {
 	rank := func(t Trouble) int {
 		switch {
-		case t.IsCritical && t.isOwn:
+		case t.IsCritical && t.IsOwn:
 			return 0
 		case t.IsCritical && q.isTimely(t):
 			return 1
-		case t.isOwn:
+		case t.IsOwn:
 			return 2
 		}
 		return 3
@@ -164,6 +164,9 @@ func (q Question) choosePeriod(troubles []Trouble) (p logs.Period, isTroubled bo
 	p = logs.Period{Start: q.Now.Add(-untroubled), Until: q.Now}
 	if !q.Around.IsZero() {
 		p = logs.Period{Start: q.Around.Add(-untroubled / 3), Until: q.Around.Add(untroubled)}
+	}
+	if len(timely) > 0 && timely[0].IsCritical { // a warning may linger for an hour
+		timely = slices.DeleteFunc(timely, func(t Trouble) bool { return !t.IsCritical })
 	}
 	if first := slices.IndexFunc(timely, func(t Trouble) bool { return !t.start.IsZero() }); first >= 0 {
 		p.Start = timely[first].start

@@ -43,6 +43,7 @@ func TestThePeriodBeginsWithTheTrouble(t *testing.T) {
 		"a warning of any age":  {[]problem.Problem{{Subject: web1}}, ago(15), now, false},
 		"it has lasted long":    {[]problem.Problem{{Subject: web1, Since: ago(300)}}, ago(301), ago(241), true},
 		"one led to the other":  {[]problem.Problem{{Subject: web1, Since: ago(7)}, {Subject: web1, Since: ago(12)}}, ago(13), now, true},
+		"after a warning":       {[]problem.Problem{{Subject: web1, Since: ago(2), Severity: problem.Critical}, {Subject: web1, Since: ago(9)}}, ago(3), now, true},
 		"beside a standing one": {[]problem.Problem{{Subject: web1, Since: ago(7)}, {Subject: web1, Since: ago(900)}}, ago(8), now, true},
 	} {
 		q := askAboutWeb1(c.problems...)

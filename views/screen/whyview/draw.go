@@ -52,6 +52,8 @@ func (p painter) drawHead(maxTroubles int) (lines []string) {
 	t, troubles := p.theme, p.Report.Troubles
 	if len(troubles) == 0 {
 		lines = p.wrap(t.Strong, t.Glyph.Good, p.describeCalm(), 2)
+	} else if !p.hasOwnTrouble() {
+		lines = p.wrap(t.Strong, " ", p.describeCalm(), 1)
 	}
 	for i, trouble := range troubles[:min(len(troubles), maxTroubles)] {
 		style, glyph := t.Warn, t.Glyph.Warn

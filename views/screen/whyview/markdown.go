@@ -9,7 +9,7 @@ import (
 func (s Sheet) Markdown() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "# %s, %s\n\n", quote(s.tell(s.Title())), s.Report.Start.Local().Format("2006-01-02 15:04 MST"))
-	if len(s.Report.Troubles) == 0 {
+	if !s.hasOwnTrouble() {
 		fmt.Fprintf(&b, "- %s\n", quote(s.describeCalm()))
 	}
 	for _, t := range s.Report.Troubles {

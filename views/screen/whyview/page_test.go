@@ -33,7 +33,7 @@ func newOutage() why.Report {
 	errors := graphs.Graph{Subject: "service:shop", Metric: series.MetricNamed(series.ServiceErrors), Parts: []series.Series{{Mean: errorRates, Peak: errorRates}}}
 	r := why.Report{
 		Period:   logs.Period{From: at(2, 11), Start: at(3, 11), Until: at(3, 19)},
-		Troubles: []why.Trouble{{Subject: "shop", Text: "users get errors", IsCritical: true, Since: at(3, 12)}},
+		Troubles: []why.Trouble{{Subject: "shop", Text: "users get errors", IsCritical: true, IsOwn: true, Since: at(3, 12)}},
 		Changes:  []why.Change{{At: at(3, 11), Text: "deploy shop 9be04d7", By: "ci", Result: "done", Run: "r1"}},
 		News:     []logs.News{{Text: "ERROR timeout calling payments", Literal: "calling payments", Log: web, Count: 1102, First: at(3, 11), IsError: true}},
 		Moves:    []why.Move{{Graph: errors, After: 5}},

@@ -60,6 +60,10 @@ func (s Sheet) describeTrouble(t why.Trouble) string {
 	return s.tell(t.Subject+": "+t.Text) + when
 }
 
+func (s Sheet) hasOwnTrouble() bool {
+	return slices.ContainsFunc(s.Report.Troubles, func(t why.Trouble) bool { return t.IsOwn })
+}
+
 // describeCalm is the first line of a subject without a problem.
 func (s Sheet) describeCalm() string {
 	r := s.Report
@@ -69,6 +73,8 @@ func (s Sheet) describeCalm() string {
 	}
 
 	switch {
+	case len(r.Troubles) > 0:
+		return text + " of its own"
 	case r.Start.IsZero(), len(r.Pending) > 0:
 		return text
 	case r.Differs():
