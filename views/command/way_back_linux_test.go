@@ -279,7 +279,10 @@ until curl -ks https://shop.example/ | grep -qx 'release %[2]d'; do kill -0 $pid
 			b.expect(oldHangsBesideHome, "NOT ROLLED BACK")
 			b.expect(order, "release 6")
 			b.expect("ringside status || true", "not ready")
-			b.expect("echo RELEASE=7 >.env; sed -i 's/verify: .*/verify: 1s/' ringside.yaml; "+deploy+" 2>&1", "cannot take over")
+			said := b.shell("echo RELEASE=7 >.env; sed -i 's/verify: .*/verify: 1s/' ringside.yaml; " + deploy + " 2>&1")
+			if strings.Contains(said, "Rolled an unfinished swap back") {
+				t.Errorf("got %q, want the fix to leave users on release 6 until its switch", said)
+			}
 		})
 	}
 }

@@ -178,7 +178,9 @@ func checkReplacedColour(ctx context.Context, f *facts) (findings services.Findi
 		return nil, nil
 	}
 
-	if !f.ending.MovesUsers() { // otherwise they belong to the users who are about to leave it
+	// The sessions of users who are about to leave it, or whom it has failed, must not hold up the fix.
+	cannotServe := f.ending != nil && f.ending.Kind == swap.Stays
+	if !f.ending.MovesUsers() && !cannotServe {
 		findings.Include(services.CheckOpenSessions(f.state, old))
 	}
 	findings.Include(checkLastGood(f))

@@ -185,7 +185,7 @@ func (b *wayBack) noteDoubts(pr actions.Progress) {
 	case test.Suspicion() != "":
 		pr.Note(verdict.NoteUsersMayFail(b.service.Name, b.plan.oldName(), test.Suspicion()))
 	case test.DescribeUnseen() != "":
-		pr.Note(actions.Notes{actions.NoteVerdict: {test.DescribeUnseen()}})
+		b.restored += " " + test.DescribeUnseen() // the verdict has no lines of a step that was undone
 	}
 }
 
