@@ -1,7 +1,6 @@
 package why
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +14,7 @@ import (
 	"ringside/actions/store/series"
 	"ringside/actions/store/timeline"
 	"ringside/backends/base/safe"
+	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/logs"
 )
@@ -119,8 +119,8 @@ func (x *Inquiry) readTimeline(ctx context.Context) {
 	}
 
 	began := period.Until
-	if isTroubled && len(troubles) > 0 {
-		began = cmp.Or(troubles[0].Since, began)
+	if isTroubled && len(troubles) > 0 && troubles[0].Since.After(period.Start) {
+		began = troubles[0].Since
 	}
 	x.update(func(r *Report) {
 		r.Period = period
@@ -202,7 +202,11 @@ func (x *Inquiry) readGraphs(ctx context.Context) {
 	within := series.NewRange(period.From, until, x.Now, maxColumns)
 
 	nodes := x.listSwiftHosts()
-	a, err := x.Graphs.Read(ctx, graphs.TargetsOf(x.Fleet, x.State, slices.Concat(x.Parts, x.listNeighbours(), nodes)), within)
+	targets := slices.Concat(x.Parts, nodes)
+	for _, c := range x.listNeighbours() {
+		targets = append(targets, c.Target())
+	}
+	a, err := x.Graphs.Read(ctx, graphs.TargetsOf(x.Fleet, x.State, targets), within)
 	moves, steady := compareGraphs(a, period.Start)
 
 	var outliers []graphs.Rank
@@ -226,14 +230,11 @@ func (x *Inquiry) readGraphs(ctx context.Context) {
 }
 
 // listNeighbours returns the containers on its hosts, since one of them may take what the subject needs.
-func (q Question) listNeighbours() (all []fleet.Target) {
+func (q Question) listNeighbours() (all []*docker.Container) {
 	const most = 300
 	for _, e := range q.Fleet.Engines {
-		if !q.isNeeded(e.Target()) {
-			continue
-		}
-		for _, c := range q.listContainers(e.Name) {
-			all = append(all, c.Target())
+		if q.isNeeded(e.Target()) {
+			all = append(all, q.listContainers(e.Name)...)
 		}
 	}
 	return all[:min(len(all), most)]

@@ -45,6 +45,9 @@ var thresholds = map[string]threshold{
 	series.TagsBehind:      {noise: 1},
 }
 
+// mostOfACore is the percentage from which a container counts that has no earlier numbers.
+const mostOfACore = 70
+
 // compareGraphs returns the moves, the largest first, and the graphs that are as before. It leaves out those
 // that lack numbers on either side.
 func compareGraphs(a graphs.Answer, start time.Time) (moves []Move, steady []graphs.Graph) {
@@ -84,6 +87,9 @@ func splitParts(g graphs.Graph) (all []graphs.Graph) {
 // compareGraph takes the second most extreme minute on each side, so that one spike neither moves a graph nor hides a move.
 func compareGraph(g graphs.Graph, split int) (m Move, hasNumbers bool) {
 	before, since := listValues(g, 0, split), listValues(g, split, len(g.Parts[0].Mean))
+	if isNewHog := len(before) == 0 && g.Metric.Name == series.ContainerCPU && len(since) > 0 && since[len(since)/2] >= mostOfACore; isNewHog {
+		before = []float64{0}
+	}
 	if len(before) == 0 || len(since) == 0 {
 		return Move{}, false
 	}

@@ -10,6 +10,7 @@ import (
 	"ringside/actions/monitoring/watcher"
 	"ringside/actions/problem"
 	"ringside/actions/store/timeline"
+	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/logs"
 )
@@ -43,6 +44,8 @@ type Change struct {
 	By     string
 	Result string // of a run that has ended
 	Run    string // "" if Ringside did not make it
+
+	ended time.Time
 }
 
 // isOwn reports whether a target is a subject, a part of one, or one's site.
@@ -154,10 +157,8 @@ func (q Question) sortByHarm(all []Trouble) []Trouble {
 	return all
 }
 
-// choosePeriod begins with the first trouble, or with another that began just before it.
+// choosePeriod begins with the worst trouble, or with another that began just before it.
 func (q Question) choosePeriod(troubles []Trouble) (p logs.Period, isTroubled bool) {
-	const together = 10 * time.Minute
-
 	timely := slices.DeleteFunc(slices.Clone(troubles), func(t Trouble) bool { return !q.isTimely(t) })
 	isTroubled = !q.Since.IsZero() || slices.ContainsFunc(timely, func(t Trouble) bool { return t.IsCritical || !t.Since.IsZero() })
 
@@ -165,17 +166,8 @@ func (q Question) choosePeriod(troubles []Trouble) (p logs.Period, isTroubled bo
 	if !q.Around.IsZero() {
 		p = logs.Period{Start: q.Around.Add(-untroubled / 3), Until: q.Around.Add(untroubled)}
 	}
-	if len(timely) > 0 && timely[0].IsCritical { // a warning may linger for an hour
-		timely = slices.DeleteFunc(timely, func(t Trouble) bool { return !t.IsCritical })
-	}
-	if first := slices.IndexFunc(timely, func(t Trouble) bool { return !t.start.IsZero() }); first >= 0 {
-		p.Start = timely[first].start
-		for _, t := range timely {
-			if t.start.Before(p.Start) && timely[first].start.Sub(t.start) < together {
-				p.Start = t.start
-			}
-		}
-		p.Until = cmp.Or(timely[first].Until, q.Now)
+	if first, isDated := findFirstOfOutage(timely); isDated {
+		p = logs.Period{Start: first.start, Until: cmp.Or(first.Until, q.Now)}
 	}
 	if !q.Since.IsZero() {
 		p = logs.Period{Start: q.Since, Until: q.Now}
@@ -186,12 +178,35 @@ func (q Question) choosePeriod(troubles []Trouble) (p logs.Period, isTroubled bo
 	return p, isTroubled
 }
 
+// findFirstOfOutage takes the troubles with the worst first. A warning may linger for an hour, so of those it takes the newest.
+func findFirstOfOutage(troubles []Trouble) (first Trouble, isDated bool) {
+	const together = 10 * time.Minute
+
+	isCritical := len(troubles) > 0 && troubles[0].IsCritical
+	dated := slices.DeleteFunc(slices.Clone(troubles), func(t Trouble) bool { return t.start.IsZero() || (isCritical && !t.IsCritical) })
+	if len(dated) == 0 {
+		return Trouble{}, false
+	}
+	if !isCritical {
+		return slices.MaxFunc(dated, func(a, b Trouble) int { return a.start.Compare(b.start) }), true
+	}
+
+	first = dated[0]
+	for _, t := range dated {
+		if t.start.Before(first.start) && dated[0].start.Sub(t.start) < together {
+			first.start = t.start
+		}
+	}
+	return first, true
+}
+
 // listChanges returns the last one before the trouble first, then the earlier ones, and then those since.
 func (q Question) listChanges(events []timeline.Event, p logs.Period, began time.Time) (all []Change) {
 	started := map[string]int{}
 	for _, e := range events {
 		if i, hasStarted := started[e.Run]; hasStarted && e.Kind == timeline.Run && e.Verb == timeline.Ended {
 			all[i].Result = e.Value
+			all[i].ended = e.At
 		}
 		isInPeriod := !e.At.Before(p.From) && !e.At.After(p.Until)
 		if !isInPeriod || !slices.ContainsFunc(e.Targets, q.isNeededOrNeighbour) {
@@ -206,7 +221,7 @@ func (q Question) listChanges(events []timeline.Event, p logs.Period, began time
 			all = append(all, Change{At: e.At, Text: timeline.Names(e.Targets) + ": " + e.Says()})
 		}
 	}
-	all = append(all, q.listUnrecordedStops(all, p)...)
+	all = slices.Concat(all, q.listUnrecordedStops(all, p), q.listUnrecordedStarts(all, p))
 
 	slices.SortStableFunc(all, func(a, b Change) int {
 		if a.At.After(began) || b.At.After(began) {
@@ -231,6 +246,22 @@ func (q Question) listUnrecordedStops(recorded []Change, p logs.Period) (all []C
 		isInPeriod := stop.Since.After(p.From) && stop.Since.Before(p.Until)
 		if q.isNeeded(stop.Target) && isInPeriod && !isRecorded {
 			all = append(all, Change{At: stop.Since, Text: stop.Target.String() + ": " + stop.State})
+		}
+	}
+	return all
+}
+
+// listUnrecordedStarts returns the containers on its hosts that have started without a run or a recorded change.
+func (q Question) listUnrecordedStarts(recorded []Change, p logs.Period) (all []Change) {
+	for _, c := range q.listNeighbours() {
+		isRecorded := slices.ContainsFunc(recorded, func(change Change) bool {
+			mayBeIts := change.Run != "" || strings.Contains(change.Text, c.Name)
+			return mayBeIts && c.Started.After(change.At.Add(-lead)) && c.Started.Before(cmp.Or(change.ended, change.At).Add(lead))
+		})
+		isOurs := c.Labels[fleet.LabelService] != "" && c.Restarts == 0 // perhaps by a colleague's run
+		hasStarted := c.State == docker.Running && c.Started.After(p.From) && c.Started.Before(p.Until)
+		if hasStarted && !isRecorded && !isOurs {
+			all = append(all, Change{At: c.Started, Text: c.Target().String() + ": started"})
 		}
 	}
 	return all

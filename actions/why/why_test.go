@@ -42,7 +42,8 @@ func TestThePeriodBeginsWithTheTrouble(t *testing.T) {
 		"nobody saw it begin":   {[]problem.Problem{{Subject: web1, Severity: problem.Critical}}, ago(15), now, true},
 		"a warning of any age":  {[]problem.Problem{{Subject: web1}}, ago(15), now, false},
 		"it has lasted long":    {[]problem.Problem{{Subject: web1, Since: ago(300)}}, ago(301), ago(241), true},
-		"one led to the other":  {[]problem.Problem{{Subject: web1, Since: ago(7)}, {Subject: web1, Since: ago(12)}}, ago(13), now, true},
+		"one led to the other":  {[]problem.Problem{{Subject: web1, Since: ago(7), Severity: problem.Critical}, {Subject: web1, Since: ago(12), Severity: problem.Critical}}, ago(13), now, true},
+		"the newer warning":     {[]problem.Problem{{Subject: web1, Since: ago(12)}, {Subject: web1, Since: ago(7)}}, ago(8), now, true},
 		"after a warning":       {[]problem.Problem{{Subject: web1, Since: ago(2), Severity: problem.Critical}, {Subject: web1, Since: ago(9)}}, ago(3), now, true},
 		"beside a standing one": {[]problem.Problem{{Subject: web1, Since: ago(7)}, {Subject: web1, Since: ago(900)}}, ago(8), now, true},
 	} {
@@ -95,13 +96,14 @@ func TestWhichGraphsHaveMoved(t *testing.T) {
 		before, since series.Values
 		want          string
 	}{
-		"errors begin":        {series.ServiceErrors, series.Values{0, 0, 0, 0, 0}, series.Values{0, 5}, "0 to 5"},
-		"users stay away":     {series.ServiceRequests, series.Values{8, 9, 8, 7, 8}, series.Values{1, 0}, "8 to 0"},
-		"a disk fills":        {series.DiskSpace, series.Values{60, 60, 60, 60, 60}, series.Values{70, 99}, "60 to 99"},
-		"it always varies":    {series.HostCPU, series.Values{10, 80, 15, 85, 20}, series.Values{90, 88}, "steady"},
-		"one spike":           {series.HostCPU, series.Values{10, 10, 10, 10, 10}, series.Values{10, 95, 10, 10, 10}, "steady"},
-		"tripled, and little": {series.ResponseTime, series.Values{0.01, 0.01}, series.Values{0.03, 0.03}, "steady"},
-		"no numbers before":   {series.HostCPU, series.Values{gap, gap}, series.Values{99, 99}, "unknown"},
+		"errors begin":          {series.ServiceErrors, series.Values{0, 0, 0, 0, 0}, series.Values{0, 5}, "0 to 5"},
+		"users stay away":       {series.ServiceRequests, series.Values{8, 9, 8, 7, 8}, series.Values{1, 0}, "8 to 0"},
+		"a disk fills":          {series.DiskSpace, series.Values{60, 60, 60, 60, 60}, series.Values{70, 99}, "60 to 99"},
+		"it always varies":      {series.HostCPU, series.Values{10, 80, 15, 85, 20}, series.Values{90, 88}, "steady"},
+		"one spike":             {series.HostCPU, series.Values{10, 10, 10, 10, 10}, series.Values{10, 95, 10, 10, 10}, "steady"},
+		"tripled, and little":   {series.ResponseTime, series.Values{0.01, 0.01}, series.Values{0.03, 0.03}, "steady"},
+		"a new container spins": {series.ContainerCPU, series.Values{gap, gap}, series.Values{99, 99}, "0 to 99"},
+		"no numbers before":     {series.HostCPU, series.Values{gap, gap}, series.Values{99, 99}, "unknown"},
 	} {
 		values := slices.Concat(c.before, c.since)
 		a := graphs.Answer{Range: series.Range{Since: ago(len(values)), Step: time.Minute, Columns: len(values)}}

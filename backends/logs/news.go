@@ -300,7 +300,7 @@ var leadingTime = lazyregexp.New(`^\[?\d{4}[-/]\d\d[-/]\d\d[ T]\d\d:\d\d:\d\d[\d
 
 // quote returns the news with its texts. Masking is slow, so it is only for what is shown.
 func (f finding) quote() News {
-	text := withoutNginxDetails(strings.TrimSpace(f.sample.Message()))
+	text := withoutRequestDetails(strings.TrimSpace(f.sample.Message()))
 	if f.isRequest {
 		text = describeRequest(text, f.pattern)
 	}

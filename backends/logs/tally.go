@@ -204,7 +204,7 @@ var fatalWord = lazyregexp.New(`(?i)(^|[^\w-])(fatal|emerg|panic|panicked)\b`)
 
 // classify takes all requests with one status for one pattern, since their paths and browsers vary without end.
 func classify(text string) (key kindKey, isCounted bool) {
-	text = withoutNginxDetails(text)
+	text = withoutRequestDetails(text)
 	pattern := logline.PatternOf(text).Key
 	isError := mayBeError(text) && evidence.IsErrorLine(text)
 	if status := findStatus(pattern); status != "" && findMethod(text) != "" && !isError {
@@ -215,16 +215,16 @@ func classify(text string) (key kindKey, isCounted bool) {
 		return key, key.severity == failedRequest || !isOwnRequest(text)
 	}
 
-	key = kindKey{severity: rate(text, isError), pattern: withoutDates(pattern)}
+	key = kindKey{severity: rate(text, isError), pattern: withoutDatesAndPaths(pattern)}
 	return key, key.pattern != "" && (key.severity > plain || !isAboutLogin(text))
 }
 
 // nginxIDs matches the process and the connection in "[error] 451#451: *191 connect() failed".
 var nginxIDs = lazyregexp.New(`\d+#\d+: \*\d+ `)
 
-// withoutNginxDetails drops the request that follows each of its errors, since that would make a pattern of every
-// path. It keeps the address of the upstream.
-func withoutNginxDetails(text string) string {
+// withoutRequestDetails drops the request that follows each error of nginx and Swift. It keeps the address of the upstream.
+func withoutRequestDetails(text string) string {
+	text, _, _ = strings.Cut(text, " (txn: ")
 	cause, request, hasRequest := strings.Cut(text, ", client: ")
 	if !hasRequest || !nginxIDs.MatchString(cause) {
 		return text
@@ -269,12 +269,14 @@ func containsAny(text string, parts ...string) bool {
 	return false
 }
 
-// withoutDates blanks the names of days and months, which would make every line new at midnight.
-func withoutDates(pattern string) string {
+// withoutDatesAndPaths blanks paths, and the names of days and months, which would make every line new at midnight.
+func withoutDatesAndPaths(pattern string) string {
 	const names = " Mon Tue Wed Thu Fri Sat Sun Jan Feb Mar Apr May Jun Jul Aug Sep Oct Nov Dec "
 	words := strings.Fields(pattern)
 	for i, word := range words {
-		if name := strings.Trim(word, "[],/:-+\x00"); len(name) == 3 && strings.Contains(names, " "+name+" ") {
+		name := strings.Trim(word, "[],/:-+\x00")
+		isDate := len(name) == 3 && strings.Contains(names, " "+name+" ")
+		if isDate || strings.HasPrefix(strings.TrimLeft(word, `"'`), "/") {
 			words[i] = "\x00"
 		}
 	}

@@ -48,7 +48,7 @@ var unbounded = map[string]struct {
 	"os.OpenFile": {"App.WriteNew, which heeds --read-only", []string{
 		"backends/base/ownfile/open.go", // the --log file
 		"backends/bmc/lock_unix.go",     // only locks a record
-		"views/screen/save.go",  // a log saved from the console
+		"views/screen/save.go",          // a log saved from the console
 		"backends/base/ownfile/write.go",
 		"actions/services/backup/folder.go", // in a step of a plan
 		"backends/traffic/replace.go",       // a proxy's file, in a step of a plan

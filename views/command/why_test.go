@@ -10,7 +10,7 @@ import (
 func TestWhyShowsAContainersNewError(t *testing.T) {
 	t.Parallel()
 	b := newBench(t)
-	b.expectLine(t, cli.ExitDone, "why dev/db", "dev/db has no problem, and nothing differs")
+	b.expectLine(t, cli.ExitDone, "why dev/db", "No problem of dev/db is known, and nothing differs")
 
 	for range 3 {
 		b.lab.Engine("dev").Log("db", "stderr", "FATAL: sorry, too many clients already")

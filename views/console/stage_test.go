@@ -91,7 +91,9 @@ func TestAnEarlyEnterLeavesNoComplaint(t *testing.T) {
 
 func TestTheCardLetsOtherKeysThrough(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, func(o *Options) { o.Tour = &tour.Script{Scenes: []tour.Scene{{Key: "s", Title: "Swap web", IsInTour: true}}} })
+	r := newRig(t, func(o *Options) {
+		o.Tour = &tour.Script{Scenes: []tour.Scene{{Key: "s", Title: "Swap web", IsInTour: true}}}
+	})
 	r.run(r.Init())
 	r.sees("Try this", "Swap web")
 	r.press("3")

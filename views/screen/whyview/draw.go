@@ -39,10 +39,11 @@ func (p painter) wrap(style kit.Style, glyph, text string, most int) (lines []st
 	return lines
 }
 
+// wrapWithin keeps the end of a text that is too long, since an error names its reason last.
 func wrapWithin(text string, width, most int, ellipsis string) []string {
 	lines := kit.Wrap(text, max(10, width))
 	if len(lines) > most {
-		lines = append(lines[:most-1], kit.Cut(strings.Join(lines[most-1:], " "), width, ellipsis))
+		lines = append(lines[:most-1], kit.Middle(strings.Join(lines[most-1:], " "), width, ellipsis))
 	}
 	return lines
 }
@@ -50,10 +51,8 @@ func wrapWithin(text string, width, most int, ellipsis string) []string {
 // drawHead says what users get, and since when.
 func (p painter) drawHead(maxTroubles int) (lines []string) {
 	t, troubles := p.theme, p.Report.Troubles
-	if len(troubles) == 0 {
-		lines = p.wrap(t.Strong, t.Glyph.Good, p.describeCalm(), 2)
-	} else if !p.hasOwnTrouble() {
-		lines = p.wrap(t.Strong, " ", p.describeCalm(), 1)
+	if !p.hasOwnTrouble() {
+		lines = p.wrap(t.Strong, " ", p.describeCalm(), 2)
 	}
 	for i, trouble := range troubles[:min(len(troubles), maxTroubles)] {
 		style, glyph := t.Warn, t.Glyph.Warn
@@ -119,7 +118,7 @@ func (p painter) drawEntry(e entry, isChosen bool) (lines []string) {
 func (p painter) drawMove(e entry, m why.Move) string {
 	const valuesWidth = 22
 	t := p.theme
-	nameWidth := min(40, p.width/3)
+	nameWidth := min(44, 3*p.width/8)
 	cells := max(10, p.width-4-nameWidth-valuesWidth)
 
 	bars := screen.GraphBars(t, m.Graph, cells)

@@ -134,3 +134,12 @@ func TestMarkdownKeepsOutsideTextAsText(t *testing.T) {
 		t.Errorf("want %q, what was not read, and no password, in:\n%s", want, got)
 	}
 }
+
+func TestSwiftsTimesAndBlamedDisksComeBeforeTheLogs(t *testing.T) {
+	p := newTestPage(t)
+	r := newOutage()
+	r.Timings = []why.Timing{{Method: "PUT", Requests: 8, Before: 40 * time.Millisecond, Since: 20 * time.Second}}
+	r.Blames = []why.Blame{{Node: "h005", Disks: []string{"d1", "d2"}, Errors: 16, First: at(3, 12)}}
+	p.show(r)
+	p.after("", "Swift's proxies", "PUT 20", " s (was 40 ms)", "h005, at d1", "16 errors", "New in the logs")
+}

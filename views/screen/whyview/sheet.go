@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"ringside/actions/graphs"
+	"ringside/actions/store/series"
 	"ringside/actions/why"
 	"ringside/backends/base/human"
 	"ringside/backends/base/redact"
@@ -67,14 +68,14 @@ func (s Sheet) hasOwnTrouble() bool {
 // describeCalm is the first line of a subject without a problem.
 func (s Sheet) describeCalm() string {
 	r := s.Report
-	text := s.Title() + " has no problem"
+	text := "No problem of " + s.Title() + " is known"
 	if !s.Around.IsZero() {
-		text = s.Title() + " has no recorded problem around " + s.clock(s.Around)
+		text += " around " + s.clock(s.Around)
 	}
 
 	switch {
 	case len(r.Troubles) > 0:
-		return text + " of its own"
+		return text + ", but of what it needs:"
 	case r.Start.IsZero(), len(r.Pending) > 0:
 		return text
 	case r.Differs():
@@ -140,9 +141,9 @@ func (s Sheet) listSwift() (all []entry) {
 	var times []string
 	for _, t := range r.Timings {
 		if t.IsSlower() {
-			times = append(times, fmt.Sprintf("%s %s (was %s)", t.Method, human.Rounded(t.Since), human.Rounded(t.Before)))
+			times = append(times, fmt.Sprintf("%s %s (was %s)", t.Method, formatWait(t.Since), formatWait(t.Before)))
 		} else {
-			times = append(times, t.Method+" "+human.Rounded(t.Since))
+			times = append(times, t.Method+" "+formatWait(t.Since))
 		}
 	}
 	if times != nil {
@@ -155,13 +156,13 @@ func (s Sheet) listSwift() (all []entry) {
 		if disk, _ := rank.SwiftDisk(s.State, s.Clusters); disk != nil {
 			name = sanitize.Line(disk.Label())
 		}
-		text := fmt.Sprintf("%s waits %s; its peers %s", name, human.Rounded(asDuration(rank.Mean)), human.Rounded(asDuration(rank.Median)))
+		text := fmt.Sprintf("%s waits %s; its peers %s", name, series.Seconds.Format(rank.Mean), series.Seconds.Format(rank.Median))
 		all = append(all, entry{label: "ranking", text: text, isBad: true, of: rank})
 	}
 	return all
 }
 
-func asDuration(seconds float64) time.Duration { return time.Duration(seconds * float64(time.Second)) }
+func formatWait(d time.Duration) string { return series.Seconds.Format(d.Seconds()) }
 
 func (s Sheet) listMoves() (all []entry) {
 	for _, m := range s.Report.Moves {
