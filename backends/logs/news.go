@@ -12,6 +12,7 @@ import (
 	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/redact"
 	"ringside/backends/base/sanitize"
+	"ringside/backends/base/secrets"
 )
 
 // News is a pattern that is new in a period, or far more frequent than before.
@@ -304,7 +305,7 @@ func (f finding) quote() News {
 	if f.isRequest {
 		text = describeRequest(text, f.pattern)
 	}
-	text = sanitize.Line(redact.Free(strings.Join(append([]string{redact.Free(text)}, f.continues...), " ")))
+	text = sanitize.Line(mask(strings.Join(append([]string{mask(text)}, f.continues...), " ")))
 
 	n := f.news
 	n.Text = fmt.Sprintf("%.240s", strings.TrimPrefix(text, leadingTime.FindString(text)))
@@ -312,13 +313,15 @@ func (f finding) quote() News {
 	return n
 }
 
+func mask(text string) string { return redact.Text(secrets.Mask(text)) }
+
 // findLiteral returns the longest part of the pattern that the sample has, also if that is JSON. It has no secret.
 func (f finding) findLiteral() (longest string) {
 	if f.isRequest && strings.Contains(f.sample.Text, " "+f.pattern+" ") {
 		return " " + f.pattern + " "
 	}
 
-	masked := redact.Free(f.sample.Text)
+	masked := mask(f.sample.Text)
 	for _, part := range slices.Concat(strings.Split(f.pattern, "\x00"), strings.Fields(f.pattern)) {
 		if part = strings.TrimSpace(part); len(part) > len(longest) && strings.Contains(masked, part) {
 			longest = part

@@ -16,7 +16,7 @@ type shape struct {
 }
 
 // sqlPassword matches what comes before a quoted password in SQL.
-const sqlPassword = `(?i:\b(?:(?:create|alter)\s+(?:user|role|login)\b[^;]*?\bpassword|identified\s+(?:with\s+\S+\s+)?by|set\s+password\b[^=;]*=(?:\s*password\()?)\s*=?\s*[EN]?)`
+const sqlPassword = `(?i:\b(?:(?:create|alter)\s+(?:user|role|login)\b[^;]*?\bpassword|identified\s+(?:(?:with|via)\s+\S+\s+)?(?:by|using\s+password\()|set\s+password\b[^=;]*=(?:\s*password\()?)\s*=?\s*[EN]?)`
 
 // quotedList matches ["one", "two"], as JSON logs write the values of a header.
 const quotedList = `\[((?:\s*(?:\\?"[^"]*"?|b?'[^']*'?)\s*,?)+)`
@@ -64,6 +64,8 @@ var likelyShapes = []shape{
 	{" LOGIN ", lazyregexp.New(`\b[A-Za-z]*\d+ LOGIN (?:"[^"]*"|\S+@\S+) (\S+)`)},
 	{"PASS ", lazyregexp.New(`(?:> |[Cc]ommand: |", ")PASS ([^\s"]+)`)},
 	{"PDO", lazyregexp.New(`PDO(?:->__construct|::connect)\('[^']*', '[^']*', '([^']+)`)},
+	{"IDENTIFIED BY ", lazyregexp.New(`IDENTIFIED BY ([a-z]*[A-Z\d]\w*[a-z\d]\w*)`)}, // its quotes were forgotten
+	{"stats auth ", lazyregexp.New(`stats auth "?[\w.-]+:([^\s"]+)`)},                // HAProxy
 	{"temporary password", lazyregexp.New(`temporary password is generated for \S+ (\S+)`)},
 	// API keys with a vendor prefix.
 	{"", lazyregexp.New(`\b(?:gh[pousr]_|github_pat_|glpat-|gl[a-z]{2,5}-|npm_|pypi-|dckr_[a-z]+_|dop_v1_|hv[sbr]\.|xox[a-z]-|xapp-|sk-|[srp]k_(?:live|test)_|whsec_|SG\.|AIza|ya29\.|AGE-SECRET-KEY-|PMAK-|shp[a-z]{2}_|sq0[a-z]{3}-|lin_api_|sntr[a-z]{1,2}_|hf_|key-)[\w.+/=-]{12,}`)},
@@ -94,6 +96,29 @@ func maskNamedShapes(text string) string {
 		}
 	}
 	return text
+}
+
+// argumentList matches a command as Python, Node and JSON print it: ['mysql', '-u', 'root'].
+var argumentList = lazyregexp.New(`\[\s*(?:(?:'[^']*'|"[^"]*"),\s*)+(?:'[^']*'|"[^"]*")\s*\]`)
+
+var quotedArgument = lazyregexp.New(`'[^']*'|"[^"]*"`)
+
+func maskArgumentLists(text string) string {
+	if !strings.Contains(text, "'-") && !strings.Contains(text, `"-`) {
+		return text
+	}
+	return argumentList.ReplaceAllStringFunc(text, func(list string) string {
+		var args []string
+		for _, at := range quotedArgument.FindAllStringIndex(list, -1) {
+			args = append(args, list[at[0]+1:at[1]-1])
+		}
+		masked := byFlags(args)
+		return quotedArgument.ReplaceAllStringFunc(list, func(arg string) string {
+			arg = arg[:1] + masked[0] + arg[:1]
+			masked = masked[1:]
+			return arg
+		})
+	})
 }
 
 var sessionID = lazyregexp.New(`(?i)(sess(?:ion)?[_-]?id|session|\bsid)[\\"']*(?:=>?|:) ?[\\"']*([\w%.+/=~-]+)`)
@@ -150,7 +175,7 @@ func Text(text string) string {
 	}
 	text = replaceGroups(authScheme, text, func(_, value string) bool { return !isProse(value) })
 	text = maskShapes(maskShapes(text, likelyShapes), commandShapes())
-	text = maskNamedShapes(text)
+	text = maskNamedShapes(maskArgumentLists(text))
 	lower := strings.ToLower(text)
 	for _, s := range opaqueShapes {
 		if strings.Contains(lower, s.needs) {
@@ -191,7 +216,7 @@ func isSecretFlag(flag, value string) bool {
 // proseWords begin the cause of an error, or go on with a sentence. They are listed, since a word
 // that is not known may be a weak password.
 var proseWords = strings.Fields(`a an and are as at be by can cannot could does for from has in is must not of or requires the to was will with
-	argument authentication authorization credentials flag option required
+	argument authentication authorization command credentials flag option parameter required unbound
 	bad broken certificate connect connection context deadline denied dial empty eof error exit expired failed forbidden get
 	i/o illegal incorrect invalid lookup malformed mismatch missing network oauth2 open operation parse permission post read refused
 	rejected request resource revoked rpc signature stat status timed timeout tls too unable unauthorized unavailable unexpected
