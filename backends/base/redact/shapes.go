@@ -213,8 +213,8 @@ func isSecretFlag(flag, value string) bool {
 	return !takesNoValue && !isReference && !isProse(value) && isSecretSetting(flag, value)
 }
 
-// proseWords begin the cause of an error, or go on with a sentence. They are listed, since a word
-// that is not known may be a weak password.
+// proseWords begin the cause of an error, or continue a sentence. They are listed, since any other
+// word may be a weak password.
 var proseWords = strings.Fields(`a an and are as at be by can cannot could does for from has in is must not of or requires the to was will with
 	argument authentication authorization command credentials flag option parameter required unbound
 	bad broken certificate connect connection context deadline denied dial empty eof error exit expired failed forbidden get
