@@ -59,8 +59,8 @@ func isWordByte(c byte) bool { return isLetter(c) || isDigit(c) || c == '_' || c
 func isLetter(c byte) bool   { return 'a' <= c|0x20 && c|0x20 <= 'z' }
 func isDigit(c byte) bool    { return '0' <= c && c <= '9' }
 
-// failure matches an access log's server error, and Apache's `[proxy:error]`.
-var failure = lazyregexp.New(`" 5\d\d |:(error|crit|alert|emerg)\]`)
+// failure matches a server error in an access log, also in HAProxy's or in JSON, and Apache's `[proxy:error]`.
+var failure = lazyregexp.New(`" 5\d\d |\d/\+?\d+ 50\d |"status": ?"?5\d\d\b|:(error|crit|alert|emerg)\]`)
 
 // LevelOf returns the level that a line names. A request with a server error is an Error.
 func LevelOf(line string) Level {
@@ -73,7 +73,7 @@ func LevelOf(line string) Level {
 
 // LevelHints are for a search that ignores case: each line of at least that level contains one.
 func LevelHints(level Level) []string {
-	hints := []string{"emerg", "alert", "crit", "fatal", "panic", "severe", "err", "traceback", `" 5`, `":5`, `":6`, `": 5`, `": 6`}
+	hints := []string{"emerg", "alert", "crit", "fatal", "panic", "severe", "err", "traceback", `" 5`, `":5`, `":6`, `": 5`, `": 6`, " 50", `"5`}
 	if level == Warning {
 		hints = append(hints, "warn", `":4`, `": 4`)
 	}

@@ -52,15 +52,17 @@ func TestTheTimeOfEachKindOfLine(t *testing.T) {
 
 func TestLevelsAndTheirHints(t *testing.T) {
 	for line, want := range map[string]Level{
-		"ERROR timeout":                  Error,
-		"2027/01/07 [error] 7#7: x":      Error,
-		"[proxy:error] x":                Error,
-		`"GET / HTTP/1.1" 502 157`:       Error,
-		`{"level":50,"msg":"x"}`:         Error,
-		`{"severity": 40, "msg": "x"}`:   Warning,
-		"level=warn msg=x":               Warning,
-		`"GET /error HTTP/1.1" 200 512 `: Plain,
-		"0 error pages":                  Plain,
+		"ERROR timeout":                             Error,
+		"2027/01/07 [error] 7#7: x":                 Error,
+		"[proxy:error] x":                           Error,
+		`"GET / HTTP/1.1" 502 157`:                  Error,
+		`{"level":50,"msg":"x"}`:                    Error,
+		`{"severity": 40, "msg": "x"}`:              Warning,
+		"level=warn msg=x":                          Warning,
+		`"GET /error HTTP/1.1" 200 512 `:            Plain,
+		"0 error pages":                             Plain,
+		`g g/<NOSRV> 0/-1/-1/-1/0 503 217 - - SC--`: Error,
+		`{"status":"502"}`:                          Error,
 	} {
 		if got := LevelOf(line); got != want {
 			t.Errorf("%s: got level %d, want %d", line, got, want)

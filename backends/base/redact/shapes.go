@@ -65,6 +65,7 @@ var likelyShapes = []shape{
 	{"PASS ", lazyregexp.New(`(?:> |[Cc]ommand: |", ")PASS ([^\s"]+)`)},
 	{"PDO", lazyregexp.New(`PDO(?:->__construct|::connect)\('[^']*', '[^']*', '([^']+)`)},
 	{"IDENTIFIED BY ", lazyregexp.New(`IDENTIFIED BY ([a-z]*[A-Z\d]\w*[a-z\d]\w*)`)}, // its quotes were forgotten
+	{"nonnumeric port", lazyregexp.New(`nonnumeric port: \\?'([^'@]+)@`)},            // Python, of a URL with a login
 	{"stats auth ", lazyregexp.New(`stats auth "?[\w.-]+:([^\s"]+)`)},                // HAProxy
 	{"temporary password", lazyregexp.New(`temporary password is generated for \S+ (\S+)`)},
 	// API keys with a vendor prefix.
@@ -83,6 +84,7 @@ var namedShapes = []shape{
 	{"%5", lazyregexp.New(`%5[Bb]([\w.-]+)%5[Dd](?:%5[Bb]\d*%5[Dd])?=([^\s&"']+)`)},       // user[password]=value in a query
 	{"%22", lazyregexp.New(`%22([\w.-]+)%22(?:%3[Aa]|:)(?:%20|\+)?%22(.*?)(?:%22|\s|$)`)}, // JSON in a query
 	{"%3D", lazyregexp.New(`%(?:3F|26)([\w.-]+)%3D([^\s&"']+?)(?:%26|[\s&"']|$)`)},        // a query in a query
+	{")=(", lazyregexp.New(`\(([\w.-]+)\)=\(([^)]*)`)},                                    // PostgreSQL's duplicate key
 	{"</", lazyregexp.New(`<([\w.:-]+)>([^<]+)</`)},
 }
 
@@ -176,6 +178,7 @@ func Text(text string) string {
 	text = replaceGroups(authScheme, text, func(_, value string) bool { return !isProse(value) })
 	text = maskShapes(maskShapes(text, likelyShapes), commandShapes())
 	text = maskNamedShapes(maskArgumentLists(text))
+	text = maskKeyLine(text)
 	lower := strings.ToLower(text)
 	for _, s := range opaqueShapes {
 		if strings.Contains(lower, s.needs) {
@@ -201,6 +204,21 @@ func Text(text string) string {
 	})
 }
 
+// maskKeyLine masks the end of a text that looks like one line of a private key's body, since a log is masked line by line.
+func maskKeyLine(text string) string {
+	const base64 = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/"
+	const pemWidth, opensshWidth = 64, 70
+
+	head := strings.TrimRight(text, base64)
+	line := text[len(head):]
+	isWholeLine := (len(line) == pemWidth || len(line) == opensshWidth) && (head == "" || strings.HasSuffix(head, " "))
+	isMixed := line != strings.ToLower(line) && line != strings.ToUpper(line) // unlike a digest
+	if isWholeLine && isMixed {
+		return head + secrets.Masked
+	}
+	return text
+}
+
 // isURLPassword leaves the port and path of http://web:8080/users/bob@example.com.
 func isURLPassword(scheme, value string) bool {
 	isWeb := slices.Contains([]string{"http", "https", "ws", "wss"}, scheme)
@@ -220,7 +238,7 @@ var proseWords = strings.Fields(`a an and are as at be by can cannot could does 
 	bad broken certificate connect connection context deadline denied dial empty eof error exit expired failed forbidden get
 	i/o illegal incorrect invalid lookup malformed mismatch missing network oauth2 open operation parse permission post read refused
 	rejected request resource revoked rpc signature stat status timed timeout tls too unable unauthorized unavailable unexpected
-	unknown unsupported wrong x509`)
+	unknown unsupported wrong x509 [errno eacces enoent quota`)
 
 func isProse(word string) bool {
 	return slices.Contains(proseWords, strings.ToLower(strings.TrimRight(word, ":,.)")))
