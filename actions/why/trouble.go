@@ -77,6 +77,8 @@ func (q Question) listPresentTroubles() (all []Trouble) {
 		t := Trouble{Subject: p.Subject.String(), Text: p.Line(), Detail: p.Why, IsCritical: p.Severity == problem.Critical, Since: p.Since, IsOwn: isOwn}
 		if p.Suspect != nil {
 			t.Detail = p.Before
+		} else if p.Recalled {
+			t.Detail = "as serve or a console last recorded it"
 		}
 		if !p.Since.IsZero() {
 			t.start = causes.FindOutageStart(q.Picture, p, q.Now)
@@ -135,9 +137,10 @@ func (q Question) isNeededOrSite(t fleet.Target) bool {
 	return q.isNeeded(t) || slices.Contains(q.listSites(), timeline.Subject(t))
 }
 
-// isTimely is false for a standing problem of something that the subject needs, which says nothing about the time.
+// isTimely is false for a warning or a standing problem of something that the subject needs, which says nothing about the time.
 func (q Question) isTimely(t Trouble) bool {
-	return t.IsOwn || t.Since.IsZero() || cmp.Or(q.Around, q.Now).Sub(t.Since) < timeBefore
+	isRecent := t.Since.IsZero() || cmp.Or(q.Around, q.Now).Sub(t.Since) < timeBefore
+	return t.IsOwn || (t.IsCritical && isRecent)
 }
 
 // sortByHarm puts the subject's own before the others, and the critical ones before warnings.

@@ -147,3 +147,10 @@ func TestSwiftIsJudgedByItsProxies(t *testing.T) {
 		t.Errorf("got %+v, want 5 errors at d1 of 10.0.0.5", got)
 	}
 }
+
+func TestAWarningOfWhatItNeedsDoesNotSetThePeriod(t *testing.T) {
+	p, isTroubled := askAboutWeb1().choosePeriod([]Trouble{{Since: ago(30), start: ago(31)}})
+	if !p.Start.Equal(ago(15)) || isTroubled {
+		t.Errorf("got %v and %t, want the last 15 minutes of a healthy subject", p.Start, isTroubled)
+	}
+}

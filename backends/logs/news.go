@@ -38,6 +38,7 @@ const (
 	byChance       = 1e-4
 	minErrors      = 3 // new ones, without other trouble
 	minSpread      = time.Minute
+	minSilence     = 20 * time.Second // of a pattern that has stopped
 	minQuiet       = 10 * time.Minute
 	minShare       = 0.25 // of all requests, for those that have not failed
 )
@@ -243,7 +244,7 @@ func (j *judge) judge(k *kind) finding {
 	}
 
 	usualPause := f.news.Last.Sub(f.news.First) / time.Duration(f.news.Count)
-	f.news.IsOver = f.news.Count >= minErrors && j.Until.Sub(f.news.Last) > max(minSpread, 10*usualPause)
+	f.news.IsOver = f.news.Count >= minErrors && j.Until.Sub(f.news.Last) > max(minSilence, 10*usualPause)
 
 	isBriefChatter := k.severity <= warning && f.news.Last.Sub(f.news.First) < minSpread
 	if isBriefChatter && !j.isTroubled {

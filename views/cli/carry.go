@@ -229,6 +229,8 @@ func RunVerdict(rec actions.RunRecord) error {
 		return Exitf(ExitFailed, "run %s is done, but the site does not work: %s", rec.ID, verdict.FindUsersFault(&rec))
 	case verdict.FindUsersFault(&rec) != "":
 		return Exitf(ExitFailed, "run %s is rolled back, but the site does not work: %s", rec.ID, verdict.FindUsersFault(&rec))
+	case rec.Status == actions.Succeeded && verdict.FindUsersDoubt(&rec) != "":
+		return Exitf(ExitFailed, "run %s is done, but %s. Try the site's pages; to go back: %s", rec.ID, verdict.FindUsersDoubt(&rec), advice.Command("runs rollback", rec.ID))
 	case verdict.FindUsersDoubt(&rec) != "":
 		return Exitf(ExitFailed, "run %s has ended, but try the site's pages yourself: %s", rec.ID, verdict.FindUsersDoubt(&rec))
 	case verdict.DescribeNotRestored(&rec) != nil:
