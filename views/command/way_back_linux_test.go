@@ -270,7 +270,8 @@ until curl -ks https://shop.example/ | grep -qx 'release %[2]d'; do kill -0 $pid
 			b.shell("echo RELEASE=4 >.env; sed -i 's/verify: .*/verify: 10s/' ringside.yaml; " + deploy + " --override test")
 			b.expect(touch("order-hangs-3 order-hangs-4")+visitors+"ringside rollback shop --yes --reason test >../log 2>&1; echo exit $? $(grep -om1 'have got no answer' ../log); cat ../log", "exit 3 have got no answer")
 
-			b.shell("echo RELEASE=5 >.env; sed -i 's/verify: .*/verify: 1s/' ringside.yaml; " + deploy)
+			// Since both have failed, both colours still run.
+			b.shell("echo RELEASE=5 >.env; sed -i 's/verify: .*/verify: 1s/' ringside.yaml; " + deploy + " --accept sessions/unknown")
 			oldHangsBesideHome := failInWatch(mixedVisitors, 6, "order-hangs-5 worker-6")
 			if strategy == "in-place" {
 				b.expect(oldHangsBesideHome, "which may not work")
