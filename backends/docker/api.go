@@ -85,6 +85,16 @@ type LogLine struct {
 
 	// The length of the line as it was written, and what JSON's escapes add to that.
 	Bytes, Escapes int
+
+	plain string // Text as it was, if it had one of the container's secrets
+}
+
+// Matches tests a line as it was written, so that a search can find where a secret has leaked.
+func (l LogLine) Matches(test func(string) bool) bool {
+	if l.plain != "" {
+		return test(l.plain)
+	}
+	return test(l.Text)
 }
 
 // MaxLogLine is the maximum length of a log line, in bytes.

@@ -75,7 +75,10 @@ func (e *Engine) Logs(ctx context.Context, id string, o LogOptions, line func(Lo
 		read = raw
 	}
 	err = read(r, func(l LogLine) {
-		l.Text = hide(l.Text)
+		if masked := hide(l.Text); masked != l.Text {
+			l.plain = l.Text
+			l.Text = masked
+		}
 		line(l)
 	})
 	if o.Follow && asked.Err() != nil {
@@ -124,8 +127,13 @@ func (e *Engine) LastLog(ctx context.Context, id string, lines, size int) ([]Log
 			out = out[1:]
 		}
 	})
-	for i, l := range out { // mask before truncating, or part of a secret could leak
-		l.Text = redact.Text(l.Text)
+	texts := make([]string, len(out))
+	for i, l := range out {
+		texts[i] = l.Text
+	}
+	texts = redact.LogLines(texts) // before truncating, or part of a secret could leak
+	for i, l := range out {
+		l.Text = texts[i]
 		if over := len(l.Text) - size; over > 0 {
 			l.Text, l.Cut = strings.ToValidUTF8(l.Text[:size], ""), l.Cut+over
 		}

@@ -32,9 +32,10 @@ func isLabelledSecret(name, value string) bool {
 	return (strong(value) || isKey(value)) && secretName(name)
 }
 
-func hasSecretStem(text string) bool {
-	lower := strings.ToLower(text)
-	return slices.ContainsFunc(secretStems, func(stem string) bool { return strings.Contains(lower, stem) })
+func hasSecretStem(text string) bool { return containsAny(strings.ToLower(text), secretStems...) }
+
+func containsAny(text string, parts ...string) bool {
+	return slices.ContainsFunc(parts, func(part string) bool { return strings.Contains(text, part) })
 }
 
 // Lines returns a copy of some lines with Free applied to each, and without the body of a private key.
@@ -70,9 +71,10 @@ var commandShapes = sync.OnceValue(func() (shapes []shape) {
 		if len(flag) == 2 {
 			flag = "-[fksSLv]*" + flag[1:] // curl -su
 		}
-		program := `\b(?:` + strings.ReplaceAll(l.programs, " ", "|") + `)`
 		login := `[ =]?(?:'[^':]*:([^'$][^']*)|\\?"[^":]*:([^"$][^"\\]*)|[^\s:%'"]*[:%]([^\s'";$][^\s'";]*))`
-		shapes = append(shapes, shape{" -", lazyregexp.New(program + arguments + flag + login)})
+		for _, program := range strings.Fields(l.programs) {
+			shapes = append(shapes, shape{program + " ", lazyregexp.New(`\b` + program + arguments + flag + login)})
+		}
 	}
 	for _, p := range places {
 		before := `\b` + p.program + arguments + p.after + strings.Repeat(` [^\s;|&]+`, p.nth-1)

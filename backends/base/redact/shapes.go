@@ -68,15 +68,26 @@ var likelyShapes = []shape{
 	{"nonnumeric port", lazyregexp.New(`nonnumeric port: \\?'([^'@]+)@`)},            // Python, of a URL with a login
 	{"stats auth ", lazyregexp.New(`stats auth "?[\w.-]+:([^\s"]+)`)},                // HAProxy
 	{"temporary password", lazyregexp.New(`temporary password is generated for \S+ (\S+)`)},
-	// API keys with a vendor prefix.
-	{"", lazyregexp.New(`\b(?:gh[pousr]_|github_pat_|glpat-|gl[a-z]{2,5}-|npm_|pypi-|dckr_[a-z]+_|dop_v1_|hv[sbr]\.|xox[a-z]-|xapp-|sk-|[srp]k_(?:live|test)_|whsec_|SG\.|AIza|ya29\.|AGE-SECRET-KEY-|PMAK-|shp[a-z]{2}_|sq0[a-z]{3}-|lin_api_|sntr[a-z]{1,2}_|hf_|key-)[\w.+/=-]{12,}`)},
-	{":", lazyregexp.New(`\b\d{8,10}:[\w-]{35}\b`)},
+	{":", lazyregexp.New(`(?:\b|bot)(\d{8,10}:[\w-]{35,})`)}, // Telegram
+	{"asic ", lazyregexp.New(`(?i)authorization[\\"']*[:=,] ?[\\"'\[]*basic ([\w+/=]+)`)},
 	// Password hashes, as in htpasswd and shadow. Compose escapes $ as $$.
 	{"$", lazyregexp.New(`\$\$?(?:apr1|2[abxy]?|[156y]|argon2\w*|pbkdf2[\w-]*)\$\S+`)},
 }
 
+// vendorShapes match API keys by their prefixes.
+var vendorShapes = func() (shapes []shape) {
+	for _, prefix := range strings.Fields(`gh[pousr]_ github_pat_ gl[a-z]{2,5}- npm_ pypi- dckr_[a-z]+_ dop_v1_ hv[sbr]\. xox[a-z]- xapp-
+		sk- sk_(?:live|test)_ rk_(?:live|test)_ pk_(?:live|test)_ whsec_ SG\. AIza ya29\. AGE-SECRET-KEY- PMAK- shp[a-z]{2}_
+		sq0[a-z]{3}- lin_api_ sntr[a-z]{1,2}_ hf_ key-`) {
+		literal := prefix[:strings.IndexAny(prefix+"[", `[(\`)]
+		shapes = append(shapes, shape{literal, lazyregexp.New(`\b` + prefix + `[\w.+/=-]{12,}`)})
+	}
+	return shapes
+}()
+
 // namedShapes match a name and a value that stand together without "=" or ":".
 var namedShapes = []shape{
+	{"alue", namedValue},
 	{",", lazyregexp.New(`["']([A-Za-z][\w.-]*)["'],\s*b?["']([^"']*)`)},        // ('password', 'value'), as Python and Node print pairs
 	{`\x22`, lazyregexp.New(`\\x22([\w.-]+)\\x22\s*:\s*\\x22(.*?)(?:\\x22|$)`)}, // JSON in nginx's log
 	{`";s:`, lazyregexp.New(`"([\w.-]+)\\?";s:\d+:\\?"([^"]*)`)},                // PHP's serialize
@@ -88,8 +99,14 @@ var namedShapes = []shape{
 	{"</", lazyregexp.New(`<([\w.:-]+)>([^<]+)</`)},
 }
 
+// namedValue matches a setting whose name is a value too, in any syntax: {"name": "DB_PASSWORD", "value": "x"}.
+var namedValue = lazyregexp.New(`(?i)(?:name|key)\W{1,6}([a-z][\w.-]*)(?:</\w+>)?(?:\W|\\n){1,40}\w*value[\\"']*(?:>([^<]+)|(?:=>?|:) ?(?:\\*"([^"\\]*)|'([^']*)|([^\s,}]+)))`)
+
 // isSecretPair leaves the name of an object, which S3 calls its Key.
-func isSecretPair(name, value string) bool { return name != "Key" && isSecretSetting(name, value) }
+func isSecretPair(name, value string) bool {
+	isNextName := strings.EqualFold(value, "value") // "name": "DB_PASSWORD", "value": …
+	return name != "Key" && !isNextName && isSecretSetting(name, value)
+}
 
 func maskNamedShapes(text string) string {
 	for _, s := range namedShapes {
@@ -175,11 +192,15 @@ func Text(text string) string {
 	if strings.Contains(text, "@") {
 		text = replaceGroups(schemeLogin, text, isURLPassword)
 	}
-	text = replaceGroups(authScheme, text, func(_, value string) bool { return !isProse(value) })
-	text = maskShapes(maskShapes(text, likelyShapes), commandShapes())
+	lower := strings.ToLower(text)
+	if containsAny(lower, "basic", "bearer") {
+		text = replaceGroups(authScheme, text, func(_, value string) bool { return !isProse(value) })
+	}
+	for _, shapes := range [][]shape{likelyShapes, vendorShapes, commandShapes()} {
+		text = maskShapes(text, shapes)
+	}
 	text = maskNamedShapes(maskArgumentLists(text))
 	text = maskKeyLine(text)
-	lower := strings.ToLower(text)
 	for _, s := range opaqueShapes {
 		if strings.Contains(lower, s.needs) {
 			text = replaceGroups(s.re, text, isOpaque)
@@ -191,7 +212,8 @@ func Text(text string) string {
 	if hasSecretStem(text) {
 		text = replaceGroups(spelledOut, text, isLabelledSecret)
 	}
-	if !strings.ContainsAny(text, "=:") {
+	mayNameASecret := containsAny(lower, secretEnds...) || containsAny(lower, lastWords...)
+	if !mayNameASecret || !strings.ContainsAny(text, "=:") {
 		return text
 	}
 	if strings.Contains(text, ";") && !strings.Contains(text, "\n") {

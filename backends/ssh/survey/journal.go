@@ -185,7 +185,7 @@ docker container inspect -f 'variables:{{json .Config.Env}}' -- "$1" && echo rin
 func safeLines(out []byte) (lines []string) {
 	_, text, _ := strings.Cut(string(out), "ringside:\n")
 	for line := range strings.Lines(text) {
-		lines = append(lines, redact.Text(sanitize.Line(strings.TrimRight(line, "\r\n"))))
+		lines = append(lines, sanitize.Line(strings.TrimRight(line, "\r\n")))
 	}
-	return lines
+	return redact.LogLines(lines)
 }
