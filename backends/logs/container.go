@@ -53,6 +53,7 @@ func (c Container) Search(ctx context.Context, f *Filter, found *Results) error 
 	log := c.newLog()
 	matches := sieve{query: f.Query, emit: func(l Line) { found.Add(withoutOwnTime(l)) }}
 	var start *logStart // nil if the log begins before the range
+	var above linesAbove
 	isFirst := true
 	isCut, err := c.readSince(ctx, since.Add(-f.contextSlack()), func(l docker.LogLine) (wantsMore bool) {
 		if isFirst && l.At.After(since) {
@@ -66,7 +67,12 @@ func (c Container) Search(ctx context.Context, f *Filter, found *Results) error 
 		if l.At.After(until.Add(f.contextSlack() + clockSlack)) {
 			return start != nil && start.needsMore(l)
 		}
-		matches.add(newContainerLine(log, l, ahead), f.Matches(l.Text))
+		line, isMatch := newContainerLine(log, l, ahead), l.Matches(f.Matches)
+		if isMatch || f.Context > 0 {
+			line = above.mask(line)
+		}
+		above.add(line)
+		matches.add(line, isMatch)
 		return true
 	})
 	if err != nil {

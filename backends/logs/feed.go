@@ -38,7 +38,8 @@ type ContainerFeed struct {
 	// MaxBacklog ends Follow with ErrBacklog after so many lines from before it began. 0 is no limit.
 	MaxBacklog int
 
-	log *Log
+	log   *Log
+	above linesAbove
 }
 
 // ErrBacklog means that a log has too many old lines to reach its new ones.
@@ -69,7 +70,7 @@ func (f *ContainerFeed) read(ctx context.Context, o docker.LogOptions, each func
 			f.Window.Since = l.At.Add(time.Nanosecond) // since is inclusive
 			f.Window.Tail = 0
 		}
-		each(newContainerLine(f.Log(), l, f.Ahead))
+		each(f.above.next(newContainerLine(f.Log(), l, f.Ahead)))
 	})
 }
 
@@ -166,6 +167,7 @@ type JournalFeed struct {
 	Limit func(context.Context) (context.Context, context.CancelFunc) // of one reading
 
 	log   *Log
+	above linesAbove
 	last  time.Time
 	ahead time.Duration // the host's clock
 }
@@ -203,7 +205,7 @@ func (f *JournalFeed) Read(ctx context.Context, each func(Line)) error {
 		f.ahead = 0
 	}
 	for _, text := range r.Lines {
-		each(f.parse(text))
+		each(f.above.next(f.parse(text)))
 	}
 	if drift != 0 {
 		each(Line{At: time.Now(), Log: f.Log(), Text: f.describeClock(), IsNote: true})

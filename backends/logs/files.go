@@ -219,7 +219,7 @@ func quoteGlob(path string) string {
 }
 
 func (s *hostSearch) searchFile(log *Log, f *file) {
-	lines := scan{hostSearch: s, log: log, clock: f.clock, isMatch: s.filter.Matches}
+	lines := scan{hostSearch: s, log: log, clock: f.clock, first: f.first, isMatch: s.filter.Matches}
 	from, to := int64(0), f.size
 	switch {
 	case f.first.IsZero():

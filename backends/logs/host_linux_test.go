@@ -206,6 +206,26 @@ func TestContextAndLevels(t *testing.T) {
 	}
 }
 
+func TestAMatchIsMaskedByTheLinesAboveIt(t *testing.T) {
+	t.Parallel()
+	h := startHost(t)
+	const tag = "<14>2026-01-01T00:00:01Z web1 app[7]: "
+	h.write("app.log", tag+"- name: DB_PASSWORD\n"+tag+"  value: hunter\n", newYear.Add(time.Minute))
+
+	a := searchIn(t, Query{Text: "value", Since: newYear, Until: newYear.Add(time.Hour)}, h.files())
+	expectTexts(t, a, tag+"  value: ********")
+	if got := a.Lines[0].Revealed().Body(); got != "app[7]:   value: hunter" {
+		t.Errorf("got %q revealed, want the line as it was", got)
+	}
+}
+
+func TestTheRestOfARotatedTraceHasTheTimeOfItsFile(t *testing.T) {
+	t.Parallel()
+	h := startHost(t)
+	h.write("app.log", "  at old\n2026-01-01T00:00:01Z a\n2026-01-01T00:01:30Z b\n  at new\n", newYear.Add(2*time.Minute))
+	expectTexts(t, searchIn(t, Query{Text: " at ", Since: newYear.Add(time.Minute), Until: newYear.Add(time.Hour)}, h.files()), "  at new")
+}
+
 func TestWhatWasNotSearchedIsNamed(t *testing.T) {
 	t.Parallel()
 	h := startHost(t)

@@ -1,6 +1,7 @@
 package logs
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -42,7 +43,7 @@ type Log struct {
 type Line struct {
 	At        time.Time // by this machine's clock
 	Log       *Log
-	Text      string // safe for a terminal, with only the known secrets masked
+	Text      string // safe for a terminal; only the known secrets are masked, and those that a line above announces
 	Cut       int    // bytes that were dropped from its end
 	IsStderr  bool
 	IsContext bool
@@ -50,7 +51,15 @@ type Line struct {
 	IsNote    bool   // Ringside's own, such as "the container restarted"
 	Pattern   string // the key of its Group, unless it is context
 
-	messageAt int // where Text continues after its time and its host
+	messageAt int    // where Text continues after its time and its host
+	plain     string // Text as it was, if a line above has had a part of it masked
+}
+
+// Revealed returns a line with only the known secrets masked.
+func (l Line) Revealed() Line {
+	l.Text = cmp.Or(l.plain, l.Text)
+	l.plain = ""
+	return l
 }
 
 // Body returns a line without the time and the host with which it begins.
@@ -61,7 +70,7 @@ func (l Line) Body() string {
 	return l.Text[l.messageAt:]
 }
 
-// Message is Body as people read it: as words if it is JSON. redact.Text is slow, so mask only what is shown.
+// Message is Body as people read it: as words if it is JSON. redact.Log is slow, so mask only what is shown.
 func (l Line) Message() string { return logline.Format(l.Body()) }
 
 // cleaned returns a line of a host that is safe to show, and no longer than a container's.
@@ -69,7 +78,7 @@ func (l Line) cleaned() Line {
 	head := sanitize.Line(l.Text[:l.messageAt])
 	message := sanitize.Line(strings.ReplaceAll(l.Text[l.messageAt:], "\t", "    "))
 	if over := len(message) - docker.MaxLogLine; over > 0 {
-		kept := strings.ToValidUTF8(redact.Text(message[:docker.MaxLogLine+min(over, 4096)]), "") // half a secret would not be masked
+		kept := strings.ToValidUTF8(redact.Log(message[:docker.MaxLogLine+min(over, 4096)]), "") // half a secret would not be masked
 		message = strings.ToValidUTF8(kept[:min(len(kept), docker.MaxLogLine)], "")
 		l.Cut += over
 	}

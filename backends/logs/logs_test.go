@@ -2,6 +2,7 @@ package logs
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -47,6 +48,41 @@ func TestResultsKeepTheNewestAndCountAll(t *testing.T) {
 	got := fmt.Sprintln(a.Lines[0].Text, len(a.Lines), a.Dropped, a.Matches, a.Bars[0], a.Groups[0].Pattern, a.Groups[0].Count)
 	if want := "order 997 3 997 1000 5 order # 1000\n"; got != want {
 		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+// flakySource records from when on it has searched.
+type flakySource struct {
+	err   error
+	since time.Time
+}
+
+func (*flakySource) Name() string { return "web1" }
+
+func (s *flakySource) Search(_ context.Context, f *Filter, _ *Results) error {
+	s.since = f.Since
+	return s.err
+}
+
+func TestAFollowedSourceCatchesUpAfterACut(t *testing.T) {
+	found := NewResults(Query{Since: noon.Add(-time.Hour), Until: noon}, 10, nil)
+	source := &flakySource{}
+	follow := func(minute time.Duration, err error) {
+		q := Query{Since: noon.Add(minute * time.Minute), Until: noon.Add((minute + 1) * time.Minute)}
+		source.err = err
+		found.Extend(q.Until)
+		found.Search(t.Context(), &Filter{Query: q}, []Source{source}, 1, time.Minute)
+	}
+
+	follow(0, nil)
+	follow(1, errors.New("no route"))
+	follow(2, errors.New("timeout"))
+	if got := found.Answer().Gaps; len(got) != 1 {
+		t.Errorf("got the gaps %v during the cut, want one", got)
+	}
+	follow(3, nil)
+	if got := found.Answer().Gaps; len(got) > 0 || !source.since.Equal(noon.Add(time.Minute)) {
+		t.Errorf("got the gaps %v and a search since %s, want none and 12:01", got, source.since)
 	}
 }
 

@@ -314,7 +314,7 @@ func (f finding) quote() News {
 	return n
 }
 
-func mask(text string) string { return redact.Text(secrets.Mask(text)) }
+func mask(text string) string { return redact.Log(secrets.Mask(text)) }
 
 // findLiteral returns the longest part of the pattern that the sample has, also if that is JSON. It has no secret.
 func (f finding) findLiteral() (longest string) {

@@ -79,6 +79,14 @@ type Results struct {
 	searched map[string]bool
 
 	remarked map[string][]string // names, by the text before them
+
+	// behind is nil until Extend. It has the time from which each source that has failed since is unsearched.
+	behind map[string]lag
+}
+
+type lag struct {
+	since time.Time
+	gap   Gap
 }
 
 type group struct {
@@ -116,22 +124,60 @@ func (r *Results) Search(ctx context.Context, f *Filter, sources []Source, atOnc
 		limited, cancel := context.WithTimeout(ctx, limit)
 		defer cancel()
 
+		own := r.catchUp(s, f)
 		err := limited.Err()
 		if err == nil {
-			err = s.Search(limited, f, r)
+			err = s.Search(limited, own, r)
 		}
 		switch {
 		case err == nil:
+			r.noteOutcome(s, own, "")
 		case errors.Is(limited.Err(), context.DeadlineExceeded):
-			r.NoteGap(s.Name(), "its search has not ended within %s; narrow the range, or raise --read-timeout", human.Span(limit))
+			r.noteOutcome(s, own, "its search has not ended within "+human.Span(limit)+"; narrow the range, or raise --read-timeout")
 		case ctx.Err() != nil:
-			r.NoteGap(s.Name(), "the search was stopped")
+			r.noteOutcome(s, own, "the search was stopped")
 		default:
-			r.NoteGap(s.Name(), "%s", fleet.Reason(err))
+			r.noteOutcome(s, own, fleet.Reason(err))
 		}
 
 		r.update(func(a *Answer) { a.Pending-- })
 		r.announce()
+	})
+}
+
+// catchUp returns a filter that begins where a source has failed while the search was followed.
+func (r *Results) catchUp(s Source, f *Filter) *Filter {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	late, isBehind := r.behind[s.Name()]
+	if !isBehind || late.since.After(f.Since) {
+		return f
+	}
+	earlier := *f
+	earlier.Since = late.since
+	return &earlier
+}
+
+// noteOutcome takes "" for a source that was searched. One that has caught up leaves no gap.
+func (r *Results) noteOutcome(s Source, f *Filter, failure string) {
+	gap := Gap{Log: sanitize.Line(s.Name()), Why: sanitize.Line(failure)}
+	r.update(func(a *Answer) {
+		if late, isBehind := r.behind[s.Name()]; isBehind {
+			a.Gaps = slices.DeleteFunc(a.Gaps, func(g Gap) bool { return g == late.gap })
+			delete(r.behind, s.Name())
+		}
+		if failure == "" {
+			return
+		}
+
+		late := lag{since: f.Since}
+		if !slices.Contains(a.Gaps, gap) { // one of the first search stays
+			a.Gaps = append(a.Gaps, gap)
+			late.gap = gap
+		}
+		if r.behind != nil {
+			r.behind[s.Name()] = late
+		}
 	})
 }
 
@@ -185,9 +231,13 @@ func (r *Results) RemarkOn(name, text string) {
 // AddMark adds one to the time axis.
 func (r *Results) AddMark(m Mark) { r.update(func(a *Answer) { a.Marks = append(a.Marks, m) }) }
 
-// Extend moves the range on by whole bars, until it includes a time.
+// Extend moves the range on by whole bars, until it includes a time. A source that fails from now on is
+// asked for the time that it has missed, once it answers again.
 func (r *Results) Extend(until time.Time) {
 	r.update(func(a *Answer) {
+		if r.behind == nil {
+			r.behind = map[string]lag{}
+		}
 		bar := max(a.Query.Until.Sub(a.Query.Since)/Bars, time.Millisecond)
 		if behind := until.Sub(a.Query.Until); behind > 0 {
 			steps := behind/bar + 1

@@ -7,6 +7,7 @@ import (
 
 	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/logline"
+	"ringside/backends/base/redact"
 )
 
 // traceLines is how far above a line without a time, such as one of a stack trace, its time is looked for.
@@ -21,37 +22,40 @@ type scan struct {
 
 	isMatch func(text string) bool
 	fixed   time.Time // of all lines, in a file that has no times
+	first   time.Time // of a file's first line that has one
 }
 
 // pass is one run of grep.
 type pass struct {
 	*scan
 	matches sieve
-	wants   func(hasTime bool) bool
+	above   linesAbove
+	wants   func(standsAlone bool) bool
 
 	hasNeighbours bool      // a line follows the one before it in the log, unless grep has printed "--"
 	last          time.Time // of the last line with a time, by the host's clock
 	isAdjacent    bool      // no line was left out since that one
-	first         time.Time
-	lacksTime     bool // a match has none
+	earliest      time.Time
+	lines         int  // so far
+	needsAbove    bool // a match has no time, or may continue a secret
 }
 
-// run asks for the lines above a match only if one has no time. Most have their own.
+// run asks for the lines above a match only if one continues them. Most stand alone.
 func (s *scan) run(name string) {
 	all := func(bool) bool { return true }
 	switch {
 	case s.filter.needles == nil:
 		s.runPass(name, 0, 0, all)
 	case !s.fixed.IsZero():
-		s.runPass(name, s.filter.Context, s.filter.Context, all)
+		s.runPass(name, max(s.filter.Context, redact.LinesAbove), s.filter.Context, all)
 	case s.filter.Context > 0:
 		s.runPass(name, traceLines, s.filter.Context, all)
-	case s.runPass(name, 0, 0, func(hasTime bool) bool { return hasTime }):
-		s.runPass(name, traceLines, 0, func(hasTime bool) bool { return !hasTime })
+	case s.runPass(name, 0, 0, func(standsAlone bool) bool { return standsAlone }):
+		s.runPass(name, traceLines, 0, func(standsAlone bool) bool { return !standsAlone })
 	}
 }
 
-func (s *scan) runPass(name string, before, after int, wants func(hasTime bool) bool) (lacksTime bool) {
+func (s *scan) runPass(name string, before, after int, wants func(standsAlone bool) bool) (needsAbove bool) {
 	p := &pass{scan: s, wants: wants, hasNeighbours: before > 0 || s.filter.needles == nil}
 	p.matches = sieve{query: s.filter.Query, emit: s.emit}
 	c := s.call(p.add, before, after)
@@ -60,10 +64,10 @@ func (s *scan) runPass(name string, before, after int, wants func(hasTime bool) 
 	if c.failure != "" {
 		s.found.NoteGap(name, "%s", c.failure)
 	}
-	if c.size >= maxFileBytes && !p.first.Before(s.since) {
-		s.found.NoteGap(name, "it has over %d MB of matches, and those before %s were left out; narrow the search", maxFileBytes>>20, DescribeTime(p.first.Add(-s.ahead)))
+	if c.size >= maxFileBytes && !p.earliest.Before(s.since) {
+		s.found.NoteGap(name, "it has over %d MB of matches, and those before %s were left out; narrow the search", maxFileBytes>>20, DescribeTime(p.earliest.Add(-s.ahead)))
 	}
-	return p.lacksTime
+	return p.needsAbove
 }
 
 // syslogHeader matches what follows the time in " web1 sshd[812]: ", and has the host as its group.
@@ -73,6 +77,7 @@ func (p *pass) add(text string, cut int) {
 	isJournal := p.log.Kind == KindJournal
 	if (text == "--" && p.filter.needles != nil) || (isJournal && strings.HasPrefix(text, "-- ")) {
 		p.matches.skip()
+		p.above.clear()
 		p.isAdjacent = false
 		return
 	}
@@ -92,8 +97,13 @@ func (p *pass) add(text string, cut int) {
 	l.At = p.dateLine().Add(-p.ahead)
 	p.isAdjacent = p.isAdjacent && p.hasNeighbours
 	isMatch := p.isMatch(l.Text) || (cut > 0 && !p.hasNeighbours) // grep has seen all of it
-	p.lacksTime = p.lacksTime || (isMatch && !hasTime)
-	p.matches.add(l, isMatch && p.wants(hasTime))
+	standsAlone := isMatch && hasTime && !mayContinue(l)
+	p.needsAbove = p.needsAbove || (isMatch && !standsAlone)
+	if p.hasNeighbours {
+		l = p.above.next(l)
+	}
+	p.lines++
+	p.matches.add(l, isMatch && p.wants(standsAlone))
 }
 
 // noteTime takes the second reading of a repeated hour if the first would go back in time, or only the second is wanted.
@@ -103,8 +113,8 @@ func (p *pass) noteTime(stamp logline.Stamp) {
 	if (goesBack || at.Before(p.since)) && !stamp.Repeat.After(p.clock.Written.Add(orderSlack)) {
 		at = stamp.Repeat
 	}
-	if p.first.IsZero() {
-		p.first = at
+	if p.earliest.IsZero() {
+		p.earliest = at
 	}
 	p.last = at
 	p.isAdjacent = true
@@ -117,6 +127,8 @@ func (p *pass) dateLine() time.Time {
 		return p.fixed
 	case p.isAdjacent || p.last.After(p.since):
 		return p.last
+	case p.last.IsZero() && p.hasNeighbours && p.lines < traceLines && !p.first.IsZero(): // a rotation has cut its entry in two
+		return p.first
 	}
 	return p.since
 }
@@ -155,13 +167,21 @@ type echo struct {
 }
 
 func (s *scan) emit(l Line) {
-	if s.isInJournal(l) {
+	if s.isInJournal(l.Revealed()) {
 		return
 	}
+	shown := s.clean(l)
+	if l.plain != "" {
+		shown.plain = s.clean(l.Revealed()).Text
+	}
+	s.found.Add(shown)
+}
+
+func (s *scan) clean(l Line) Line {
 	for _, mask := range s.masks {
 		l.Text = l.Text[:l.messageAt] + mask(l.Text[l.messageAt:])
 	}
-	s.found.Add(l.cleaned())
+	return l.cleaned()
 }
 
 // isInJournal remembers a line of the journal, and reports whether a file's line is the copy of one.

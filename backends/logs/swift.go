@@ -53,7 +53,7 @@ func DescribeTransaction(a Answer) (sentences []string) {
 			path, _, _ = strings.Cut(unquote(m[2]), "?")
 			path = unquote(path)
 			seconds, _ := strconv.ParseFloat(m[4], 64)
-			sentences = append(sentences, fmt.Sprintf("The client got %s for %s %s after %.2f s, from %s.", m[3], m[1], redact.Text(sanitize.Line(path)), seconds, placeOf(l)))
+			sentences = append(sentences, fmt.Sprintf("The client got %s for %s %s after %.2f s, from %s.", m[3], m[1], redact.Log(sanitize.Line(path)), seconds, placeOf(l)))
 		}
 	}
 	if sentences == nil {

@@ -3,6 +3,7 @@ package logline
 import (
 	"strings"
 
+	"ringside/backends/base/evidence"
 	"ringside/backends/base/lazyregexp"
 )
 
@@ -64,16 +65,28 @@ var failure = lazyregexp.New(`" 5\d\d |\d/\+?\d+ 50\d |"status": ?"?5\d\d\b|:(er
 
 // LevelOf returns the level that a line names. A request with a server error is an Error.
 func LevelOf(line string) Level {
-	if failure.MatchString(line) {
+	if failure.MatchString(line) || isException(line) {
 		return Error
 	}
 	level, _, _ := FindLevelWord(Format(line))
 	return level
 }
 
+// isException recognises the line that names a stack trace's error, also after syslog's tag.
+func isException(line string) bool {
+	if !strings.Contains(line, "Error") && !strings.Contains(line, "Exception") && !strings.Contains(line, "errors.") {
+		return false
+	}
+	_, message, _ := strings.Cut(line, "]: ")
+	return evidence.IsErrorHeadline(line) || evidence.IsErrorHeadline(message) || driverError.MatchString(line)
+}
+
+// driverError matches "psycopg2.errors.UndefinedTable: ".
+var driverError = lazyregexp.New(`(?:^|\]: )\w+\.errors\.\w+: `)
+
 // LevelHints are for a search that ignores case: each line of at least that level contains one.
 func LevelHints(level Level) []string {
-	hints := []string{"emerg", "alert", "crit", "fatal", "panic", "severe", "err", "traceback", `" 5`, `":5`, `":6`, `": 5`, `": 6`, " 50", `"5`}
+	hints := []string{"emerg", "alert", "crit", "fatal", "panic", "severe", "err", "traceback", "exception", `" 5`, `":5`, `":6`, `": 5`, `": 6`, " 50", `"5`}
 	if level == Warning {
 		hints = append(hints, "warn", `":4`, `": 4`)
 	}

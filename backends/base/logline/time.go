@@ -26,14 +26,15 @@ type Stamp struct {
 }
 
 const (
+	priority  = `(?:<\d{1,3}>(?:1 )?)?` // as syslog sends it
 	month     = `(?P<mon>Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec)`
 	timeOfDay = `(?P<H>\d\d):(?P<M>\d\d):(?P<S>\d\d)(?:[.,](?P<f>\d+))?`
 	isoTime   = `(?P<y>\d{4})[-/](?P<m>\d\d)[-/](?P<d>\d\d)[T ]` + timeOfDay + `(?: ?(?P<z>Z\b|UTC|GMT|[+-]\d\d(?::?\d\d)?\b))?`
 )
 
 var leadingLayouts = []*lazyregexp.Regexp{
-	lazyregexp.New(`^\[?` + isoTime + `\]?`),                                                // 2027-01-07T23:00:00.123+01:00, 2027/01/07 23:00:00
-	lazyregexp.New(`^` + month + ` +(?P<d>\d\d?) ` + timeOfDay),                             // Jan  7 23:00:00
+	lazyregexp.New(`^` + priority + `\[?` + isoTime + `\]?`),                                // 2027-01-07T23:00:00.123+01:00, 2027/01/07 23:00:00
+	lazyregexp.New(`^` + priority + month + ` +(?P<d>\d\d?) ` + timeOfDay),                  // Jan  7 23:00:00
 	lazyregexp.New(`^(?P<unix>\d{10})\.(?P<f>\d+)`),                                         // 1799362800.123456
 	lazyregexp.New(`^\[\w{3} ` + month + ` +(?P<d>\d\d?) ` + timeOfDay + ` (?P<y>\d{4})\]`), // [Thu Jan 07 23:00:00.123456 2027]
 }

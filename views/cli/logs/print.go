@@ -31,6 +31,9 @@ type printer struct {
 }
 
 func (p printer) print(l logs.Line) error {
+	if l.Log.Kind == logs.KindContainer { // like docker logs, but for the container's own secrets
+		l = l.Revealed()
+	}
 	out, stream := io.Writer(p.Out), "stdout"
 	if l.IsStderr {
 		out, stream = p.Err, "stderr"

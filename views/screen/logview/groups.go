@@ -42,7 +42,7 @@ func (g *groupList) draw(t *kit.Theme, layout string, w, h int) []string {
 
 	var whole []string
 	if at, isShown := g.current(); isShown && kit.Width(row("", "", "", at.Pattern)) >= w-1 {
-		whole = kit.Wrap(redact.Text(at.Pattern), w-4)
+		whole = kit.Wrap(redact.Log(at.Pattern), w-4)
 		whole = whole[:min(len(whole), 3)]
 	}
 
@@ -55,7 +55,7 @@ func (g *groupList) draw(t *kit.Theme, layout string, w, h int) []string {
 		if g.top+i == g.at {
 			sign = t.Focus.Paint(t.Glyph.Cursor) + " "
 		}
-		text := row(fmt.Sprint(x.Count), x.First.Local().Format(layout), DescribeLogs(x.Logs), redact.Text(x.Pattern))
+		text := row(fmt.Sprint(x.Count), x.First.Local().Format(layout), DescribeLogs(x.Logs), redact.Log(x.Pattern))
 		lines = append(lines, sign+kit.Cut(text, w-2, t.Glyph.Ellipsis))
 	}
 

@@ -245,7 +245,7 @@ func (p *Page) askCopy() tea.Cmd {
 		return nil
 	}
 	return screen.AskCopy(p.theme, l.Log.Name, []screen.Clip{
-		{Key: "m", Title: "this line", Lines: []string{redact.Text(l.Text)}},
-		{Key: "a", Title: "visible lines", Lines: []string{redact.Text(p.list().pane.Visible())}, Long: true},
+		{Key: "m", Title: "this line", Lines: []string{redact.Log(l.Text)}},
+		{Key: "a", Title: "visible lines", Lines: []string{redact.Log(p.list().pane.Visible())}, Long: true},
 	})
 }

@@ -246,7 +246,7 @@ func (p *Page) Restyle(t *kit.Theme) {
 // chooseFormat returns how a line is drawn. It is masked then, since few lines ever are.
 func chooseFormat(isRaw bool) func(string) string {
 	if isRaw {
-		return redact.Text
+		return redact.Log
 	}
-	return func(text string) string { return redact.Text(logline.Format(text)) }
+	return func(text string) string { return redact.Log(logline.Format(text)) }
 }

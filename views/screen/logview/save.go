@@ -24,7 +24,7 @@ func (p *Page) save() tea.Cmd {
 	lines := p.list().pane.Lines()
 	return func() tea.Msg {
 		for i := range lines {
-			lines[i].Text = redact.Text(lines[i].Text)
+			lines[i].Text = redact.Log(lines[i].Text)
 		}
 		path, err := screen.SaveFile(name, formatLog(lines))
 		if err != nil {

@@ -50,7 +50,7 @@ func (p printer) mask(text string) string {
 	if p.reveals {
 		return text
 	}
-	return redact.Text(text)
+	return redact.Log(text)
 }
 
 func (p printer) printLines(isLimited bool) error {
@@ -67,6 +67,9 @@ func (p printer) printLines(isLimited bool) error {
 	texts := make([][]byte, len(batches))
 	safe.Each("mask lines", batches, runtime.GOMAXPROCS(0), func(i int, lines []logs.Line) {
 		for _, l := range lines {
+			if p.reveals {
+				l = l.Revealed()
+			}
 			texts[i] = append(append(texts[i], format(l)...), '\n')
 		}
 	})
