@@ -29,6 +29,8 @@ type syncParams struct {
 	New    []string `json:"new,omitempty"`    // target repositories that were empty
 	Copy   []wanted `json:"copy,omitempty"`
 	Delete []wanted `json:"delete,omitempty"`
+
+	Unmatched string `json:"unmatched,omitempty"` // names the entries that find nothing at the source
 }
 
 // wanted is a tag and its digest at planning time.
@@ -61,6 +63,7 @@ func runAction(r Registries) actions.Action {
 			}
 			var findings []actions.Finding
 			var notes []string
+			hasWork := false
 			for _, t := range targets {
 				s, ok := r.Sync(t.Name)
 				if !ok {
@@ -72,12 +75,13 @@ func runAction(r Registries) actions.Action {
 				}
 				findings = append(findings, one.skipRefused(actions.UnattendedIn(ctx), s, found)...)
 				notes = append(notes, note)
-				if len(one.Copy)+len(one.Delete) > 0 {
+				hasWork = hasWork || len(one.Copy)+len(one.Delete) > 0
+				if len(one.Copy)+len(one.Delete) > 0 || one.Unmatched != "" {
 					p.Syncs = append(p.Syncs, one)
 				}
 			}
-			if len(p.Syncs) == 0 {
-				return nil, explainNoSteps(findings, notes)
+			if !hasWork {
+				return nil, explainNoSteps(ctx, findings, notes)
 			}
 			plan, err := p.plan(r)
 			if err != nil {
@@ -92,9 +96,10 @@ func runAction(r Registries) actions.Action {
 	}
 }
 
-func explainNoSteps(findings []actions.Finding, notes []string) error {
+func explainNoSteps(ctx context.Context, findings []actions.Finding, notes []string) error {
+	isRepeated := actions.UnattendedIn(ctx) != nil // then the list of problems has the entries that find nothing
 	for _, f := range findings {
-		if f.Level > actions.Note {
+		if f.Level > actions.Note || (f.ID() == findingUnmatched && !isRepeated) {
 			return fmt.Errorf("run: %s %s", f.Subject, f.Text)
 		}
 		notes = append(notes, f.Line())
@@ -107,7 +112,7 @@ func idle(env *actions.Env, r Registries, targets []fleet.Target) string {
 	for _, t := range targets {
 		f, e := registry.Latest(env.State(), t.Name)
 		s, known := r.Sync(t.Name)
-		if !e.Heard || f == nil || !known || e.Err != nil || f.Swept.IsZero() || f.Counts.Behind() > 0 || f.Counts.Unknown > 0 || s.Spec().Referrers {
+		if !e.Heard || f == nil || !known || e.Err != nil || f.Swept.IsZero() || !f.IsUpToDate() || s.Spec().Referrers {
 			return ""
 		}
 	}
@@ -139,6 +144,14 @@ func newFilter(args actions.Args) (f filter, err error) {
 
 func (f filter) repository(name string) bool {
 	return (f.repositories == nil || f.repositories.Match(name)) && (f.only == nil || f.only[name] != nil)
+}
+
+// ofRepositories returns nil if the filter selects them all.
+func (f filter) ofRepositories() func(name string) bool {
+	if f.repositories == nil && f.only == nil {
+		return nil
+	}
+	return f.repository
 }
 
 func (f filter) tag(repository, name string) bool {
@@ -196,15 +209,20 @@ func look(ctx context.Context, s *registry.Sync, t fleet.Target, a audit) (p syn
 
 	ctx, cancel := context.WithTimeout(ctx, lookLimit)
 	defer cancel()
-	facts, err := s.Look(ctx, only.repository)
+	facts, err := s.Look(ctx, only.ofRepositories())
 	if err != nil {
 		return p, nil, "", err
 	}
 	tell := func(id string, level actions.Level, subject, text string) {
 		findings = append(findings, actions.NewFinding(id, level, subject, text))
 	}
+	if p.Unmatched = facts.DescribeUnmatched(); p.Unmatched != "" {
+		findings = append(findings, leadingNote(findingUnmatched, t.Name, "is incomplete: "+p.Unmatched+"; "+fixUnmatched))
+	}
+
 	equal := 0
 	for _, repository := range facts.Repositories {
+		var spared []string
 		picked := only.picks(repository)
 		unknown := map[string][]string{} // tags, grouped by why they cannot be compared
 		for _, y := range repository.Tags {
@@ -220,13 +238,18 @@ func look(ctx context.Context, s *registry.Sync, t fleet.Target, a audit) (p syn
 					p.Copy = append(p.Copy, w)
 				}
 			case registry.Extra:
-				if extra {
+				if extra && facts.MayBeLost(repository) {
+					spared = append(spared, y.Name)
+				} else if extra {
 					w.Digest = y.Target
 					p.Delete = append(p.Delete, w)
 				}
 			case registry.Unknown:
 				unknown[y.Why] = append(unknown[y.Why], y.Name)
 			}
+		}
+		if spared != nil {
+			findings = append(findings, noteSpared(facts, repository, spared))
 		}
 		for _, why := range slices.Sorted(maps.Keys(unknown)) {
 			tell("stale/uncompared", actions.Warn, t.Name+"/"+repository.Name, fmt.Sprintf("%s cannot be compared and will not be copied: %s: %s", human.Count(len(unknown[why]), "tag"), human.Few(unknown[why], 3), why))
@@ -304,6 +327,9 @@ func (p runParams) plan(r Registries) (*actions.Plan, error) {
 		plan.Targets = append(plan.Targets, one.Target)
 		for _, project := range one.Create {
 			plan.Steps = append(plan.Steps, createStep(s.To(), one.Target, project))
+		}
+		if one.Unmatched != "" {
+			plan.Steps = append(plan.Steps, unmatchedStep(one))
 		}
 		copier := s.Copier(s.Latest())
 		for _, repository := range one.New {

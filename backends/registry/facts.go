@@ -28,6 +28,7 @@ type Facts struct {
 
 	Repositories []*Repository // sorted by name
 	Counts       Counts
+	Unmatched    []string  // the entries of the configuration that find nothing at the source
 	LastMatch    time.Time // when the target last had every tag; zero if never observed
 	Swept        time.Time // time of the last full sweep; zero during the first one
 	Next         time.Time // time of the next full sweep
@@ -44,6 +45,11 @@ type Facts struct {
 // to the sync.
 func NewFacts(sync string, from, to Side, repositories []*Repository, picks func(repository, tag string) bool) *Facts {
 	return &Facts{Sync: sync, From: from, To: to, Repositories: repositories, Counts: count(repositories), picks: picks}
+}
+
+// IsUpToDate reports whether the target is known to have all that the sync asks for.
+func (f *Facts) IsUpToDate() bool {
+	return f.Counts.Behind() == 0 && f.Counts.Unknown == 0 && f.Unmatched == nil
 }
 
 // Side is the source or target registry of a sync.
@@ -82,6 +88,8 @@ type Repository struct {
 	Target  string    // name at the target
 	Tags    []Tag     // sorted by version precedence, then by name
 	Checked time.Time // when it was last compared; zero if never
+
+	IsEmptyAtSource bool // the source lacks it, or lists no image in it
 }
 
 // Tag is one tag on both sides.

@@ -164,6 +164,7 @@ func (w *sweep) repository(ctx context.Context, name string) (*Repository, error
 	if source.err != nil && len(r.Tags) == 0 { // otherwise nothing would show that the source was not read
 		r.Tags = []Tag{{Name: "*", State: Unknown, Why: source.err.Error()}}
 	}
+	r.IsEmptyAtSource = w.isEmptyAtSource(ctx, r, source)
 	if w.spec.Referrers {
 		if err := w.belongings(ctx, r, source, target); err != nil {
 			return nil, err

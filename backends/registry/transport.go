@@ -91,7 +91,7 @@ func (t *transport) RoundTrip(req *http.Request) (*http.Response, error) {
 		return nil, errGaveUp // the library would replace a failed list of referrers with an empty one
 	}
 	if req.URL.Scheme != "https" && !t.spec.PlainHTTP {
-		err := &reason{Trouble: BadTLS, Why: "it redirects to an address without TLS", Hint: "check whether its realm or storage URL uses http://"}
+		err := &reason{Trouble: BadTLS, Why: "it redirects to an address without TLS", Hint: "make its TLS proxy send the header X-Forwarded-Proto, and check whether its realm or storage URL uses http://"}
 		c.saw(attempt{err: err})
 		return nil, err
 	}

@@ -134,6 +134,9 @@ func (w *watcher) assemble() Facts {
 	}
 	slices.SortFunc(f.Repositories, func(a, b *Repository) int { return strings.Compare(a.Name, b.Name) })
 	f.Counts = count(f.Repositories)
+	if w.ever {
+		f.Unmatched = w.findUnmatched(f.Repositories, nil)
+	}
 	return f
 }
 
@@ -141,7 +144,7 @@ func (w *watcher) assemble() Facts {
 func (w *watcher) tell(began time.Time) {
 	f := w.assemble()
 	now := time.Now()
-	if w.ever && f.Counts.Behind() == 0 && f.Counts.Unknown == 0 {
+	if w.ever && f.IsUpToDate() {
 		f.LastMatch = now
 		w.facts.LastMatch = now
 	}
@@ -246,7 +249,8 @@ func (s *Sync) Look(ctx context.Context, only func(repository string) bool) (*Fa
 	slices.SortFunc(found, func(a, b *Repository) int { return strings.Compare(a.Name, b.Name) })
 	f := NewFacts(s.spec.Name, s.from.side(), s.to.side(), found, s.Picks)
 	f.Environment, f.Requests, f.Swept = s.spec.Environment, requests, time.Now()
-	if f.Counts.Behind() == 0 && f.Counts.Unknown == 0 {
+	f.Unmatched = s.findUnmatched(found, only)
+	if f.IsUpToDate() {
 		f.LastMatch = f.Swept
 	}
 	return f, nil

@@ -94,7 +94,7 @@ func TestCompare(t *testing.T) {
 		s.Tags, s.Repositories = []string{"1.9.1", "none"}, []string{"team/web", "team/gone"}
 	}))
 	wants(t, "named", states(f), "team/gone; team/web 1.9.1=equal sha256-"+one.Digest[7:]+".sig=missing")
-	wants(t, "only signatures are looked for in a list", r.a.Counts().Requests, "map[manifest HEAD:5 referrers:1 tags:2]")
+	wants(t, "only signatures, and whether a repository is gone, are looked for in a list", r.a.Counts().Requests, "map[manifest HEAD:5 referrers:1 tags:3]")
 }
 
 func TestCompareTroubles(t *testing.T) {

@@ -67,6 +67,11 @@ func resultRows(j Job, rec actions.RunRecord) []resultRow {
 			out[i].Advice = append(out[i].Advice, s.Advice...)
 		}
 	}
+	for i, r := range out {
+		if r.Kind == fleet.KindSync && r.Error != "" && rec.Status == actions.Succeeded { // some of its entries
+			out[i].Status = leftOut
+		}
+	}
 	for _, f := range rec.Findings {
 		meant := subjects(f.Subject)
 		for _, t := range j.Asked {

@@ -53,7 +53,7 @@ func (s *Screen) lagFacts(g *page, p *pair) {
 	n := f.Counts
 	look := good
 	switch {
-	case n.Behind() > 0:
+	case n.Behind() > 0 || f.Unmatched != nil:
 		look = warn
 	case n.Unknown > 0 || f.Swept.IsZero():
 		look = unsure

@@ -81,22 +81,25 @@ func syncNames(f *fleet.Fleet) []string {
 
 // syncRow is one sync in status output.
 type syncRow struct {
-	Sync        string  `json:"sync"`
-	From        string  `json:"from"`
-	To          string  `json:"to"`
-	Environment string  `json:"environment"`
-	Reachable   bool    `json:"reachable"`
-	Tags        *int    `json:"tags"`
-	Equal       *int    `json:"equal"`
-	Missing     *int    `json:"missing"`
-	Moved       *int    `json:"moved"`
-	Extra       *int    `json:"extra"`
-	Unknown     *int    `json:"unknown"`
-	Requests    int     `json:"requests"` // number made during the comparison
-	Took        float64 `json:"took_seconds"`
-	Unverified  string  `json:"unverified"` // why a connection is not verified
-	Trouble     string  `json:"trouble"`
-	Error       string  `json:"error"`
+	Sync        string   `json:"sync"`
+	From        string   `json:"from"`
+	To          string   `json:"to"`
+	Environment string   `json:"environment"`
+	Reachable   bool     `json:"reachable"`
+	Tags        *int     `json:"tags"`
+	Equal       *int     `json:"equal"`
+	Missing     *int     `json:"missing"`
+	Moved       *int     `json:"moved"`
+	Extra       *int     `json:"extra"`
+	Unknown     *int     `json:"unknown"`
+	Unmatched   []string `json:"unmatched"` // the entries that find nothing at the source
+	Requests    int      `json:"requests"`  // number made during the comparison
+	Took        float64  `json:"took_seconds"`
+	Unverified  string   `json:"unverified"` // why a connection is not verified
+	Trouble     string   `json:"trouble"`
+	Error       string   `json:"error"`
+
+	unmatchedText string
 }
 
 // syncTagRow is one tag that differs between source and target.
@@ -116,7 +119,8 @@ func syncStatus(a *cli.App) *cobra.Command {
 		Long: `Compare the source and target of each sync, using one HEAD request per tag on each
 side. Print one line per sync, then the tags that differ. --output json or yaml lists
 the syncs, or the tags with --each. The exit code is 3 if a registry or one of its
-tags cannot be read; differing tags do not affect the exit code.`,
+tags cannot be read, or if an entry of the sync finds nothing at the source; differing
+tags do not affect the exit code.`,
 		ValidArgsFunction: a.Completion(completeSyncs)}
 	tags := c.Flags().Bool("each", false, "list all tags, including matching ones")
 	c.RunE = a.Handle(func(ctx context.Context, args []string) error {
@@ -154,7 +158,7 @@ tags cannot be read; differing tags do not affect the exit code.`,
 func printAnswer(a *cli.App, rows []syncRow) {
 	var answer screen.Answer
 	for _, r := range rows {
-		if r.Reachable {
+		if r.Reachable && r.Unmatched == nil {
 			sign, text := view.DescribeLag(r.From, r.To, registry.Counts{Equal: *r.Equal, Missing: *r.Missing, Moved: *r.Moved, Unknown: *r.Unknown})
 			answer.Say(sign, r.Sync+": "+text)
 		}
@@ -185,7 +189,10 @@ func compare(ctx context.Context, a *cli.App, picked []*registry.Sync) (rows []s
 		if r.Error != "" {
 			a.Complain("%s", r.Error)
 		}
-		failed = failed || !r.Reachable || *r.Unknown > 0
+		if r.Unmatched != nil {
+			a.Complain("sync %s: %s", r.Sync, r.unmatchedText)
+		}
+		failed = failed || !r.Reachable || *r.Unknown > 0 || r.Unmatched != nil
 		tags = append(tags, all[i]...)
 	}
 	return rows, tags, failed
@@ -206,6 +213,7 @@ func syncRows(s *registry.Sync, f *registry.Facts, err error, took time.Duration
 	n := f.Counts
 	sum := n.Tags()
 	r.Reachable, r.Requests = true, f.Requests
+	r.Unmatched, r.unmatchedText = f.Unmatched, f.DescribeUnmatched()
 	r.Tags, r.Equal, r.Missing, r.Moved, r.Extra, r.Unknown = &sum, &n.Equal, &n.Missing, &n.Moved, &n.Extra, &n.Unknown
 	for _, repository := range f.Repositories {
 		for _, t := range repository.Tags {
@@ -241,6 +249,8 @@ func syncColumns(a *cli.App) []cli.Column[syncRow] {
 				return cli.Cell{Text: g.Bad + " " + r.Trouble, Style: cli.BadStyle}
 			case *r.Missing+*r.Moved > 0:
 				return cli.Cell{Text: fmt.Sprintf("%s %d behind", g.Warn, *r.Missing+*r.Moved), Style: cli.WarnStyle}
+			case r.Unmatched != nil:
+				return cli.Cell{Text: g.Warn + " incomplete", Style: cli.WarnStyle}
 			case *r.Unknown > 0:
 				return cli.Cell{Text: g.Unknown + " partly read", Style: cli.WarnStyle}
 			}

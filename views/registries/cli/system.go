@@ -3,6 +3,7 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -69,5 +70,20 @@ func registryChecks(a *cli.App) (out []screen.Check) {
 			return strings.TrimSuffix(r.Spec().Address+", "+r.Insecure(), ", "), screen.CaveatIf(r.Insecure() != "")
 		}})
 	}
+	for _, s := range a.Registries.Syncs() {
+		out = append(out, screen.Check{Kind: "sync", Name: s.Spec().Name, Do: func(ctx context.Context) (string, error) { return checkSync(ctx, s) }})
+	}
 	return out
+}
+
+// checkSync fails if an entry finds nothing at the source. The source's own check reports if it cannot be reached.
+func checkSync(ctx context.Context, s *registry.Sync) (string, error) {
+	f, err := s.ReadSource(ctx)
+	switch {
+	case err != nil:
+		return "its entries are not checked: " + fleet.Reason(err), screen.ErrCaveat
+	case f.Unmatched != nil:
+		return "", errors.New(f.DescribeUnmatched() + "; correct the sync's entry, or push the images")
+	}
+	return s.Spec().From + " to " + s.Spec().To, nil
 }

@@ -113,6 +113,8 @@ func status(y *Sync, now time.Time) Status {
 		return Status{Stale, "stale"}
 	case f.Counts.Behind() > 0:
 		return Status{Behind, fmt.Sprintf("%d behind", f.Counts.Behind())}
+	case f.Unmatched != nil:
+		return Status{Behind, "incomplete"}
 	case f.Counts.Unknown > 0:
 		return Status{Unsure, fmt.Sprintf("%d unknown", f.Counts.Unknown)}
 	}

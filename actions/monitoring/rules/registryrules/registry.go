@@ -18,8 +18,8 @@ import (
 )
 
 // Problems returns the problems of registries, syncs and the images running in production,
-// worst first.
-func Problems(f *fleet.Fleet, s *watch.State, now time.Time) []problem.Problem {
+// worst first. lagging has the IDs of the containers whose failed update is a problem already.
+func Problems(f *fleet.Fleet, s *watch.State, now time.Time, lagging ...string) []problem.Problem {
 	if len(f.Syncs) == 0 { // nothing to compare, so skip listing containers
 		return nil
 	}
@@ -37,6 +37,7 @@ func Problems(f *fleet.Fleet, s *watch.State, now time.Time) []problem.Problem {
 			continue
 		}
 
+		out = append(out, findUnmatched(f, spec, facts)...)
 		out = append(out, findLag(f, spec, facts, now)...)
 		for _, side := range []registry.Side{facts.From, facts.To} {
 			if side.Insecure != "" && !insecure[side.Registry] {
@@ -53,7 +54,7 @@ func Problems(f *fleet.Fleet, s *watch.State, now time.Time) []problem.Problem {
 			}
 		}
 	}
-	out = append(out, findChangedRunningTags(f, s)...)
+	out = append(out, findChangedRunningTags(f, s, lagging)...)
 	problem.Sort(out)
 	return out
 }
@@ -80,6 +81,22 @@ func findUncompared(f *fleet.Fleet, spec fleet.Sync, entry watch.Entry, facts *r
 		return nil
 	}
 	return []problem.Problem{p}
+}
+
+// findUnmatched reports the entries of a sync that find nothing at the source.
+func findUnmatched(f *fleet.Fleet, spec fleet.Sync, facts *registry.Facts) []problem.Problem {
+	if facts.Unmatched == nil {
+		return nil
+	}
+	return []problem.Problem{{
+		ID:       problem.Registries.Symptom("unmatched").Of(spec.Name),
+		Severity: problem.Warning,
+		System:   "registry",
+		Subject:  f.SyncTarget(spec),
+		Text:     facts.DescribeUnmatched(),
+		Why:      "the entry is mistyped, or the source has lost its images; nothing is copied or deleted for it",
+		Do:       "correct the sync's entry, or push the images",
+	}}
 }
 
 func explainError(err error) string {
@@ -146,11 +163,12 @@ func findLag(f *fleet.Fleet, spec fleet.Sync, facts *registry.Facts, now time.Ti
 
 // findChangedRunningTags reports tags running in production that were deleted or moved in their registry.
 // Existing containers keep running, but a new one would get a different image or none.
-func findChangedRunningTags(f *fleet.Fleet, s *watch.State) (out []problem.Problem) {
+func findChangedRunningTags(f *fleet.Fleet, s *watch.State, lagging []string) (out []problem.Problem) {
 	type key struct{ registry, repository, tag string }
 	by := map[key][]registry.Run{}
 	for _, r := range registry.Join(synced.Syncs(s), f.Registries, synced.Running(s)) {
-		if fleet.IsProduction(r.Environment) && (r.State == registry.RunsGone || r.State == registry.RunsMoved) {
+		isBehindUnexplained := r.State == registry.RunsMoved && !slices.Contains(lagging, r.ID)
+		if fleet.IsProduction(r.Environment) && (r.State == registry.RunsGone || isBehindUnexplained) {
 			k := key{r.Registry, r.Repository, r.Tag}
 			by[k] = append(by[k], r)
 		}
