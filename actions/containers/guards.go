@@ -24,6 +24,7 @@ func Guards(engines Engines) []actions.Guard {
 		{Name: "dependents", Check: dependents},
 		{Name: "hold", Check: successors, Asked: actions.BeforeLocks | actions.AfterLocks},
 		{Name: "lock", Check: beingRecreated, Asked: actions.BeforeLocks | actions.AfterLocks},
+		podmanGuard(engines),
 		storesGuard(engines),
 		proxiesGuard(engines),
 		carryover.Guard(engines),

@@ -1,6 +1,7 @@
 package containers
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -78,7 +79,7 @@ func (a act) look(ctx context.Context, env *actions.Env, engines Engines, target
 			tell("state/same", actions.Note, a.same(c, *p))
 			continue
 		}
-		if why := a.cannot(c, *p); why != "" {
+		if why := cmp.Or(a.whyLeftToUnit(c), a.cannot(c, *p)); why != "" {
 			tell("state/skipped", actions.Warn, why+"; skipped")
 			continue
 		}

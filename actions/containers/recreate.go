@@ -44,6 +44,7 @@ type recreation struct {
 	NotBefore time.Time `json:"not_before,omitzero"` // the run refuses an older image, whose date the plan could not show
 	Compose   bool      `json:"compose,omitempty"`   // Compose made the container, and its file names the new image too
 	Hides     bool      `json:"hides,omitempty"`     // the old container gives way to a copy that Compose does not see
+	HasAlias  bool      `json:"has_alias,omitempty"` // others find it by its name even while it is called otherwise
 
 	reach
 	Change   string        `json:"change,omitempty"`    // for the outline of an update: "1.2 to 1.3"
@@ -196,6 +197,9 @@ func (b *recreateBuilder) buildOne(ctx context.Context, t fleet.Target) (*action
 	}
 	c := found.c
 	t.ID, t.Name = c.ID, c.Name
+	if isOnPodman(b.engines, c) {
+		return nil, fmt.Errorf("cannot recreate %s; %w: %s", t, actions.ErrNoWay, describePodman(c.Engine, "updates"))
+	}
 	if why := managed(c); why != "" {
 		return nil, fmt.Errorf("cannot recreate %s: it %s", t, why)
 	}
@@ -275,6 +279,7 @@ func (b *recreateBuilder) beginDraft(ctx context.Context, t fleet.Target, c *doc
 	d.OldRef = sanitize.Line(d.old.Settings().Config.Image)
 	d.OldImage = c.ImageID
 	d.Links = c.Links
+	d.HasAlias = hasOwnAlias(c, d.old.Settings())
 	d.StartPeriod = c.StartPeriod
 	d.WasHealthy = c.Health == docker.Healthy
 	d.WasBroken = c.Health == docker.Unhealthy || c.State == docker.Restarting || c.IsInCrashLoop(b.env.Now())

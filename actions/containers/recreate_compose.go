@@ -192,7 +192,7 @@ func (x recreating) exchangeOld(ctx context.Context, pr actions.Progress, wanted
 		return actions.NothingDone(errors.New(old.Name + " is running"))
 	}
 
-	if err := x.copyOld(ctx, pr, old); err != nil {
+	if err := x.copyOld(ctx, old); err != nil {
 		_, left := x.settleCopy(ctx, pr)
 		return cmp.Or(left, actions.NothingDone(err))
 	}
@@ -224,7 +224,7 @@ func (x recreating) settleCopy(ctx context.Context, pr actions.Progress) (*docke
 	}
 }
 
-func (x recreating) copyOld(ctx context.Context, pr actions.Progress, old *docker.Container) error {
+func (x recreating) copyOld(ctx context.Context, old *docker.Container) error {
 	original, err := x.e.Original(ctx, old.ID)
 	if err != nil {
 		return err
@@ -256,7 +256,7 @@ func (x recreating) copyOld(ctx context.Context, pr actions.Progress, old *docke
 
 	var id string
 	if needsTag {
-		id, err = x.createUnderTag(ctx, pr, old, spec)
+		id, err = x.createUnderTag(ctx, old, spec)
 	} else {
 		id, _, err = x.e.Create(ctx, x.copyName(), spec)
 	}

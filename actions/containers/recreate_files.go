@@ -18,17 +18,22 @@ import (
 
 // Notes of the steps that handle files. They are stored.
 const (
-	noteConflicts = "file-conflicts" // the files that both the old container and the new image have changed
-	noteGivenUp   = "files-given-up" // see carryover.Handover
-	noteStaying   = "files-staying"  // the places that only the old container has
-	noteDetails   = "files-details"  // the same, by directory, if those are more
-	noteOnlyCopy  = "only-copy"      // those of them with a database or users' data
-	noteCarried   = "data-carried"   // such data that the new container got
-	noteUnlisted  = "files-unlisted" // all those are unknown
-	noteExpires   = "expires"        // when the old container's time is over
+	noteConflicts = "file-conflicts"  // the files that both the old container and the new image have changed
+	noteUndecided = "files-undecided" // see carryover.Handover.FindUndecided
+	noteRoots     = "files-roots"     // see carryover.Staying
+	noteGivenUp   = "files-given-up"  // see carryover.Handover
+	noteStaying   = "files-staying"   // the places that only the old container has
+	noteDetails   = "files-details"   // the same, by directory, if those are more
+	noteOnlyCopy  = "only-copy"       // those of them with a database or users' data
+	noteCarried   = "data-carried"    // such data that the new container got
+	noteUnlisted  = "files-unlisted"  // all those are unknown
+	noteExpires   = "expires"         // when the old container's time is over
 )
 
-const findingConflict = "data/conflict"
+const (
+	findingConflict  = "data/conflict"
+	findingUndecided = "data/undecided"
+)
 
 // Keys of those steps.
 const (
@@ -60,10 +65,15 @@ func (b *recreateBuilder) planFiles(ctx context.Context, d *draft) error {
 		b.findings = append(b.findings, findDetails(d.Old, legacy.Staying)...)
 	}
 
+	var undecided []string
 	for _, a := range b.history {
 		if a.Old.ID == d.Old.ID && a.Offered == d.Offered && d.HasFiles && !a.isUnversioned {
 			d.Yields = append(d.Yields, a.conflicts...)
+			undecided = legacy.StillUndecided(a.undecided)
 		}
+	}
+	if len(undecided) > 0 {
+		d.tell(findingUndecided, actions.Block, carryover.DescribeUndecided(undecided))
 	}
 	if d.Yields != nil {
 		d.tell(findingConflict, actions.Warn, describeConflicts(d.Yields))
@@ -110,14 +120,19 @@ func checkStep(key, name string, check func(context.Context, actions.Progress) e
 	}
 }
 
-// refuseConflicts fails before anything is stopped, for the files that nobody has given up.
+// refuseConflicts fails before anything is stopped, for the files that nobody has given up or decided about.
 func (x recreating) refuseConflicts(ctx context.Context, pr actions.Progress) error {
-	if x.YieldsAll || actions.EnvIn(ctx).NamesWarning(findingConflict) {
-		return nil
-	}
 	h, old, _, err := x.readHandover(ctx)
 	if h == nil || err != nil || (x.Running && !lives(old)) { // once it is down, the run must go on
 		return err
+	}
+
+	if places := h.FindUndecided(ctx, x.e, old); len(places) > 0 {
+		pr.Note(actions.Notes{noteUndecided: places})
+		return errors.New(x.Old.Name + " " + carryover.DescribeUndecided(places))
+	}
+	if x.YieldsAll || actions.EnvIn(ctx).NamesWarning(findingConflict) {
+		return nil
 	}
 
 	files := slices.DeleteFunc(h.Conflicts, func(name string) bool { return slices.Contains(x.Yields, name) })
@@ -134,30 +149,30 @@ type handover struct {
 	givenUp []string // by this process
 }
 
-// beforeRename copies the files once the old container has stopped, since it may write some as it exits.
-// The new container gets its name only after that, so a resume knows whether the copy is whole.
-func (x *handover) beforeRename(rename actions.Step) actions.Step {
-	if !x.HandsOver {
-		return rename
-	}
+// before makes a step copy the files first. The old container has stopped by then, since it may write some as it exits.
+// The step names or starts the new container, so a resume knows whether the copy is whole.
+func (x *handover) before(step actions.Step) actions.Step {
 	if x.HasFiles {
-		rename.Name = "copy its files, and " + rename.Name
-		rename.Timeout = pullLimit
-		rename.ShowsWithin = actions.DefaultStepTimeout
+		step.Name = "copy its files, and " + step.Name
+		step.Timeout += pullLimit
+		step.ShowsWithin = actions.DefaultStepTimeout
 	}
 
-	do := rename.Do
-	rename.Do = func(ctx context.Context, pr actions.Progress) error {
+	do := step.Do
+	step.Do = func(ctx context.Context, pr actions.Progress) error {
 		if err := x.copyFiles(ctx, pr); err != nil {
 			return actions.NothingDone(err)
 		}
 		return do(ctx, pr)
 	}
-	return rename
+	return step
 }
 
 // copyFiles refuses no conflict: by now, that would roll the update back.
 func (x *handover) copyFiles(ctx context.Context, pr actions.Progress) error {
+	if !x.HandsOver {
+		return nil
+	}
 	h, old, fresh, err := x.readHandover(ctx)
 	if h == nil || err != nil {
 		return err
@@ -189,9 +204,9 @@ func (x *handover) listFiles(ctx context.Context, pr actions.Progress) error {
 	}
 
 	notes := actions.Notes{noteExpires: {time.Now().Add(x.Retain).UTC().Format(time.RFC3339)}}
-	lists := actions.Notes{noteCarried: o.Carried, noteOnlyCopy: o.OnlyCopy, noteStaying: layer.Paths(o.Tops), noteDetails: layer.Paths(o.Details)}
+	lists := actions.Notes{noteCarried: o.Carried, noteOnlyCopy: o.OnlyCopy, noteStaying: layer.Paths(o.Tops), noteDetails: layer.Paths(o.Details), noteRoots: o.Roots}
 	for key, places := range lists {
-		if places != nil {
+		if len(places) > 0 {
 			notes[key] = places
 		}
 	}

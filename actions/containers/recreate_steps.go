@@ -42,7 +42,7 @@ func (r recreation) plan(env *actions.Env, engines Engines) (*actions.Plan, erro
 		return nil, fmt.Errorf("engine %s of container %s is not in the fleet any more", r.Old.Scope, r.Old.Name)
 	}
 	p := &actions.Plan{Kind: RecreateID, Title: "recreate " + r.Old.String() + " from " + docker.ShortImage(r.Ref), Params: raw, Parallel: 1,
-		Restored: "The old container was restored as " + r.Old.Name + "." + describeStayingTag([]member{{Recreates: &r}})}
+		Restored: "The old container was restored as " + r.Old.Name + "."}
 	if !r.Running {
 		p.Restored = r.leftStopped()
 	}
@@ -60,7 +60,12 @@ func (r recreation) plan(env *actions.Env, engines Engines) (*actions.Plan, erro
 }
 
 // phases holds the steps for one container. An update interleaves those of several.
-type phases struct{ pull, create, stop, start, tidy []actions.Step }
+type phases struct {
+	pull, create, stop, start, tidy []actions.Step
+
+	// Containers that start early have these before the first stop of their turn, and after its last launch.
+	beforeStop, afterLaunch []actions.Step
+}
 
 func (s phases) inOrder() []actions.Step {
 	return slices.Concat(s.pull, s.create, s.stop, s.start, s.tidy)
@@ -105,24 +110,43 @@ func (x recreating) phases(group string) (s phases) {
 		add(&s.create, checkStep(keyCompareFiles, "compare its files with the new image", x.refuseConflicts))
 	}
 
+	files := &handover{recreating: x}
+	disarming, renaming := &s.stop, &s.stop
+	startsUnnamed := x.launcher != nil && x.HasAlias && (x.Running || x.Reruns)
+	if startsUnnamed {
+		disarming, renaming = &s.beforeStop, &s.afterLaunch
+		x.launcher.prepare[x.Old] = files.copyFiles
+	}
+
 	// With other policies, restarting the engine could start the old container again.
 	if x.Policy != "no" && x.Policy != "unless-stopped" {
 		disarm := x.change("policy", "turn off the restart policy of the old container", x.old, "no", x.Policy,
 			func(c *docker.Container) string { return c.Policy }, x.e.SetPolicy)
 		disarm.UndoRequires = []actions.Precondition{x.unrivalled(x.old, "roll back again")}
-		add(&s.stop, disarm)
+		add(disarming, disarm)
+		if startsUnnamed && x.Running {
+			s.stop[0].Undo = x.rearming(s.stop[0].Undo)
+		}
 	}
 
 	name := func(c *docker.Container) string { return c.Name }
-	add(&s.stop, x.warnOfCompose(x.change("rename-old", "rename the old container to "+x.aside(), x.old, x.aside(), x.Old.Name, name, x.e.Rename)))
-	files := &handover{recreating: x}
-	add(&s.stop, files.beforeRename(x.change("rename-new", "rename the new container to "+x.Old.Name, x.fresh, x.Old.Name, x.staged(), name, x.e.Rename)))
+	add(renaming, x.warnOfCompose(x.change("rename-old", "rename the old container to "+x.aside(), x.old, x.aside(), x.Old.Name, name, x.e.Rename)))
+	rename := x.change("rename-new", "rename the new container to "+x.Old.Name, x.fresh, x.Old.Name, x.staged(), name, x.e.Rename)
 
-	switch {
-	case x.Reruns:
-		add(&s.start, blamingImage(x.acceptingImage(x.runJob()), x.e))
-	case x.Running:
-		add(&s.start, blamingImage(x.acceptingImage(x.start()), x.e))
+	start := x.start()
+	if x.Reruns {
+		start = x.runJob()
+	}
+	start = blamingImage(x.acceptingImage(start), x.e)
+
+	if startsUnnamed {
+		start = files.before(start)
+	} else {
+		rename = files.before(rename)
+	}
+	add(renaming, rename)
+	if x.Running || x.Reruns {
+		add(&s.start, start)
 	}
 	if x.Hides {
 		add(&s.tidy, x.hide())
@@ -131,6 +155,16 @@ func (x recreating) phases(group string) (s phases) {
 		add(&s.tidy, checkStep(keyListFiles, "list the files that stay in the old container", files.listFiles))
 	}
 	return s
+}
+
+// rearming gives the old container its restart policy before it starts again, since a rollback may end at that start.
+func (x recreating) rearming(start func(context.Context, actions.Progress) error) func(context.Context, actions.Progress) error {
+	return func(ctx context.Context, pr actions.Progress) error {
+		if old, err := x.old(ctx); err == nil && old.Policy != x.Policy {
+			_ = x.e.SetPolicy(ctx, old.ID, x.Policy) // the policy's own step tries again, and reports
+		}
+		return start(ctx, pr)
+	}
 }
 
 func (r recreation) leftStopped() string {
@@ -273,6 +307,7 @@ func (x recreating) create() actions.Step {
 				return nil
 			}
 			x.rejectImage(ctx, pr, c)
+			x.returnTag(ctx, pr, c)
 			return carryover.Remove(ctx, pr, x.e, c.ID, true, false)
 		},
 		Undone: is(x.fresh, func(c *docker.Container) bool { return c == nil })}
@@ -300,6 +335,9 @@ func (x recreating) spare(ctx context.Context) error {
 }
 
 func (x recreating) make(ctx context.Context, pr actions.Progress, old *docker.Original, spec docker.Spec) (*docker.Container, error) {
+	if err := x.reclaimTag(ctx); err != nil {
+		return nil, actions.NothingDone(err)
+	}
 	if ok, err := x.hasImage(ctx); err != nil {
 		return nil, err
 	} else if !ok {

@@ -20,6 +20,8 @@ type standIn struct {
 	shows  string // must print the same as under Compose
 	data   string // must print "kept", also without the volume
 	stays  string // instead, without the volume: a file with "kept" that the update must name, and say how to fetch
+	asks   string // without the volume: the path that the update must ask about first
+	copied string // a file that somebody copies into release 1 and restarts it
 
 	programs string // real ones, of this machine
 	settings string // more of them, for Compose
@@ -30,10 +32,29 @@ var standIns = []standIn{
 		name:   "unpacks",
 		image:  `put usr/src/app/index.php $R; put usr/src/app/vendor/lib/data/table.php $R; chmod 444 usr/src/app/index.php`,
 		start:  `[ -e /var/www/html/index.php ] || { mkdir -p /var/www/html; tar c -C /usr/src/app . | tar x -C /var/www/html; }`,
-		use:    `mkdir -p /var/www/html/uploads; echo kept >/var/www/html/uploads/a.jpg`,
+		use:    `sleep 4; mkdir -p /var/www/html/uploads; echo kept >/var/www/html/uploads/a.jpg`,
 		volume: "/var/www/html/uploads",
 		shows:  `cat /var/www/html/index.php /var/www/html/vendor/lib/data/table.php`,
 		stays:  "/var/www/html/uploads/a.jpg", // its image has no /var/www/html
+		asks:   "/var/www/html/uploads",
+	},
+	{
+		name:  "packed-table",
+		image: `put w/index.html $R; put w/lib/ip2region.db "addresses $R"; mkdir -p srv/apps; tar cf srv/apps/ROOT.tar --mtime=2020-01-01 -C w .; rm -r w`,
+		start: `[ -d /srv/apps/ROOT ] || { mkdir /srv/apps/ROOT; tar xf /srv/apps/ROOT.tar -C /srv/apps/ROOT; }`,
+		shows: `cat /srv/apps/ROOT/index.html /srv/apps/ROOT/lib/ip2region.db`,
+	},
+	{
+		name:  "collects",
+		image: `put app/frontend/static/media/logo.$R.svg "logo $R"; put app/frontend/static/main.$R.js $R`,
+		start: `mkdir -p /app/collected; busybox cp -r /app/frontend/static /app/collected/`,
+		shows: `ls /app/collected/static /app/collected/static/media`,
+	},
+	{
+		name:   "hot-fixed",
+		image:  `put app/main.py "release $R"`,
+		copied: "/app/main.py",
+		shows:  `cat /app/main.py`,
 	},
 	{
 		name:  "renders",
@@ -112,8 +133,9 @@ var standIns = []standIn{
 		programs: "nginx",
 		image: `put etc/nginx/nginx.conf 'user root; events {} http { include conf.d/*.conf; }'; mkdir etc/nginx/conf.d
 			put etc/nginx/templates/release-$R.conf.template "server { return 200 'routes of $R to API'; }"`,
-		start: `cd /etc/nginx/templates; for t in *.template; do sed s/API/api/ $t >../conf.d/${t%.template}; done; nginx -e stderr`,
-		shows: `busybox wget -qO- 127.0.0.1`,
+		start:  `cd /etc/nginx/templates; for t in *.template; do sed s/API/api/ $t >../conf.d/${t%.template}; done; nginx -e stderr`,
+		copied: "/etc/nginx/conf.d/maintenance.conf",
+		shows:  `busybox wget -qO- 127.0.0.1`,
 	},
 	{
 		name:     "tomcat",
@@ -239,6 +261,13 @@ func (s *server) startStandIns(project string, withVolumes bool) {
 	for _, in := range standIns {
 		s.runIn(project, in, in.use)
 	}
+
+	s.write("by-hand", "server { return 200 maintenance; }")
+	for _, in := range standIns {
+		if in.copied != "" {
+			s.must(fmt.Sprintf("docker cp by-hand %s-%s-1:%s; docker restart %[1]s-%[2]s-1", project, in.name, in.copied))
+		}
+	}
 }
 
 func (s *server) runIn(project string, in standIn, script string) string {
@@ -266,7 +295,17 @@ func TestAnUpdateEndsAsComposeWould(t *testing.T) {
 
 	const update = "ringside containers recreate --verify 100ms --keep 1s --read-timeout 1m --yes --accept none --reason test --filter "
 	const updateBoth = update + "project:usual; " + update + "project:bare"
-	said := s.must(updateBoth)
+	said := s.must(update+"project:usual") + "\n" + s.exits(3, update+"project:bare")
+	for _, in := range standIns {
+		if in.asks == "" {
+			continue
+		}
+		if !regexp.MustCompile(`bare-` + in.name + `-1 has changed data among code.*` + in.asks).MatchString(said) {
+			t.Errorf("%s: got no question about %s", in.name, in.asks)
+		}
+		s.must("sed -i 's|name: e,|& update_leave: [" + in.asks + "],|' ringside.yaml")
+		said += "\n" + s.must(update+"'project:bare service:"+in.name+"'")
+	}
 	t.Log(said)
 
 	for _, in := range standIns {

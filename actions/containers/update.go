@@ -113,6 +113,11 @@ func (b *recreateBuilder) readCandidates(ctx context.Context, targets []fleet.Ta
 		case !updates.Concerns(r.c), isSpare(r.c), r.c.IsOneOff():
 		case r.c.Labels[fleet.LabelService] != "": // one text for all, so that they fold
 			b.tellerFor(t)("state/managed", actions.Note, "belongs to a service: deploy the service instead; skipped")
+		case isOnPodman(b.engines, r.c) && optOutOf(r.c) == "":
+			b.leaveOut(ctx, t, actions.NewFinding(findingPodman, actions.Warn, t.String(), "is not updated: "+describePodman(t.Scope, "updates")))
+		case isOnPodman(b.engines, r.c):
+		case r.c.State == docker.Paused && b.hasNewerImage(ctx, r.c):
+			b.leaveOut(ctx, t, actions.NewFinding("state/skipped", actions.Warn, t.String(), managed(r.c)))
 		case r.c.Fleeting && b.missesUpdate(ctx, r.c):
 			b.leaveOut(ctx, t, leadingNote("state/managed", t.String(), managed(r.c)))
 		case managed(r.c) != "":
@@ -208,6 +213,14 @@ func (b *recreateBuilder) checkImages(ctx context.Context, chosen []*docker.Cont
 		return nil, &actions.ArgumentError{Err: errors.New("recreate: with several containers, --image applies only to those from the image's repository, and no selected container is from it")}
 	}
 	return results, nil
+}
+
+// fullName spells out what an image's name may omit, such as Docker Hub.
+func fullName(ref string) string {
+	if named, err := reference.ParseDockerRef(ref); err == nil {
+		return named.String()
+	}
+	return ref
 }
 
 func repositoryOf(ref string) string {

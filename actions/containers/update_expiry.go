@@ -14,7 +14,6 @@ import (
 	"ringside/backends/base/bound"
 	"ringside/backends/base/human"
 	"ringside/backends/docker"
-	"ringside/backends/docker/layer"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
 )
@@ -176,7 +175,7 @@ func (b *recreateBuilder) nameDeletedFiles(ctx context.Context, e *docker.Engine
 		return ""
 	}
 
-	text := "has expired, and is deleted with " + places + "; to fetch them first: " + carryover.DescribeFetch(c.Name, layer.Paths(files.Tops))
+	text := "has expired, and is deleted with " + places + "; to fetch them first: " + carryover.DescribeFetch(c.Name, files.Roots)
 	b.findings = append(b.findings, leadingNote("expired/files", c.Target().String(), text))
 	b.findings = append(b.findings, findDetails(c.Target(), files)...)
 	return places

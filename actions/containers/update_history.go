@@ -7,16 +7,10 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/problem"
-	"ringside/backends/base/sanitize"
 	"ringside/backends/docker"
-	"ringside/backends/docker/sharing"
-	"ringside/backends/fleet/advice"
-	"ringside/backends/watch"
 )
 
 // RecreateID is the kind of all updates.
@@ -66,11 +60,13 @@ type attempt struct {
 	run   string
 	ended time.Time
 
-	group      []member
-	conflicts  []string // see noteConflicts
-	stayed     []string // the places of the files that did not come along
-	leftData   bool     // see noteOnlyCopy; also if that is unknown
-	wasDropped bool     // from an update of several that has failed
+	group          []member
+	conflicts      []string // see noteConflicts
+	undecided      []string // see noteUndecided
+	hasReturnedTag bool     // see noteTagReturned
+	stayed         []string // the places of the files that did not come along
+	leftData       bool     // see noteOnlyCopy; also if that is unknown
+	wasDropped     bool     // from an update of several that has failed
 
 	hasFailedRun  bool
 	isUnversioned bool // its run chose the files to carry by a rule that this version does not know
@@ -151,6 +147,8 @@ func attemptOf(run actions.RunRecord, m member, group []member, isOneOfSeveral b
 	for _, s := range run.Steps {
 		if s.Target.ID == a.Old.ID {
 			a.conflicts = append(a.conflicts, s.Notes[noteConflicts]...)
+			a.undecided = append(a.undecided, s.Notes[noteUndecided]...)
+			a.hasReturnedTag = a.hasReturnedTag || s.Notes[noteTagReturned] != nil
 			a.stayed = append(a.stayed, s.Notes[noteDetails]...)
 			if s.Notes[noteDetails] == nil {
 				a.stayed = append(a.stayed, s.Notes[noteStaying]...)
@@ -214,105 +212,4 @@ func (h history) rejected() map[string]attempt {
 		}
 	}
 	return found
-}
-
-// ifWithdrawn ends an advice. An update that finds nothing to do leaves no run, so it cannot end a problem.
-const ifWithdrawn = "; if the image has been withdrawn: %s"
-
-// RejectedImages reports the containers that stay on their image because the newer one was bad, or
-// because a run could not get to them.
-func RejectedImages(runs []actions.RunRecord, state *watch.State) (problems []problem.Problem) {
-	var unsuccessful []actions.RunRecord
-	for i := range runs {
-		isFailedUpdate := runs[i].Kind == RecreateID && runs[i].Status != actions.Succeeded && !runs[i].Dismissed()
-		if runs[i].Kind == rollbackID || isFailedUpdate {
-			unsuccessful = append(unsuccessful, runs[i])
-		}
-	}
-
-	told := map[string]bool{}
-	for _, a := range slices.Backward(historyOf(unsuccessful)) {
-		facts, _ := docker.Latest(state, a.Old.Scope)
-		isBehind := a.isRejected() || (a.wasDropped && a.Offered != "")
-		if facts == nil || !isBehind || told[a.Old.String()] {
-			continue
-		}
-		told[a.Old.String()] = true
-
-		c := sharing.Of(facts).Named(a.Old.Name)
-		if c == nil || c.ImageID != a.OldImage {
-			continue
-		}
-
-		release := c.Engine + "/" + cmp.Or(c.Project, c.ID) + "@" + a.Offered
-		if told[release] {
-			continue
-		}
-		told[release] = a.isRejected()
-
-		if !a.isRejected() {
-			why := "run " + a.run + " failed before its update was complete"
-			if a.conflicts != nil {
-				why = describeConflicts(a.conflicts)
-			}
-			p := problemOfSkip(c, why, a.ended)
-			p.Advise("fix the cause, or review the update: %s"+ifWithdrawn, p.Advice, advice.Command("runs dismiss", a.run))
-			problems = append(problems, p)
-			continue
-		}
-
-		p := problem.Problem{ID: problem.ImageRejected.Of(a.Old.String()), Severity: problem.Warning, System: "docker", Subject: c.Target(), Since: a.ended,
-			Text: "not updated: its new image " + a.fate(), Why: fmt.Sprintf("updates skip %s (%.19s)", docker.ShortImage(a.Ref), a.Offered)}
-		if a.outcome == failedToStart && a.Compose {
-			p.Why += "; `docker compose up` does not, unless you move the tag back with " + a.tagCommand() + ". " + tagIsShared
-		}
-
-		const tryAgain = "publish a fixed image, or try this one again: %s"
-		if again := adviseImage(c, facts.Containers, a.Ref); a.hasFailedRun {
-			p.Advise(tryAgain+ifWithdrawn, again, advice.Command("runs dismiss", a.run))
-		} else {
-			p.Advise(tryAgain, again)
-		}
-		problems = append(problems, p)
-	}
-	return problems
-}
-
-// AddSkipped adds the containers that unattended updates leave out, until somebody replaces them.
-func AddSkipped(problems []problem.Problem, skips []actions.Skip, state *watch.State) []problem.Problem {
-	for _, s := range skips {
-		facts, _ := docker.Latest(state, s.Target.Scope)
-		if facts == nil {
-			continue
-		}
-
-		if c := sharing.Of(facts).Named(s.Target.Name); c != nil && c.ID == s.Target.ID {
-			p := problemOfSkip(c, s.Finding.Text+" ["+actions.SpellKey(s.Finding.ID())+"]", s.Since)
-			if s.Finding.ID() == findingOlder {
-				p.Advise("if its release was withdrawn, follow the tag: %s", adviseImage(c, facts.Containers, c.Image+":"+c.Tag))
-			}
-			problems = append(slices.DeleteFunc(problems, func(o problem.Problem) bool { return o.ID == p.ID }), p)
-		}
-	}
-	return problems
-}
-
-func problemOfSkip(c *docker.Container, why string, since time.Time) problem.Problem {
-	t := c.Target()
-	consequence, _, _ := strings.Cut(why, ", ")
-	if open := strings.LastIndex(consequence, " ("); open > strings.LastIndex(consequence, ")") {
-		consequence = consequence[:open]
-	}
-
-	p := problem.Problem{
-		ID:       problem.UpdateSkipped.Of(t.String()),
-		Severity: problem.Warning,
-		System:   "docker",
-		Subject:  t,
-		Since:    since,
-		Text:     sanitize.Line(fmt.Sprintf("not updated: %.100s", consequence)),
-		Why:      sanitize.Line(why),
-	}
-	p.Advise("fix the cause, or review the update: %s", advice.Command("containers recreate", t.String()))
-	return p
 }

@@ -25,7 +25,8 @@ type keptFiles struct {
 	*docker.Container
 	successor  string
 	places     []string
-	isOnlyCopy bool // of a database or of users' data
+	roots      []string // what to fetch
+	isOnlyCopy bool     // of a database or of users' data
 	since      time.Time
 }
 
@@ -70,6 +71,9 @@ func readKeptFiles(s actions.StepRecord, state *watch.State, now time.Time) kept
 	}
 	if kept.isOnlyCopy = kept.places != nil; !kept.isOnlyCopy {
 		kept.places = s.Notes[noteStaying]
+	}
+	if kept.roots = s.Notes[noteRoots]; kept.roots == nil {
+		kept.roots = kept.places
 	}
 	return kept
 }
@@ -118,7 +122,7 @@ func DescribeKeptFiles(runs []actions.RunRecord, state *watch.State, now time.Ti
 			Subject: kept.Target().String(),
 			Targets: []fleet.Target{kept.Target()},
 			Text:    sanitize.Line("keeps " + human.Few(kept.places, mostListed) + fromBeforeUpdate),
-			Do:      "while it is kept, you can copy them out: " + carryover.DescribeFetch(kept.Name, kept.places),
+			Do:      "while it is kept, you can copy them out: " + carryover.DescribeFetch(kept.Name, kept.roots),
 			Since:   kept.since,
 			Count:   1,
 		})

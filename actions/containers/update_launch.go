@@ -22,6 +22,19 @@ type launcher struct {
 	e     *docker.Engine
 	p     *actions.Plan
 	parts []*launchedPart
+
+	prepare map[fleet.Target]func(context.Context, actions.Progress) error // what must precede a container's start
+}
+
+// hasOwnAlias reports whether a container of Compose has its name as an alias in each network that resolves names.
+func hasOwnAlias(c *docker.Container, spec docker.Spec) bool {
+	for name, endpoint := range spec.Networks {
+		resolvesNames := !slices.Contains([]string{"bridge", "host", "none"}, name)
+		if resolvesNames && (endpoint == nil || !slices.Contains(endpoint.Aliases, c.Name)) {
+			return false
+		}
+	}
+	return c.Project != "" && c.Links == nil
 }
 
 // launchedPart is one container of a launcher.
@@ -37,7 +50,7 @@ type launchedPart struct {
 	isTakenOver bool      // by its start step
 }
 
-// addTo puts a launch before the start steps of a turn.
+// addTo puts a launch before the start steps of a turn, and keeps its bookkeeping out of the outage.
 func (l *launcher) addTo(steps *phases, members []member) {
 	var launches []actions.Step
 	for i, start := range steps.start {
@@ -56,7 +69,8 @@ func (l *launcher) addTo(steps *phases, members []member) {
 			return start.Done(ctx)
 		}
 	}
-	steps.start = append(launches, steps.start...)
+	steps.stop = append(steps.beforeStop, steps.stop...)
+	steps.start = slices.Concat(launches, steps.afterLaunch, steps.start)
 }
 
 func (l *launcher) newPart(m member) *launchedPart {
@@ -82,10 +96,13 @@ func (l *launcher) launchStep(part *launchedPart, start actions.Step) actions.St
 	step.Done = func(context.Context) (bool, error) {
 		return part.isTried || hasSucceeded(l.p, keyLaunch, part.target), nil
 	}
-	step.Do = func(ctx context.Context, _ actions.Progress) error {
+	step.Do = func(ctx context.Context, pr actions.Progress) error {
 		part.isTried = true
 		part.launchedAt = time.Time{}
 		part.refusal = nil
+		if prepare := l.prepare[part.target]; prepare != nil && prepare(ctx, pr) != nil {
+			return ctx.Err() // its start step tries again, and reports
+		}
 		if !l.awaitEarlier(ctx, part) {
 			return ctx.Err()
 		}
@@ -118,8 +135,8 @@ func (l *launcher) awaitEarlier(ctx context.Context, part *launchedPart) bool {
 				return false
 			}
 
-			needsHealth := slices.Contains(part.Awaits, condition{c.Name, docker.WhenHealthy})
-			needsExit := slices.Contains(part.Awaits, condition{c.Name, docker.WhenCompleted})
+			needsHealth := slices.Contains(part.Awaits, condition{earlier.target.Name, docker.WhenHealthy})
+			needsExit := slices.Contains(part.Awaits, condition{earlier.target.Name, docker.WhenCompleted})
 			if (needsHealth && c.Health == docker.Starting) || (needsExit && !completed(c)) {
 				mustWait = true
 			}

@@ -82,8 +82,8 @@ func (g *groupGate) recover(ctx context.Context, m actions.Mover) actions.Recove
 	if anyRan && failed != nil {
 		if kept := g.goBackInPart(ctx, m, failed); kept != nil {
 			returned := g.members[len(kept):]
-			text := fmt.Sprintf("Rolled back automatically: %s. That fixed the failure; still on the new image: %s.", namesOfNew(returned), namesOfNew(kept))
-			return actions.Recovered{Text: text + describeStayingTag(returned)}
+			text := fmt.Sprintf("Rolled back: %s. That fixed the failure; still on the new image: %s.", namesOfNew(returned), namesOfNew(kept))
+			return actions.Recovered{Text: text}
 		}
 	}
 

@@ -82,10 +82,12 @@ func (b *recreateBuilder) leaveOut(ctx context.Context, t fleet.Target, f action
 func (b *recreateBuilder) missesUpdate(ctx context.Context, c *docker.Container) bool {
 	const longestJob = 24 * time.Hour
 	isServer := len(c.Ports) > 0 || b.env.Now().Sub(c.Started) > longestJob
-	if !isServer || optOutOf(c) != "" {
-		return false
-	}
-	return slices.ContainsFunc(b.checker.Check(ctx, []*docker.Container{c}), updates.Result.Outdated)
+	return isServer && b.hasNewerImage(ctx, c)
+}
+
+// hasNewerImage is false for a container that is excluded from updates.
+func (b *recreateBuilder) hasNewerImage(ctx context.Context, c *docker.Container) bool {
+	return optOutOf(c) == "" && slices.ContainsFunc(b.checker.Check(ctx, []*docker.Container{c}), updates.Result.Outdated)
 }
 
 // skipFor leaves out a container, those that must be of its release, and those that it could not stand.

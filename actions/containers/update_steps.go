@@ -49,7 +49,6 @@ func (u update) plan(env *actions.Env, engines Engines) (*actions.Plan, error) {
 	}
 	p := &actions.Plan{Kind: RecreateID, Params: raw, Parallel: 1, SpansEnvironments: true,
 		Restored: "That container and the containers stopped with it are back in their previous state."}
-	p.Restored += describeStayingTag(slices.Concat(u.Groups...))
 
 	var replaced []fleet.Target
 	var groupOf []int // by step
@@ -151,7 +150,7 @@ func (g *groupGate) planSteps() ([]actions.Step, error) {
 func (g *groupGate) planTurn(members []member) (steps phases, recreates []recreating) {
 	var early *launcher
 	if len(members) > 1 {
-		early = &launcher{e: g.e, p: g.p}
+		early = &launcher{e: g.e, p: g.p, prepare: map[fleet.Target]func(context.Context, actions.Progress) error{}}
 	}
 
 	for _, m := range members {
@@ -188,7 +187,7 @@ func (s *phases) addTurn(next phases) {
 func areUnrelated(failed, later []member) bool {
 	for _, a := range failed {
 		for _, b := range later {
-			sameImage := a.Recreates != nil && b.Recreates != nil && a.Recreates.Ref == b.Recreates.Ref
+			sameImage := a.Recreates != nil && b.Recreates != nil && a.Recreates.getsSameImage(*b.Recreates)
 			wasTrial := !fleet.IsProduction(a.target().Environment) && fleet.IsProduction(b.target().Environment)
 			if sameImage || wasTrial {
 				return false
@@ -196,6 +195,13 @@ func areUnrelated(failed, later []member) bool {
 		}
 	}
 	return true
+}
+
+// getsSameImage reports whether the new images have one name, or one digest in whichever registry.
+func (r recreation) getsSameImage(other recreation) bool {
+	hasSameDigest := r.Offered != "" && r.Offered == other.Offered
+	hasSameID := r.ImageID != "" && r.ImageID == other.ImageID
+	return hasSameDigest || hasSameID || fullName(r.Ref) == fullName(other.Ref)
 }
 
 // allCanReturn keeps a requested rollback from stopping any container of a group that it could not finish.
@@ -221,11 +227,13 @@ func (s *phases) add(next phases) {
 	s.stop = append(next.stop, s.stop...)
 	s.start = append(s.start, next.start...)
 	s.tidy = append(next.tidy, s.tidy...)
+	s.beforeStop = append(s.beforeStop, next.beforeStop...)
+	s.afterLaunch = append(s.afterLaunch, next.afterLaunch...)
 }
 
 // naming adapts the texts of a single recreate to a plan of several.
 func (s phases) naming(t fleet.Target) phases {
-	for _, steps := range [][]actions.Step{s.pull, s.create, s.stop, s.start, s.tidy} {
+	for _, steps := range [][]actions.Step{s.pull, s.create, s.beforeStop, s.stop, s.afterLaunch, s.start, s.tidy} {
 		for i := range steps {
 			steps[i].Name = t.String() + ": " + steps[i].Name
 			steps[i].RestoredIfSkipped, steps[i].RestoredIfUnreached = "", ""

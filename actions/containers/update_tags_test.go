@@ -36,7 +36,7 @@ func TestARollbackLeavesTheTagToAnotherProject(t *testing.T) {
 	}
 }
 
-func TestAFailedUpdateSaysWhereTheTagIs(t *testing.T) {
+func TestAFailedUpdateMovesTheTagBack(t *testing.T) {
 	t.Parallel()
 	for name, chosen := range map[string]func([]fleet.Target) []fleet.Target{
 		"alone":   func(stack []fleet.Target) []fleet.Target { return stack[1:2] },
@@ -47,13 +47,35 @@ func TestAFailedUpdateSaysWhereTheTagIs(t *testing.T) {
 		r.env.Comparer = picky{isBroken: func() bool { return strings.Contains(updated(), "app") }}
 
 		run := r.carryOut(t, r.build(t, containers.RecreateID, atOnce, chosen(stack)...), actions.Failed)
-		if !strings.Contains(run.Error, "`docker compose up` would install it") {
-			t.Errorf("%s: got %q, want a word on the tag", name, run.Error)
+		e, _ := r.set.Engine("tokyo-1")
+		if tagged, _, err := e.Image(t.Context(), "team/app:1"); tagged != r.named(t, stack[1]).ImageID {
+			t.Errorf("%s: got the tag on %s (%v), want it on the old image", name, tagged, err)
 		}
 		r.look(t)
-		if got := containers.RejectedImages([]actions.RunRecord{run}, r.state); len(got) != 1 || !strings.Contains(got[0].Why, "`docker tag ") {
-			t.Errorf("%s: got %v, want one problem with the command that moves the tag", name, got)
+		if got := containers.RejectedImages([]actions.RunRecord{run}, r.state); len(got) != 1 || strings.Contains(got[0].Why, "`docker tag ") {
+			t.Errorf("%s: got %v, want one problem, without a word on the tag", name, got)
 		}
+	}
+}
+
+func TestAFailedUpdateLeavesTheTagToAnotherProject(t *testing.T) {
+	t.Parallel()
+	l, r := newLab(t)
+	wiki, blog := r.addProject("wiki"), r.addProject("blog")
+	l.Push(image)
+	r.carryOut(t, r.build(t, containers.RecreateID, sweeping, wiki), actions.Succeeded)
+
+	old := r.named(t, blog).ImageID
+	r.env.Comparer = picky{isBroken: func() bool { return r.named(t, blog).ImageID != old }}
+	run := r.carryOut(t, r.build(t, containers.RecreateID, sweeping, blog), actions.Failed)
+
+	e, _ := r.set.Engine("tokyo-1")
+	if tagged, _, err := e.Image(t.Context(), image); tagged != r.named(t, wiki).ImageID {
+		t.Errorf("got the tag on %s (%v), want it on wiki's image", tagged, err)
+	}
+	r.look(t)
+	if got := containers.RejectedImages([]actions.RunRecord{run}, r.state); len(got) != 1 || !strings.Contains(got[0].Why, "`docker tag ") {
+		t.Errorf("got %v, want one problem with the command that moves the tag", got)
 	}
 }
 

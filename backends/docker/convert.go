@@ -256,6 +256,9 @@ func (k *known) put(c *Container) {
 	c.Fleeting, c.Grace, c.Joins.PID, c.Joins.IPC = k.fleeting, k.grace, k.pid, k.ipc
 	c.Restarts, c.Policy, c.TTY, c.NanoCPUs, c.MemLimit = k.restarts, k.policy, k.tty, k.nanoCPUs, k.memory
 	c.Recycled = k.recycled
+	if c.Health == "" && c.State == k.state { // Podman's list does not have it
+		c.Health = k.health
+	}
 	c.HostPorts = k.hostPorts
 	c.StartPeriod = k.startPeriod
 	if k.image != "" && isImageID(c.Image, c.ImageID) {

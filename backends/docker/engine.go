@@ -122,9 +122,6 @@ func (e *Engine) Ping(ctx context.Context) (version, api string, err error) {
 	return sanitize.Line(v.Version), cl.ClientVersion(), nil
 }
 
-// IsPodman reports whether the last Ping was answered by Podman.
-func (e *Engine) IsPodman() bool { return e.isPodman.Load() }
-
 // Close closes idle connections and the tunnel. Later calls fail.
 func (e *Engine) Close() error {
 	e.mu.Lock()
@@ -218,7 +215,7 @@ func (e *Engine) newClient() (client.APIClient, error) {
 		}, e.rule)
 	}
 
-	var transport http.RoundTripper = legacyMAC{e.line}
+	var transport http.RoundTripper = legacyMAC{podmanDetector{e.line, &e.isPodman}}
 	if isRemote := e.link.ssh != nil || e.link.host != "" && !isLoopback(e.link.host); isRemote {
 		transport = progress{transport}
 	}

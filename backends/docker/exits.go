@@ -20,6 +20,18 @@ import (
 // clock. A restart erases the code from the container itself. The engine remembers only its latest
 // events, so some may be missing.
 func (e *Engine) ExitCodes(ctx context.Context, id string, since, until time.Time) (codes []int, err error) {
+	past, err := e.readPastEvents(ctx, id, since, until, "die")
+	for _, m := range past {
+		code, err := strconv.Atoi(m.Actor.Attributes["exitCode"])
+		if err == nil && m.Action == events.ActionDie && m.Actor.ID == id {
+			codes = append(codes, code)
+		}
+	}
+	return codes, err
+}
+
+// readPastEvents returns those of a container, oldest first. id may be the beginning of its ID.
+func (e *Engine) readPastEvents(ctx context.Context, id string, since, until time.Time, actions ...string) (past []events.Message, _ error) {
 	cl, err := e.open()
 	if err != nil {
 		return nil, err
@@ -27,17 +39,14 @@ func (e *Engine) ExitCodes(ctx context.Context, id string, since, until time.Tim
 
 	ctx, cancel := bound.Silence(ctx, answerLimit)
 	defer cancel()
-	stream := cl.Events(ctx, client.EventsListOptions{Since: unix(since), Until: unix(until), Filters: make(client.Filters).Add("container", id).Add("event", "die")})
+	stream := cl.Events(ctx, client.EventsListOptions{Since: unix(since), Until: unix(until), Filters: make(client.Filters).Add("container", id).Add("event", actions...)})
 	for {
 		select {
 		case m := <-stream.Messages:
-			code, err := strconv.Atoi(m.Actor.Attributes["exitCode"])
-			if err == nil && m.Action == events.ActionDie && m.Actor.ID == id {
-				codes = append(codes, code)
-			}
+			past = append(past, m)
 		case err := <-stream.Err:
 			if errors.Is(err, io.EOF) {
-				return codes, nil
+				return past, nil
 			}
 			return nil, e.fail("read past events", err)
 		}

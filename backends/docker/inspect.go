@@ -143,11 +143,18 @@ func (e *Engine) Top(ctx context.Context, id string) (*Processes, error) {
 	if err := e.checkID(id); err != nil {
 		return nil, err
 	}
-	r, err := cl.ContainerTop(ctx, id, client.ContainerTopOptions{})
+	var options client.ContainerTopOptions
+	if e.IsPodman() { // it reads these itself; for the default, it runs the image's ps, which may be missing
+		options.Arguments = []string{"user,pid,ppid,args"}
+	}
+	r, err := cl.ContainerTop(ctx, id, options)
 	if err != nil {
 		return nil, e.fail("list processes of "+id, err)
 	}
 	p := &Processes{Titles: sanitize.All(r.Titles)}
+	if e.IsPodman() {
+		p.Titles = []string{"UID", "PID", "PPID", "CMD"}
+	}
 	for _, row := range r.Processes {
 		row = sanitize.All(row)
 		for i := range row {

@@ -151,7 +151,8 @@ type inspected struct {
 var watched = make(client.Filters).
 	Add("type", "container", "image", "network", "volume").
 	Add("event", "create", "start", "restart", "stop", "kill", "die", "oom", "pause", "unpause", "rename", "update", "destroy", "health_status",
-		"pull", "tag", "untag", "import", "load", "delete", "connect", "disconnect")
+		"pull", "tag", "untag", "import", "load", "delete", "connect", "disconnect",
+		"died", "remove") // Podman's names for "die" and "destroy"
 
 func (w *watcher) openEvents(ctx context.Context, cancel context.CancelCauseFunc) (client.EventsResult, error) {
 	// Events blocks until the engine responds.

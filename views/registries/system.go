@@ -3,6 +3,7 @@ package registries
 import (
 	"slices"
 
+	"ringside/actions/containers"
 	"ringside/actions/monitoring/rules/registryrules"
 	"ringside/actions/problem"
 	"ringside/actions/reading/synced"
@@ -17,9 +18,11 @@ func System(registries *registry.Set) screen.System {
 	return screen.System{
 		Sources: watch.Sources(registries.Syncs()),
 		Name:    "registries", Room: "registries", Kinds: []string{fleet.KindRegistry, fleet.KindSync, fleet.KindTag},
-		Screen:   func(func()) screen.Screen { return New() },
-		Home:     atHome,
-		Problems: func(s *screen.Snapshot) []problem.Problem { return registryrules.Problems(s.Fleet, s.State, s.Now) },
+		Screen: func(func()) screen.Screen { return New() },
+		Home:   atHome,
+		Problems: func(s *screen.Snapshot) []problem.Problem {
+			return registryrules.Problems(s.Fleet, s.State, s.Now, containers.FindLagging(s.Runs, s.State)...)
+		},
 		Read: func(s *screen.Snapshot, scope func(string)) {
 			for _, f := range synced.Syncs(s.State) {
 				scope(f.From.Registry)

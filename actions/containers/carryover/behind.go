@@ -1,12 +1,10 @@
 package carryover
 
 import (
+	"cmp"
 	"context"
-	"maps"
 	"slices"
 	"strconv"
-	"sync"
-	"time"
 
 	"ringside/actions"
 	"ringside/backends/base/human"
@@ -26,12 +24,23 @@ type Legacy struct {
 	Staying     Staying
 
 	subject string
+	changes []docker.Change
 }
 
 func (l *Legacy) tell(id string, level actions.Level, text string) {
 	f := actions.NewFinding(id, level, l.subject, text)
 	f.Leads = true
 	l.Findings = append(l.Findings, f)
+}
+
+// StillUndecided returns those of an earlier run's undecided places that exist, and that no list names yet.
+func (l Legacy) StillUndecided(places []string) []string {
+	return slices.DeleteFunc(slices.Clone(places), func(place string) bool {
+		return !slices.ContainsFunc(l.changes, func(c docker.Change) bool {
+			listed, _ := l.Rule.findListed(c.Path)
+			return c.Path == place && listed == ""
+		})
+	})
 }
 
 // Behind reads the files of a container whose successor does not get them.
@@ -57,6 +66,7 @@ func PlanHandover(ctx context.Context, e *docker.Engine, c *docker.Container) Le
 
 	rule, starts, err := findRule(ctx, e, c, left)
 	l.Rule = rule
+	l.changes = left.Changes
 	if err != nil {
 		l.Findings = append(l.Findings, actions.NotChecked("data/layer-unknown", l.subject, "whether it has a database outside volumes: "+fleet.Reason(err)))
 	}
@@ -66,7 +76,7 @@ func PlanHandover(ctx context.Context, e *docker.Engine, c *docker.Container) Le
 	l.HasFiles = err == nil && possible.Roots != nil
 
 	// Only a run can look into the new image, so the old one stands in for it.
-	expected, _ := l.Rule.placeIn(layer.ImageLacks(ctx, e, c.ID, &left), left) // left has every parent, so nothing is read
+	expected, _ := l.Rule.placeIn(ctx, e, c.ID, left, layer.ImageLacks(ctx, e, c.ID, &left)) // left has every parent, so nothing is read
 	carried, _ := layer.Select(left, expected.carries)
 	const largeCopy = 10_000_000 // bytes
 	switch text := "the new container gets these files outside volumes: " + human.Few(carried.Places(), 3); {
@@ -106,6 +116,8 @@ func readLegacy(ctx context.Context, e *docker.Engine, c *docker.Container) (l L
 func findRule(ctx context.Context, e *docker.Engine, c *docker.Container, left docker.Left) (Rule, map[string]layer.Start, error) {
 	r, starts, err := findDatabases(ctx, e, c, left)
 	r.Configs = findConfigs(ctx, e, c, starts)
+	r.FirstStart = cmp.Or(c.Life().FirstStart, c.Created)
+	r.Unpacked = r.findUnpackedData(ctx, e, c, left)
 	return r, starts, err
 }
 
@@ -122,26 +134,4 @@ func findDatabases(ctx context.Context, e *docker.Engine, c *docker.Container, l
 		}
 	}
 	return r, starts, err
-}
-
-// findConfigs returns the configs and secrets that Compose has copied into a container, or into its predecessor.
-func findConfigs(ctx context.Context, e *docker.Engine, c *docker.Container, starts map[string]layer.Start) (names []string) {
-	if known, isLabelled := c.Labels[labelConfigs]; isLabelled || c.Project == "" {
-		return splitPaths(known)
-	}
-
-	// What a start unpacks from the image is no newer than the image. But neither is what 0.8 has carried over.
-	since := sync.OnceValue(func() time.Time {
-		if c.Labels[docker.LabelReplaces] != "" {
-			return time.Time{}
-		}
-		image, _ := e.LineageOf(ctx, c.ImageID) // if in doubt, more is kept
-		return image.Built
-	})
-	for _, name := range slices.Sorted(maps.Keys(starts)) {
-		if starts[name].IsComposeConfig(ctx, e, c, name, since) {
-			names = append(names, name)
-		}
-	}
-	return names
 }

@@ -32,11 +32,22 @@ type Handover struct {
 	Files     layer.Files
 	GivenUp   []string // the files and databases that would come along, but the new image has changed them too
 	Conflicts []string // the files among them that somebody must agree to lose
+
+	rule Rule
+	left docker.Left
 }
 
-// placeIn finds the directories of users' data whose parent the new image lacks. Tomcat, for
-// one, unpacks no application whose directory exists.
-func (r Rule) placeIn(lacks func(dir string) (bool, error), old docker.Left) (Rule, error) {
+// FindUndecided returns the places of the changed data that only a list can carry, or leave. It may take a while.
+func (h Handover) FindUndecided(ctx context.Context, e *docker.Engine, old *docker.Container) []string {
+	return h.rule.findUndecided(ctx, e, old, h.left)
+}
+
+// placeIn finds what the new image has no place for: users' data whose parent it lacks, and Rule.lackedCode.
+func (r Rule) placeIn(ctx context.Context, e *docker.Engine, oldID string, old docker.Left, lacks func(dir string) (bool, error)) (_ Rule, err error) {
+	if r.lackedCode, err = r.findLackedCode(ctx, e, oldID, old, lacks); err != nil {
+		return r, err
+	}
+
 	r.lacksParent = map[string]bool{}
 	for _, c := range old.Changes {
 		dir := findDataDirectory(c.Path)
@@ -44,7 +55,6 @@ func (r Rule) placeIn(lacks func(dir string) (bool, error), old docker.Left) (Ru
 			continue
 		}
 
-		var err error
 		if r.lacksParent[dir], err = lacks(path.Dir(dir)); err != nil {
 			return r, err
 		}
@@ -58,9 +68,10 @@ func (r Rule) ReadHandover(ctx context.Context, e *docker.Engine, old, fresh *do
 	if err != nil {
 		return h, err
 	}
-	if r, err = r.For(e, old).placeIn(layer.ImageLacks(ctx, e, fresh.ID, nil), left); err != nil {
+	if r, err = r.For(e, old).placeIn(ctx, e, old.ID, left, layer.ImageLacks(ctx, e, fresh.ID, nil)); err != nil {
 		return h, err
 	}
+	h.rule, h.left = r, left
 	own, err := layer.Select(left, r.carries)
 	if err != nil {
 		return h, err
@@ -92,7 +103,7 @@ func (r Rule) wholeOf(name string) string {
 func (r Rule) CheckNothingLost(ctx context.Context, e *docker.Engine, old *docker.Container, successor string, hasHandedOver bool) error {
 	r = r.For(e, old)
 	files, err := layer.Read(ctx, e, old.ID, func(name string) bool {
-		isHandedOver := hasHandedOver && r.carries(name)
+		isHandedOver := hasHandedOver && (r.carries(name) || !r.FirstStart.IsZero()) // or ReadOutcome has found another copy
 		return r.isData(name) && !isHandedOver
 	})
 	if err != nil {

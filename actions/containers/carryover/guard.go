@@ -17,7 +17,6 @@ import (
 	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/safe"
 	"ringside/backends/docker"
-	"ringside/backends/docker/layer"
 	"ringside/backends/fleet"
 )
 
@@ -116,7 +115,7 @@ func nameKeptFiles(ctx context.Context, e *docker.Engine, t fleet.Target, left d
 	if len(files.Tops) == 0 {
 		return nil
 	}
-	text := "has these files from before an update: " + files.String() + "; to fetch them first: " + DescribeFetch(t.Name, layer.Paths(files.Tops))
+	text := "has these files from before an update: " + files.String() + "; to fetch them first: " + DescribeFetch(t.Name, files.Roots)
 	return []actions.Finding{{Key: "left", Level: actions.Note, Leads: true, Text: text}}
 }
 

@@ -4,6 +4,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"time"
 
 	"ringside/backends/base/lazyregexp"
 	"ringside/backends/docker"
@@ -80,8 +81,12 @@ type Rule struct {
 	Extra     []string `json:"extra,omitempty"`     // the directories around those
 	Configs   []string `json:"configs,omitempty"`   // of Compose
 
+	FirstStart time.Time `json:"first_start,omitzero"` // of the container; its creation if it has been stopped since
+	Unpacked   []string  `json:"unpacked,omitempty"`   // see findUnpackedData
+
 	lists       []pathLists     // the first that matches decides
 	lacksParent map[string]bool // by directory of users' data: the new image does not have its parent
+	lackedCode  []string        // directories that the new image lacks, and in which the old container has code
 }
 
 // pathLists has the paths that a successor always gets, and never gets. The deepest match decides.
@@ -109,8 +114,17 @@ func splitPaths(label string) (paths []string) {
 	return slices.DeleteFunc(paths, func(p string) bool { return p == "" })
 }
 
-// findListed returns the listed path that decides about a file, or "".
+// findListed returns the listed path that decides about a file, or "". A database's journal goes with it.
 func (r Rule) findListed(name string) (listed string, isCarried bool) {
+	if database := findPlace(r.Databases, name); database != "" && path.Dir(database) == path.Dir(name) {
+		if listed, isCarried = r.matchLists(database); listed == database {
+			return listed, isCarried
+		}
+	}
+	return r.matchLists(name)
+}
+
+func (r Rule) matchLists(name string) (listed string, isCarried bool) {
 	for _, l := range r.lists {
 		for at := name; ; at = path.Dir(at) {
 			matches := func(pattern string) bool {
@@ -139,14 +153,31 @@ func (r Rule) carries(name string) bool {
 }
 
 func (r Rule) isInCarriedPlace(name string) bool {
-	isOfCompose := slices.Contains(r.Configs, name) || strings.HasPrefix(name, secretsPlace)
-	isWithDatabase := isWorthNaming(name) && findPlace(r.Databases, name)+findPlace(r.Extra, name) != ""
-	if isOfCompose || isWithDatabase {
+	switch {
+	case r.isOfCompose(name):
+		return true
+	case findPlace(r.lackedCode, name) != "":
+		return false
+	case r.isWithDatabase(name):
 		return true
 	}
 
 	dir := findDataDirectory(name)
 	return dir != "" && !r.lacksParent[dir]
+}
+
+func (r Rule) isOfCompose(name string) bool {
+	return slices.Contains(r.Configs, name) || strings.HasPrefix(name, secretsPlace)
+}
+
+func (r Rule) isWithDatabase(name string) bool {
+	return isWorthNaming(name) && findPlace(r.Databases, name)+findPlace(r.Extra, name) != ""
+}
+
+// isGuessed reports whether a file counts as data only by its name, its format or its place.
+func (r Rule) isGuessed(name string) bool {
+	listed, _ := r.findListed(name)
+	return listed == "" && !r.isOfCompose(name) && (r.isWithDatabase(name) || findDataDirectory(name) != "")
 }
 
 // isData reports whether a file is part of a database or of users' data, and so must never be lost.

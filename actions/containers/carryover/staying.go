@@ -19,6 +19,7 @@ const mostPlaces = 20
 type Staying struct {
 	Tops    []layer.Place
 	Details []layer.Place // nil if they say no more than Tops
+	Roots   []string      // for DescribeFetch, and cut off once they are too many to name
 }
 
 // planLimit is how long a plan measures one container's files. Its reading of the engine gets stale meanwhile.
@@ -37,7 +38,8 @@ func measure(ctx context.Context, limit time.Duration, e *docker.Engine, id stri
 	defer cancel()
 	inventory := files.Measure(ctx, e, id, starts)
 
-	s := Staying{Tops: inventory.ByTop()}
+	roots := inventory.Roots()
+	s := Staying{Tops: inventory.ByTop(), Roots: roots[:min(len(roots), mostPlaces+1)]}
 	if details := inventory.ByDirectory(); len(details) > min(len(s.Tops), mostPlaces) {
 		s.Details = details
 	}
@@ -62,7 +64,7 @@ func (s Staying) DescribeDetails() string { return describePlaces(s.Details, len
 // comes second, because Compose adds one by replacing the container, which deletes these files.
 func (s Staying) Explain(name string) string {
 	return "the old container keeps " + s.String() + "; to bring files along, list them in the engine's update_carry (for future containers, in the label " +
-		labelCarry + "); to fetch them: " + DescribeFetch(name, layer.Paths(s.Tops))
+		labelCarry + "); to fetch them: " + DescribeFetch(name, s.Roots)
 }
 
 // DescribeFetch returns the command that copies some paths out of a container, on its engine's host.
@@ -71,21 +73,26 @@ func DescribeFetch(container string, paths []string) string {
 		return shellquote.Join("docker", "cp", container+":"+paths[0], ".")
 	}
 
+	command := shellquote.Join("mkdir", "-p", container) + " && "
 	unpack := []string{"tar", "-xf", "-", "-C", container}
-	if len(paths) <= mostPlaces { // otherwise it unpacks everything
+	if len(paths) > mostPlaces { // the engine lists all that the container has written
+		list := container + ".files"
+		command += shellquote.Join("docker", "diff", container) + " | " + shellquote.Join("sed", "-n", "s,^[AC] /,,p") + " >" + shellquote.Join(list) + " && "
+		unpack = append(unpack, "--no-recursion", "-T", list)
+	} else {
 		unpack = append(unpack, "--")
 		for _, p := range paths {
 			unpack = append(unpack, strings.TrimPrefix(p, "/"))
 		}
 	}
-	return shellquote.Join("mkdir", "-p", container) + " && " + shellquote.Join("docker", "export", container) + " | " + shellquote.Join(unpack...)
+	return command + shellquote.Join("docker", "export", container) + " | " + shellquote.Join(unpack...)
 }
 
 // Outcome is what has become of a container's files after an update.
 type Outcome struct {
 	Staying
 	Carried  []string // the places of the databases and users' data that came along
-	OnlyCopy []string // and of those that did not, unless the successor has the same files
+	OnlyCopy []string // and of those that did not, unless the successor or the old image has the same contents
 }
 
 // readLeftBehind returns a replaced container's files, and a test of whether one has not come along. leftOut
@@ -95,7 +102,7 @@ func (r Rule) readLeftBehind(ctx context.Context, e *docker.Engine, oldID, succe
 	if err != nil {
 		return left, nil, err
 	}
-	if r, err = r.placeIn(layer.ImageLacks(ctx, e, successor, nil), left); err != nil {
+	if r, err = r.placeIn(ctx, e, oldID, left, layer.ImageLacks(ctx, e, successor, nil)); err != nil {
 		return left, nil, err
 	}
 
@@ -129,15 +136,15 @@ func (r Rule) ReadOutcome(ctx context.Context, e *docker.Engine, old *docker.Con
 	carried, _ := layer.Select(left, func(name string) bool { return r.isData(name) && !stays(name) })
 	o.Carried = carried.Places()
 
-	ctx, cancel := context.WithTimeout(ctx, compareLimit)
+	limited, cancel := context.WithTimeout(ctx, compareLimit)
 	defer cancel()
 	lacking, _ := layer.Select(left, func(name string) bool { return r.isData(name) && stays(name) })
-	if different, err := lacking.FindDifferent(ctx, e, old.ID, successor); err == nil { // otherwise they all count
-		lacking = lacking.Only(func(name string) bool {
+	if different, err := lacking.FindDifferent(limited, e, old.ID, successor); err == nil { // otherwise they all count
+		lacking = lacking.OnlyLeaves(func(name string) bool {
 			_, isDifferent := slices.BinarySearch(different, name)
 			return isDifferent
 		})
 	}
-	o.OnlyCopy = lacking.Places()
+	o.OnlyCopy = lacking.WithoutOriginals(ctx, e, old).Places()
 	return o, nil
 }

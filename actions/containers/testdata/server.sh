@@ -196,7 +196,8 @@ import_stand_in() {
 
 put() { mkdir -p "$(dirname "$1")" && echo "$2" >"$1"; }
 
-# put_tomcat RELEASE writes a base for this machine's Tomcat. Its WAR has directories named for settings and for data.
+# put_tomcat RELEASE writes a base for this machine's Tomcat. Its WAR has directories named for settings and for data,
+# and a table that is named like a database.
 put_tomcat() {
 	mkdir -p tmp tomcat/webapps
 	cp -RL --parents /etc/java-*-openjdk .
@@ -207,9 +208,24 @@ put_tomcat() {
 	put war/index.html "release $1"
 	put war/media/logo.txt logo
 	put war/WEB-INF/classes/config/application.yml "release: $1"
+	put war/WEB-INF/classes/ip2region.db "addresses of release $1"
 	put war/WEB-INF/web.xml '<web-app metadata-complete="true">
 		<servlet><servlet-name>files</servlet-name><servlet-class>org.apache.catalina.servlets.DefaultServlet</servlet-class></servlet>
 		<servlet-mapping><servlet-name>files</servlet-name><url-pattern>/</url-pattern></servlet-mapping></web-app>'
 	(cd war && python3 -m zipfile -c ../tomcat/webapps/ROOT.war ./*)
 	rm -r war
+}
+
+pm() { CONTAINERS_CONF=$PWD/containers.conf podman --root /run/podman/root --runroot /run/podman/run --tmpdir /run/podman/tmp --storage-driver vfs "$@"; }
+
+# start_podman adds the engine "p", with the image localhost/app.
+start_podman() {
+	mkdir -p .docker
+	echo '{}' >.docker/config.json
+	printf '[containers]\ndefault_ulimits = []\n[engine]\ncgroup_manager = "cgroupfs"\nevents_logger = "file"\nruntime = "runc"\n' >containers.conf
+	install_into app
+	tar c -C root/app . | pm import - localhost/app
+	pm system service -t 0 unix:///run/podman.sock >podman.log 2>&1 &
+	timeout 60 sh -c 'until [ -S /run/podman.sock ]; do sleep 0.3; done'
+	sed -i 's|engines: \[|&{name: p, address: "unix:///run/podman.sock"}, |' ringside.yaml
 }

@@ -3,17 +3,13 @@ package updates
 import (
 	"context"
 	"errors"
-	"net/url"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/distribution/reference"
 
 	"ringside/backends/base/lazyregexp"
-	"ringside/backends/base/records"
 	"ringside/backends/base/safe"
 )
 
@@ -94,8 +90,8 @@ func isOfAnotherSeries(next, last version, hasNewMajor bool) bool {
 	return isLeap && (hasNewMajor || looksLikeDate)
 }
 
-// CheckVersions returns the versions for each result. It keeps the lists of tags for a day, in stateDir.
-func (k *Checker) CheckVersions(ctx context.Context, results []Result, stateDir string) []Versions {
+// CheckVersions returns the versions for each result.
+func (k *Checker) CheckVersions(ctx context.Context, results []Result) []Versions {
 	r := &round{Checker: k}
 	found := make([]Versions, len(results))
 
@@ -113,7 +109,7 @@ func (k *Checker) CheckVersions(ctx context.Context, results []Result, stateDir 
 		var tags []string
 		err := result.Err
 		if err == nil {
-			tags, err = r.listTags(ctx, c.Engine, c.Image, stateDir)
+			tags, err = r.listTags(ctx, c.Engine, c.Image)
 		}
 		if err != nil {
 			found[i].Err = err
@@ -124,19 +120,7 @@ func (k *Checker) CheckVersions(ctx context.Context, results []Result, stateDir 
 	return found
 }
 
-// tagList is the tags of a repository that have numbers. It is stored.
-type tagList struct {
-	At   time.Time `json:"at"`
-	Tags []string  `json:"tags"`
-}
-
-const tagsLast = 24 * time.Hour
-
-func tagFile(stateDir, repository string) string {
-	return filepath.Join(stateDir, "tags", url.QueryEscape(repository)+".json")
-}
-
-func (r *round) listTags(ctx context.Context, engine, repository, stateDir string) ([]string, error) {
+func (r *round) listTags(ctx context.Context, engine, repository string) ([]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, checkLimit)
 	defer cancel()
 
@@ -150,24 +134,11 @@ func (r *round) listTags(ctx context.Context, engine, repository, stateDir strin
 		return nil, errors.New("only the engine reaches the registry, and it cannot list tags")
 	}
 
-	return once(r, "tags "+named.Name(), func() ([]string, error) {
-		var list tagList
-		file := tagFile(stateDir, named.Name())
-		if err := records.Load(file, &list); err == nil && time.Since(list.At).Abs() < tagsLast {
-			return list.Tags, nil
-		}
-
-		list.At = time.Now()
+	return once(r, "tags "+named.Name(), func() (tags []string, _ error) {
 		err := r.withinLimit(reference.Domain(named), func() (err error) {
-			list.Tags, err = client.Tags(ctx, reference.Path(named))
+			tags, err = client.Tags(ctx, reference.Path(named))
 			return err
 		})
-		if err != nil {
-			return nil, err
-		}
-
-		list.Tags = slices.DeleteFunc(list.Tags, func(tag string) bool { return parseTag(tag).numbers == nil })
-		_ = records.Save(file, list) // without it, the next check lists them again
-		return list.Tags, nil
+		return tags, err
 	})
 }

@@ -3,9 +3,7 @@ package updates
 import (
 	"strings"
 	"testing"
-	"time"
 
-	"ringside/backends/base/records"
 	"ringside/backends/docker"
 )
 
@@ -49,13 +47,13 @@ func TestAllNumbersOfAShapeAreCompared(t *testing.T) {
 	}
 }
 
-func TestTagsAreListedOnceADay(t *testing.T) {
+func TestATagIsSeenAsSoonAsItIsPushed(t *testing.T) {
 	t.Parallel()
-	w, dir := newWorld(t), t.TempDir()
+	w := newWorld(t)
 	results := w.Check(t.Context(), []*docker.Container{w.current(t, "a", "1.0")})
 	wantNewer := func(want string) {
 		t.Helper()
-		if got := w.CheckVersions(t.Context(), results, dir)[0]; got != (Versions{Newer: want}) {
+		if got := w.CheckVersions(t.Context(), results)[0]; got != (Versions{Newer: want}) {
 			t.Errorf("got %+v, want the tag %s", got, want)
 		}
 	}
@@ -63,10 +61,5 @@ func TestTagsAreListedOnceADay(t *testing.T) {
 	w.push("1.1", "", "linux/amd64")
 	wantNewer("1.1")
 	w.push("1.2", "", "linux/amd64")
-	wantNewer("1.1")
-
-	if err := records.Save(tagFile(dir, repository), tagList{At: time.Now().Add(-tagsLast)}); err != nil {
-		t.Fatal(err)
-	}
 	wantNewer("1.2")
 }

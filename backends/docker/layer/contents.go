@@ -19,7 +19,7 @@ import (
 )
 
 var (
-	codeFile      = lazyregexp.New(`\.(php|py|rb|pl|[cm]?js|ts|jar|war|class|so|dll|exe|sh|html?|css)$`)
+	codeFile      = lazyregexp.New(`\.(php|py|rb|pl|[cm]?js|ts|jsp|jar|war|class|so|dll|exe|sh|html?|css)$`)
 	databaseFile  = lazyregexp.New(`\.(db3?|sqlite3?|mdb|rdb|aof|duckdb|bolt)$`)
 	databaseIndex = lazyregexp.New(`/(meta\.properties|schema\.DAT|segments_\w+)$`) // of Kafka, Mnesia and Lucene
 	sharedPlace   = lazyregexp.New(`^/(tmp|etc|opt|home|usr(/local|/share)?|var(/lib|/tmp)?)?$`)
@@ -39,24 +39,19 @@ type Start struct {
 	header tar.Header
 }
 
-// IsComposeConfig reports whether a file of c looks like a config or a secret that Compose has copied in.
-// Those are written between the container's creation and its start; a read-only one only needs to be newer
-// than since. They come in an archive, so their time is a whole second, unlike that of a start's own files.
-func (s Start) IsComposeConfig(ctx context.Context, e *docker.Engine, c *docker.Container, name string, since func() time.Time) bool {
-	written := s.header.ModTime
-	isFromBeforeStart := !written.Before(c.Created.Truncate(time.Second)) && written.Before(c.Started.Add(time.Second))
-	isReadOnly := s.header.Mode&0o222 == 0
-	switch {
-	case s.header.Typeflag != tar.TypeReg:
-		return false
-	case isFromBeforeStart:
-	case !isReadOnly || !written.After(since()):
-		return false
+// FileTime returns when a regular file was written, to the second. It is zero for anything else.
+func (s Start) FileTime() time.Time {
+	if s.header.Typeflag != tar.TypeReg {
+		return time.Time{}
 	}
-
-	_, exact, _ := e.Stat(ctx, c.ID, name) // if in doubt, more is kept
-	return exact.Nanosecond() == 0
+	return s.header.ModTime
 }
+
+// IsReadOnly reports whether the mode lets nobody write to the file.
+func (s Start) IsReadOnly() bool { return s.header.Mode&0o222 == 0 }
+
+// IsCode goes by a file's name.
+func IsCode(name string) bool { return codeFile.MatchString(name) }
 
 // ReadStarts looks into the files that are nearest to the root. Code and crowded directories are last.
 func (s Files) ReadStarts(ctx context.Context, e *docker.Engine, id string) (map[string]Start, error) {

@@ -112,11 +112,16 @@ func (p Place) String() string {
 }
 
 // ByTop returns a place for each directory in /.
-func (inv Inventory) ByTop() []Place {
-	return inv.group(func(name string) string {
-		top, _, _ := strings.Cut(strings.TrimPrefix(name, "/"), "/")
-		return "/" + top
-	})
+func (inv Inventory) ByTop() []Place { return inv.group(topDirectory) }
+
+// Roots returns the paths that have the files, and nothing of the image.
+func (inv Inventory) Roots() []string {
+	var roots []string
+	for name := range inv.sizes {
+		roots = append(roots, Top(name, inv.files.added))
+	}
+	slices.Sort(roots)
+	return slices.Compact(roots)
 }
 
 // ByDirectory returns a place for each directory that the container has added, or has written into.

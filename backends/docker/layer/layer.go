@@ -179,13 +179,18 @@ func (s Files) walk(ctx context.Context, e *docker.Engine, id string, visit func
 
 const sumOfDirectory = "directory"
 
+func sumOf(content io.Reader, size int64) (string, error) {
+	hash := sha256.New()
+	_, err := io.CopyN(hash, content, size)
+	return fmt.Sprintf("%x ", hash.Sum(nil)), err
+}
+
 // readSums returns what identifies the content of each entry that a container has.
 func (s Files) readSums(ctx context.Context, e *docker.Engine, id string) (map[string]string, error) {
 	sums := map[string]string{}
 	_, err := s.walk(ctx, e, id, func(name string, h *tar.Header, content io.Reader) error {
-		hash := sha256.New()
-		_, err := io.CopyN(hash, content, h.Size)
-		sums[name] = fmt.Sprintf("%x %s", hash.Sum(nil), h.Linkname)
+		sum, err := sumOf(content, h.Size)
+		sums[name] = sum + h.Linkname
 		if h.Typeflag == tar.TypeDir {
 			sums[name] = sumOfDirectory
 		}

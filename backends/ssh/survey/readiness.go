@@ -139,7 +139,7 @@ const (
 // Gaps lists them, each with its cure.
 func (r Readiness) Gaps() (gaps []Gap) {
 	if r.IsPodman() {
-		gaps = append(gaps, Gap{GapEngine, "Podman is not supported, though much works; builds need DOCKER_BUILDKIT=0"})
+		gaps = append(gaps, Gap{GapEngine, "on Podman, Ringside refuses updates, limits, deploys and sandboxes"})
 	}
 
 	switch r.Boot {

@@ -54,7 +54,7 @@ func outdatedCommand(a *cli.App) *cobra.Command {
 		checker := updates.NewChecker(a, w.Fleet)
 		defer checker.Close()
 		results := checker.Check(ctx, slices.DeleteFunc(picked, func(c *docker.Container) bool { return !updates.Concerns(c) }))
-		versions := checker.CheckVersions(ctx, results, a.StateDir())
+		versions := checker.CheckVersions(ctx, results)
 
 		listsCurrent := p.all || len(args) > 0 || a.Flags.Output != "table"
 		var rows []outdatedRow
