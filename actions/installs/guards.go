@@ -16,6 +16,7 @@ import (
 	"ringside/actions/reading/vms"
 	"ringside/backends/base/human"
 	"ringside/backends/base/safe"
+	"ringside/backends/bmc"
 	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
@@ -248,6 +249,7 @@ func (s *Set) inspect(ctx context.Context, env *actions.Env, p *params) ([]actio
 				b, shell := s.Reach(e.Name)
 				h, _ := env.Fleet.Host(e.Name)
 				e.Identity.BMC = bmcOf(h)
+				b.BeginPlan(bmc.PlanNeeds{})
 				f, err := b.Status(ctx)
 				if err == nil {
 					e.On = f.Power != bmcstate.Off
@@ -256,6 +258,9 @@ func (s *Set) inspect(ctx context.Context, env *actions.Env, p *params) ([]actio
 				if err == nil && e.On {
 					if since := b.StartingSince(ctx); !since.IsZero() {
 						findings[i] = power.WarnOfStart(e.Name, time.Since(since))
+					}
+					if b.Notes().IsUpdating {
+						findings[i] = power.BlockForUpdate(e.Name)
 					}
 				}
 				if err != nil {

@@ -30,6 +30,8 @@ type machineIdentity struct {
 	GUID     string `json:"guid,omitempty"`     // IPMI's, if UUID is from Redfish
 	MadeUp   bool   `json:"-"`                  // the BMC's maker is known to report a GUID of its own
 	BMC      string `json:"bmc,omitempty"`      // where the BMC was asked
+
+	unanswered string // see bmc.Identity
 }
 
 func bmcOf(h fleet.Host) string {
@@ -56,6 +58,7 @@ func (s *Set) identify(ctx context.Context, h fleet.Host, machines install.Machi
 			id = s.judgeIdentity(h, said, machines, learnt)
 		}
 	}
+	id.unanswered = said.Unanswered
 	return id, nil
 }
 
@@ -219,6 +222,8 @@ func (s *Set) switched(ctx context.Context, env *actions.Env, targets []fleet.Ta
 		}
 		wg.Go("identify "+h.Name, func() {
 			switch id, err := s.identify(ctx, h, machines, learnt); {
+			case id.unanswered != "" && known && (id.OddGUID || id.Unproven):
+				found[i] = actions.NotChecked("identity/unread", h.Name, "its BMC may control another machine: "+id.unanswered)
 			case id.OddGUID && id.Stranger+id.Unlike != "":
 				found[i] = reportOddGUID(h.Name, id)
 			case id.Stranger != "":

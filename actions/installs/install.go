@@ -39,6 +39,8 @@ func Follows(kind string) bool { return kind == RunID || kind == RetryID || kind
 // BMC is the part of a bmc.Controller that an install needs.
 type BMC interface {
 	Status(context.Context) (*bmcstate.Facts, error)
+	BeginPlan(bmc.PlanNeeds)
+	Notes() bmc.Notes
 	StartingSince(context.Context) time.Time
 	Identity(context.Context) (bmc.Identity, error)
 	Switch(context.Context, bmcstate.Verb) error

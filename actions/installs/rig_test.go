@@ -148,6 +148,8 @@ func (r *rig) with(host string, f func(*machine)) {
 
 func (m *machine) mac() string { return fmt.Sprintf("52:54:00:00:00:%02x", m.n) }
 
+func (m *machine) BeginPlan(bmc.PlanNeeds)                 {}
+func (m *machine) Notes() bmc.Notes                        { return bmc.Notes{} }
 func (m *machine) StartingSince(context.Context) time.Time { return time.Time{} }
 
 func (m *machine) Status(context.Context) (*bmcstate.Facts, error) {

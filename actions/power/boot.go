@@ -18,7 +18,7 @@ import (
 var devices = []string{string(bmc.PXE), string(bmc.Disk), string(bmc.BIOS), string(bmc.CDROM), string(bmc.NoDevice)}
 
 var boot = act{
-	verb: "boot", title: "Set the boot device", does: "boot", blind: true, effect: actions.Changes,
+	verb: "boot", title: "Set the boot device", does: "boot", blind: true, setsBoot: true, effect: actions.Changes,
 	help: "Set and verify the boot device: pxe, disk, bios (setup), cdrom, or none (BIOS order).",
 	args: []actions.Arg{
 		{Name: "device", Required: true, OneOf: devices, Check: checkDevice, Help: strings.Join(devices, ", ")},

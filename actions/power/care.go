@@ -155,7 +155,7 @@ func checkPolicy(text string) error {
 
 // resetBMC restarts BMCs. A BMC that stops responding and then comes back has restarted.
 var resetBMC = act{
-	verb: "reset-bmc", title: "Restart BMCs", does: "restart the BMC of", blind: true, onlyBMC: true, effect: actions.Changes,
+	verb: "reset-bmc", title: "Restart BMCs", does: "restart the BMC of", blind: true, onlyBMC: true, resetsBMC: true, effect: actions.Changes,
 	help:  "Restart the BMCs of hosts, in waves; the hosts keep running.",
 	args:  []actions.Arg{{Name: "timeout", Default: "6m", Check: checkTimeout, Help: "how long to wait for each BMC to come back"}},
 	parse: parseTimeout, limit: limit,

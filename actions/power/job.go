@@ -68,9 +68,13 @@ func (j *job) earlier(key string) actions.StepRecord {
 // begin runs Do or Undo, and wraps errors that changed nothing in NothingDone.
 func (j *job) begin(ctx context.Context, pr actions.Progress, f func(context.Context, *job) error) error {
 	j.pr = pr
+	if j.seen.Updating {
+		ctx = bmc.DespiteUpdate(ctx)
+	}
 	earlier := j.sent
 	err := f(ctx, j)
-	if untouched[fleet.TroubleOf(err)] && j.sent.Equal(earlier) {
+	isUntouched := untouched[fleet.TroubleOf(err)] || bmc.SaysUpdating(err)
+	if isUntouched && j.sent.Equal(earlier) {
 		return actions.NothingDone(err)
 	}
 	return err

@@ -96,14 +96,16 @@ func (a act) needless(s seen, p params) (why string) {
 // nothing returns the error for a plan with no steps, giving the reason for each target.
 func nothing(verb string, findings []actions.Finding) error {
 	var why []string
+	var options []advice.Option
 	err := actions.ErrNothingToDo
 	for _, f := range findings {
 		why = append(why, f.Subject+" "+f.Text)
+		options = append(options, f.Options...)
 		if f.Level > actions.Note {
 			err = errors.New("not possible; nothing was changed")
 		}
 	}
-	return fmt.Errorf("%s: %w: %s", verb, err, strings.Join(why, "; "))
+	return advice.Offer(fmt.Errorf("%s: %w: %s", verb, err, strings.Join(why, "; ")), options...)
 }
 
 // reading is the current state of one target.
@@ -119,11 +121,10 @@ func (a act) readAll(ctx context.Context, env *actions.Env, c Controllers, targe
 		ctx, cancel := context.WithTimeout(ctx, readLimit)
 		defer cancel()
 
-		a.retryLogin(c, t.Name)
 		j := newJob(env, c, seen{Target: t}, p)
 		out[i] = reading{j, a.readOne(ctx, j)}
-		if cutsPower := a.effect == actions.TakesDown || p.Virtual; cutsPower && out[i].err == nil {
-			j.warnIfStarting(ctx)
+		if out[i].err == nil {
+			a.checkBMC(ctx, j)
 		}
 	})
 	return out
@@ -215,7 +216,13 @@ func (x *troubles) add(t fleet.Target, err error) {
 // others, though it ultimately counts as a failure.
 func (x *troubles) findings() (out []actions.Finding) {
 	for _, kind := range x.order {
-		out = append(out, actions.Finding{Guard: "stale", Key: "unread", Level: actions.Warn, Subject: fleet.Fold(names(x.by[kind])), Text: "skipped: " + x.why[kind]})
+		f := actions.NewFinding("stale/unread", actions.Warn, fleet.Fold(names(x.by[kind])), "skipped: "+x.why[kind])
+		if kind == string(bmcstate.WrongPassword) {
+			f.Text, _, _ = strings.Cut(f.Text, bmc.TryNow)
+			f.Text += retryAdvice
+			f = f.Offering(advice.Flag(retryLoginName))
+		}
+		out = append(out, f)
 	}
 	return out
 }

@@ -18,7 +18,7 @@ import (
 const keyBooted = "booted"
 
 var media = act{
-	verb: "media", title: "Virtual media", does: "change the virtual CD of", surge: true,
+	verb: "media", setsBoot: true, title: "Virtual media", does: "change the virtual CD of", surge: true,
 	menu: actions.Menu{Spoken: "virtual media"},
 	help: "Mount an image as a virtual CD, boot from it once, or eject it.",
 	args: []actions.Arg{

@@ -54,6 +54,9 @@ type Controller interface {
 	SetImageBoot(ctx context.Context, b bmc.Boot) (bmc.Boot, error)
 	Certificate(ctx context.Context) (bmc.Certificate, error)
 	RetryLogin()
+	BeginPlan(needs bmc.PlanNeeds)
+	AskIfUpdating(ctx context.Context)
+	Notes() bmc.Notes
 	Pinned() (string, error)
 	Pin(fingerprint string) error
 }
@@ -102,6 +105,8 @@ type act struct {
 	noLogin   bool // works before the BMC is trusted
 	blind     bool // ignores the power state
 	onlyBMC   bool // works even if the BMC cannot report on its host
+	resetsBMC bool
+	setsBoot  bool
 
 	there  func(bmcstate.Power) string                  // why there is nothing to do, or ""; may be nil
 	same   func(seen, params) string                    // like there, but depends on the arguments; may be nil
@@ -163,6 +168,8 @@ type seen struct {
 	Virtual bool     `json:"virtual,omitempty"` // cdrom means that image
 	Carried *carried `json:"carried,omitempty"` // nil if its return is not awaited
 
+	Updating bool `json:"updating,omitempty"` // its BMC was updating firmware, so only an override runs the plan
+
 	Certificate bmc.Certificate `json:"certificate,omitzero"`
 	Pinned      string          `json:"pinned,omitempty"` // the fingerprint that was pinned before
 
@@ -185,6 +192,9 @@ func (a act) action(c Controllers) actions.Action {
 	if !a.single {
 		args = slices.Concat(args, a.waveArgs())
 	}
+	if !a.noLogin {
+		args = append(slices.Clip(args), retryLoginArg)
+	}
 
 	a.menu.Group = cmp.Or(a.menu.Group, actions.GroupHardware)
 	return actions.Action{
@@ -196,6 +206,11 @@ func (a act) action(c Controllers) actions.Action {
 			var p params
 			if err := a.parseAll(args, &p); err != nil {
 				return nil, &actions.ArgumentError{Err: fmt.Errorf("%s: %w", a.verb, err)}
+			}
+			if !actions.WantsOnlyBlocks(ctx) { // which is the same plan still
+				for _, t := range targets {
+					a.beginPlan(c, t.Name, bmc.PlanNeeds{RetriesLogin: args[retryLoginName] == "true"})
+				}
 			}
 			groups := a.findPeers(ctx, env, targets)
 			p.awaitPeers(groups, names(targets), args)
@@ -223,18 +238,10 @@ func (a act) action(c Controllers) actions.Action {
 		},
 		Rebuild: actions.Rebuilding(func(ctx context.Context, env *actions.Env, p params) (*actions.Plan, error) {
 			for _, s := range p.Targets {
-				a.retryLogin(c, s.Name)
+				a.beginPlan(c, s.Name, bmc.PlanNeeds{MayOwePower: a.effect == actions.TakesDown || p.Virtual})
 			}
 			return a.plan(env, c, p, findOff(ctx, c, p))
 		}),
-	}
-}
-
-// retryLogin keeps an earlier refusal from standing in the way. The attempt cannot wait for the
-// confirmation, since the plan needs the power state.
-func (a act) retryLogin(c Controllers, host string) {
-	if controller, hasBMC := c.Controller(host); hasBMC && !a.noLogin {
-		controller.RetryLogin()
 	}
 }
 

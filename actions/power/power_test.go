@@ -97,16 +97,17 @@ func TestRestartsByWhatIsOffered(t *testing.T) {
 		{"restart", []bmc.Way{{bmcstate.SoftOff, bmcstate.TurnOn}}, nil, "does not support graceful restart: using a shutdown, then power on", "soft, on"},
 	} {
 		t.Run(fmt.Sprint(tt.act, tt.ways), func(t *testing.T) {
-			t.Parallel()
-			r := newRig(t, t.TempDir(), 2, bmcstate.On)
-			r.bmcs["sw001"].ways, r.bmcs["sw001"].lack, r.bmcs["sw002"].ways = tt.ways, tt.lack, []bmc.Way{}
-			p := r.build(t, tt.act, nil, r.hosts()...)
-			if got := said(p.Findings); !strings.Contains(got, tt.note) || tt.note == "" && strings.Contains(got, "way sw001") || !strings.Contains(got, "warn stale sw002: skipped: this BMC cannot") {
-				t.Error(got)
-			}
-			if rec := r.run(t, p); rec.Status != actions.Succeeded || r.sent("sw001") != tt.sent || r.sent("sw002") != "" || r.powers() != "2 on" {
-				t.Errorf("%s %+v, sent %q, %s", rec.Status, rec.Steps, r.sent("sw001"), r.powers())
-			}
+			synctest.Test(t, func(t *testing.T) { // a power-on is repeated after a while, which a busy machine can use up
+				r := newRig(t, t.TempDir(), 2, bmcstate.On)
+				r.bmcs["sw001"].ways, r.bmcs["sw001"].lack, r.bmcs["sw002"].ways = tt.ways, tt.lack, []bmc.Way{}
+				p := r.build(t, tt.act, nil, r.hosts()...)
+				if got := said(p.Findings); !strings.Contains(got, tt.note) || tt.note == "" && strings.Contains(got, "way sw001") || !strings.Contains(got, "warn stale sw002: skipped: this BMC cannot") {
+					t.Error(got)
+				}
+				if rec := r.run(t, p); rec.Status != actions.Succeeded || r.sent("sw001") != tt.sent || r.sent("sw002") != "" || r.powers() != "2 on" {
+					t.Errorf("%s %+v, sent %q, %s", rec.Status, rec.Steps, r.sent("sw001"), r.powers())
+				}
+			})
 		})
 	}
 }

@@ -52,6 +52,8 @@ type board struct {
 
 	starting time.Time // when its self-test began
 	mode     bmc.BootMode
+	notes    bmc.Notes
+	needs    bmc.PlanNeeds // of the last plan
 
 	onRetry func() // called when a refused login may be tried again
 

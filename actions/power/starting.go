@@ -20,10 +20,6 @@ func WarnOfStart(host string, lasted time.Duration) actions.Finding {
 func (j *job) warnIfStarting(ctx context.Context) {
 	const loginTakes = 3 * time.Second
 
-	rebootsOverSSH := j.seen.BootID != ""
-	if j.Controller == nil || j.seen.Power == bmcstate.Off || rebootsOverSSH {
-		return
-	}
 	since := j.StartingSince(ctx)
 	if since.IsZero() {
 		return

@@ -179,8 +179,11 @@ func (b *board) RetryLogin() {
 		b.onRetry()
 	}
 }
-func (b *board) Pinned() (string, error) { return "", nil }
-func (b *board) Pin(string) error        { return errors.ErrUnsupported }
+func (b *board) BeginPlan(needs bmc.PlanNeeds) { b.needs = needs }
+func (b *board) AskIfUpdating(context.Context) {}
+func (b *board) Notes() bmc.Notes              { return b.notes }
+func (b *board) Pinned() (string, error)       { return "", nil }
+func (b *board) Pin(string) error              { return errors.ErrUnsupported }
 
 func TestACancelledRebootIsNoRefusal(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -61,7 +61,7 @@ func (c *Controller) choose(ctx context.Context) (driver, error) {
 	}
 	i, r := c.drivers()
 	var d driver
-	switch c.host.BMC.Driver {
+	switch c.fixedDriver() {
 	case "ipmi":
 		d = i
 	case "redfish":
@@ -87,19 +87,27 @@ func (c *Controller) choose(ctx context.Context) (driver, error) {
 func (c *Controller) drivers() (*ipmi, *redfish) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if d := c.host.BMC.Driver; c.ipmi == nil && d != "redfish" {
+	if d := c.fixedDriver(); c.ipmi == nil && d != "redfish" {
 		c.ipmi = newIPMI(c)
 	}
-	if d := c.host.BMC.Driver; c.redfish == nil && d != "ipmi" {
+	if d := c.fixedDriver(); c.redfish == nil && d != "ipmi" {
 		c.redfish = newRedfish(c)
 	}
 	return c.ipmi, c.redfish
 }
 
 // auto reports whether the driver is detected automatically.
-func (c *Controller) auto() bool {
-	d := c.host.BMC.Driver
-	return d != "ipmi" && d != "redfish"
+func (c *Controller) auto() bool { return c.fixedDriver() == "" }
+
+// fixedDriver returns the only protocol that the configuration allows, or "".
+func (c *Controller) fixedDriver() string {
+	switch b := c.host.BMC; {
+	case b.System != "": // IPMI cannot select a system, and would switch its neighbour
+		return "redfish"
+	case b.Driver == "ipmi", b.Driver == "redfish":
+		return b.Driver
+	}
+	return ""
 }
 
 func (c *Controller) chosen() driver {

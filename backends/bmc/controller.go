@@ -3,6 +3,7 @@
 package bmc
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"sync"
@@ -60,9 +61,14 @@ type Controller struct {
 	watts    float64   // power draw; 0 if unknown
 	drawn    time.Time // time of the last attempt to read the power draw
 
-	standsInUntil time.Time              // zero unless the driver replaces one that was unavailable
-	consultAfter  time.Time              // see consultRedfish
-	logPolicy     atomic.Pointer[string] // Redfish's, once it has been read beside IPMI
+	standsInUntil  time.Time // zero unless the driver replaces one that was unavailable
+	standsInFor    string    // the error that it works around
+	consultAfter   time.Time // see consultRedfish
+	consultFailure error     // for which Redfish is not asked until then
+	retry          retryWish
+	lastLogin      login // the latest that has worked
+	visit          visit
+	logPolicy      atomic.Pointer[string] // Redfish's, once it has been read beside IPMI
 
 	selfTest     selfTest
 	selfTestDue  time.Time
@@ -154,12 +160,16 @@ func (c *Controller) Switch(ctx context.Context, v bmcstate.Verb) error {
 	if _, known := resetTypes[v]; !known {
 		return c.fail("switch power", &reason{Trouble: bmcstate.Unsupported, Why: "unknown power command " + sanitize.Line(string(v))})
 	}
+	if v == bmcstate.TurnOn { // that interrupts nothing
+		ctx = DespiteUpdate(ctx)
+	}
 	err := c.sendOnce(ctx, "switch power: "+string(v), actLimit, func(ctx context.Context, d driver) error {
 		return d.power(ctx, v)
 	})
 	if err == nil && v != bmcstate.SoftOff && v != bmcstate.ForceOff {
 		c.noteRestart()
 	}
+	c.changeVisit(func(v *visit) { v.isHurried = false })
 	c.expectChange()
 	return err
 }
@@ -211,7 +221,7 @@ func (c *Controller) Sensors(ctx context.Context) ([]Sensor, error) {
 	err := c.ask(ctx, "read sensors", walkLimit, func(ctx context.Context, d driver) (err error) {
 		out, err = d.sensors(ctx)
 		if err == nil && len(out) == 0 && d.name() == "ipmi" {
-			c.consultRedfish(ctx, d, func(ctx context.Context, r *redfish) (err error) {
+			_ = c.consultRedfish(ctx, d, "the sensors", func(ctx context.Context, r *redfish) (err error) {
 				out, err = r.sensors(ctx)
 				return err
 			})
@@ -250,7 +260,20 @@ func (c *Controller) Info(ctx context.Context) (Info, error) {
 	var out Info
 	err := c.ask(ctx, "read BMC info", actLimit, func(ctx context.Context, d driver) (err error) {
 		out, err = d.info(ctx)
-		return err
+		if err != nil || d.name() != "ipmi" {
+			return err
+		}
+
+		_ = c.consultRedfish(ctx, d, "the serial number", func(ctx context.Context, r *redfish) error {
+			s, err := r.lately(ctx)
+			if err == nil {
+				out.Model = cmp.Or(out.Model, sanitize.Line(s.Model))
+				out.Serial = cmp.Or(out.Serial, sanitize.Line(s.SerialNumber))
+				out.BIOS = cmp.Or(out.BIOS, sanitize.Line(s.BIOS))
+			}
+			return err
+		})
+		return nil
 	})
 	return out, err
 }
@@ -309,7 +332,8 @@ func (c *Controller) call(ctx context.Context, op string, limit time.Duration, d
 		c.silent.Store(err != nil && t == bmcstate.Silent)
 	}
 	out := c.fail(op, err)
-	if e, ok := out.(*fleet.Error); ok && t == bmcstate.WrongPassword && d != nil && d.name() == "ipmi" && c.auto() {
+	isRefusedByIPMI := t == bmcstate.WrongPassword && d != nil && d.name() == "ipmi" && c.auto()
+	if e, ok := out.(*fleet.Error); ok && isRefusedByIPMI && c.loadLogins("ipmi").Worked == "" {
 		e.Hint += "; if the account is for Redfish only, set driver: redfish"
 	}
 	return out

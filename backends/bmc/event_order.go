@@ -26,13 +26,34 @@ func isLoggedAfter(a, b Event) bool {
 	return a.At.After(b.At)
 }
 
-// sortNewestFirst orders events as they were logged. Only a log without numbers goes by its times.
-func sortNewestFirst(events []Event) {
-	slices.SortStableFunc(events, compareIDs)
-	if slices.ContainsFunc(events, func(e Event) bool { return !isNumbered(e) }) {
-		slices.SortStableFunc(events, func(a, b Event) int { return a.At.Compare(b.At) })
+// isNewestFirst goes by most neighbours, since numbers wrap around, and some BMCs use the time as the number.
+func isNewestFirst(events []Event) bool {
+	votes := 0
+	for i := 1; i < len(events); i++ {
+		if isLoggedAfter(events[i-1], events[i]) {
+			votes++
+		} else if isLoggedAfter(events[i], events[i-1]) {
+			votes--
+		}
 	}
-	slices.Reverse(events)
+	return votes > 0
+}
+
+// isSortedAsText recognises counters in the order 1, 10, 2, as some BMCs list them.
+func isSortedAsText(events []Event) bool {
+	const longestCounter = 8 // a time has more digits
+	isOther := func(e Event) bool { return !isNumbered(e) || len(e.ID) > longestCounter }
+	return !slices.ContainsFunc(events, isOther) && slices.IsSortedFunc(events, func(a, b Event) int { return strings.Compare(a.ID, b.ID) })
+}
+
+// sortNewestFirst keeps the BMC's own order of events, from its newer end on.
+func sortNewestFirst(events []Event) {
+	if isSortedAsText(events) {
+		slices.SortFunc(events, compareIDs)
+	}
+	if !isNewestFirst(events) {
+		slices.Reverse(events)
+	}
 
 	// A repeated event moves past those that were logged between its first and its last time.
 	for i := range events {

@@ -1,7 +1,9 @@
 package bmc
 
 import (
+	"slices"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 )
@@ -23,11 +25,29 @@ func TestEventsAreOrderedAsLogged(t *testing.T) {
 	}
 	var repeated logEntry
 	must(t, decode([]byte(`{"Id": "2", "Created": "2025-03-02T00:00:00Z", "Oem": {"Hpe": {"Count": 5, "Updated": "2025-03-20T00:00:00Z"}}}`), &repeated))
-	events = append(events, repeated.event())
+	events = slices.Insert(events, 1, repeated.event())
 
 	sortNewestFirst(events)
 	if got, want := listIDs(events), "52431"; got != want {
 		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+func TestEventsKeepTheOrderOfTheirBMC(t *testing.T) {
+	for listed, want := range map[string]string{
+		"1799000000 1799000100 1799000200 35 40": "40 35 1799000200 1799000100 1799000000",
+		"40 35 1799000200 1799000100 1799000000": "40 35 1799000200 1799000100 1799000000",
+		"98 99 100 1 2":                          "2 1 100 99 98",
+		"1 10 11 2 3":                            "11 10 3 2 1",
+	} {
+		var events []Event
+		for _, id := range strings.Fields(listed) {
+			events = append(events, Event{ID: id})
+		}
+		sortNewestFirst(events)
+		if got := listIDs(events); got != strings.ReplaceAll(want, " ", "") {
+			t.Errorf("%s: got %s, want %s", listed, got, want)
+		}
 	}
 }
 

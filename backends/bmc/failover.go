@@ -11,14 +11,7 @@ import (
 
 // With driver: auto, a BMC is one device with two protocols. The main one is asked first.
 
-const (
-	standInFor = 5 * time.Minute // then detection runs again
-
-	// These limit what a question costs that IPMI has answered in part.
-	consultLimit = 15 * time.Second
-	slowFailure  = 2 * time.Second
-	consultRest  = time.Minute // after a slow failure
-)
+const standInFor = 5 * time.Minute // then detection runs again
 
 // unsentError is the failure of a command that is certain not to have run.
 type unsentError struct{ error }
@@ -41,6 +34,7 @@ func lacksAnswer(err error) bool {
 func (c *Controller) ask(ctx context.Context, op string, limit time.Duration, do func(context.Context, driver) error) error {
 	return c.call(ctx, op, limit, func(ctx context.Context, main driver) error {
 		first := do(ctx, main)
+		c.noteUpdating(SaysUpdating(first))
 		if !lacksAnswer(first) {
 			return first
 		}
@@ -57,7 +51,7 @@ func (c *Controller) ask(ctx context.Context, op string, limit time.Duration, do
 func (c *Controller) sendOnce(ctx context.Context, op string, limit time.Duration, do func(context.Context, driver) error) error {
 	return c.call(ctx, op, limit, func(ctx context.Context, main driver) error {
 		first := do(ctx, main)
-		if !isUnsent(first) || !lacksAnswer(first) {
+		if !isUnsent(first) || !lacksAnswer(first) || (SaysUpdating(first) && mindsUpdate(ctx)) {
 			return first
 		}
 
@@ -77,15 +71,22 @@ func (c *Controller) tryOther(ctx context.Context, main driver, failure error, d
 	}
 
 	err = do(ctx, other)
+	c.noteUpdating(SaysUpdating(err))
+	workaround := c.describeWorkaround(main, other, failure)
+	if err == nil && troubleOf(failure) != bmcstate.Unsupported {
+		c.changeVisit(func(v *visit) { v.notes.WorkedAround = appendNew(v.notes.WorkedAround, workaround) })
+	}
+
 	if err == nil && isUnavailable(failure) {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		if c.closing.Err() == nil {
 			c.driver = other
 			c.standsInUntil = time.Now().Add(standInFor)
+			c.standsInFor = workaround
 		}
 	} else if r, isRedfish := other.(*redfish); isRedfish {
-		_ = c.logOut(context.WithoutCancel(ctx), nil, r) // otherwise the session expires
+		c.releaseRedfish(ctx, r)
 	}
 	return true, err
 }
@@ -102,7 +103,7 @@ func (c *Controller) findOther(main driver, failure error) driver {
 
 	// Detection has found no IPMI, so it is not worth its timeout for a missing feature.
 	isMissingFeature := troubleOf(failure) == bmcstate.Unsupported
-	if isMissingFeature || c.host.BMC.System != "" { // IPMI cannot select a system
+	if isMissingFeature {
 		return nil
 	}
 	return i
@@ -120,35 +121,4 @@ func explainBoth(first, second error) error {
 	both := *main
 	both.Why += "; the other protocol fails too: " + other.Why
 	return &both
-}
-
-// consultRedfish asks Redfish for what it knows better than IPMI, and reports whether it has answered.
-// It leaves the caller time to go on without it, and sends no password that Redfish has refused.
-func (c *Controller) consultRedfish(ctx context.Context, main driver, use func(context.Context, *redfish) error) bool {
-	if r, isMain := main.(*redfish); isMain {
-		return use(ctx, r) == nil
-	}
-
-	c.mu.Lock()
-	isResting := time.Now().Before(c.consultAfter)
-	c.mu.Unlock()
-	if !c.auto() || isResting || c.hasRedfishRefused(ctx) {
-		return false
-	}
-
-	limit := max(consultLimit, c.host.BMC.Timeout)
-	if deadline, isSet := ctx.Deadline(); isSet {
-		limit = min(limit, time.Until(deadline)*2/3)
-	}
-	limited, cancel := context.WithTimeout(ctx, limit)
-	defer cancel()
-
-	began := time.Now()
-	err := c.useRedfish(limited, main, func(r *redfish) error { return use(limited, r) })
-	if err != nil && limited.Err() == nil && time.Since(began) > slowFailure {
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		c.consultAfter = time.Now().Add(consultRest)
-	}
-	return err == nil
 }

@@ -17,7 +17,7 @@ func (c *Controller) withRedfish(ctx context.Context, op string, limit time.Dura
 	})
 }
 
-// useRedfish calls use with the Redfish driver. Beside IPMI, its session lasts only that long.
+// useRedfish calls use with the Redfish driver. Beside IPMI, its session lasts only that long, or as long as a plan's.
 func (c *Controller) useRedfish(ctx context.Context, main driver, use func(*redfish) error) error {
 	if r, ok := main.(*redfish); ok {
 		return use(r)
@@ -27,14 +27,22 @@ func (c *Controller) useRedfish(ctx context.Context, main driver, use func(*redf
 	}
 
 	_, r := c.drivers()
-	defer func() { _ = c.logOut(context.WithoutCancel(ctx), nil, r) }() // otherwise the session expires
+	defer c.releaseRedfish(ctx, r)
 	_, err := r.lately(ctx)
+	c.noteUpdating(SaysUpdating(err))
 	if err == nil {
 		c.noteSelfTest(ctx, r)
 		return use(r)
 	}
 
-	return &reason{Trouble: bmcstate.Unsupported, Why: "it needs Redfish: " + fleet.Reason(c.fail("", err)), Err: c.classifyRedfish(ctx, r, err)}
+	return &reason{Trouble: bmcstate.Unsupported, Why: needsRedfish + fleet.Reason(c.fail("", err)), Err: c.classifyRedfish(ctx, r, err)}
+}
+
+// releaseRedfish logs out of the Redfish beside IPMI, unless a plan keeps the session. BMCs have few.
+func (c *Controller) releaseRedfish(ctx context.Context, r *redfish) {
+	if c.readVisit().began.IsZero() {
+		_ = c.logOut(context.WithoutCancel(ctx), nil, r) // otherwise the session expires
+	}
 }
 
 // ipmiService is how Redfish describes a BMC's IPMI.
@@ -47,6 +55,7 @@ type ipmiService struct {
 type manager struct {
 	path string
 
+	Status                        statusOf
 	DateTime                      string
 	VirtualMedia, NetworkProtocol link
 	Actions                       struct {

@@ -20,16 +20,19 @@ func (d *ipmi) ping(ctx context.Context) error {
 
 func (d *ipmi) restartBMC(ctx context.Context) error {
 	// This only verifies the session, so an error code will do.
-	if err := d.ping(ctx); err != nil && !errors.As(err, new(*types.ResponseError)) {
+	err := d.ping(ctx)
+	if (err != nil && !hasErrorCode(err)) || (SaysUpdating(err) && mindsUpdate(ctx)) {
 		return unsentError{err}
 	}
 
-	err := d.change(ctx, func(ctx context.Context, c *client.Client) error { return c.ColdReset(ctx) })
-	if troubleOf(err) == bmcstate.Unsupported {
+	err = d.change(ctx, func(ctx context.Context, c *client.Client) error { return c.ColdReset(ctx) })
+	if hasErrorCode(err) { // a BMC that was restarting would not have answered
 		return unsentError{err}
 	}
 	return err
 }
+
+func hasErrorCode(err error) bool { return errors.As(err, new(*types.ResponseError)) }
 
 // ipmiPolicies maps policies to their values in section 28.8.
 var ipmiPolicies = map[Policy]chassis.PowerRestorePolicy{StayOff: chassis.PowerRestorePolicyAlwaysOff,

@@ -88,7 +88,7 @@ func (c *Controller) dropsEvents(ctx context.Context, d *ipmi, room logRoom) boo
 	}
 
 	if c.logPolicy.Load() == nil {
-		c.consultRedfish(ctx, d, func(ctx context.Context, r *redfish) error {
+		_ = c.consultRedfish(ctx, d, "whether the event log wraps", func(ctx context.Context, r *redfish) error {
 			return r.log(ctx, func(log *logService) error {
 				c.logPolicy.Store(&log.OverWritePolicy)
 				return nil

@@ -6,7 +6,6 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"sync/atomic"
 	"time"
 
 	"ringside/backends/base/records"
@@ -22,6 +21,9 @@ const (
 	maxDoublings   = 3
 	fullRest       = 20 * time.Second // for a BMC with no free session
 	secondTryAfter = 3 * time.Second  // some BMCs now and then refuse a correct password
+
+	loginProves = 15 * time.Second // for so long, a good login shows that the password has not changed
+	retryLasts  = time.Minute      // a wish to retry that no login has needed by then lapses
 )
 
 // loginRecord is what all of an account's processes know about the logins over one protocol.
@@ -33,9 +35,16 @@ type loginRecord struct {
 	Refused string    `json:"refused,omitempty"` // see markLogin
 	Account string    `json:"account,omitempty"` // its user name and password alone, as both protocols mark them
 	Count   int       `json:"count,omitempty"`   // without the first refusal of a login that has worked
+	IsAlone bool      `json:"alone,omitempty"`   // the other protocol has just taken that account, so its password is right
 	At      time.Time `json:"at,omitzero"`
 	Why     string    `json:"why,omitempty"`
 	Hint    string    `json:"hint,omitempty"`
+}
+
+// login is one that has worked in this process.
+type login struct {
+	protocol, account string
+	at                time.Time
 }
 
 // Redfish's ways to log in.
@@ -60,15 +69,14 @@ func shortenMark(mark string) string { return fmt.Sprintf("%.1x", sha256.Sum256(
 type loginGate struct {
 	c        *Controller
 	protocol string
-	retry    atomic.Bool // a person wants one more attempt; needs no turn
 
 	known   loginRecord
 	unsaved bool
 	mark    string // of the current login
 	account string // likewise; see loginRecord.Account
 
-	full      *reason
-	fullUntil time.Time
+	full   *reason
+	fullAt time.Time
 }
 
 func (g *loginGate) file() string { return g.c.loginFile(g.protocol) }
@@ -94,14 +102,14 @@ func (c *Controller) noteSilentIPMI() {
 	}
 }
 
-// hasRedfishRefused reports whether Redfish's last word on the current password is a refusal.
+// hasRedfishRefused reports whether Redfish has refused the current password, and must not get it again yet.
 func (c *Controller) hasRedfishRefused(ctx context.Context) bool {
-	refused := c.loadLogins("redfish").Refused
-	if refused == "" {
+	r := c.loadLogins("redfish")
+	if !r.isResting(time.Now()) || c.wantsRetry(r) {
 		return false
 	}
 	password, err := c.secrets.get(ctx, *c.cred)
-	return err != nil || refused == markLogin(c.cred.Username, password)
+	return err != nil || r.Refused == markLogin(c.cred.Username, password)
 }
 
 // prepare comes before the secrets are loaded, which may have been corrected.
@@ -118,47 +126,63 @@ func (g *loginGate) prepare() {
 // admit returns the last refusal if a login with this mark has to wait.
 func (g *loginGate) admit(mark string, now time.Time) error {
 	g.mark = mark
-	rest := g.known.rest()
-	if g.owesSecondTry() {
-		rest = secondTryAfter
-	}
+	isStillFull := g.full != nil && now.Before(g.fullAt.Add(fullRest)) && g.c.readVisit().began.Before(g.fullAt) // a new plan asks again
 
 	switch {
-	case g.retry.Load():
-	case g.full != nil && now.Before(g.fullUntil):
+	case g.c.wantsRetry(g.known):
+		return nil
+	case isStillFull:
 		r := *g.full
-		r.Why += nextAttempt + g.fullUntil.Format(time.TimeOnly)
+		r.Why += nextAttempt + g.fullAt.Add(fullRest).Format(time.TimeOnly)
 		return &r
-	case g.known.Refused == mark && isWithin(g.known.At, rest, now):
-		return g.repeatRefusal(g.known, rest)
-	default:
-		return g.checkOtherProtocol(now)
+	case g.owesSecondTry() && isWithin(g.known.At, secondTryAfter, now):
+		return g.repeatRefusal(g.known, secondTryAfter)
+	case g.known.Refused == mark && !g.owesSecondTry() && g.known.isResting(now):
+		return g.repeatRefusal(g.known, g.known.rest())
 	}
-	return nil
+	return g.checkOtherProtocol(now)
 }
+
+// TryNow precedes the command that retries a login, in the hint of a refusal.
+const TryNow = ", or try now: "
 
 const nextAttempt = "; next attempt after "
 
 func (r loginRecord) rest() time.Duration { return refusedRest << min(max(r.Count-1, 0), maxDoublings) }
 
+// isFinal reports whether the account is only for the other protocol. This one is not tried again unasked.
+func (r loginRecord) isFinal() bool { return r.IsAlone && r.Worked != shortenMark(r.Refused) }
+
+func (r loginRecord) isResting(now time.Time) bool {
+	return r.Refused != "" && (r.isFinal() || isWithin(r.At, r.rest(), now))
+}
+
 func (g *loginGate) repeatRefusal(r loginRecord, rest time.Duration) error {
+	why := tidy(r.Why)
+	if !r.isFinal() {
+		why += nextAttempt + r.At.Add(rest).Local().Format(time.TimeOnly)
+	}
 	return &reason{
 		Trouble: bmcstate.WrongPassword,
-		Why:     tidy(r.Why) + nextAttempt + r.At.Add(rest).Local().Format(time.TimeOnly),
-		Hint:    tidy(r.Hint) + ", or try now: " + advice.Command("power status", g.c.host.Name).WithFlag("retry-login").String(),
+		Why:     why,
+		Hint:    tidy(r.Hint) + TryNow + advice.Command("power status", g.c.host.Name).WithFlag("retry-login").String(),
 	}
 }
 
-// checkOtherProtocol returns the other protocol's refusal of the same password, since a BMC counts the
-// failed logins of both. An account that has worked over IPMI may just lack the right to use Redfish.
-func (g *loginGate) checkOtherProtocol(now time.Time) error {
-	worksOverIPMI := g.protocol == "ipmi" && g.known.Worked == shortenMark(g.mark)
-	if g.account == "" || !g.c.auto() || worksOverIPMI {
-		return nil
-	}
+var otherProtocol = map[string]string{"ipmi": "redfish", "redfish": "ipmi"}
 
-	other := g.c.loadLogins(map[string]string{"ipmi": "redfish", "redfish": "ipmi"}[g.protocol])
-	if other.Account == g.account && isWithin(other.At, other.rest(), now) {
+// findOtherRefusal returns the other protocol's record if that speaks against the current password. A BMC
+// counts the failed logins of both.
+func (g *loginGate) findOtherRefusal() (_ loginRecord, isFound bool) {
+	if g.account == "" || !g.c.auto() {
+		return loginRecord{}, false
+	}
+	other := g.c.loadLogins(otherProtocol[g.protocol])
+	return other, other.Account == g.account && !other.IsAlone
+}
+
+func (g *loginGate) checkOtherProtocol(now time.Time) error {
+	if other, isFound := g.findOtherRefusal(); isFound && other.isResting(now) {
 		g.c.secrets.refused(*g.c.cred)
 		return g.repeatRefusal(other, other.rest())
 	}
@@ -183,6 +207,22 @@ func (g *loginGate) trySecondTime(ctx context.Context, attempt func() error) err
 func (g *loginGate) noteSuccess(method string) {
 	g.full = nil
 	g.save(loginRecord{Method: cmp.Or(method, g.known.Method), Worked: shortenMark(g.mark)})
+
+	if other, isFound := g.findOtherRefusal(); isFound { // the password is right after all
+		_ = records.Save(g.c.loginFile(otherProtocol[g.protocol]), loginRecord{Method: other.Method, Worked: other.Worked}) // otherwise it rests on
+	}
+
+	g.c.mu.Lock()
+	defer g.c.mu.Unlock()
+	g.c.lastLogin = login{protocol: g.protocol, account: g.account, at: time.Now()}
+}
+
+// hasOtherJustAccepted reports whether the other protocol has taken the current account a moment ago.
+func (g *loginGate) hasOtherJustAccepted(now time.Time) bool {
+	g.c.mu.Lock()
+	defer g.c.mu.Unlock()
+	last := g.c.lastLogin
+	return last.protocol == otherProtocol[g.protocol] && last.account == g.account && isWithin(last.at, loginProves, now)
 }
 
 // noteFailure records a login that has failed, and returns err.
@@ -191,10 +231,12 @@ func (g *loginGate) noteFailure(err error, now time.Time) error {
 	switch {
 	case !isExplained:
 	case r.Trouble == bmcstate.SessionsFull:
-		g.retry.Store(false)
+		g.c.endRetry()
 		g.full = r
-		g.fullUntil = now.Add(fullRest)
+		g.fullAt = now
 	case r.Trouble == bmcstate.WrongPassword:
+		g.c.endRetry()
+		wasAlone := g.known.IsAlone && g.known.Refused == g.mark
 		count := g.countRefusals() + 1
 		if mayBeStray := g.known.Worked == shortenMark(g.mark) && g.known.Refused != g.mark; mayBeStray {
 			count = 0
@@ -205,6 +247,7 @@ func (g *loginGate) noteFailure(err error, now time.Time) error {
 			Refused: g.mark,
 			Account: g.account,
 			Count:   count,
+			IsAlone: wasAlone || g.hasOtherJustAccepted(now),
 			At:      now,
 			Why:     masking.Mask(r.Why),
 			Hint:    r.Hint,
@@ -222,7 +265,6 @@ func (g *loginGate) countRefusals() int {
 }
 
 func (g *loginGate) save(now loginRecord) {
-	g.retry.Store(false)
 	if now == g.known {
 		return
 	}
@@ -246,15 +288,29 @@ func (g *loginGate) chooseMethod() string {
 	return bySession
 }
 
-// RetryLogin lets each protocol try a refused login once more.
+// retryWish lifts the wait after a refusal.
+type retryWish struct {
+	until   time.Time
+	isAsked bool // by a person
+}
+
+// RetryLogin allows logins again, until the BMC refuses one over either protocol.
 func (c *Controller) RetryLogin() {
-	i, r := c.drivers()
-	if i != nil {
-		i.logins.retry.Store(true)
-	}
-	if r != nil {
-		r.logins.retry.Store(true)
-	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.retry = retryWish{until: time.Now().Add(retryLasts), isAsked: true}
+}
+
+func (c *Controller) wantsRetry(of loginRecord) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return time.Now().Before(c.retry.until) && (c.retry.isAsked || !of.isFinal())
+}
+
+func (c *Controller) endRetry() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.retry = retryWish{}
 }
 
 // hurryPartsIfRefused lets a refresh find out whether the password for Redfish has been corrected.

@@ -25,7 +25,7 @@ func (o bootOverride) set() bool { return o.Enabled != "Disabled" && targetOf(o.
 // overrides returns the boot override of the system, and that of its pending settings. The path
 // of the second is "" if there are none.
 func (d *redfish) overrides(ctx context.Context) (now, next bootPlace, err error) {
-	s, err := d.system(ctx)
+	s, err := d.lately(ctx)
 	if err != nil {
 		return now, next, err
 	}

@@ -5,19 +5,25 @@ import (
 	"errors"
 	"net/http"
 	"slices"
+	"time"
 
 	"ringside/backends/bmc/bmcstate"
 )
 
 func (d *redfish) ping(ctx context.Context) error {
-	_, err := d.findManagerReset(ctx)
+	_, isUpdating, err := d.findManagerReset(ctx)
+	d.logins.c.noteUpdating(isUpdating)
+	d.logins.c.changeVisit(func(v *visit) { v.pingedAt = time.Now() })
 	return err
 }
 
 func (d *redfish) restartBMC(ctx context.Context) error {
-	reset, err := d.findManagerReset(ctx)
+	reset, isUpdating, err := d.findManagerReset(ctx)
 	if err != nil {
 		return unsentError{err}
+	}
+	if isUpdating && mindsUpdate(ctx) {
+		return errUpdating
 	}
 
 	kind := "GracefulRestart"
@@ -29,27 +35,35 @@ func (d *redfish) restartBMC(ctx context.Context) error {
 	if errors.As(err, &refused) && refused.status == http.StatusBadRequest { // old BMCs take no parameter
 		_, err = d.ask(ctx, request{method: http.MethodPost, path: reset.Target, body: struct{}{}}, nil)
 	}
+	if errors.As(err, &refused) {
+		return unsentError{err}
+	}
 	return err
 }
 
 // findManagerReset returns the action that restarts the BMC.
-func (d *redfish) findManagerReset(ctx context.Context) (resetAction, error) {
+func (d *redfish) findManagerReset(ctx context.Context) (_ resetAction, isUpdating bool, _ error) {
 	paths, err := d.listOwnManagers(ctx)
 	if err != nil {
-		return resetAction{}, err
+		return resetAction{}, false, err
 	}
 
+	var failure error = &reason{Trouble: bmcstate.Unsupported, Why: "this BMC cannot be restarted over Redfish"}
 	for _, p := range paths {
 		var m struct {
+			Status  statusOf
 			Actions struct {
 				Reset resetAction `json:"#Manager.Reset"`
 			} `json:"Actions"`
 		}
-		if _, err := d.part(ctx, p, &m); err != nil || m.Actions.Reset.Target != "" {
-			return m.Actions.Reset, err
+		switch _, err := d.get(ctx, p, &m); {
+		case err != nil && spoilt(err): // another manager may do
+			failure = err
+		case err != nil, m.Actions.Reset.Target != "":
+			return m.Actions.Reset, m.Status.State == stateUpdating, err
 		}
 	}
-	return resetAction{}, &reason{Trouble: bmcstate.Unsupported, Why: "this BMC cannot be restarted over Redfish"}
+	return resetAction{}, false, failure
 }
 
 // listOwnManagers reads the system only to choose among several managers, since a sick BMC often cannot

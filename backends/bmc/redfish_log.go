@@ -234,7 +234,7 @@ func (d *redfish) entries(ctx context.Context, log string, most int) (out []Even
 				return nil, nil, errLostEntry
 			}
 		}
-		hasNewest := len(out) >= most && isLoggedAfter(out[0], out[len(out)-1])
+		hasNewest := len(out) >= most && isNewestFirst(out)
 		if len(c.Members) == 0 || hasNewest {
 			break
 		}
@@ -247,6 +247,24 @@ func (d *redfish) entries(ctx context.Context, log string, most int) (out []Even
 	return out, links, nil
 }
 
+// beginsWithNewest reads the entries at both ends, unless their paths end with their numbers.
+func (d *redfish) beginsWithNewest(ctx context.Context, links []string) (bool, error) {
+	var listed []Event
+	for _, l := range links {
+		listed = append(listed, Event{ID: path.Base(l)})
+	}
+	if isNumbered(listed[0]) {
+		return isNewestFirst(listed), nil
+	}
+
+	var first, last logEntry
+	if _, err := d.part(ctx, links[0], &first); err != nil {
+		return false, err
+	}
+	_, err := d.part(ctx, links[len(links)-1], &last)
+	return isLoggedAfter(first.event(), last.event()), err
+}
+
 // newest reads the newest entries of a log.
 func (d *redfish) newest(ctx context.Context, path string, most int) ([]Event, error) {
 	out, links, err := d.entries(ctx, path, most)
@@ -254,14 +272,11 @@ func (d *redfish) newest(ctx context.Context, path string, most int) ([]Event, e
 		return nil, err
 	}
 	if n := len(links); n > most { // keep whichever end is newer
-		var first, last logEntry
-		if _, err := d.part(ctx, links[0], &first); err != nil {
+		beginsWithNewest, err := d.beginsWithNewest(ctx, links)
+		if err != nil {
 			return nil, err
 		}
-		if _, err := d.part(ctx, links[n-1], &last); err != nil {
-			return nil, err
-		}
-		if isLoggedAfter(first.event(), last.event()) {
+		if beginsWithNewest {
 			links = links[:most]
 		} else {
 			links = links[n-most:]

@@ -253,6 +253,9 @@ func (d *redfish) power(ctx context.Context, v bmcstate.Verb) error {
 	if err != nil {
 		return unsentError{err}
 	}
+	if s.Status.State == stateUpdating && mindsUpdate(ctx) {
+		return errUpdating
+	}
 	now := powerOf(s.PowerState)
 	if now == bmcstate.Off && needsPower[v] {
 		return errHostOff

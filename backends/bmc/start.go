@@ -19,13 +19,15 @@ type Start struct {
 	Post  int    `json:"post,omitempty"`  // likewise, by the vendor's own stages
 
 	Protocol string `json:"protocol,omitempty"` // that of Mark and Sure
+	Reset    string `json:"reset,omitempty"`    // Redfish's Mark, beside that of IPMI
 }
 
 // Since reports whether the host booted between was and s.
 func (s Start) Since(was Start) bool {
 	isEarlier := func(now, before int) bool { return now > 0 && now < before }
 	hasNewMark := s.Mark != "" && s.Mark != was.Mark && s.IsComparable(was)
-	return hasNewMark || isEarlier(s.Stage, was.Stage) || isEarlier(s.Post, was.Post)
+	hasNewReset := s.Reset != "" && was.Reset != "" && s.Reset != was.Reset
+	return hasNewMark || hasNewReset || isEarlier(s.Stage, was.Stage) || isEarlier(s.Post, was.Post)
 }
 
 // IsComparable reports whether both were read over the same protocol.
@@ -49,10 +51,11 @@ func (c *Controller) Start(ctx context.Context) (Start, error) {
 			return err
 		}
 
-		c.consultRedfish(ctx, d, func(ctx context.Context, r *redfish) error {
+		_ = c.consultRedfish(ctx, d, "the last boot", func(ctx context.Context, r *redfish) error {
 			progress, err := r.start(ctx)
 			out.Stage = progress.Stage
 			out.Post = progress.Post
+			out.Reset = progress.Mark
 			return err
 		})
 		return nil

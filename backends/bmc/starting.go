@@ -26,6 +26,11 @@ type selfTest struct {
 	EndedReset string `json:"ended_reset,omitempty"`
 }
 
+// isStarting reports whether the firmware still has the host: in its self-test, or in its setup.
+func (s *computerSystem) isStarting() bool {
+	return s.isInSelfTest() || s.Progress.Last == "SetupEntered" || s.Status.State == "Starting"
+}
+
 // isInSelfTest reports whether the firmware is still looking for the host's parts.
 func (s *computerSystem) isInSelfTest() bool {
 	stage := s.findStage()
@@ -40,7 +45,7 @@ func (s *computerSystem) postState() string {
 // StartingSince returns when the host's self-test began, or zero if the BMC reports none. Only Redfish can.
 func (c *Controller) StartingSince(ctx context.Context) time.Time {
 	_ = c.call(ctx, "read self-test", actLimit, func(ctx context.Context, main driver) error {
-		c.consultRedfish(ctx, main, func(ctx context.Context, r *redfish) error {
+		_ = c.consultRedfish(ctx, main, "the self-test", func(ctx context.Context, r *redfish) error {
 			c.noteSelfTest(ctx, r)
 			return nil
 		})
@@ -66,6 +71,7 @@ func (c *Controller) noteSelfTest(ctx context.Context, r *redfish) {
 	if err != nil {
 		return
 	}
+	c.noteUpdating(s.Status.State == stateUpdating)
 	c.mu.Lock()
 	was := c.selfTest
 	c.mu.Unlock()
@@ -76,7 +82,7 @@ func (c *Controller) noteSelfTest(ctx context.Context, r *redfish) {
 	}
 
 	now := selfTest{SeenAt: time.Now(), EndedReset: s.LastReset}
-	if s.isInSelfTest() && powerOf(s.PowerState) != bmcstate.Off {
+	if s.isStarting() && powerOf(s.PowerState) != bmcstate.Off {
 		var reported time.Time
 		if s.LastReset != was.EndedReset {
 			reported = r.findLastReset(ctx, s)

@@ -61,7 +61,7 @@ func (c *Controller) writeBoot(ctx context.Context, main driver, b Boot) error {
 
 // findBootMode asks Redfish. IPMI knows only the mode of an override that somebody has set.
 func (c *Controller) findBootMode(ctx context.Context, main driver) (mode BootMode) {
-	c.consultRedfish(ctx, main, func(ctx context.Context, r *redfish) error {
+	_ = c.consultRedfish(ctx, main, "the boot mode", func(ctx context.Context, r *redfish) error {
 		s, err := r.lately(ctx)
 		if err == nil {
 			mode = BootMode{EFI: s.Boot.Mode == "UEFI", Known: s.Boot.Mode != ""}
@@ -83,7 +83,7 @@ func (c *Controller) useVendorSetting(ctx context.Context, main driver, use func
 	}
 
 	var failure error
-	err := c.useRedfish(ctx, main, func(r *redfish) error {
+	err := c.consultRedfish(ctx, main, "its own boot setting", func(ctx context.Context, r *redfish) error {
 		if s, err := r.lately(ctx); err != nil || !s.isMadeBy("dell") {
 			return err
 		}

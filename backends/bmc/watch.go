@@ -105,6 +105,9 @@ func (p *poller) pollIfDue() time.Duration {
 		return wait + rand.N(startSpread)
 	}
 
+	if r := c.endOldVisit(); r != nil {
+		c.releaseRedfish(p.ctx, r)
+	}
 	err := c.poll(p.ctx, &p.work)
 	p.lastPoll = time.Now()
 

@@ -181,3 +181,21 @@ func TestAnOperatorsLoginPlacesAMembersInstances(t *testing.T) {
 	operator.Set(cloud.Faults{NodeDown: "compute1"})
 	b.prints(t, "instances list db", cli.ExitDone, "unknown")
 }
+
+func TestAPowerCommandLogsInOnceOverEachProtocol(t *testing.T) {
+	labtest.Slow(t)
+	t.Parallel()
+	for protocol, want := range map[bmc.Protocol]int{bmc.IPMI: 1, bmc.Redfish: 1, bmc.Both: 2} {
+		b := newBMCBench(t, protocol)
+		b.change = func(f *fleet.Fleet) { patientBMCs(f, "") }
+		sim := b.lab.BMC("sw001")
+
+		for _, command := range []string{"boot --device disk", "cycle", "force", "on"} {
+			before := sim.Counters().Opened
+			b.prints(t, "power "+command+" sw001 --yes", cli.ExitDone)
+			if after := sim.Counters(); after.Opened-before > want || after.Open != 0 {
+				t.Errorf("%s over %s: got %d logins and %d open sessions, want at most %d and none", command, protocol, after.Opened-before, after.Open, want)
+			}
+		}
+	}
+}

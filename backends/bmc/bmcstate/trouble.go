@@ -41,6 +41,9 @@ const (
 	GapDrives   Gap = "drives"
 )
 
+// IsBySetup reports whether Redfish is out of use for its certificate or its account, and not for a failure.
+func (g Gap) IsBySetup() bool { return g == GapUnpinned || g == GapTLS || g == GapLogin }
+
 // NeedsAttention reports whether a gap is a problem of the fleet. The others pass, or have no remedy.
 func (g Gap) NeedsAttention() bool {
 	return !slices.Contains([]Gap{"", GapTime, GapOld, GapOff, GapDrives}, g)

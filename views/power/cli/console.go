@@ -24,7 +24,8 @@ func serialConsole(a *cli.App) *cobra.Command {
 	c := &cobra.Command{Use: "console HOST", Annotations: cli.Uses("dry-run"), Short: "Open a host's serial console; ctrl+] closes it", Args: cobra.ExactArgs(1),
 		Long: `Connect the terminal to a host's serial console, using IPMI serial over LAN. Press ctrl+]
 to close it. If someone else is using the console, the exit code is 4.`}
-	choice := &cli.HostChoice{}
+	choice := &bmcChoice{}
+	choice.addRetryFlag(c)
 	c.ValidArgsFunction = func(_ *cobra.Command, args []string, begun string) ([]cobra.Completion, cobra.ShellCompDirective) {
 		return choice.Complete(a.Complete, args, begun)
 	}

@@ -27,7 +27,7 @@ type sensorRow struct {
 func sensors(a *cli.App) *cobra.Command {
 	kinds := []string{"temperature", "fan", "power", "voltage", "current", "other"}
 	c := &cobra.Command{Use: "sensors HOST...", Short: "Show host sensors: temperatures, fans, power draw"}
-	choice := &cli.HostChoice{}
+	choice := &bmcChoice{}
 	choice.Flags(a, c)
 	kind := cli.AddAnyOf(c, "kind", "only sensors of this `KIND`: "+strings.Join(kinds, ", "))
 	_ = c.RegisterFlagCompletionFunc("kind", cobra.FixedCompletions(kinds, cobra.ShellCompDirectiveNoFileComp))
@@ -97,7 +97,7 @@ type infoRow struct {
 
 func info(a *cli.App) *cobra.Command {
 	c := &cobra.Command{Use: "info HOST...", Short: "Show BMC details: model, serial, firmware, boot device"}
-	choice := &cli.HostChoice{}
+	choice := &bmcChoice{}
 	choice.Flags(a, c)
 	c.RunE = a.Handle(func(ctx context.Context, args []string) error {
 		return readHosts(ctx, a, choice, args, bmcLimit, func(ctx context.Context, c *bmc.Controller) ([]infoRow, error) {

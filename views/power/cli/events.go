@@ -48,7 +48,7 @@ type eventsCommand struct {
 
 func events(a *cli.App) *cobra.Command {
 	c := &cobra.Command{Use: "sel HOST...", Short: "Show the system event log of each host, newest first"}
-	choice := &cli.HostChoice{}
+	choice := &bmcChoice{}
 	choice.Flags(a, c)
 	most := c.Flags().Int("limit", 20, "maximum entries per host; 200 with --since")
 	since := c.Flags().String("since", "", "only entries logged after this `TIME`: 12h, 03:12 or a date")

@@ -34,7 +34,7 @@ func readParts(ctx context.Context, c *bmc.Controller) (rows []partRow, err erro
 func parts(a *cli.App) *cobra.Command {
 	c := &cobra.Command{Use: "parts HOST...", Short: "List parts with health, serial number and firmware",
 		Example: "  ringside power parts sw018\n  ringside power parts --all --faulty"}
-	choice := &cli.HostChoice{}
+	choice := &bmcChoice{}
 	choice.Flags(a, c)
 	faulty := c.Flags().Bool("faulty", false, "only the parts that report a fault")
 
@@ -64,7 +64,7 @@ var partColumns = []cli.Column[partRow]{
 func firmware(a *cli.App) *cobra.Command {
 	c := &cobra.Command{Use: "firmware [HOST...]", Short: "Compare firmware versions, and mark the unusual ones",
 		Example: "  ringside power firmware --site tokyo --odd"}
-	choice := &cli.HostChoice{}
+	choice := &bmcChoice{}
 	choice.Flags(a, c)
 	odd := c.Flags().Bool("odd", false, "only the versions that are unusual for their model")
 

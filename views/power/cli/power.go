@@ -39,7 +39,11 @@ type bunch struct {
 
 // describeState is equal for hosts that can share a row.
 func describeState(r view.Row) string {
-	return fmt.Sprint(r.Power, r.Health, r.Faults, r.Unconfirmed, r.Trouble, r.Requested, r.Unverified, r.Starting)
+	state := fmt.Sprint(r.Power, r.Health, r.Faults, r.Unconfirmed, r.Trouble, r.Requested, r.Unverified, r.Starting)
+	if namesUnreadParts(r) {
+		state += r.HealthUnread
+	}
+	return state
 }
 
 func healthAge(r view.Row) time.Duration {
@@ -130,6 +134,11 @@ func healthCell(r view.Row) cli.Cell {
 	return cli.Cell{Text: r.Health, Style: healthStyles[r.Health]}
 }
 
+// namesUnreadParts reports whether a host's remark says which parts were not read.
+func namesUnreadParts(r view.Row) bool {
+	return r.HealthGap == bmcstate.GapParts && r.HealthUnread != ""
+}
+
 // remark returns the text of a host's REMARK column.
 func remark(r view.Row, one bool) string {
 	var out []string
@@ -152,6 +161,9 @@ func remark(r view.Row, one bool) string {
 	add(r.Starting)
 	add(human.Few(r.Faults, 4))
 	add(r.Unconfirmed)
+	if namesUnreadParts(r) {
+		add(r.HealthUnread)
+	}
 	if age := healthAge(r); age > 0 {
 		add("health read " + human.Rounded(max(age, time.Second)) + " ago")
 	}
@@ -185,7 +197,7 @@ func hostColumns(a *cli.App) []cli.Column[view.Row] {
 		{Title: "RACK", Drop: 3, Cell: cli.TextCell(func(r view.Row) string { return r.Rack })},
 		{Title: "DRIVER", Drop: 4, Cell: cli.TextCell(func(r view.Row) string { return r.Driver })},
 		{Title: "REMARK", Flex: true, Wrap: true, Cell: cli.TextCell(func(r view.Row) string {
-			if r.HealthUnread != "" {
+			if r.HealthUnread != "" && !namesUnreadParts(r) {
 				return strings.TrimPrefix(remark(r, true)+"; health not fully read: "+r.HealthUnread, "; ")
 			}
 			return remark(r, true)

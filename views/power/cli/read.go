@@ -28,13 +28,13 @@ const (
 
 // readHosts calls read for the selected hosts in parallel and prints the rows in fleet
 // order. A BMC that does not answer is reported and does not delay the others.
-func readHosts[T any](ctx context.Context, a *cli.App, choice *cli.HostChoice, args []string, limit time.Duration,
+func readHosts[T any](ctx context.Context, a *cli.App, choice *bmcChoice, args []string, limit time.Duration,
 	read func(context.Context, *bmc.Controller) ([]T, error), columns []cli.Column[T]) error {
 	return readFolded(ctx, a, choice, args, limit, read, func(all []T) []T { return all }, columns)
 }
 
 // readFolded is like readHosts, but aggregates the rows with fold before printing.
-func readFolded[T, R any](ctx context.Context, a *cli.App, choice *cli.HostChoice, args []string, limit time.Duration,
+func readFolded[T, R any](ctx context.Context, a *cli.App, choice *bmcChoice, args []string, limit time.Duration,
 	read func(context.Context, *bmc.Controller) ([]T, error), fold func([]T) []R, columns []cli.Column[R]) error {
 	picked, err := choice.Choose(a, args)
 	if err != nil {

@@ -32,8 +32,8 @@ var failConditions = []string{"warning", "critical", "unknown"}
 // statusCommand is one run of "power status".
 type statusCommand struct {
 	*cli.App
-	each, health, retryLogin bool
-	failOn                   *cli.AnyOf
+	each, health bool
+	failOn       *cli.AnyOf
 
 	picked     []fleet.Host
 	readsParts bool
@@ -50,13 +50,12 @@ Health is "ok" only after a host's sensors and parts have been read, which takes
 seconds. On a terminal, the power state appears first. Ringside shows the last saved
 health for more than 32 hosts, and for a slow BMC that was healthy minutes ago.
 --health reads the current health instead.`}
-	choice := &cli.HostChoice{}
+	choice := &bmcChoice{}
 	choice.Flags(a, c)
 
 	s := &statusCommand{App: a}
 	c.Flags().BoolVar(&s.each, "each", false, "one line per host")
 	c.Flags().BoolVar(&s.health, "health", false, "read all sensors and parts now (default: briefly, for up to 32 hosts)")
-	c.Flags().BoolVar(&s.retryLogin, "retry-login", false, "retry a password that a BMC refused earlier")
 	s.failOn = cli.AddAnyOf(c, "fail-on", "exit with 4 if any host's health is `STATE`: warning (or worse), critical or unknown; implies --health")
 	_ = c.RegisterFlagCompletionFunc("fail-on", cobra.FixedCompletions(failConditions, cobra.ShellCompDirectiveNoFileComp))
 
@@ -116,9 +115,6 @@ func (s *statusCommand) read(ctx context.Context) (store *watch.Store, done chan
 	names := make([]string, len(s.picked))
 	for i, h := range s.picked {
 		names[i] = h.Name
-		if c, hasBMC := s.BMCs.Controller(h.Name); hasBMC && s.retryLogin {
-			c.RetryLogin()
-		}
 	}
 
 	depth, limit := bmc.Brief, s.Flags.ReadTimeout
@@ -200,7 +196,9 @@ func (s *statusCommand) printNews(early, rows []view.Row) (err error) {
 	var news []view.Row
 	unread := gaps{}
 	for i, r := range rows {
-		unread.add(r.HealthGap, r.Host)
+		if !namesUnreadParts(r) {
+			unread.add(r.HealthGap, r.Host)
+		}
 		if early == nil || describeState(r) != describeState(early[i]) || r.HealthGap != early[i].HealthGap {
 			news = append(news, r)
 		}

@@ -13,6 +13,7 @@ import (
 	plans "ringside/actions/power"
 	"ringside/actions/problem"
 	"ringside/backends/base/human"
+	"ringside/backends/bmc"
 	"ringside/backends/bmc/bmcstate"
 	"ringside/backends/fleet"
 	"ringside/views/cli"
@@ -42,7 +43,7 @@ func System(a *cli.App) cli.System {
 	}
 }
 
-// planClients keeps a dry run from sending a refused password again.
+// planClients keeps a dry run from sending a refused password again unasked.
 type planClients struct{ *cli.App }
 
 func (p planClients) Controller(host string) (plans.Controller, bool) {
@@ -55,7 +56,10 @@ func (p planClients) Controller(host string) (plans.Controller, bool) {
 
 type withoutRetry struct{ plans.Controller }
 
-func (withoutRetry) RetryLogin() {}
+func (w withoutRetry) BeginPlan(needs bmc.PlanNeeds) {
+	needs.MayOwePower = false
+	w.Controller.BeginPlan(needs)
+}
 
 // summariseSites returns the table of sites, followed by what their health leaves out.
 func summariseSites(a *cli.App, list []hosts.Host, problems []problem.Problem) cli.Section {

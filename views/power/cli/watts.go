@@ -21,7 +21,7 @@ type wattRow struct {
 
 func watts(a *cli.App) *cobra.Command {
 	c := &cobra.Command{Use: "watts [HOST...]", Short: "Show power draw per rack, or per host with --each"}
-	choice := &cli.HostChoice{}
+	choice := &bmcChoice{}
 	choice.Flags(a, c)
 	each := c.Flags().Bool("each", false, "one line per host")
 	c.RunE = a.Handle(func(ctx context.Context, args []string) error {

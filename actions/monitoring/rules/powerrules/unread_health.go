@@ -36,7 +36,7 @@ func DescribeGap(gap bmcstate.Gap) GapWords {
 	case bmcstate.GapTLS:
 		return advise("TLS to Redfish fails", "see why with %s", details)
 	case bmcstate.GapLogin:
-		return GapWords{Why: "Redfish refuses the login", Do: "set driver: ipmi, or let the account use Redfish and run " + advice.Command("power status").WithFlag("retry-login").WithFlag("health").String()}
+		return GapWords{Why: "Redfish refuses the login", Do: "check the password; if the account is for IPMI only, set driver: ipmi; to try again, run " + advice.Command("power status").WithFlag("retry-login").WithFlag("health").String()}
 	case bmcstate.GapRedfish:
 		return advise("Redfish is unavailable", "see why with %s", details)
 	case bmcstate.GapTime:
