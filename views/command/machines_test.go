@@ -192,7 +192,7 @@ func TestAPowerCommandLogsInOnceOverEachProtocol(t *testing.T) {
 
 		for _, command := range []string{"boot --device disk", "cycle", "force", "on"} {
 			before := sim.Counters().Opened
-			b.prints(t, "power "+command+" sw001 --yes", cli.ExitDone)
+			b.prints(t, "power "+command+" sw001 --yes --reason test", cli.ExitDone)
 			if after := sim.Counters(); after.Opened-before > want || after.Open != 0 {
 				t.Errorf("%s over %s: got %d logins and %d open sessions, want at most %d and none", command, protocol, after.Opened-before, after.Open, want)
 			}
