@@ -129,7 +129,7 @@ func mayHaveCaused(m alerts.Moment, e timeline.Event, subject string, p problem.
 	if e.Kind != timeline.Run {
 		isOwnPower := e.Verb == powerVerb && p.System == "bmc"
 		isOwnExit := e.Verb == exitVerb && subject == timeline.Subject(p.Subject)
-		return !isOwnPower && !isOwnExit
+		return !isOwnPower && !isOwnExit && e.Verb != stateVerb // a stop is named as a suspect, and a start is mostly a cure
 	}
 	if p.ID.Has(problem.HardwareFault) { // no run breaks a part
 		return false

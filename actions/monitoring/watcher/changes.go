@@ -35,6 +35,7 @@ func (w *Watcher) findChanges(m alerts.Moment) []timeline.Event {
 	c := &comparison{Watcher: w, Moment: m, waiting: map[string]bool{}}
 	c.comparePower()
 	c.compareBoots()
+	c.compareUnits()
 	c.compareContainers()
 	c.compareRings()
 	c.compareProxies()
@@ -67,9 +68,15 @@ func timeBetween(t, earliest, latest time.Time) time.Time {
 // may turn it into an event. A console reads the ledger apart from the fleet, so it waits one more
 // look for the run that made the change.
 func (c *comparison) compare(e timeline.Event, describe func(was timeline.Event) timeline.Event) {
-	switch was, known := c.stored[e.Key]; {
-	case !known:
+	if was, known := c.stored[e.Key]; known {
+		c.compareWith(was, e, describe)
+	} else {
 		c.events = append(c.events, e)
+	}
+}
+
+func (c *comparison) compareWith(was, e timeline.Event, describe func(was timeline.Event) timeline.Event) {
+	switch {
 	case was.Value == e.Value, !e.At.After(was.At):
 	case c.role == Console && !c.differed[e.Key]:
 		c.waiting[e.Key] = true
@@ -120,6 +127,33 @@ func (c *comparison) compareBoots() {
 	}
 }
 
+// compareUnits records the stop of a unit that is meant to run. One that has failed is a problem instead.
+func (c *comparison) compareUnits() {
+	const jitter = time.Minute // of a time that is read as an age
+
+	for _, h := range c.Fleet.Hosts {
+		facts, entry := survey.Latest(c.State, h.Name)
+		if facts == nil {
+			continue
+		}
+
+		for _, u := range facts.Inactive.Items {
+			unit, at := survey.Unit{Name: u.Name}.Target(h), entry.At.Add(-u.Ago)
+			e := timeline.Event{Key: keyOf("stop/", unit.String(), unit), Value: at.Format(time.RFC3339), At: at}
+			isNews := at.After(cmp.Or(c.memory.looked, c.began)) && at.Sub(c.stored[e.Key].At) > jitter
+			if !u.HasRun || u.ByItself || u.IsBroken() || !isNews {
+				continue
+			}
+			c.compareWith(c.stored[e.Key], e, func(timeline.Event) timeline.Event {
+				if c.wasWorkedOn(h.Target(), at.Add(-skew), at.Add(skew)) {
+					return e
+				}
+				return asChange(e, stateVerb, unit, "stopped")
+			})
+		}
+	}
+}
+
 const (
 	imagePrefix = "image/"
 	exitVerb    = "exit"
@@ -153,12 +187,20 @@ func (c *comparison) compareEachContainer() bool {
 		readAt[prefix] = entry.At
 
 		for _, container := range facts.Containers {
-			madeByRingside := container.Labels[fleet.LabelService] != "" || container.Labels[docker.LabelSandbox] != ""
-			if madeByRingside || container.Fleeting || container.ImageID == "" {
+			if container.Labels[docker.LabelSandbox] != "" || container.Fleeting || container.ImageID == "" {
 				continue
 			}
 
 			key := prefix + "|" + container.Name
+			if container.State != docker.Created && !container.IsOneOff() {
+				hasNewImage := c.stored[key].Detail != "" && !strings.HasPrefix(c.stored[key].Detail, container.ImageID)
+				present[key+"|"+stateVerb] = true
+				differs = !c.compareState(key+"|"+stateVerb, container, entry.At, hasNewImage) || differs
+			}
+			if isDeployed := container.Labels[fleet.LabelService] != ""; isDeployed {
+				continue
+			}
+
 			present[key] = true
 			if c.stored[key].Value != container.ImageID {
 				differs = true

@@ -42,14 +42,15 @@ type world struct {
 	ledger *ledger.Ledger
 	now    time.Time
 
-	power  bmcstate.Power // of every host
-	silent error          // of every BMC
-	parts  bmcstate.Condition
-	boot   string
-	app    docker.Container
-	units  []survey.Service
-	acks   []actions.Ack
-	runs   []actions.RunRecord
+	power   bmcstate.Power // of every host
+	silent  error          // of every BMC
+	parts   bmcstate.Condition
+	boot    string
+	app     docker.Container
+	units   []survey.Service
+	stopped []survey.InactiveUnit
+	acks    []actions.Ack
+	runs    []actions.RunRecord
 
 	engine *docker.Facts // as with a real one, the same until something changes
 }
@@ -82,6 +83,7 @@ func (w *world) read() *watch.State {
 		store.Put(fleet.Reading{Source: "bmc/" + h.Name, At: w.now, Facts: &bmcstate.Facts{Power: w.power, Health: w.parts.Health, Faults: w.parts.Faults, Parts: new(w.parts)}, Err: w.silent})
 		facts := &survey.Facts{BootID: w.boot}
 		facts.Services.Items = w.units
+		facts.Inactive.Items = w.stopped
 		store.Put(fleet.Reading{Source: "ssh/" + h.Name, At: w.now, Facts: facts})
 	}
 	if w.engine == nil || !reflect.DeepEqual(w.engine.Containers[0], &w.app) {
@@ -638,4 +640,57 @@ func TestOnlyALiveServeCountsAsOne(t *testing.T) {
 			t.Errorf("%v after its last beat: got a serve: %v, want %v", after, got, want)
 		}
 	}
+}
+
+func TestWhatIsDoneToAContainerByHandIsAChange(t *testing.T) {
+	for want, change := range map[string]func(c *docker.Container, now time.Time){
+		"paused":                    func(c *docker.Container, _ time.Time) { c.State = docker.Paused },
+		"stopped":                   func(c *docker.Container, now time.Time) { c.State, c.Finished = docker.Exited, now },
+		"restarted":                 func(c *docker.Container, now time.Time) { c.Started = now },
+		"recreated":                 func(c *docker.Container, now time.Time) { c.ID, c.Started = "a2", now },
+		"started":                   func(c *docker.Container, now time.Time) { c.Name, c.Created, c.Started = "hog", now, now },
+		"CPU limited to 0.05":       func(c *docker.Container, _ time.Time) { c.NanoCPUs = 5e7 },
+		"disconnected from backend": func(c *docker.Container, _ time.Time) { c.Networks = nil },
+		"":                          func(c *docker.Container, now time.Time) { c.Started, c.Restarts = now, 1 }, // by its policy
+	} {
+		for _, role := range []watcher.Role{watcher.Serve, watcher.Console} {
+			w := newWorld(t, 1)
+			w.app.Policy, w.app.Networks = "always", []string{"backend"}
+			look := w.start(role)
+			look(0)
+			look(5 * time.Second)
+			change(&w.app, w.now.Add(time.Second))
+			for range 3 {
+				look(5 * time.Second)
+			}
+
+			if want == "" {
+				w.expectHistory(timeline.Query{Kind: timeline.Change})
+			} else {
+				w.expectHistory(timeline.Query{Kind: timeline.Change}, "change e/"+w.app.Name+" "+want)
+			}
+		}
+	}
+}
+
+func TestARunOnItsEngineExplainsAContainersRestart(t *testing.T) {
+	w := newWorld(t, 1)
+	w.app.Policy = "always"
+	serve := w.start(watcher.Serve)
+	serve(0)
+	w.app.Started = w.now.Add(time.Second)
+	w.runs = []actions.RunRecord{{Targets: []fleet.Target{{Kind: fleet.KindContainer, Scope: "e", Name: "web"}}, Created: w.now, Ended: w.now.Add(2 * time.Second)}}
+	serve(5 * time.Second)
+	w.expectHistory(timeline.Query{Kind: timeline.Change})
+}
+
+func TestAStoppedUnitIsOneChange(t *testing.T) {
+	w := newWorld(t, 1)
+	serve := w.start(watcher.Serve)
+	serve(0)
+	for _, ago := range []time.Duration{3 * time.Second, 7 * time.Second, 14 * time.Second} {
+		w.stopped = []survey.InactiveUnit{{Name: "cron.service", HasRun: true, Ago: ago}}
+		serve(5 * time.Second)
+	}
+	w.expectHistory(timeline.Query{Kind: timeline.Change}, "change h0/cron.service stopped")
 }
