@@ -12,6 +12,7 @@ import (
 // dialogStack holds the open dialogs. The last one has the focus.
 type dialogStack struct {
 	list    []dialog
+	aside   aside
 	reading reading
 
 	o       *Options

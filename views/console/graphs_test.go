@@ -4,10 +4,13 @@ import (
 	"context"
 	"testing"
 
+	"ringside/actions"
 	"ringside/actions/graphs"
 	"ringside/actions/store/series"
 	"ringside/actions/store/timeline"
 	"ringside/backends/fleet"
+	"ringside/views/runs"
+	"ringside/views/screen"
 )
 
 // steadyPast has one value for the first subject of every query, and no events.
@@ -46,4 +49,20 @@ func TestAnOwnCommandKeepsTheKeyOfGraphs(t *testing.T) {
 	}
 	r.press("%")
 	r.sees(`["do" "top" "tokyo-1/web"]`)
+}
+
+func TestGoingBackFromARunReturnsToThePageThatOpenedIt(t *testing.T) {
+	t.Parallel()
+	run := actions.RunRecord{ID: "r1", Title: "restart web", Status: actions.Succeeded, Created: noon, Ended: noon}
+	r := newRig(t, func(o *Options) {
+		o.Graphs = graphs.Reader{Fleet: o.Fleet, Source: steadyPast{}, Timeline: steadyPast{}}
+		o.Rooms = append(o.Rooms, screen.NewRoom("runs", runs.New()))
+	})
+	r.overview.snap.Runs = []actions.RunRecord{run}
+
+	r.press("%")
+	r.send(screen.Go{Screen: "runs", Subject: run.ID, Open: "detail"})
+	r.misses("42 %")
+	r.press("esc")
+	r.sees("42 %")
 }

@@ -84,7 +84,7 @@ type readingPage interface{ Close() }
 // stopClosedLogs ends the readings of the pages that are no longer shown, whichever key closed them.
 func (tc *typedCommands) stopClosedLogs() {
 	var shown []readingPage
-	for _, d := range tc.dialogs.list {
+	for _, d := range slices.Concat(tc.dialogs.list, tc.dialogs.aside.pages) {
 		if page, isLog := d.Overlay.(readingPage); isLog {
 			shown = append(shown, page)
 		}

@@ -25,8 +25,10 @@ func (m *model) Update(msg tea.Msg) tea.Cmd {
 		cmd = tea.Batch(cmd, m.handle(request))
 	}
 	if m.nav.jumps != jumps {
+		m.dialogs.setAside(m.nav)
 		m.dialogs.closeOutputs()
 	}
+	m.dialogs.dropAsideIfLeft(m.nav)
 	if q := m.dialogs.newQuestion(); q != nil {
 		cmd = tea.Batch(cmd, q)
 	}
@@ -212,6 +214,10 @@ func (m *model) spread(msg tea.Msg) tea.Cmd {
 	for i := len(m.dialogs.list) - 1; i >= 0; i-- {
 		cmds = append(cmds, m.dialogs.update(i, msg))
 	}
+	for _, d := range m.dialogs.aside.pages {
+		cmd, _, _ := d.Update(msg) // only a key ends them
+		cmds = append(cmds, cmd)
+	}
 	for _, r := range m.nav.rooms {
 		cmds = append(cmds, r.Update(msg))
 	}
@@ -312,7 +318,7 @@ func init() { // set here to avoid an initialisation cycle
 		keymap.Quit:        (*model).closeOrQuit,
 		keymap.Interrupt:   (*model).interrupt,
 		keymap.Suspend:     func(m *model) tea.Cmd { return m.lender.suspend() },
-		keymap.Back:        func(m *model) tea.Cmd { return m.nav.goBack() },
+		keymap.Back:        (*model).goBack,
 		keymap.Help:        func(m *model) tea.Cmd { return m.menus.openHelp() },
 		keymap.Palette:     func(m *model) tea.Cmd { return m.finder.openPalette() },
 		keymap.ShowHistory: func(m *model) tea.Cmd { return m.nav.showHistory(m.nav.selection()) },
