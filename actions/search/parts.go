@@ -2,18 +2,18 @@ package search
 
 import (
 	"context"
+	"slices"
 
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/logs"
 )
 
-// SearchParts is Search for things that are known to exist. A host stands for its journal, its files and its BMC, and
-// not for its containers. The timeline is left out.
-func (s Searcher) SearchParts(ctx context.Context, q logs.Query, parts []fleet.Target, found *logs.Results) error {
+// SearchParts is Search for things that are known to exist: some subjects, and the parts that they need. A host stands
+// for its journal and its files, and not for its containers. Only a subject's BMC is read, and the timeline is left out.
+func (s Searcher) SearchParts(ctx context.Context, q logs.Query, subjects, parts []fleet.Target, found *logs.Results) error {
 	c := &chooser{Searcher: s, found: found}
 	c.choice = choice{hosts: map[string]bool{}, named: map[string]bool{}, units: map[string][]fleet.Unit{}, containers: map[string][]containerTest{}}
-	c.isWholeFleet = true // a host without SSH is then no gap
 
 	for _, t := range parts {
 		switch t.Kind {
@@ -27,10 +27,17 @@ func (s Searcher) SearchParts(ctx context.Context, q logs.Query, parts []fleet.T
 		case fleet.KindCluster:
 			cluster, _ := s.Fleet.Cluster(t.Name)
 			c.addCluster(ctx, cluster)
+		case fleet.KindUnit:
+			c.units[t.Scope] = append(c.units[t.Scope], fleet.UnitNamed(s.Fleet.UnitsByHost()[t.Scope], t.Name))
 		case fleet.KindHost:
-			c.hosts[t.Name] = true
-			c.named[t.Name] = t == parts[0]
+			c.named[t.Name] = slices.Contains(subjects, t)
+			c.hosts[t.Name] = c.named[t.Name] || c.units[t.Name] == nil // a unit comes before its host, which is then left out
 		}
 	}
-	return s.SearchIn(ctx, q, found, s.listSources(c.choice, nil, found)[1:]...)
+
+	sources := slices.DeleteFunc(s.listSources(c.choice, nil, found), func(source logs.Source) bool {
+		_, isTimeline := source.(timelineSource)
+		return isTimeline
+	})
+	return s.SearchIn(ctx, q, found, sources...)
 }

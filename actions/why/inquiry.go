@@ -2,19 +2,18 @@ package why
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
-	"ringside/actions"
 	"ringside/actions/graphs"
 	"ringside/actions/search"
 	"ringside/actions/store/series"
 	"ringside/actions/store/timeline"
+	"ringside/backends/base/human"
 	"ringside/backends/base/safe"
-	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/logs"
 )
@@ -23,7 +22,9 @@ import (
 type Report struct {
 	logs.Period           // zero until the timeline has been read
 	Troubles    []Trouble // the worst first
+	Traffic     logs.Traffic
 	Changes     []Change
+	Locks       []Lock
 	News        []logs.News
 	Moves       []Move
 	Steady      []graphs.Graph
@@ -34,7 +35,8 @@ type Report struct {
 	Blames   []Blame
 	Outliers []graphs.Rank
 
-	Logs    int      // that were searched
+	Logs    int      // that were compared
+	Young   []string // those among them that have too little past
 	Pending []string // what is still being read
 	Unread  []string // what could not be read, and why
 	Remarks []string // nothing has failed because of these
@@ -43,7 +45,7 @@ type Report struct {
 
 // Differs reports whether the logs or graphs show anything.
 func (r Report) Differs() bool {
-	return len(r.News)+len(r.Moves)+len(r.Blames) > 0 || slices.ContainsFunc(r.Timings, Timing.IsSlower)
+	return len(r.Locks)+len(r.News)+len(r.Moves)+len(r.Blames) > 0 || slices.ContainsFunc(r.Timings, Timing.IsSlower)
 }
 
 // Inquiry reads what a question needs. It is safe for concurrent use.
@@ -56,17 +58,19 @@ type Inquiry struct {
 	mu         sync.Mutex
 	report     Report
 	isTroubled bool
+	began      time.Time // the trouble; without one, the period's end
+	reloads    []Change  // that no log has
 	tally      *logs.Tally
 	swift      *swiftTally
 	found      *logs.Results
 }
 
 const (
-	timelineLimit = 5 * time.Second
-	maxEvents     = 20_000
+	readLimit = 5 * time.Second // for all but logs and graphs
 
-	partLogs   = "logs"
-	partGraphs = "graphs"
+	partProcesses = "processes"
+	partLogs      = "logs"
+	partGraphs    = "graphs"
 )
 
 // Run returns once everything has answered or timed out.
@@ -76,7 +80,16 @@ func (x *Inquiry) Run(ctx context.Context) {
 	var wg safe.Group
 	wg.Go("compare logs", func() { x.readLogs(ctx) })
 	wg.Go("compare graphs", func() { x.readGraphs(ctx) })
+	wg.Go("list processes", func() { x.readProcesses(ctx) })
 	wg.Wait()
+}
+
+func (x *Inquiry) readProcesses(ctx context.Context) {
+	var wg safe.Group
+	wg.Go("find locks", func() { x.readLocks(ctx) })
+	wg.Go("find reloads", func() { x.readReloads(ctx) })
+	wg.Wait()
+	x.update(func(r *Report) { r.finish(partProcesses, nil) })
 }
 
 func (x *Inquiry) update(change func(*Report)) {
@@ -94,6 +107,10 @@ func (x *Inquiry) tell() {
 
 func (r *Report) finish(part string, err error) {
 	r.Pending = slices.DeleteFunc(slices.Clone(r.Pending), func(other string) bool { return other == part })
+	r.noteUnread(part, err)
+}
+
+func (r *Report) noteUnread(part string, err error) {
 	if err != nil {
 		r.Unread = append(r.Unread, part+": "+fleet.Reason(err))
 	}
@@ -101,18 +118,21 @@ func (r *Report) finish(part string, err error) {
 
 // readTimeline also chooses the period, since only the timeline knows a past problem.
 func (x *Inquiry) readTimeline(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, timelineLimit)
+	ctx, cancel := context.WithTimeout(ctx, readLimit)
 	defer cancel()
 
 	troubles := x.listPresentTroubles()
 	period, isTroubled := x.choosePeriod(troubles)
-	q := timeline.Query{Subjects: timeline.Around(x.Fleet, append(x.listSubjects(), x.listSites()...)), Since: period.From, Limit: maxEvents}
+	q := timeline.Query{Subjects: timeline.Around(x.Fleet, append(x.listSubjects(), x.listSites()...)), Since: period.From}
 	if !x.Around.IsZero() {
 		q.Since = x.Around.Add(-series.Keep)
 		q.Until = x.Around.Add(2 * maxSince)
 	}
-	events, err := x.Searcher.Timeline.Events(ctx, q)
-	slices.Reverse(events)
+	history, err := timeline.Read(ctx, x.Searcher.Timeline, q, x.Now)
+	var events []timeline.Event
+	for _, e := range history.Entries {
+		events = append(events, e.Event)
+	}
 	if !x.Around.IsZero() {
 		troubles = x.listPastTroubles(events)
 		period, isTroubled = x.choosePeriod(troubles)
@@ -125,18 +145,52 @@ func (x *Inquiry) readTimeline(ctx context.Context) {
 	x.update(func(r *Report) {
 		r.Period = period
 		r.Troubles = troubles
-		r.Changes = x.listChanges(events, period, began)
-		r.Pending = []string{partLogs, partGraphs}
-		if errors.Is(err, actions.ErrNoTeam) {
-			r.finish("the changes of other workstations", err)
-		} else {
-			r.finish("the timeline", err)
+		r.Changes = x.listChanges(events, period)
+		r.Pending = []string{partLogs, partGraphs, partProcesses}
+		r.noteUnread("the timeline", err)
+		for _, text := range history.Partial {
+			r.Unread = append(r.Unread, "the timeline: "+text)
 		}
-		if len(x.Subjects) > maxSubjects {
-			r.Remarks = append(r.Remarks, fmt.Sprintf("only the first %d of the selection are compared", maxSubjects))
+		r.noteUnwatched(events, x.Now)
+		if extra := len(x.Subjects) - maxSubjects; extra > 0 {
+			r.Unread = append(r.Unread, fmt.Sprintf("%d of the selection: only the first %d are compared", extra, maxSubjects))
 		}
 		x.isTroubled = isTroubled
+		x.began = began
 	})
+}
+
+// noteUnwatched names the times without a monitor. What happened in them may be missing, or dated late.
+func (r *Report) noteUnwatched(events []timeline.Event, now time.Time) {
+	const restart = time.Minute // of serve, which then finds what has changed
+
+	var during, before []string
+	for _, gap := range events {
+		isGap := gap.Kind == timeline.Gap && gap.At.Sub(gap.Since) > restart
+		if !isGap || gap.At.Before(r.From) || gap.Since.After(r.Until) {
+			continue
+		}
+
+		text := "until " + timeline.ShortClock(gap.At, now)
+		if gap.Verb == timeline.Opened {
+			text = "until now"
+		}
+		if gap.Since.After(r.From) {
+			text = "from " + timeline.ShortClock(gap.Since, now) + " " + text
+		}
+		if gap.At.After(r.Start) {
+			during = append(during, text)
+		} else {
+			before = append(before, text)
+		}
+	}
+
+	text := "changes " + strings.Join(append(before, during...), ", ") + ": no serve or console was recording"
+	if during != nil {
+		r.Unread = append(r.Unread, text)
+	} else if before != nil {
+		r.Remarks = append(r.Remarks, "may lack the "+text)
+	}
 }
 
 func (q Question) listSubjects() (subjects []string) {
@@ -188,92 +242,63 @@ func (x *Inquiry) readLogs(ctx context.Context) {
 		})
 	})
 
-	err := x.Searcher.SearchParts(ctx, q, x.Parts, x.found)
+	err := x.Searcher.SearchParts(ctx, q, x.Subjects, x.Parts, x.found)
 	x.update(func(r *Report) { r.finish(partLogs, err) })
-}
-
-func (x *Inquiry) readGraphs(ctx context.Context) {
-	const maxColumns = 130 // a minute each
-
-	x.mu.Lock()
-	period := x.report.Period
-	x.mu.Unlock()
-	until := slices.MinFunc([]time.Time{period.Until, graphs.LatestMinute(x.Now)}, time.Time.Compare)
-	within := series.NewRange(period.From, until, x.Now, maxColumns)
-
-	nodes := x.listSwiftHosts()
-	targets := slices.Concat(x.Parts, nodes)
-	for _, c := range x.listNeighbours() {
-		targets = append(targets, c.Target())
-	}
-	a, err := x.Graphs.Read(ctx, graphs.TargetsOf(x.Fleet, x.State, targets), within)
-	moves, steady := compareGraphs(a, period.Start)
-
-	var outliers []graphs.Rank
-	if err == nil && nodes != nil && until.After(period.Start) {
-		outliers, err = x.rankDisks(ctx, nodes, series.NewRange(period.Start, until, x.Now, maxColumns))
-	}
-
-	x.update(func(r *Report) {
-		r.Moves = moves
-		r.Steady = steady
-		r.Columns = within
-		r.Outliers = outliers
-		r.finish(partGraphs, err)
-		switch {
-		case a.IsPartial:
-			r.Unread = append(r.Unread, "graphs: "+a.Notes[0])
-		case err == nil && len(moves)+len(steady) == 0:
-			r.Remarks = append(r.Remarks, "no graph has numbers from both times; serve records them, and so does an open console")
-		}
-	})
-}
-
-// listNeighbours returns the containers on its hosts, since one of them may take what the subject needs.
-func (q Question) listNeighbours() (all []*docker.Container) {
-	const most = 300
-	for _, e := range q.Fleet.Engines {
-		if q.isNeeded(e.Target()) {
-			all = append(all, q.listContainers(e.Name)...)
-		}
-	}
-	return all[:min(len(all), most)]
-}
-
-// rankDisks returns those of some nodes that are unlike their peers.
-func (x *Inquiry) rankDisks(ctx context.Context, nodes []fleet.Target, within series.Range) ([]graphs.Rank, error) {
-	isNode := map[string]bool{}
-	for _, t := range graphs.TargetsOf(x.Fleet, x.State, nodes) {
-		isNode[t.Subject] = true
-	}
-	ranking, err := x.Graphs.Rank(ctx, within)
-	return slices.DeleteFunc(ranking.Ranks, func(r graphs.Rank) bool {
-		return r.Metric != series.DiskLatency || r.Factor < graphs.Unlike || !isNode[r.Subject]
-	}), err
 }
 
 // Report returns what has been found so far.
 func (x *Inquiry) Report() Report {
 	x.mu.Lock()
 	r, found, isTroubled := x.report, x.found, x.isTroubled
+	reloads, began := slices.Clone(x.reloads), x.began
 	x.mu.Unlock()
 	if found == nil {
+		r.Changes = mergeChanges(r.Changes, reloads, began)
 		return r
 	}
 
+	for _, l := range x.tally.ListReloads() {
+		reloads = append(reloads, Change{At: l.At, Text: l.Log.Name + ": " + l.Text})
+	}
+	r.Changes = mergeChanges(r.Changes, reloads, began)
+	r.Traffic = x.tally.CountTraffic()
+	r.Young = x.tally.ListYoung()
 	r.News = x.tally.ListNews(isTroubled)
 	r.Timings = x.swift.listTimings()
 	r.Blames = x.swift.listBlames(x.Fleet)
 
 	answer := found.Answer()
-	r.Logs = answer.Searched
+	undated := x.tally.ListUndated()
+	r.Logs = answer.Searched - len(undated)
 	r.Details = answer.Remarks
 	r.Unread = slices.Clone(r.Unread)
 	for _, gap := range answer.Gaps {
 		r.Unread = append(r.Unread, gap.Log+": "+gap.Why)
 	}
+	if names := x.dropCountingLogs(undated); len(names) > 0 {
+		r.Unread = append(r.Unread, human.Some(names)+": no times that Ringside knows")
+	}
 	if skipped := x.tally.Skipped(); skipped > 0 {
 		r.Unread = append(r.Unread, fmt.Sprintf("%d lines: the logs have too many patterns", skipped))
 	}
 	return r
+}
+
+// dropCountingLogs leaves out the files in which nginx counts for Ringside. They have no times by design, and only
+// repeat the access log.
+func (q Question) dropCountingLogs(undated []*logs.Log) (names []string) {
+	isCounting := map[string]bool{}
+	for _, s := range q.Fleet.Services {
+		for _, proxy := range s.Traffic {
+			if proxy.Nginx != nil {
+				isCounting[proxy.Nginx.Log] = true
+			}
+		}
+	}
+	for _, l := range undated {
+		if !isCounting[l.Path] {
+			names = append(names, l.Name)
+		}
+	}
+	return names
 }

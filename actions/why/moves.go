@@ -87,7 +87,7 @@ func splitParts(g graphs.Graph) (all []graphs.Graph) {
 // compareGraph takes the second most extreme minute on each side, so that one spike neither moves a graph nor hides a move.
 func compareGraph(g graphs.Graph, split int) (m Move, hasNumbers bool) {
 	before, since := listValues(g, 0, split), listValues(g, split, len(g.Parts[0].Mean))
-	if isNewHog := len(before) == 0 && g.Metric.Name == series.ContainerCPU && len(since) > 0 && since[len(since)/2] >= mostOfACore; isNewHog {
+	if len(before) == 0 && isHog(g, since) { // a new container
 		before = []float64{0}
 	}
 	if len(before) == 0 || len(since) == 0 {
@@ -109,6 +109,10 @@ func compareGraph(g graphs.Graph, split int) (m Move, hasNumbers bool) {
 		m.After = lowSince
 	}
 	return m, true
+}
+
+func isHog(g graphs.Graph, sorted []float64) bool {
+	return g.Metric.Name == series.ContainerCPU && len(sorted) > 0 && sorted[len(sorted)/2] >= mostOfACore
 }
 
 // listValues returns the means of some columns in rising order, without the gaps.

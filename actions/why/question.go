@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"ringside/actions/monitoring/causes"
-	"ringside/actions/monitoring/notices"
 	"ringside/actions/problem"
 	"ringside/actions/reading/deployed"
 	"ringside/actions/store/timeline"
@@ -32,7 +31,6 @@ type Request struct {
 type Present struct {
 	deployed.Picture
 	Problems []problem.Problem // worst first
-	Stops    []notices.Stop
 	Now      time.Time
 }
 

@@ -3,14 +3,11 @@ package why
 import (
 	"cmp"
 	"slices"
-	"strings"
 	"time"
 
 	"ringside/actions/monitoring/causes"
-	"ringside/actions/monitoring/watcher"
 	"ringside/actions/problem"
 	"ringside/actions/store/timeline"
-	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/logs"
 )
@@ -35,17 +32,6 @@ type Trouble struct {
 	IsOwn      bool      // the subject's
 
 	start time.Time // the earliest at which a line may belong to it
-}
-
-// Change is a run, or something that has happened without one.
-type Change struct {
-	At     time.Time
-	Text   string
-	By     string
-	Result string // of a run that has ended
-	Run    string // "" if Ringside did not make it
-
-	ended time.Time
 }
 
 // isOwn reports whether a target is a subject, a part of one, or one's site.
@@ -88,6 +74,9 @@ func (q Question) listPresentTroubles() (all []Trouble) {
 		} else {
 			all = append(all, t)
 		}
+	}
+	for _, site := range q.ListSilentSites() {
+		all = append(all, Trouble{Subject: site, Text: "has not answered yet", IsOwn: true})
 	}
 	return q.sortByHarm(all)
 }
@@ -201,71 +190,4 @@ func findFirstOfOutage(troubles []Trouble) (first Trouble, isDated bool) {
 		}
 	}
 	return first, true
-}
-
-// listChanges returns the last one before the trouble first, then the earlier ones, and then those since.
-func (q Question) listChanges(events []timeline.Event, p logs.Period, began time.Time) (all []Change) {
-	started := map[string]int{}
-	for _, e := range events {
-		if i, hasStarted := started[e.Run]; hasStarted && e.Kind == timeline.Run && e.Verb == timeline.Ended {
-			all[i].Result = e.Value
-			all[i].ended = e.At
-		}
-		isInPeriod := !e.At.Before(p.From) && !e.At.After(p.Until)
-		if !isInPeriod || !slices.ContainsFunc(e.Targets, q.isNeededOrNeighbour) {
-			continue
-		}
-
-		switch {
-		case e.Kind == timeline.Run && e.Verb != timeline.Ended && !watcher.OnlyLooks(e.Detail):
-			started[e.Run] = len(all)
-			all = append(all, Change{At: e.At, Text: e.Says(), By: e.By, Run: e.Run})
-		case e.Kind == timeline.Change:
-			all = append(all, Change{At: e.At, Text: timeline.Names(e.Targets) + ": " + e.Says()})
-		}
-	}
-	all = slices.Concat(all, q.listUnrecordedStops(all, p), q.listUnrecordedStarts(all, p))
-
-	slices.SortStableFunc(all, func(a, b Change) int {
-		if a.At.After(began) || b.At.After(began) {
-			return a.At.Compare(b.At)
-		}
-		return b.At.Compare(a.At)
-	})
-	return all
-}
-
-// isNeededOrNeighbour adds the containers on its hosts, which may take their memory or their ports.
-func (q Question) isNeededOrNeighbour(t fleet.Target) bool {
-	return q.isNeeded(t) || (t.Kind == fleet.KindContainer && q.isNeeded(fleet.Target{Kind: fleet.KindEngine, Name: t.Scope}))
-}
-
-// listUnrecordedStops returns what somebody has stopped while nothing was monitoring.
-func (q Question) listUnrecordedStops(recorded []Change, p logs.Period) (all []Change) {
-	for _, stop := range q.Stops {
-		isRecorded := slices.ContainsFunc(recorded, func(c Change) bool {
-			return strings.Contains(c.Text, stop.Target.Name) && c.At.Sub(stop.Since).Abs() < lead
-		})
-		isInPeriod := stop.Since.After(p.From) && stop.Since.Before(p.Until)
-		if q.isNeeded(stop.Target) && isInPeriod && !isRecorded {
-			all = append(all, Change{At: stop.Since, Text: stop.Target.String() + ": " + stop.State})
-		}
-	}
-	return all
-}
-
-// listUnrecordedStarts returns the containers on its hosts that have started without a run or a recorded change.
-func (q Question) listUnrecordedStarts(recorded []Change, p logs.Period) (all []Change) {
-	for _, c := range q.listNeighbours() {
-		isRecorded := slices.ContainsFunc(recorded, func(change Change) bool {
-			mayBeIts := change.Run != "" || strings.Contains(change.Text, c.Name)
-			return mayBeIts && c.Started.After(change.At.Add(-lead)) && c.Started.Before(cmp.Or(change.ended, change.At).Add(lead))
-		})
-		isOurs := c.Labels[fleet.LabelService] != "" && c.Restarts == 0 // perhaps by a colleague's run
-		hasStarted := c.State == docker.Running && c.Started.After(p.From) && c.Started.Before(p.Until)
-		if hasStarted && !isRecorded && !isOurs {
-			all = append(all, Change{At: c.Started, Text: c.Target().String() + ": started"})
-		}
-	}
-	return all
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 	"ringside/actions/problem"
 	"ringside/actions/store/series"
 	"ringside/actions/store/timeline"
+	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/logs"
 	"ringside/backends/watch"
@@ -81,7 +83,7 @@ func TestAPastProblemComesFromTheTimeline(t *testing.T) {
 	}
 
 	var got []string
-	for _, c := range q.listChanges(events, p, troubles[0].Since) {
+	for _, c := range mergeChanges(q.listChanges(events, p), nil, troubles[0].Since) {
 		got = append(got, c.Text)
 	}
 	if want := []string{"web1: edited", "web1: rebooted", "web1: mended"}; !slices.Equal(got, want) {
@@ -152,5 +154,65 @@ func TestAWarningOfWhatItNeedsDoesNotSetThePeriod(t *testing.T) {
 	p, isTroubled := askAboutWeb1().choosePeriod([]Trouble{{Since: ago(30), start: ago(31)}})
 	if !p.Start.Equal(ago(15)) || isTroubled {
 		t.Errorf("got %v and %t, want the last 15 minutes of a healthy subject", p.Start, isTroubled)
+	}
+}
+
+func TestOnlyAReloadOutsideOfRunsIsAChange(t *testing.T) {
+	swap := Change{At: ago(9), ended: ago(7), Text: "swap", Run: "r1"}
+	got := mergeChanges([]Change{swap}, []Change{{At: ago(8), Text: "its reload"}, {At: ago(3), Text: "by hand"}}, ago(2))
+	if len(got) != 2 || got[0].Text != "by hand" || got[1] != swap {
+		t.Errorf("got %+v, want the reload by hand, and then the swap", got)
+	}
+}
+
+func TestTimesWithoutAMonitorAreNamed(t *testing.T) {
+	for name, c := range map[string]struct {
+		gap             timeline.Event
+		unread, remarks int
+	}{
+		"in the period":      {timeline.Unwatched(ago(12), ago(5)), 1, 0},
+		"never before":       {timeline.Unwatched(time.Time{}, ago(5)), 1, 0},
+		"in the time before": {timeline.Unwatched(ago(60), ago(40)), 0, 1},
+		"long ago":           {timeline.Unwatched(ago(300), ago(200)), 0, 0},
+		"a restart":          {timeline.Unwatched(ago(5), ago(5).Add(20*time.Second)), 0, 0},
+	} {
+		r := Report{Period: logs.Period{From: ago(75), Start: ago(15), Until: now}}
+		if r.noteUnwatched([]timeline.Event{c.gap}, now); len(r.Unread) != c.unread || len(r.Remarks) != c.remarks {
+			t.Errorf("%s: got %q as unread and %q as remarks, want %d and %d", name, r.Unread, r.Remarks, c.unread, c.remarks)
+		}
+	}
+}
+
+func TestATargetWithoutGraphsIsNamed(t *testing.T) {
+	q := askAboutWeb1()
+	q.Parts = append(q.Parts, fleet.Target{Kind: fleet.KindHost, Name: "web2"})
+	r := Report{Steady: []graphs.Graph{{Subject: "host:web2"}}}
+	if r.noteUncompared(q); len(r.Unread) != 1 || !strings.HasPrefix(r.Unread[0], "graphs of web1:") {
+		t.Errorf("got %q, want only web1", r.Unread)
+	}
+}
+
+func TestAGraphMovesBeforeItsMinuteIsRecorded(t *testing.T) {
+	key := series.Key{Subject: "service:shop", Metric: series.ServiceErrors, Part: "edge"}
+	a := graphs.Answer{Range: series.Range{Since: ago(7), Step: time.Minute, Columns: 6}}
+	a.Graphs = []graphs.Graph{{Metric: series.MetricNamed(key.Metric), Parts: []series.Series{{Key: key, Mean: make(series.Values, 6), Peak: make(series.Values, 6)}}}}
+
+	moves, _ := compareGraphs(withPresent(a, map[series.Key]float64{key: 4}, now.Add(5*time.Second)), ago(1))
+	if len(moves) != 1 || moves[0].After != 4 {
+		t.Errorf("got %+v, want the errors at 4", moves)
+	}
+}
+
+func TestSessionsThatWaitForALock(t *testing.T) {
+	var top docker.Processes
+	for _, title := range []string{
+		"postgres -D /var/lib/postgresql/data", "postgres: checkpointer", "postgres: shop shop 172.18.0.4(5011) idle",
+		"postgres: shop shop [local] idle in transaction",
+		"postgres: shop shop 172.18.0.3(41234) SELECT waiting", "postgres: 15/main: shop shop 172.18.0.3(41236) ALTER TABLE waiting",
+	} {
+		top.Rows = append(top.Rows, []string{"postgres", title})
+	}
+	if got := findLock(&top); got.Waiting != 2 || !slices.Equal(got.Holders, []string{"idle in transaction from [local]"}) {
+		t.Errorf("got %+v, want two that wait, and the open transaction", got)
 	}
 }

@@ -3,16 +3,18 @@ package logs
 import (
 	"cmp"
 	"fmt"
-	"math"
+	"maps"
 	"math/bits"
 	"slices"
 	"strings"
 	"time"
 
+	"ringside/backends/base/chance"
 	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/redact"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/base/secrets"
+	"ringside/backends/fleet"
 )
 
 // News is a pattern that is new in a period, or far more frequent than before.
@@ -36,11 +38,13 @@ const (
 	minErrorFactor = 3
 	minRepeats     = 5
 	byChance       = 1e-4
-	minErrors      = 3 // new ones, without other trouble
+	errorByChance  = 0.01 // for an error that has never come before
+	minErrors      = 3    // new ones, without other trouble
 	minSpread      = time.Minute
 	minSilence     = 20 * time.Second // of a pattern that has stopped
 	minQuiet       = 10 * time.Minute
-	minShare       = 0.25 // of all requests, for those that have not failed
+	minBaseline    = 3 * time.Minute // of a log before a pattern's first line, without other trouble
+	minShare       = 0.25            // of all requests, for those that have not failed
 )
 
 type novelty int
@@ -82,11 +86,24 @@ func (t *Tally) FindTopError() (News, bool) {
 	return News{}, false
 }
 
+// ListYoung returns the names of the logs that have too little time before the period to know what is usual in them.
+func (t *Tally) ListYoung() (names []string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	j := t.newJudge(false)
+	for _, name := range slices.Sorted(maps.Keys(t.logs)) {
+		if j.Start.Sub(j.findBeginning(t.logs[name])) < minQuiet {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
 func (t *Tally) rank(isTroubled bool) []finding {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 
-	j := judge{Period: t.period, isTroubled: isTroubled, rarities: map[rarityKey]int{}}
+	j := t.newJudge(isTroubled)
 	kinds := mergeVariants(t.kinds)
 	for _, k := range kinds {
 		j.note(k)
@@ -170,6 +187,7 @@ func (k *kind) absorb(other *kind) {
 	k.minutes |= other.minutes
 	k.isHeadline = k.isHeadline || other.isHeadline
 	k.since += other.since
+	k.moments += other.moments
 	if other.first.Before(k.first) {
 		k.first = other.first
 		k.firstLog = other.firstLog
@@ -193,6 +211,9 @@ type judge struct {
 	Period
 	isTroubled bool
 
+	opening    time.Time            // of the site: the first line of the oldest busy access log, or From
+	beginnings map[string]time.Time // by role, when its first container was made
+
 	requests int               // in the period
 	rarities map[rarityKey]int // patterns that came once, before the period: so often that log has something new
 }
@@ -206,13 +227,50 @@ func (j *judge) note(k *kind) {
 	}
 }
 
-// findBeginning returns from when on a log would have had a line, had there been one.
-func (j *judge) findBeginning(s *logState) time.Time {
-	const busy = 20 // lines; such a log may have been rotated, or cut short
-	if s.lines >= busy && s.first.Before(j.Start) {
-		return s.first
+// busy is the number of lines from which a log's first one tells when it began.
+const busy = 20
+
+func (t *Tally) newJudge(isTroubled bool) *judge {
+	j := &judge{Period: t.period, isTroubled: isTroubled, rarities: map[rarityKey]int{}, beginnings: map[string]time.Time{}}
+	for _, s := range t.logs {
+		if s.requests >= busy {
+			j.opening = earliest(cmp.Or(j.opening, s.first), s.first)
+		}
+		if c, isContainer := s.log.Source.(Container); isContainer {
+			j.beginnings[c.role()] = earliest(cmp.Or(j.beginnings[c.role()], j.Until), j.findOwnBeginning(s))
+		}
 	}
-	if c, isContainer := s.log.Source.(Container); isContainer && c.Container.Created.After(j.From) {
+	j.opening = cmp.Or(j.opening, j.From)
+	return j
+}
+
+func earliest(times ...time.Time) time.Time { return slices.MinFunc(times, time.Time.Compare) }
+
+// role is the same for the containers that replace each other.
+func (c Container) role() string {
+	labels := c.Container.Labels
+	if service := labels[fleet.LabelService]; service != "" {
+		return service + "/" + labels[fleet.LabelRole]
+	}
+	return c.Container.ID
+}
+
+// findBeginning returns from when on a log, or the one that it replaces, would have had a line, had there been one.
+func (j *judge) findBeginning(s *logState) time.Time {
+	if c, isContainer := s.log.Source.(Container); isContainer {
+		return j.beginnings[c.role()]
+	}
+	return j.findOwnBeginning(s)
+}
+
+func (j *judge) findOwnBeginning(s *logState) time.Time {
+	c, isContainer := s.log.Source.(Container)
+	switch {
+	case s.lines >= busy && s.first.Before(j.Start): // it may have been rotated, or cut short
+		return s.first
+	case !isContainer: // nothing says how old an empty file is, but it had no reason for a line before users came
+		return earliest(j.opening, s.first)
+	case c.Container.Created.After(j.From):
 		return c.Container.Created
 	}
 	return j.From
@@ -227,10 +285,10 @@ func (j *judge) judge(k *kind) finding {
 	switch quiet := k.first.Sub(beginning); {
 	case isMinorRequest, k.isRequest && k.pattern < "400" && before < minSpread:
 	case k.before == 0:
-		f.novelty = j.judgeUnseen(k, before, since)
-	case k.cameInBursts(before) && k.since >= minRepeats: // as in an earlier outage
+		f.novelty = j.judgeUnseen(k, before, quiet)
+	case k.cameInBursts(before) && k.countEvents() >= minRepeats && (j.isTroubled || k.severity > warning): // as in an earlier outage
 		f.novelty = novel
-	case quiet >= minQuiet && isUnlikely(k.before+k.since, k.before+k.since, j.Until.Sub(k.first), quiet): // it began before anybody noticed
+	case quiet >= minQuiet && boundChance(k.before+k.countEvents(), 0, j.Until.Sub(k.first), quiet) < byChance: // it began before anybody noticed
 		f.novelty = novel
 		f.news.Count += k.before
 		f.news.First = k.first
@@ -238,7 +296,7 @@ func (j *judge) judge(k *kind) finding {
 		f.news.HourBefore = float64(k.before) / before.Hours()
 		f.news.Factor = float64(k.since) / since.Hours() / f.news.HourBefore
 		isFarMore := f.news.Factor >= minFactor || (k.severity > warning && f.news.Factor >= minErrorFactor)
-		if isFarMore && k.since >= minRepeats && isUnlikely(k.since, k.since+k.before, since, before) {
+		if isFarMore && k.countEvents() >= minRepeats && boundChance(k.countEvents(), k.before, since, before) < byChance {
 			f.novelty = frequent
 		}
 	}
@@ -261,18 +319,32 @@ func (k *kind) cameInBursts(before time.Duration) bool {
 	return k.minutes&1 == 0 && float64(minutes) < before.Minutes()/2 && k.before >= many*minutes
 }
 
-// judgeUnseen is for a pattern without a line before the period.
-func (j *judge) judgeUnseen(k *kind, before, since time.Duration) novelty {
+// countEvents returns how many separate things have happened in the period. A flood counts for more than its seconds.
+func (k *kind) countEvents() int {
+	const flood = 10
+	if k.severity == fatal { // no scanner causes those
+		return k.since
+	}
+	return max(k.moments, k.since/flood)
+}
+
+// judgeUnseen is for a pattern without a line before the period. quiet is how long its log was without it.
+func (j *judge) judgeUnseen(k *kind, before, quiet time.Duration) novelty {
 	const habit = 3
 	isOftenNew := j.rarities[rarityKey{k.firstLog, k.severity}] >= habit
 	isError := k.severity > warning
 
+	limit := byChance
+	if isError && !isOftenNew {
+		limit = errorByChance
+	}
+	hasBaseline := quiet >= minBaseline || (j.isTroubled && quiet >= minSpread)
+	hasSetIn := hasBaseline && k.countEvents() >= minErrors && boundChance(k.countEvents(), 0, j.Until.Sub(k.first), quiet) < limit
+
 	switch {
-	case isUnlikely(k.since, k.since, since, before) && k.since >= minErrors:
+	case hasSetIn:
 		return novel
-	case isError && !isOftenNew && (j.isTroubled || k.since >= minErrors):
-		return novel
-	case j.isTroubled && !isOftenNew && before >= minSpread: // otherwise the log itself is new, and says that it starts
+	case j.isTroubled && !isOftenNew && (isError || before >= minSpread): // a log that is itself new says that it starts
 		return novel
 	case k.isRequest && !isError:
 		return usual
@@ -280,17 +352,9 @@ func (j *judge) judgeUnseen(k *kind, before, since time.Duration) novelty {
 	return doubtful
 }
 
-// isUnlikely reports whether chance would hardly put so many of all lines into one of two times. It uses Chernoff's bound.
-func isUnlikely(lines, all int, within, other time.Duration) bool {
-	p, q := within.Seconds()/(within+other).Seconds(), float64(lines)/float64(all)
-	if q <= p || p <= 0 {
-		return q > p
-	}
-	surprise := float64(lines) * math.Log(q/p)
-	if rest := all - lines; rest > 0 {
-		surprise += float64(rest) * math.Log((1-q)/(1-p))
-	}
-	return surprise > -math.Log(byChance)
+// boundChance returns at most how likely it is that so many lines fall into one time, and so few into the other.
+func boundChance(lines, otherLines int, within, other time.Duration) float64 {
+	return chance.Bound(int64(lines), int64(lines+otherLines), within.Seconds()/(within+other).Seconds())
 }
 
 func (k *kind) describe() News {
@@ -304,14 +368,19 @@ var leadingTime = lazyregexp.New(`^\[?\d{4}[-/]\d\d[-/]\d\d[ T]\d\d:\d\d:\d\d[\d
 func (f finding) quote() News {
 	text := withoutRequestDetails(strings.TrimSpace(f.sample.Message()))
 	if f.isRequest {
-		text = describeRequest(text, f.pattern)
+		text = f.describeRequests(text)
 	}
-	text = sanitize.Line(mask(strings.Join(append([]string{mask(text)}, f.continues...), " ")))
 
 	n := f.news
-	n.Text = fmt.Sprintf("%.240s", strings.TrimPrefix(text, leadingTime.FindString(text)))
+	n.Text = shorten(mask(strings.Join(append([]string{mask(text)}, f.continues...), " ")))
 	n.Literal = f.findLiteral()
 	return n
+}
+
+// shorten takes a masked line.
+func shorten(text string) string {
+	text = sanitize.Line(text)
+	return fmt.Sprintf("%.240s", strings.TrimPrefix(text, leadingTime.FindString(text)))
 }
 
 func mask(text string) string { return redact.Log(secrets.Mask(text)) }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"ringside/backends/docker"
+	"ringside/backends/fleet"
 )
 
 // The period has the midnight between a Saturday and a Sunday.
@@ -188,4 +189,92 @@ func BenchmarkTally(b *testing.B) {
 		d.tally().ListNews(true)
 	}
 	b.ReportMetric(float64(b.N*len(d.lines))/b.Elapsed().Seconds(), "lines/s")
+}
+
+// writeYoungSite has only what is routine, from some time on.
+func (d *diary) writeYoungSite(opened time.Time) {
+	d.logs["web"] = &Log{Name: "web", Source: Container{Container: &docker.Container{Created: opened.Add(-20 * time.Second)}}}
+	d.write("access", opened, 7000, always(`10.0.0.1 - - "GET / HTTP/1.1" 200 0`))
+	d.write("access", opened, 30, always(`10.0.0.1 - - "GET /checkout HTTP/1.1" 500 0`))
+	d.write("errors", opened, 40, always("[error] upstream sent too big header"))
+	d.write("web", opened, 400, always("INFO cache miss"))
+	d.write("web", opened, 150, always("WARNING slow template"))
+	d.write("web", opened, 40, always("ERROR coupon is invalid"))
+	d.write("web", opened, 25, always("ValueError: cart is empty"))
+
+	scans := len(d.lines)
+	d.write("errors", opened, 20, always(`[error] open() "/srv/.env" failed (2: No such file or directory)`))
+	d.lines = append(d.lines, slices.Repeat(d.lines[scans:], 5)...)
+}
+
+func TestYoungHealthyLogsSeldomHaveNews(t *testing.T) {
+	t.Parallel()
+	const tries = 50
+	for _, minutes := range []time.Duration{2, 8, 14, 17, 24, 40, 75} {
+		var wrong []string
+		for seed := range uint64(tries) {
+			d := newDiary(seed)
+			d.writeYoungSite(night.Until.Add(-minutes * time.Minute))
+			tally := d.tally()
+			if news := tally.ListNews(false); news != nil {
+				wrong = append(wrong, news[0].Text)
+			}
+			if young := tally.ListYoung(); slices.Contains(young, "access") != (minutes < 25) {
+				t.Fatalf("after %d minutes, the young logs are %q", minutes, young)
+			}
+		}
+		if len(wrong) > tries/10 {
+			t.Errorf("after %d minutes, %d of %d tries have news: %q", minutes, len(wrong), tries, wrong)
+		}
+	}
+}
+
+func TestAnOutageShowsInAYoungLog(t *testing.T) {
+	t.Parallel()
+	d := newDiary(1)
+	d.writeYoungSite(night.Until.Add(-8 * time.Minute))
+	failed := night.Until.Add(-20 * time.Second)
+	d.write("web", failed, 5000, always("ERROR no database"))
+	d.write("access", failed, 9000, func(at time.Time) string { return fmt.Sprintf(`- "GET /product/%d HTTP/1.1" 503 0`, at.Second()) })
+	d.write("access", failed, 2000, always(`- "POST /cart?id=7 HTTP/1.1" 503 0`))
+
+	tally := d.tally()
+	if got, want := quoteAll(tally.ListNews(false)), []string{"ERROR no database", "503 GET /product/*, POST /cart"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+	if got := tally.CountTraffic(); got.Log != "access" || got.Failed < 30 || got.Failed >= got.Requests {
+		t.Errorf("got %+v, want the failures among the last minute's requests", got)
+	}
+}
+
+func TestAReleaseIsComparedWithTheOneBefore(t *testing.T) {
+	t.Parallel()
+	d := newDiary(1)
+	deployed := night.Until.Add(-time.Minute)
+	for name, created := range map[string]time.Time{"blue": night.From, "green": deployed} {
+		d.logs[name] = &Log{Name: name, Source: Container{Container: &docker.Container{ID: name, Created: created, Labels: map[string]string{fleet.LabelService: "shop"}}}}
+		d.write(name, created, 300, always("cache is warm"))
+	}
+	d.write("green", deployed, 600, always("KeyError: 'price'"))
+
+	tally := d.tally()
+	if got := quoteAll(tally.ListNews(false)); !slices.Equal(got, []string{"KeyError: 'price'"}) || tally.ListYoung() != nil {
+		t.Errorf("got %q and the young logs %q, want the new error and none", got, tally.ListYoung())
+	}
+}
+
+func TestReloadsAndUndatedFilesAreNoted(t *testing.T) {
+	t.Parallel()
+	const setting = `[1] LOG:  parameter "work_mem" changed to "64kB"`
+	tally := NewTally(night)
+	tally.Add(Line{At: night.From, Log: &Log{Name: "db"}, Text: "2027-01-09 22:50:00.000 UTC " + setting})
+	tally.Add(Line{At: night.From, Log: &Log{Name: "old.log"}, IsUndated: true})
+	tally.Add(Line{At: night.Until, Log: &Log{Name: "app.log"}, IsUndated: true})
+
+	if got := tally.ListReloads(); len(got) != 1 || got[0].Text != setting {
+		t.Errorf("got the reloads %+v, want %q", got, setting)
+	}
+	if got := tally.ListUndated(); len(got) != 1 || got[0].Name != "app.log" {
+		t.Errorf("got the undated files %+v, want only the one that has changed", got)
+	}
 }

@@ -1,6 +1,8 @@
 package logs
 
 import (
+	"maps"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -28,6 +30,8 @@ type Tally struct {
 	logs     map[string]*logState
 	lines    int
 	skipped  int
+	reloads  []Line
+	undated  map[string]*Log // by name, the files without times that have changed in the period
 }
 
 // maxKinds is for each severity, so that chatter leaves room for errors.
@@ -53,9 +57,11 @@ type kindKey struct {
 type kind struct {
 	kindKey
 	before, since int
-	minutes       uint64    // a bit for each with a line, backwards from the start of the period
-	isHeadline    bool      // of a traceback, whose exception says more
-	first         time.Time // of all
+	moments       int                  // in the period; the lines of one second are one, since a scanner's requests are no separate events
+	paths         map[string]pathCount // of failed requests in the period
+	minutes       uint64               // a bit for each with a line, backwards from the start of the period
+	isHeadline    bool                 // of a traceback, whose exception says more
+	first         time.Time            // of all
 	firstSince    time.Time
 	firstLog      *logState
 
@@ -69,6 +75,14 @@ type logState struct {
 	first time.Time
 	lines int
 
+	requests   int
+	lastMinute Traffic
+
+	entry
+}
+
+// entry is the part of a log that its next line may continue.
+type entry struct {
 	open        *kind // the one whose sample the next line may continue
 	isInFrames  bool  // the last line was indented
 	isTraceback bool  // and those follow the start of a traceback
@@ -76,12 +90,13 @@ type logState struct {
 
 // NewTally returns an empty one.
 func NewTally(p Period) *Tally {
-	return &Tally{period: p, kinds: map[kindKey]*kind{}, perLevel: map[severity]int{}, logs: map[string]*logState{}}
+	return &Tally{period: p, kinds: map[kindKey]*kind{}, perLevel: map[severity]int{}, logs: map[string]*logState{}, undated: map[string]*Log{}}
 }
 
 // Add counts a line. One that continues another only lengthens that one's sample.
 func (t *Tally) Add(l Line) {
 	if l.IsUndated {
+		t.noteUndated(l)
 		return
 	}
 	text := l.Message()
@@ -102,10 +117,51 @@ func (t *Tally) Add(l Line) {
 	} else if log.takeContinuation(l.At, text) {
 		return
 	}
-	*log = logState{log: log.log, first: log.first, lines: log.lines}
+	log.entry = entry{}
+	if key.isRequest && !isOwnRequest(text) {
+		log.countRequest(key, t.period.Until.Sub(l.At))
+	}
+	if isAboutReload(text) && len(t.reloads) < maxReloads {
+		t.reloads = append(t.reloads, l)
+	}
 	if isCounted {
 		log.open = t.count(key, l, log)
 	}
+}
+
+func (t *Tally) noteUndated(l Line) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if !l.At.Before(t.period.Start) {
+		t.undated[l.Log.Name] = l.Log
+	}
+}
+
+// ListUndated returns the files that have changed in the period, and whose lines have no times.
+func (t *Tally) ListUndated() []*Log {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return slices.SortedFunc(maps.Values(t.undated), func(a, b *Log) int { return strings.Compare(a.Name, b.Name) })
+}
+
+const maxReloads = 200
+
+// isAboutReload knows the words of PostgreSQL, nginx and systemd.
+func isAboutReload(text string) bool {
+	isNewSetting := strings.Contains(text, `LOG:  parameter "`) && containsAny(text, `" changed to "`, "reset to default")
+	isUnit := strings.Contains(text, "systemd[1]: Reloaded ")
+	return isNewSetting || isUnit || containsAny(text, "received SIGHUP, reloading", "(SIGHUP) received")
+}
+
+// ListReloads returns the lines in which a program says that it has read its configuration again, masked and short.
+func (t *Tally) ListReloads() []Line {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	all := slices.Clone(t.reloads)
+	for i, l := range all {
+		all[i].Text = shorten(mask(l.Message()))
+	}
+	return all
 }
 
 // count returns the kind if the line has become its sample.
@@ -131,6 +187,12 @@ func (t *Tally) count(key kindKey, l Line, log *logState) *kind {
 		return nil
 	}
 	k.since++
+	if l.At.Sub(k.sample.At).Abs() >= time.Second {
+		k.moments++
+	}
+	if k.isRequest && k.pattern >= "400" {
+		k.countPath(findPath(l.Message()))
+	}
 	if k.firstSince.IsZero() || l.At.Before(k.firstSince) {
 		k.firstSince = l.At
 	}
@@ -239,7 +301,7 @@ func withoutRequestDetails(text string) string {
 func rate(text string, isError bool) severity {
 	level, _, _ := logline.FindLevelWord(text)
 	switch {
-	case level == logline.Warning:
+	case level == logline.Warning, isMissingPage(text):
 		return warning
 	case level == logline.Plain && !isError:
 		return plain
@@ -247,6 +309,11 @@ func rate(text string, isError bool) severity {
 		return fatal
 	}
 	return failure
+}
+
+// isMissingPage knows the error that nginx logs for each 404, and so for each scanner.
+func isMissingPage(text string) bool {
+	return strings.Contains(text, `[error] open() "`) && strings.HasSuffix(text, "(2: No such file or directory)")
 }
 
 // mayBeError spares most lines the regular expressions of evidence.IsErrorLine.

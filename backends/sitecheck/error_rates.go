@@ -1,6 +1,10 @@
 package sitecheck
 
-import "math"
+import (
+	"math"
+
+	"ringside/backends/base/chance"
+)
 
 // These are the tests for "more errors than before". Each is asked again and again while a release or a host is
 // watched, so each wants more than chance would explain. They differ in what they know about "before".
@@ -13,14 +17,9 @@ func (c Counts) ExceedsRate(allowedPercent float64) bool {
 }
 
 // IsUnlikelyAtRate is for a canary, which cannot wait for many responses. By Chernoff's bound, the allowed rate
-// would give so many errors less than once in 1,000 tries. The rate must be above the allowed one.
+// would give so many errors less than once in 1,000 tries.
 func (c Counts) IsUnlikelyAtRate(allowedPercent float64) bool {
-	p, q := allowedPercent/100, c.ErrorPercent()/100
-	surprise := float64(c.Errors) * math.Log(q/p)
-	if good := c.Responses - c.Errors; good > 0 {
-		surprise += float64(good) * math.Log((1-q)/(1-p))
-	}
-	return surprise > math.Log(1000)
+	return chance.Bound(c.Errors, c.Responses, allowedPercent/100) < 0.001
 }
 
 // ExceedsSampleBy is for failures that are common anyway, such as 404. Their share must be higher than in the
@@ -34,11 +33,11 @@ func (c Counts) ExceedsSampleBy(earlier Counts, marginPercent float64) bool {
 // ExceedsSample is for a host's access log, where both samples may be small. It is Fisher's exact test, one-sided, at 1 %.
 func (c Counts) ExceedsSample(earlier Counts) bool {
 	both := c.Plus(earlier)
-	chance := 0.0
+	sum := 0.0
 	for late := c.Errors; late <= min(both.Errors, c.Responses); late++ {
-		chance += math.Exp(logChoose(c.Responses, late) + logChoose(earlier.Responses, both.Errors-late) - logChoose(both.Responses, both.Errors))
+		sum += math.Exp(logChoose(c.Responses, late) + logChoose(earlier.Responses, both.Errors-late) - logChoose(both.Responses, both.Errors))
 	}
-	return chance < 0.01
+	return sum < 0.01
 }
 
 func logChoose(n, k int64) float64 {

@@ -24,7 +24,7 @@ func (w *world) recordRequest(p *process, server, text string) {
 }
 
 // readingScripts change nothing that a host runs or serves.
-var readingScripts = []string{"facts", "state", "get", "marker", "sum", "serial", "report", "agent", "noop", "drift", "savable", "readable", "web-servers", "web-containers", "connections", "stage", "holdings"}
+var readingScripts = []string{"facts", "state", "get", "marker", "sum", "serial", "report", "agent", "noop", "drift", "savable", "readable", "web-servers", "nginx-ages", "web-containers", "connections", "stage", "holdings"}
 
 // watchScripts returns a function that records the scripts that change a host.
 func (w *world) watchScripts(host string) func(string, []string) {

@@ -82,7 +82,7 @@ func (a *App) reportFailure(j Job, rec actions.RunRecord, f *verdict.Failure) er
 	const rowsBelow = 6 // the ways on, and the shell's prompt
 	rows := 0
 	if verdict.HasLog(&rec) {
-		rows = max(0, a.height()-rowsBelow)
+		rows = max(0, a.Height()-rowsBelow)
 	}
 	a.tell(strings.Join(a.page().FailureWithin(f, rows), "\n") + "\n")
 	a.suggest(rec)

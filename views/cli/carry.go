@@ -232,11 +232,19 @@ func RunVerdict(rec actions.RunRecord) error {
 	case rec.Status == actions.Succeeded && verdict.FindUsersDoubt(&rec) != "":
 		return Exitf(ExitFailed, "run %s is done, but %s. Try the site's pages; to go back: %s", rec.ID, verdict.FindUsersDoubt(&rec), advice.Command("runs rollback", rec.ID))
 	case verdict.FindUsersDoubt(&rec) != "":
-		return Exitf(ExitFailed, "run %s has ended, but try the site's pages yourself: %s", rec.ID, verdict.FindUsersDoubt(&rec))
+		return Exitf(ExitFailed, "run %s has ended, but %s. To see what users get: %s", rec.ID, verdict.FindUsersDoubt(&rec), advice.Command("why", listServices(rec)...))
 	case verdict.DescribeNotRestored(&rec) != nil:
 		return Exitf(ExitFailed, "run %s is rolled back, except for the files without a backup; restore those by hand if you need to", rec.ID)
 	case verdict.DescribeUndoneInUse(&rec) != nil:
 		return Exitf(ExitFailed, "the rollback of run %s takes effect only once those daemons are restarted", rec.ID)
+	}
+	return nil
+}
+
+// listServices returns the name of a run's service, if it has one.
+func listServices(rec actions.RunRecord) []string {
+	if i := slices.IndexFunc(rec.Targets, func(t fleet.Target) bool { return t.Kind == fleet.KindService }); i >= 0 {
+		return []string{rec.Targets[i].Name}
 	}
 	return nil
 }

@@ -142,8 +142,8 @@ func (w *Output) Width() int {
 	return w.widthOf(w.Out)
 }
 
-// height returns the terminal's rows, or 0 if they are unknown.
-func (w *Output) height() (rows int) {
+// Height returns the terminal's rows, or 0 if they are unknown.
+func (w *Output) Height() (rows int) {
 	if f, isFile := FileOf(w.Err); isFile {
 		_, rows, _ = term.GetSize(f.Fd())
 	}

@@ -142,7 +142,11 @@ func snapshot(ctx context.Context, a *cli.App, f *fleet.Fleet) (*screen.Snapshot
 		reading, cancel = context.WithTimeout(ctx, a.Flags.ReadTimeout)
 		defer cancel()
 	}
-	state := watch.OnceOrTwice(reading, systems.Sources()...)
+	return paint(ctx, reading, a, f, systems, watch.OnceOrTwice(reading, systems.Sources()...))
+}
+
+// paint adds the ledger and the timeline to what was read, and records it there. reading limits the questions to engines.
+func paint(ctx, reading context.Context, a *cli.App, f *fleet.Fleet, systems screen.Systems, state *watch.State) (*screen.Snapshot, error) {
 	env := a.Env(f, func() *watch.State { return state }, "command") // the ledger needs it to recognise other accounts' hosts
 	_ = a.Stores.FetchHolds(reading, env)                            // an engine that fails is a problem of its own
 	ctx = actions.OneReading(ctx)

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"strings"
@@ -27,7 +28,7 @@ moved most. Without a problem, compare the last 15 minutes. Without a target, ta
 
 TARGET is a service, an endpoint, a container, a project, a host, a range, HOST/UNIT, an engine or
 a Swift cluster. Times are local: 12h (ago), 03:12 or 2026-03-01T03:12. Whatever could not be read
-is named on stderr, and the exit code is then 3.`,
+is named on stderr, and the exit code is then 3. A terminal gets one screen, and a pipe more.`,
 		Example:           "  ringside why\n  ringside why web\n  ringside why web --around 03:12",
 		Args:              cobra.MaximumNArgs(1),
 		ValidArgsFunction: a.Complete.Holdable,
@@ -78,7 +79,9 @@ func askWhy(ctx context.Context, a *cli.App, r why.Request) error {
 	if isWatched(ctx, a) {
 		ctx = traffic.WithGlance(ctx)
 	}
-	snap, err := snapshot(ctx, a, f)
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	snap, err := readWhatIsAsked(ctx, a, f, r)
 	if err != nil {
 		return err
 	}
@@ -105,17 +108,12 @@ func isWatched(ctx context.Context, a *cli.App) bool {
 }
 
 func printWhy(a *cli.App, s whyview.Sheet) error {
-	const withoutTerminal = 120
 	if a.Flags.Output != "table" {
 		if err := cli.Emit(a.Output, s.ListRows(), nil); err != nil {
 			return err
 		}
 	} else {
-		width := a.Width()
-		if width <= 0 {
-			width = withoutTerminal
-		}
-		for _, line := range s.Draw(a.Theme(), width) {
+		for _, line := range drawWhy(a, s) {
 			a.Printf("%s\n", strings.TrimRight(line, " "))
 		}
 	}
@@ -127,4 +125,18 @@ func printWhy(a *cli.App, s whyview.Sheet) error {
 		return cli.ExitQuietly(cli.ExitFailed)
 	}
 	return nil
+}
+
+// drawWhy fills at most one screen of a terminal, so that the most telling entries do not scroll away.
+func drawWhy(a *cli.App, s whyview.Sheet) []string {
+	const withoutTerminal, leastRows, promptRows = 120, 16, 2
+
+	width, height := a.Width(), a.Height()
+	if width <= 0 || height <= 0 {
+		return s.Draw(a.Theme(), cmp.Or(width, withoutTerminal))
+	}
+	for _, text := range s.ListGaps() {
+		height -= 1 + len("ringside: "+text)/width
+	}
+	return s.DrawWithin(a.Theme(), width, max(leastRows, height-promptRows))
 }

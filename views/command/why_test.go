@@ -10,12 +10,12 @@ import (
 func TestWhyShowsAContainersNewError(t *testing.T) {
 	t.Parallel()
 	b := newBench(t)
-	b.expectLine(t, cli.ExitDone, "why dev/db", "No problem of dev/db is known, and nothing differs")
+	b.expectLine(t, cli.ExitFailed, "why dev/db", "No problem of dev/db is known, and nothing differs in what could be read") // nothing records
 
 	for range 3 {
 		b.lab.Engine("dev").Log("db", "stderr", "FATAL: sorry, too many clients already")
 	}
-	b.expectLine(t, cli.ExitDone, "why dev/db", "something differs", "New in the logs", "3  dev/db: FATAL: sorry, too many clients already")
+	b.expectLine(t, cli.ExitFailed, "why dev/db", "something differs", "New in the logs", "3  dev/db: FATAL: sorry, too many clients already")
 	if r := b.run(t, "why", "dev/db", "-o", "json"); !strings.Contains(r.out, `"kind":"pattern","subject":"dev/db"`) {
 		t.Errorf("got %+v, want the pattern in JSON", r)
 	}

@@ -150,6 +150,7 @@ func (d demo) execute(ctx context.Context, args []string, out, errOut io.Writer)
 	}
 	if d.Healthy {
 		allowForLoad(w.Fleet)
+		w.History = append(w.History, watchedUntil(time.Now()))
 	} else {
 		w.Holds = Holds(w.Held)
 		w.History = lastNight(w.Fleet, time.Now())

@@ -55,5 +55,10 @@ func lastNight(f *fleet.Fleet, now time.Time) (events []timeline.Event) {
 		addProblem(200, 191, s.Target(), problem.Critical, "its proxies disagree", "4 min earlier: "+switched)
 		change(192, s.Target(), "switch", "a proxy switched from green to blue, not by Ringside")
 	}
-	return append(events, timeline.Event{Key: timeline.WatchingKey, Value: "demo", At: now})
+	return append(events, watchedUntil(now))
+}
+
+// watchedUntil says that somebody has monitored the fleet before the demo began, as its graphs do.
+func watchedUntil(now time.Time) timeline.Event {
+	return timeline.Event{Key: timeline.WatchingKey, Value: "demo", At: now}
 }

@@ -69,7 +69,7 @@ func (c *comparison) wasEngineWorkedOn(container *docker.Container, at time.Time
 	})
 }
 
-// describeState returns "" for what happens without anybody's doing, and a zero time if the engine does not tell it.
+// describeState returns "" for what happens without anybody's doing, and a zero time if the engine does not report it.
 func describeState(c *docker.Container, was containerState) (text string, at time.Time) {
 	now := stateOf(c)
 	isDeployed := c.Labels[fleet.LabelService] != "" // a run on another machine may start and stop it

@@ -71,3 +71,11 @@ func ParseRange(since, until, around string, length time.Duration, now time.Time
 	}
 	return q, err
 }
+
+// ShortClock is Clock to the minute.
+func ShortClock(t, now time.Time) string {
+	if t.Local().Format(time.DateOnly) == now.Local().Format(time.DateOnly) {
+		return t.Local().Format("15:04")
+	}
+	return t.Local().Format("Jan 2 15:04")
+}

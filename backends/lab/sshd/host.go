@@ -109,7 +109,7 @@ func (h *Host) script(name string, args []string, input string) (out string, cod
 	switch name {
 	case "facts":
 		return h.facts(args), 0
-	case "web-servers", "web-containers", "connections": // it has none
+	case "web-servers", "nginx-ages", "web-containers", "connections": // it has none
 		out = "ringside:answers\n"
 	case "services":
 		if out = "ssh.service enabled\n"; !h.Plain {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"ringside/actions/graphs"
+	"ringside/actions/store/timeline"
 	"ringside/backends/base/human"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
@@ -161,29 +162,21 @@ func (c Chart) placeTimes() (line string, hasTick map[int]bool) {
 // DescribeMark returns a run or a problem in one line.
 func DescribeMark(t *kit.Theme, m graphs.Mark, now time.Time) string {
 	if m.Run != "" {
-		return t.Busy.Paint(t.Glyph.Up) + " " + clock(m.At, now) + " " + m.Text
+		return t.Busy.Paint(t.Glyph.Up) + " " + timeline.ShortClock(m.At, now) + " " + m.Text
 	}
 	if m.Until.IsZero() {
-		return t.Bad.Paint(t.Glyph.Bad) + " since " + clock(m.At, now) + " " + m.Text
+		return t.Bad.Paint(t.Glyph.Bad) + " since " + timeline.ShortClock(m.At, now) + " " + m.Text
 	}
-	return t.Bad.Paint(t.Glyph.Bad) + " " + clock(m.At, now) + " to " + clock(m.Until, m.At) + " " + m.Text
-}
-
-// clock names the day unless it is that of now.
-func clock(t, now time.Time) string {
-	if t.Local().Format(time.DateOnly) == now.Local().Format(time.DateOnly) {
-		return t.Local().Format("15:04")
-	}
-	return t.Local().Format("Jan 2 15:04")
+	return t.Bad.Paint(t.Glyph.Bad) + " " + timeline.ShortClock(m.At, now) + " to " + timeline.ShortClock(m.Until, m.At) + " " + m.Text
 }
 
 // DescribeColumn returns the time that the values are of.
 func (c Chart) DescribeColumn(now time.Time) string {
 	from := c.StartOf(c.Cursor)
 	if c.Step == time.Minute {
-		return "at " + clock(from, now)
+		return "at " + timeline.ShortClock(from, now)
 	}
-	return "peak of " + human.Span(c.Step) + " from " + clock(from, now)
+	return "peak of " + human.Span(c.Step) + " from " + timeline.ShortClock(from, now)
 }
 
 // Title names the targets.

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"ringside/actions/store/timeline"
 	"ringside/backends/base/human"
 	"ringside/backends/base/sanitize"
 	"ringside/keymap"
@@ -32,7 +33,7 @@ func (p *Page) drawTitle(what string, span time.Duration, note string, w int) st
 	t := p.theme
 	when := "last " + human.Span(span)
 	if !p.end.IsZero() {
-		when = human.Span(span) + " to " + clock(p.end, p.snap.Now)
+		when = human.Span(span) + " to " + timeline.ShortClock(p.end, p.snap.Now)
 	}
 	return kit.Join(" "+t.Strong.Paint(what)+" "+t.Glyph.Bullet+" "+when, t.Dim.Paint(" "+note+" "), w, t.Glyph.Ellipsis)
 }

@@ -2,7 +2,6 @@ package whyview
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"ringside/actions/why"
@@ -29,6 +28,11 @@ func (s Sheet) Draw(t *kit.Theme, width int) []string {
 		}
 	}
 	return append(lines, p.drawRest()...)
+}
+
+// DrawWithin is Draw for one screen, without the gaps.
+func (s Sheet) DrawWithin(t *kit.Theme, width, height int) []string {
+	return painter{s, t, width}.drawSections(s.listSections(), place{section: -1}, height)
 }
 
 func (p painter) wrap(style kit.Style, glyph, text string, most int) (lines []string) {
@@ -65,8 +69,12 @@ func (p painter) drawHead(maxTroubles int) (lines []string) {
 		}
 		lines = append(lines, p.wrap(style, glyph, p.describeTrouble(trouble), 2)...)
 		if trouble.Detail != "" {
-			lines = append(lines, p.wrap(t.Text, " ", p.tell(trouble.Detail), 1)...)
+			lines = append(lines, p.wrap(t.Text, " ", p.tell(trouble.Detail), 2)...)
 		}
+	}
+
+	if traffic := p.describeTraffic(); traffic != "" {
+		lines = append(lines, p.wrap(t.Text, " ", traffic, 2)...)
 	}
 
 	period := p.describePeriod()
@@ -94,22 +102,25 @@ func (p painter) drawEntry(e entry, isChosen bool) (lines []string) {
 		return []string{marker + p.drawMove(e, m)}
 	}
 
-	style, most := t.Text, 1
+	style := t.Text
 	if e.isBad {
 		style = t.Warn
 	}
-	if e.wraps {
-		most = 2
-	}
 	label := kit.Fit(e.label, max(8, len(e.label))+2, false, "")
 	room := p.width - 3 - len(label)
-	if e.aside != "" {
-		text := kit.Join(style.Paint(e.text), t.Dim.Paint(" "+e.aside), room, t.Glyph.Ellipsis)
-		return []string{marker + t.Dim.Paint(label) + text}
+	if !e.wraps {
+		return []string{marker + t.Dim.Paint(label) + kit.Join(style.Paint(e.text), t.Dim.Paint(" "+e.aside), room, t.Glyph.Ellipsis)}
 	}
-	for _, line := range wrapWithin(e.text, room, most, t.Glyph.Ellipsis) {
-		lines = append(lines, marker+t.Dim.Paint(label)+style.Paint(line))
-		label = strings.Repeat(" ", len(label))
+
+	// The reason may be anywhere in a line, so nothing is cut. The rest begins further left, which saves rows.
+	const indent = 12
+	text := strings.Join(strings.Fields(e.text), " ")
+	first := kit.Wrap(text, max(10, room))[0]
+	lines = []string{marker + t.Dim.Paint(label) + style.Paint(first)}
+	if rest := strings.TrimSpace(strings.TrimPrefix(text, first)); rest != "" {
+		for _, line := range kit.Wrap(rest, max(10, p.width-1-indent)) {
+			lines = append(lines, kit.Fit(marker, indent, false, "")+style.Paint(line))
+		}
 	}
 	return lines
 }
@@ -138,10 +149,11 @@ func (p painter) drawRest() []string {
 func (p painter) drawGaps(most int) (lines []string) {
 	t, gaps := p.theme, p.ListGaps()
 	for i, text := range gaps[:min(len(gaps), most)] {
+		more := ""
 		if i == most-1 && len(gaps) > most {
-			text = fmt.Sprintf("(and %d more) %s", len(gaps)-most, text)
+			more = fmt.Sprintf(" and %d more", len(gaps)-most)
 		}
-		lines = append(lines, p.wrap(t.Unknown, t.Glyph.Unknown, text, 1)...)
+		lines = append(lines, " "+t.Unknown.Paint(kit.Join(t.Glyph.Unknown+" "+text, more, p.width-2, t.Glyph.Ellipsis)))
 	}
 	return lines
 }
@@ -152,8 +164,21 @@ type place struct{ section, entry int }
 // drawWithin gives the sections their lines in turn, so that each shows its first entries. The one with the
 // cursor scrolls.
 func (p painter) drawWithin(sections []section, cursor place, height int) []string {
-	head := p.drawHead(max(2, height/8))
-	foot := slices.Concat(p.drawRest(), p.drawGaps(max(1, height/10)))
+	brief := p.drawGaps(max(1, height/10))
+	lines := p.drawSections(sections, cursor, height-len(brief))
+
+	var whole []string
+	for _, text := range p.ListGaps() {
+		whole = append(whole, p.wrap(p.theme.Unknown, p.theme.Glyph.Unknown, text, 3)...)
+	}
+	if len(lines)+len(whole) <= height {
+		return append(lines, whole...)
+	}
+	return append(lines, brief...)
+}
+
+func (p painter) drawSections(sections []section, cursor place, height int) []string {
+	head, foot := p.drawHead(max(2, height/8)), p.drawRest()
 	room := height - len(head) - len(foot) - len(sections)
 
 	shown, rows := make([]int, len(sections)), make([]int, len(sections))

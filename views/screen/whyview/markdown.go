@@ -18,6 +18,9 @@ func (s Sheet) Markdown() string {
 			fmt.Fprintf(&b, "  - %s\n", quote(s.tell(t.Detail)))
 		}
 	}
+	if traffic := s.describeTraffic(); traffic != "" {
+		fmt.Fprintf(&b, "- %s\n", quote(traffic))
+	}
 	fmt.Fprintf(&b, "\nThis %s. It shows what differs, which need not be the cause. %s\n", s.describePeriod(), s.describeRest())
 
 	for _, x := range s.listSections() {

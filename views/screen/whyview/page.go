@@ -33,7 +33,7 @@ type Options struct {
 
 // PresentOf returns what a question needs of a snapshot.
 func PresentOf(s *screen.Snapshot) why.Present {
-	return why.Present{Picture: s.Picture(), Problems: s.Problems, Stops: s.Stops, Now: s.Now}
+	return why.Present{Picture: s.Picture(), Problems: s.Problems, Now: s.Now}
 }
 
 // Page shows a sheet over the whole screen. It is a kit.Overlay.
@@ -270,10 +270,14 @@ func (p *Page) View(w, h int) string {
 }
 
 func (p *Page) ownBindings() []keymap.Binding {
-	_, hasService := p.sheet.Service()
-	return slices.DeleteFunc(p.Keys.In(keymap.Why), func(b keymap.Binding) bool {
-		return b.Scope != keymap.Why || len(b.Keys) == 0 || (b.ID == keymap.ActRollback && !hasService)
-	})
+	return slices.DeleteFunc(p.Keys.In(keymap.Why), func(b keymap.Binding) bool { return !p.offers(b) })
+}
+
+func (p *Page) offers(b keymap.Binding) bool {
+	if _, hasService := p.sheet.Service(); b.ID == keymap.ActRollback && !hasService {
+		return false
+	}
+	return b.Scope == keymap.Why && len(b.Keys) > 0
 }
 
 func (p *Page) listHints() (pairs []string) {

@@ -143,3 +143,33 @@ func TestSwiftsTimesAndBlamedDisksComeBeforeTheLogs(t *testing.T) {
 	p.show(r)
 	p.after("", "Swift's proxies", "PUT 20", " s (was 40 ms)", "h005, at d1", "16 errors", "New in the logs")
 }
+
+func TestALongLineIsShownWhole(t *testing.T) {
+	p := newTestPage(t)
+	r := newOutage()
+	r.News[0].Text = strings.Repeat("connection to server failed ", 4) + "NOAUTH " + strings.Repeat("is the server running? ", 5)
+	p.show(r)
+	p.after("", "connection to server", "NOAUTH", "running?", "shop errors")
+}
+
+func TestWithoutAProblemTheFirstLinesSayHowSureThatIs(t *testing.T) {
+	p := newTestPage(t)
+	period := logs.Period{From: at(2, 4), Start: at(3, 4), Until: at(3, 19)}
+
+	p.show(why.Report{Period: period, Traffic: logs.Traffic{Log: "access.log", Requests: 120, Failed: 2}})
+	p.after("", "and nothing differs", "2 of 120 requests failed in the last minute, says access.log")
+	p.show(why.Report{Period: period, Unread: []string{"db2: it has no SSH address"}})
+	p.after("", "in what could be read", "not read: db2")
+	p.show(why.Report{Period: period, Unread: []string{"a", "b", "c", strings.Repeat("long ", 10) + "reason" + strings.Repeat(" long", 10)}})
+	p.after("", "not read: c", "reason")
+	p.show(why.Report{Period: period, Young: []string{"shop web"}})
+	p.after("", "nothing stands out", "too young to know what is usual: shop web")
+}
+
+func TestLocksAreShown(t *testing.T) {
+	p := newTestPage(t)
+	r := newOutage()
+	r.Locks = []why.Lock{{Of: web.Of, Waiting: 12, Holders: []string{"idle in transaction"}}}
+	p.show(r)
+	p.after("", "12 sessions wait for a lock", "transaction", "New in the logs")
+}

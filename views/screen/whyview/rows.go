@@ -9,7 +9,7 @@ import (
 
 // Row is one finding in JSON.
 type Row struct {
-	Kind    string     `json:"kind"` // problem, change, pattern, graph, swift_time, swift_errors or swift_disk
+	Kind    string     `json:"kind"` // problem, requests, change, locks, pattern, graph, swift_time, swift_errors or swift_disk
 	Subject string     `json:"subject"`
 	Text    string     `json:"text"`
 	At      *time.Time `json:"at"` // when it began; null: unknown
@@ -26,8 +26,14 @@ func (s Sheet) ListRows() (rows []Row) {
 	for _, t := range r.Troubles {
 		rows = append(rows, Row{Kind: "problem", Subject: t.Subject, Text: s.tell(t.Text), At: ifKnown(t.Since)})
 	}
+	if x := r.Traffic; x.Failed > 0 && s.describeTraffic() != "" {
+		rows = append(rows, Row{Kind: "requests", Subject: x.Log, Text: s.describeTraffic(), Count: x.Failed})
+	}
 	for _, c := range r.Changes {
 		rows = append(rows, Row{Kind: "change", Text: s.tell(c.Text), At: &c.At, Run: c.Run})
+	}
+	for _, l := range r.Locks {
+		rows = append(rows, Row{Kind: "locks", Subject: l.Of.String(), Text: s.describeLock(l), Count: l.Waiting})
 	}
 	for _, t := range r.Timings {
 		rows = append(rows, Row{Kind: "swift_time", Text: t.Method, Count: t.Requests, Before: t.Before.Seconds(), After: t.Since.Seconds(), Unit: string(series.Seconds)})

@@ -11,6 +11,7 @@ import (
 
 	"ringside/actions/graphs"
 	"ringside/actions/store/series"
+	"ringside/actions/store/timeline"
 	"ringside/actions/why"
 	"ringside/backends/base/human"
 	"ringside/backends/base/redact"
@@ -42,12 +43,7 @@ type entry struct {
 // tell makes outside text fit to be shown and handed on.
 func (s Sheet) tell(text string) string { return sanitize.Line(redact.Free(s.Fleet.NameParts(text))) }
 
-func (s Sheet) clock(t time.Time) string {
-	if t.Local().Format(time.DateOnly) == s.Now.Local().Format(time.DateOnly) {
-		return t.Local().Format("15:04")
-	}
-	return t.Local().Format("Jan 2 15:04")
-}
+func (s Sheet) clock(t time.Time) string { return timeline.ShortClock(t, s.Now) }
 
 // describeTrouble returns what is wrong, and since when.
 func (s Sheet) describeTrouble(t why.Trouble) string {
@@ -80,10 +76,26 @@ func (s Sheet) describeCalm() string {
 		return text
 	case r.Differs():
 		return text + ", but something differs"
+	case len(r.Young) > 0:
+		return text + "; nothing stands out, but there is little to compare with"
 	case len(r.Unread) > 0:
 		return text + ", and nothing differs in what could be read"
 	}
 	return text + ", and nothing differs"
+}
+
+// describeTraffic says what users get, as far as a log tells. It returns "" if an alarm says that already.
+func (s Sheet) describeTraffic() string {
+	x := s.Report.Traffic
+	hasAlarm := slices.ContainsFunc(s.Report.Troubles, func(t why.Trouble) bool { return t.IsOwn && t.IsCritical })
+	if x.Requests == 0 || hasAlarm {
+		return ""
+	}
+	when := "the last minute"
+	if !s.Report.Until.Equal(s.Now) {
+		when = "the minute before " + s.clock(s.Report.Until)
+	}
+	return fmt.Sprintf("%d of %s failed in %s, says %s", x.Failed, human.Count(x.Requests, "request"), when, s.tell(x.Log))
 }
 
 func (s Sheet) describePeriod() string {
@@ -98,6 +110,7 @@ func (s Sheet) describePeriod() string {
 func (s Sheet) listSections() []section {
 	all := []section{
 		{"Changed just before", s.listChanges()},
+		{"Waiting now", s.listLocks()},
 		{"Swift's proxies", s.listSwift()},
 		{"New in the logs", s.listNews()},
 		{"Moved most", s.listMoves()},
@@ -114,6 +127,21 @@ func (s Sheet) listChanges() (all []entry) {
 		all = append(all, entry{label: c.At.Local().Format(time.TimeOnly), text: s.tell(c.Text), aside: sanitize.Line(aside), of: c})
 	}
 	return all
+}
+
+func (s Sheet) listLocks() (all []entry) {
+	for _, l := range s.Report.Locks {
+		all = append(all, entry{label: "locks", text: s.describeLock(l), isBad: true, wraps: true})
+	}
+	return all
+}
+
+func (s Sheet) describeLock(l why.Lock) string {
+	text := fmt.Sprintf("%s: %s for a lock", l.Of, human.Plural(l.Waiting, "session waits", "sessions wait"))
+	if l.Holders != nil {
+		text += "; it may be held by: " + human.Some(l.Holders)
+	}
+	return s.tell(text)
 }
 
 func (s Sheet) listNews() (all []entry) {
@@ -135,7 +163,7 @@ func (s Sheet) listSwift() (all []entry) {
 	r := s.Report
 	for _, b := range r.Blames {
 		text := fmt.Sprintf("%s, at %s, is named by %s", b.Node, human.Few(b.Disks, 4), human.Count(b.Errors, "error"))
-		all = append(all, entry{label: b.First.Local().Format(time.TimeOnly), text: sanitize.Line(text), isBad: true, of: b})
+		all = append(all, entry{label: b.First.Local().Format(time.TimeOnly), text: sanitize.Line(text), isBad: true, wraps: true, of: b})
 	}
 
 	var times []string
@@ -157,7 +185,7 @@ func (s Sheet) listSwift() (all []entry) {
 			name = sanitize.Line(disk.Label())
 		}
 		text := fmt.Sprintf("%s waits %s; its peers %s", name, series.Seconds.Format(rank.Mean), series.Seconds.Format(rank.Median))
-		all = append(all, entry{label: "ranking", text: text, isBad: true, of: rank})
+		all = append(all, entry{label: "ranking", text: text, isBad: true, wraps: true, of: rank})
 	}
 	return all
 }
@@ -200,12 +228,15 @@ func (s Sheet) describeRest() string {
 		return "still reading: " + cmp.Or(strings.Join(r.Pending, ", "), "the timeline")
 	}
 
-	withNews := map[string]bool{}
+	isNamed := map[string]bool{}
 	for _, n := range r.News {
-		withNews[n.Log.Name] = true
+		isNamed[n.Log.Name] = true
+	}
+	for _, name := range r.Young {
+		isNamed[name] = true
 	}
 	var steady, sentences []string
-	if n := r.Logs - len(withNews); n > 0 {
+	if n := r.Logs - len(isNamed); n > 0 {
 		steady = append(steady, human.Count(n, "log"))
 	}
 	if len(r.Steady) > 0 {
@@ -233,6 +264,9 @@ func (s Sheet) listAllGaps() []string {
 func (s Sheet) ListGaps() (all []string) {
 	for _, text := range s.Report.Unread {
 		all = append(all, "not read: "+s.tell(text))
+	}
+	if young := s.Report.Young; young != nil {
+		all = append(all, s.tell("too young to know what is usual: "+human.Some(young)))
 	}
 	for _, text := range s.Report.Remarks {
 		all = append(all, s.tell(text))
