@@ -2,6 +2,7 @@ package containers_test
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 )
@@ -60,6 +61,53 @@ func TestAnUploadedPageIsNoCode(t *testing.T) {
 		s.importStandIn(app, release)
 		s.must(nightlyUpdate)
 		s.prints("docker exec app cat /app/main.py /app/uploads/a.html /data/b.js | xargs", fmt.Sprint(release, " a b"))
+	}
+}
+
+func TestCodeThatIsUnpackedAmongDataStaysBehind(t *testing.T) {
+	s := newServer(t)
+	if s == nil {
+		return
+	}
+	app := standIn{
+		name:  "app",
+		image: `put w/index.html $R; mkdir data; tar cf data/site.tar --mtime=2020-01-01 -C w .; rm -r w`,
+		start: `[ -d /data/site ] || { mkdir /data/site; tar xf /data/site.tar -C /data/site; }`,
+	}
+	s.importStandIn(app, 1)
+	s.write("shop.yaml", `services: {app: {image: app, network_mode: none}}`)
+	s.must("compose shop up -d")
+	for release := 2; release <= 3; release++ {
+		s.importStandIn(app, release)
+		s.must(nightlyUpdate)
+		s.prints("docker exec shop-app-1 cat /data/site/index.html", release)
+	}
+
+	// The question leaves the tag of a local image where it is, so the answer can take effect.
+	s.must("sleep 4; docker exec shop-app-1 sh -c 'echo rows >/data/site/a.db'")
+	s.importStandIn(app, 4)
+	s.says(3, nightlyUpdate, "that the new image lacks: /data/site/a.db.")
+	s.must("sed -i 's|name: e,|& update_leave: [/data/site/a.db],|' ringside.yaml; " + nightlyUpdate)
+	s.prints("docker exec shop-app-1 cat /data/site/index.html", 4)
+}
+
+func TestTheFetchCommandUnpacksOnlyWhatWasWritten(t *testing.T) {
+	s := newServer(t)
+	if s == nil {
+		return
+	}
+	s.importStandIn(standIn{name: "app"}, 1)
+	s.must(`for n in 2 30; do docker run -d --name app$n --network none app; docker exec app$n sh -c "for i in \$(busybox seq $n); do echo \$i >'/etc/my '\$i; done"; done`)
+	s.importStandIn(standIn{name: "app"}, 2)
+	said := s.must(nightlyUpdate)
+
+	for _, n := range []string{"2", "30"} {
+		line := regexp.MustCompile(`(?m)^e/app` + n + `: the old container keeps .*to fetch them: (.*)$`).FindStringSubmatch(said)
+		if line == nil {
+			t.Fatalf("got\n%s\nwant a command for app%s", said, n)
+		}
+		s.must(line[1])
+		s.prints("ls app"+n+"-old-*/etc | wc -l", n)
 	}
 }
 

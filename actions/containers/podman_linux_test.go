@@ -34,5 +34,9 @@ func TestPodmanIsReadAndNeverHarmed(t *testing.T) {
 	s.says(4, "ringside containers recreate plain --image localhost/app"+yes, "Podman")
 	s.says(4, nightlyUpdate, "Podman")
 	s.says(3, "ringside containers restart owned"+yes, "systemctl restart owned.service")
-	s.prints(facts, before)
+	s.says(3, "ringside containers outdated", "Podman")
+
+	s.write("ci.yaml", "services: {web: {image: localhost/app, command: sleep 9999}}")
+	s.says(4, "sed -i 's|^{|{sandboxes: [{name: ci, compose: ci.yaml, engines: [p]}], |' ringside.yaml; ringside sandbox up ci"+yes, "Podman")
+	s.prints(facts+"; pm ps -aq | wc -l", before+"\n3")
 }

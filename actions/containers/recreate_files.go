@@ -67,6 +67,9 @@ func (b *recreateBuilder) planFiles(ctx context.Context, d *draft) error {
 
 	var undecided []string
 	for _, a := range b.history {
+		if a.Token == d.c.Labels[labelRecreated] && a.Token != "" { // code that keeps its times looks as if that update had brought it
+			d.FileRule.Unpacked = slices.Compact(slices.Sorted(slices.Values(slices.Concat(d.FileRule.Unpacked, a.FileRule.Unpacked))))
+		}
 		if a.Old.ID == d.Old.ID && a.Offered == d.Offered && d.HasFiles && !a.isUnversioned {
 			d.Yields = append(d.Yields, a.conflicts...)
 			undecided = legacy.StillUndecided(a.undecided)

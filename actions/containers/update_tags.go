@@ -24,6 +24,13 @@ func (x recreating) returnTag(ctx context.Context, pr actions.Progress, fresh *d
 		return
 	}
 
+	// No pull would bring a local image back, so the next update needs its tag.
+	isLocal := x.Offered == fresh.ImageID && x.Digest == ""
+	wasTried := fresh.State != docker.Created || fresh.StartError != "" || (x.p.Undo && !x.Running)
+	if isLocal && !wasTried {
+		return
+	}
+
 	tagged, _, err := x.e.Image(ctx, x.Ref)
 	var others []string
 	if err == nil && tagged == fresh.ImageID {
@@ -41,6 +48,9 @@ func (x recreating) returnTag(ctx context.Context, pr actions.Progress, fresh *d
 		pr.Log("%s, which %s uses", stays, human.Few(others, 3))
 	default:
 		pr.Note(actions.Notes{noteTagReturned: {"yes"}})
+		if isLocal && tagged == fresh.ImageID {
+			pr.Log("the tag is back on the old image; to update again, first run %s", describeTagging(tagged, x.Ref))
+		}
 	}
 }
 

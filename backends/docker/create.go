@@ -261,6 +261,9 @@ func (e *Engine) Resolve(ctx context.Context, ref string) (digest string, err er
 		digest = sanitize.Line(string(r.Descriptor.Digest))
 		return err
 	})
+	if IsNotFound(err) && e.IsPodman() { // it lacks the call, not the image
+		return "", e.fail("resolve "+sanitize.Line(ref), &reason{why: "it runs Podman, which cannot ask a registry, and on which Ringside refuses updates and deploys", lasting: true})
+	}
 	return digest, err
 }
 

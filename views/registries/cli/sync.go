@@ -158,7 +158,7 @@ tags do not affect the exit code.`,
 func printAnswer(a *cli.App, rows []syncRow) {
 	var answer screen.Answer
 	for _, r := range rows {
-		if r.Reachable && r.Unmatched == nil {
+		if r.Reachable && len(r.Unmatched) == 0 {
 			sign, text := view.DescribeLag(r.From, r.To, registry.Counts{Equal: *r.Equal, Missing: *r.Missing, Moved: *r.Moved, Unknown: *r.Unknown})
 			answer.Say(sign, r.Sync+": "+text)
 		}
@@ -189,10 +189,10 @@ func compare(ctx context.Context, a *cli.App, picked []*registry.Sync) (rows []s
 		if r.Error != "" {
 			a.Complain("%s", r.Error)
 		}
-		if r.Unmatched != nil {
+		if len(r.Unmatched) > 0 {
 			a.Complain("sync %s: %s", r.Sync, r.unmatchedText)
 		}
-		failed = failed || !r.Reachable || *r.Unknown > 0 || r.Unmatched != nil
+		failed = failed || !r.Reachable || *r.Unknown > 0 || len(r.Unmatched) > 0
 		tags = append(tags, all[i]...)
 	}
 	return rows, tags, failed
@@ -213,7 +213,8 @@ func syncRows(s *registry.Sync, f *registry.Facts, err error, took time.Duration
 	n := f.Counts
 	sum := n.Tags()
 	r.Reachable, r.Requests = true, f.Requests
-	r.Unmatched, r.unmatchedText = f.Unmatched, f.DescribeUnmatched()
+	r.Unmatched = append([]string{}, f.Unmatched...)
+	r.unmatchedText = f.DescribeUnmatched()
 	r.Tags, r.Equal, r.Missing, r.Moved, r.Extra, r.Unknown = &sum, &n.Equal, &n.Missing, &n.Moved, &n.Extra, &n.Unknown
 	for _, repository := range f.Repositories {
 		for _, t := range repository.Tags {
@@ -249,7 +250,7 @@ func syncColumns(a *cli.App) []cli.Column[syncRow] {
 				return cli.Cell{Text: g.Bad + " " + r.Trouble, Style: cli.BadStyle}
 			case *r.Missing+*r.Moved > 0:
 				return cli.Cell{Text: fmt.Sprintf("%s %d behind", g.Warn, *r.Missing+*r.Moved), Style: cli.WarnStyle}
-			case r.Unmatched != nil:
+			case len(r.Unmatched) > 0:
 				return cli.Cell{Text: g.Warn + " incomplete", Style: cli.WarnStyle}
 			case *r.Unknown > 0:
 				return cli.Cell{Text: g.Unknown + " partly read", Style: cli.WarnStyle}
