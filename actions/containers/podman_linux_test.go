@@ -28,7 +28,7 @@ func TestPodmanIsReadAndNeverHarmed(t *testing.T) {
 		t.Errorf("got\n%s\nwant everything checked", said)
 	}
 
-	const facts = "pm inspect -f '{{.Id}} {{.State.StartedAt}} {{.HostConfig.RestartPolicy.Name}}' plain owned"
+	const facts = "pm inspect -f '{{.Id}} {{.State.StartedAt}} {{.HostConfig.RestartPolicy.Name}}' plain owned | xargs"
 	before := s.must(facts)
 	s.says(4, "ringside containers limits plain --memory 1g --override test"+yes, "Podman")
 	s.says(4, "ringside containers recreate plain --image localhost/app"+yes, "Podman")

@@ -55,7 +55,12 @@ func findDetails(t fleet.Target, files carryover.Staying) []actions.Finding {
 
 // planFiles also reports what an earlier run has found, since only a run can look into the new image.
 func (b *recreateBuilder) planFiles(ctx context.Context, d *draft) error {
-	legacy := carryover.PlanHandover(ctx, d.e, d.c)
+	var earlier carryover.Rule
+	if i := slices.IndexFunc(b.history, func(a attempt) bool { return a.Token == d.c.Labels[labelRecreated] }); i >= 0 {
+		earlier = b.history[i].FileRule
+	}
+
+	legacy := carryover.PlanHandover(ctx, d.e, d.c, earlier)
 	b.findings = append(b.findings, legacy.Findings...)
 	d.HandsOver = legacy.CanHandOver
 	d.HasFiles = legacy.HasFiles
@@ -67,9 +72,6 @@ func (b *recreateBuilder) planFiles(ctx context.Context, d *draft) error {
 
 	var undecided []string
 	for _, a := range b.history {
-		if a.Token == d.c.Labels[labelRecreated] && a.Token != "" { // code that keeps its times looks as if that update had brought it
-			d.FileRule.Unpacked = slices.Compact(slices.Sorted(slices.Values(slices.Concat(d.FileRule.Unpacked, a.FileRule.Unpacked))))
-		}
 		if a.Old.ID == d.Old.ID && a.Offered == d.Offered && d.HasFiles && !a.isUnversioned {
 			d.Yields = append(d.Yields, a.conflicts...)
 			undecided = legacy.StillUndecided(a.undecided)

@@ -52,8 +52,8 @@ func Behind(ctx context.Context, e *docker.Engine, c *docker.Container) Legacy {
 	return l
 }
 
-// PlanHandover reads the files of a container that is to be updated.
-func PlanHandover(ctx context.Context, e *docker.Engine, c *docker.Container) Legacy {
+// PlanHandover reads the files of a container that is to be updated. earlier is the rule of the update that has made it, if any.
+func PlanHandover(ctx context.Context, e *docker.Engine, c *docker.Container, earlier Rule) Legacy {
 	l, left := readLegacy(ctx, e, c)
 	if l.Findings != nil {
 		return l
@@ -65,6 +65,11 @@ func PlanHandover(ctx context.Context, e *docker.Engine, c *docker.Container) Le
 	}
 
 	rule, starts, err := findRule(ctx, e, c, left)
+	for _, dir := range earlier.Unpacked { // code that keeps its times looks as if that update had brought it
+		if !slices.Contains(rule.Unpacked, dir) {
+			rule.Unpacked = append(rule.Unpacked, dir)
+		}
+	}
 	l.Rule = rule
 	l.changes = left.Changes
 	if err != nil {

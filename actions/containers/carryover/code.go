@@ -161,7 +161,7 @@ func (r Rule) placeToList(name string) string {
 	if dir := findPlace(r.Extra, name); dir != "" {
 		return dir
 	}
-	if dir := findDataDirectory(name); dir != "" && findPlace(r.Unpacked, dir) == "" {
+	if dir := findDataDirectory(name); dir != "" && findPlace(r.Unpacked, name) == "" {
 		return dir
 	}
 	return r.wholeOf(name)
