@@ -11,8 +11,7 @@ import (
 type Absence struct {
 	Since   time.Time `json:"Since"`
 	IsDated bool      `json:"IsDated,omitempty"` // the cluster was read shortly before, so it did not begin much earlier
-	Steady  time.Time `json:"Steady"`            // since when no gap between the readings was long
-	Seen    time.Time `json:"Seen"`              // about the latest of those readings
+	Seen    time.Time `json:"Seen"`              // about the latest reading that has found it away
 }
 
 // Return is the end of a disk's latest Absence. It is stored.
@@ -22,7 +21,11 @@ type Return struct {
 	// These are set if it has come back after reclaim_age, and was not seen empty or replaced since.
 	LateAt    time.Time     `json:"LateAt,omitzero"`
 	LateAfter time.Duration `json:"LateAfter,omitempty"`
+	IsUnsure  bool          `json:"IsUnsure,omitempty"` // its file system may be a new one
 }
+
+// HasOldContents reports whether the disk has come back late, and is known to be the one that left.
+func (r Return) HasOldContents() bool { return !r.LateAt.IsZero() && !r.IsUnsure }
 
 // returnsKept is as long as a replacement waits for its disk.
 const returnsKept = 14 * 24 * time.Hour
@@ -62,14 +65,19 @@ func (p *Placement) trackAbsences(o *Overview) {
 		reclaimAge, _ := p.findReclaimAgeOf(o, d)
 		a, wasAway := p.findAbsence(d)
 		back := p.Returns[d.ID()]
+		fileSystem := p.FileSystems[d.ID()]
 
 		switch {
+		case p.findEvidenceOfWork(d.Node.Name, o.Now) != "":
+			if wasAway && a.Since.Before(p.Unreachable[d.Node.Name].First) { // the disk had left before its node fell silent
+				absences[d.ID()] = a
+			}
 		case p.takesNoWrites(d):
-			if !wasAway || hasOtherFileSystem(d, a.Since) {
+			if !wasAway || fileSystem.isNewSince(a.Since) {
 				a = Absence{Since: o.Now.UTC(), IsDated: o.Now.Sub(p.Looked).Abs() <= longGap(reclaimAge)}
 			}
 			isTakenOutAgain := d.Node.State == Up && back.IsNews(o.Now, reclaimAge)
-			if isTakenOutAgain && !hasOtherFileSystem(d, back.leftAt()) {
+			if isTakenOutAgain && !fileSystem.isNewSince(back.leftAt()) {
 				a.Since = back.leftAt() // replication may not have spread all of its old contents yet
 			}
 			absences[d.ID()] = a.extend(o.Now, reclaimAge)
@@ -79,9 +87,10 @@ func (p *Placement) trackAbsences(o *Overview) {
 			back = back.after(a, o.Now, reclaimAge)
 		}
 
-		if hasOtherFileSystem(d, back.leftAt()) {
+		if fileSystem.isNewSince(back.leftAt()) {
 			back = Return{At: back.At}
 		}
+		back.IsUnsure = back.IsUnsure && !fileSystem.isSame(back.leftAt(), back.LateAt)
 		if o.Now.Sub(back.At) < returnsKept {
 			returns[d.ID()] = back
 		}
@@ -99,9 +108,6 @@ func (p *Placement) trackAbsences(o *Overview) {
 
 // extend adds a reading at which the disk is still away.
 func (a Absence) extend(now time.Time, reclaimAge time.Duration) Absence {
-	if now.Sub(a.Seen).Abs() > longGap(reclaimAge) {
-		a.Steady = now.UTC()
-	}
 	a.Seen = advanceDate(a.Seen, now, reclaimAge)
 	return a
 }
@@ -117,22 +123,25 @@ func (r Return) after(a Absence, now time.Time, reclaimAge time.Duration) Return
 	if end.Sub(a.Since) >= reclaimAge {
 		r.LateAt = r.At
 		r.LateAfter = end.Sub(a.Since)
+		r.IsUnsure = true
 	}
 	return r
 }
 
-// isSeenBack waits for the disk's used space too, which tells a new file system from the old one.
+// isSeenBack waits for the disk's used space too, since recon does not list a dead disk as unmounted.
 func (o *Overview) isSeenBack(d *DeviceView, a Absence) bool {
-	isMeasured := d.UsedAt.After(a.Seen) && (d.Usage.Mounted || o.MountCheckOff)
+	isMeasured := d.UsedAt.After(a.Seen) && (d.Usage.Mounted || d.IsDirectory)
 	return d.IsMounted() && (isMeasured || d.IsUnmeasured())
-}
-
-func hasOtherFileSystem(d *DeviceView, since time.Time) bool {
-	return d.Usage != nil && d.Usage.Anew && d.Usage.Since.After(since)
 }
 
 // forgetNodes drops the settings of those that have left the rings.
 func (p *Placement) forgetNodes(o *Overview) {
+	p.FileSystems = maps.Clone(p.FileSystems)
+	maps.DeleteFunc(p.FileSystems, func(id string, _ FileSystem) bool {
+		node, _, _ := cutLast(id, "/")
+		_, isMember := o.Node(node)
+		return !isMember
+	})
 	p.ReclaimAges = maps.Clone(p.ReclaimAges)
 	maps.DeleteFunc(p.ReclaimAges, func(node string, _ map[Kind]time.Duration) bool {
 		_, isMember := o.Node(node)

@@ -25,7 +25,6 @@ func newAbsenceStory(t *testing.T, reclaimAge time.Duration) *absenceStory {
 var (
 	works     = func(*DeviceView) {}
 	unmounted = func(d *DeviceView) { d.State = Unmounted }
-	replaced  = func(d *DeviceView) { d.Usage = &Usage{Mounted: true, Anew: true, Since: d.UsedAt} }
 )
 
 // read returns the first disk of n0. A nil fault takes that node down.
@@ -61,7 +60,7 @@ func describeLapse(d *DeviceView) string {
 	if d.Lapse == nil {
 		return "none"
 	}
-	return [...]string{"nears", "overdue", "proven"}[d.Lapse.Stage]
+	return [...]string{"nears", "overdue"}[d.Lapse.Stage]
 }
 
 func TestALapseComesFromTheTimeThatADiskWasSeenAway(t *testing.T) {
@@ -74,9 +73,9 @@ func TestALapseComesFromTheTimeThatADiskWasSeenAway(t *testing.T) {
 	}{
 		"five days":             {week, func(s *absenceStory) *DeviceView { return s.watch(0, 5*day, unmounted) }, "none"},
 		"the last day":          {week, func(s *absenceStory) *DeviceView { return s.watch(0, 6*day+time.Hour, unmounted) }, "nears"},
-		"a disk":                {week, func(s *absenceStory) *DeviceView { return s.watch(0, week, unmounted) }, "proven"},
-		"a node":                {week, func(s *absenceStory) *DeviceView { return s.watch(0, week, nil) }, "proven"},
-		"a node, then its disk": {week, func(s *absenceStory) *DeviceView { s.watch(0, 3*day, nil); return s.watch(3*day, week, unmounted) }, "proven"},
+		"a disk":                {week, func(s *absenceStory) *DeviceView { return s.watch(0, week, unmounted) }, "overdue"},
+		"a node":                {week, func(s *absenceStory) *DeviceView { return s.watch(0, week, nil) }, "overdue"},
+		"a node, then its disk": {week, func(s *absenceStory) *DeviceView { s.watch(0, 3*day, nil); return s.watch(3*day, week, unmounted) }, "overdue"},
 		"a longer reclaim_age":  {30 * day, func(s *absenceStory) *DeviceView { return s.watch(0, 12*day, nil) }, "none"},
 		"an unread reclaim_age": {0, func(s *absenceStory) *DeviceView { return s.watch(0, week, nil) }, "overdue"},
 		"a gap":                 {week, func(s *absenceStory) *DeviceView { s.read(0, nil); return s.watch(3*day, 8*day, nil) }, "overdue"},
@@ -104,7 +103,7 @@ func TestALapseComesFromTheTimeThatADiskWasSeenAway(t *testing.T) {
 		"read-only": {week, func(s *absenceStory) *DeviceView {
 			s.saved.Unwritable = map[string]string{s.read(0, works).ID(): "is mounted read-only"}
 			return s.watch(0, week, func(d *DeviceView) { d.State = ReadOnly })
-		}, "proven"},
+		}, "overdue"},
 		"an empty cluster": {week, func(s *absenceStory) *DeviceView {
 			s.read(0, works)
 			s.saved.Contents = map[string][]string{}
@@ -123,20 +122,40 @@ func TestALapseComesFromTheTimeThatADiskWasSeenAway(t *testing.T) {
 func TestOnlyOldContentsReturnLate(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
-		seenAway time.Duration
-		returns  func(*DeviceView)
-		want     bool
+		seenAway      time.Duration
+		before, after string // the identities of its file system
+		want          string
 	}{
-		"the old disk":             {8 * day, works, true},
-		"another file system":      {8 * day, replaced, false},
-		"a short outage, long ago": {time.Hour, works, false},
+		"the old disk":             {8 * day, "a", "a", "old"},
+		"another file system":      {8 * day, "a", "b", ""},
+		"no identity before":       {8 * day, "", "a", "unsure"},
+		"no identity now":          {8 * day, "a", "", "unsure"},
+		"a short outage, long ago": {time.Hour, "a", "a", ""},
 	} {
 		s := newAbsenceStory(t, 7*day)
+		id := s.read(-time.Hour, works).ID()
+		s.saved.recordFileSystem(id, c.before, s.began.Add(-time.Hour))
 		s.watch(0, c.seenAway, unmounted)
-		d := s.read(8*day+time.Hour, c.returns)
-		if got := !d.Return.LateAt.IsZero(); got != c.want || d.Lapse != nil || s.saved.Absences != nil {
-			t.Errorf("%s: got %+v and the absences %v; want a late return: %t, and no absence", name, d.Return, s.saved.Absences, c.want)
+		s.saved.recordFileSystem(id, c.after, s.began.Add(8*day+time.Hour))
+		d := s.read(8*day+time.Hour, works)
+
+		got := map[bool]string{true: "unsure"}[d.Return.IsUnsure]
+		if d.Return.HasOldContents() {
+			got = "old"
 		}
+		if got != c.want || d.Lapse != nil || s.saved.Absences != nil {
+			t.Errorf("%s: got %+v and the absences %v; want %q, and no absence", name, d.Return, s.saved.Absences, c.want)
+		}
+	}
+}
+
+func TestANodeThatWorksHasNoAbsence(t *testing.T) {
+	t.Parallel()
+	s := newAbsenceStory(t, 7*day)
+	node := s.read(0, nil).Node.Name
+	s.saved.Unreachable = map[string]UnreachableNode{node: {First: s.began, AtWork: s.began.Add(8 * day), Evidence: evidenceOfSSH}}
+	if d := s.read(8*day, nil); d.Lapse != nil || s.saved.Absences != nil {
+		t.Errorf("got %+v and the absences %v, want none", d.Lapse, s.saved.Absences)
 	}
 }
 

@@ -16,6 +16,7 @@ type Agreement struct {
 	Missing    []string // need the file but lack it; swift-recon counts these as matching
 	Unreadable []string // have the file but cannot read it
 	Unknown    []string // did not report
+	Uncompared []string // the proxies whose copy cannot be read, for lack of recon and a login, or since they are down
 }
 
 // Group is a set of members with identical copies of the file.
@@ -70,6 +71,8 @@ func (o *Overview) agreements() {
 		for _, p := range o.Proxies {
 			if p.Facts != nil && IsKnown(p.Facts.RingMD5) && p.State != Down {
 				a.take(by, ProxyMember+p.Address, true, sumOf(p.Facts.RingMD5, r.Name))
+			} else {
+				a.Uncompared = append(a.Uncompared, ProxyMember+p.Address)
 			}
 		}
 		a.group(by, o.Rings.Versions[r.Name])
@@ -87,6 +90,8 @@ func (o *Overview) agreements() {
 	for _, p := range o.Proxies {
 		if p.Facts != nil && IsKnown(p.Facts.SwiftConf) && p.State != Down {
 			a.take(by, ProxyMember+p.Address, true, sum{p.Facts.SwiftConf.Value, true, true})
+		} else {
+			a.Uncompared = append(a.Uncompared, ProxyMember+p.Address)
 		}
 	}
 	a.group(by, nil)

@@ -237,7 +237,7 @@ func TestCalmCluster(t *testing.T) {
 			if len(o.Replication) != 4 || o.Replication[2].Known != 8 || o.Replication[2].Longest < 30*time.Minute || !o.Replication[3].Erasure || o.Replication[3].Known != 8 {
 				t.Errorf("replication = %+v", o.Replication)
 			}
-			if len(o.Victims)+len(o.Strays)+len(o.Recovery.Filling)+len(o.Recovery.Draining) != 0 || o.NobodyAnswers || o.MountCheckOff || o.Async.Unknown != 0 {
+			if len(o.Victims)+len(o.Strays)+len(o.Recovery.Filling)+len(o.Recovery.Draining) != 0 || o.NobodyAnswers || o.Async.Unknown != 0 {
 				t.Errorf("something is wrong with a calm cluster: %+v %+v %+v", o.Victims, o.Strays, o.Recovery)
 			}
 		})
@@ -554,11 +554,11 @@ func TestMountCheckOff(t *testing.T) {
 	w := newWorld(t, small())
 	for _, h := range w.fleet.Hosts {
 		for _, d := range []string{"d1", "d2", "d3"} {
-			w.lab.Unmount(h.Name, d)
+			w.lab.UseDirectory(h.Name, d)
 		}
 	}
-	if o := w.sweep(); !o.MountCheckOff || o.DeviceCount().Up != 24 {
-		t.Errorf("%v %+v", o.MountCheckOff, o.DeviceCount())
+	if o := w.sweep(); o.DeviceCount().Up != 24 {
+		t.Errorf("got %+v, want all up", o.DeviceCount())
 	}
 }
 
@@ -569,11 +569,27 @@ func TestEveryDiskUnmounted(t *testing.T) {
 	w.sweep()
 	for _, h := range w.fleet.Hosts {
 		for _, d := range []string{"d1", "d2", "d3"} {
-			w.lab.Unmount(h.Name, d)
+			w.lab.UseDirectory(h.Name, d)
 		}
 	}
-	if o := w.sweep(); o.MountCheckOff || o.DeviceCount().Down != 24 {
-		t.Errorf("%v %+v", o.MountCheckOff, o.DeviceCount())
+	if o := w.sweep(); o.DeviceCount().Down != 24 {
+		t.Errorf("got %+v, want all down", o.DeviceCount())
+	}
+}
+
+func TestADisksServerIsAskedWhatReconCannotTell(t *testing.T) {
+	w := newWorld(t, small())
+	w.lab.ShutDown("sw001", "d1")
+	w.lab.UseDirectory("sw001", "d2")
+	w.lab.Unmount("sw001", "d3")
+
+	n, _ := w.sweep().Node("sw001")
+	got := []DeviceState{n.Devices[0].State, n.Devices[1].State, n.Devices[2].State}
+	if want := []DeviceState{Faulty, DeviceOK, Unmounted}; !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+	if other, _ := w.overviewAt(time.Now()).Node("sw002"); other.Facts.Disks != nil {
+		t.Errorf("got the answers %v of a healthy node, want no question", other.Facts.Disks)
 	}
 }
 

@@ -34,13 +34,20 @@ func (s DeviceState) up() State {
 // IsMounted reports whether Swift can read the disk.
 func (d *DeviceView) IsMounted() bool { return d.State == DeviceOK || d.State == ReadOnly }
 
+// whyIOError is the reason of Placement.Unwritable for a disk that cannot be read either.
+const whyIOError = "its top directory gives an I/O error"
+
 // setUnwritable applies what was seen over SSH. An empty reason means that Swift can write to the disk.
 func (d *DeviceView) setUnwritable(reason string) {
 	if !d.IsMounted() {
 		return
 	}
 	d.State, d.Why = DeviceOK, reason
-	if reason != "" {
+	switch reason {
+	case "":
+	case whyIOError:
+		d.State = Faulty
+	default:
 		d.State = ReadOnly
 	}
 }
@@ -54,6 +61,9 @@ type DeviceView struct {
 	Why    string
 	Usage  *Usage    // last known; nil if never read
 	UsedAt time.Time // when Usage was read
+
+	IsDirectory bool       // it works without a mount of its own, as mount_check = false allows
+	FileSystem  FileSystem // zero if it was never read
 
 	Weight   float64 // highest weight in any ring
 	Parts    int     // replicas across all rings
@@ -128,14 +138,13 @@ type Stray struct {
 
 // devices joins the rings' devices with their nodes' reports.
 func (o *Overview) devices() {
-	o.MountCheckOff = o.mountCheckOff()
 	for i, f := range o.Rings.frameOf(o.Cluster).nodes {
 		n := o.Nodes[i]
 		views := make([]DeviceView, len(f.devices))
 		n.Devices = make([]*DeviceView, len(f.devices))
 		for j, d := range f.devices {
 			views[j] = DeviceView{Node: n, Name: d.name, In: d.in, Weight: d.weight, Parts: d.parts, Draining: d.draining}
-			views[j].join(o.MountCheckOff)
+			views[j].join()
 			n.Devices[j] = &views[j]
 		}
 		o.Devices = append(o.Devices, n.Devices...)
@@ -144,25 +153,8 @@ func (o *Overview) devices() {
 	o.expect()
 }
 
-// mountCheckOff reports whether no disk in the cluster is mounted, or ever was.
-func (o *Overview) mountCheckOff() bool {
-	known, mounted := 0, 0
-	for _, n := range o.Nodes {
-		if n.Facts == nil || n.State != Up {
-			continue
-		}
-		for _, u := range n.Facts.Usage.Value {
-			known++
-			if u.Mounted || u.WasMounted || u.Fault != "" {
-				mounted++
-			}
-		}
-	}
-	return known > 1 && mounted == 0
-}
-
 // join sets the device's usage and state from its node's reports.
-func (d *DeviceView) join(mountCheckOff bool) {
+func (d *DeviceView) join() {
 	n := d.Node
 	if f := n.Facts; f != nil {
 		if i := slices.IndexFunc(f.Usage.Value, func(u Usage) bool { return u.Device == d.Name }); i >= 0 {
@@ -176,13 +168,13 @@ func (d *DeviceView) join(mountCheckOff bool) {
 	case n.State == Unknown:
 		d.State, d.Why = NotKnown, n.Why
 	default:
-		d.State, d.Why = d.said(mountCheckOff)
+		d.State, d.Why = d.said()
 	}
 }
 
 // said returns the disk's state as reported by its node, which must be up. The latest report
 // that mentions the disk wins.
-func (d *DeviceView) said(mountCheckOff bool) (DeviceState, string) {
+func (d *DeviceView) said() (DeviceState, string) {
 	f := d.Node.Facts
 	dirs := f.Directories
 	switch {
@@ -207,9 +199,7 @@ func (d *DeviceView) said(mountCheckOff bool) (DeviceState, string) {
 			state, why = mountState(u.Fault)
 		}
 	}
-	if state == Unmounted && mountCheckOff {
-		state, why = DeviceOK, ""
-	}
+	state, why = d.applyAnswer(state, why)
 	if doubt := d.doubtReports(); state == DeviceOK && doubt != "" {
 		return NotKnown, doubt
 	}

@@ -87,7 +87,8 @@ type Node struct {
 	Clock       Timed[Clock]
 	Directories Timed[Directories] // contents of /srv/node
 	Unmounted   Timed[[]Mount]
-	Usage       Timed[[]Usage] // sorted by device
+	Usage       Timed[[]Usage]        // sorted by device
+	Disks       map[string]DiskAnswer // by name, of those that recon does not show to be mounted
 	Quarantined Timed[Quarantine]
 	Async       Timed[Async]
 	RingMD5     Timed[map[string]string] // by ring name, such as "object-1"; "" if the node cannot read the file

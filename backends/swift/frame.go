@@ -52,7 +52,7 @@ func (r *Rings) makeFrame(spec fleet.Cluster) *frame {
 			name := nodeName(spec, d.IP, d.Port)
 			at := byNode[name]
 			if at == nil {
-				at = &frameNode{region: d.Region, zone: d.Zone, place: &place{node: name, address: ring.Canonical(d.IP), replication: ring.Canonical(d.ReplicationIP), dedicated: map[Kind]string{}}}
+				at = &frameNode{region: d.Region, zone: d.Zone, place: &place{node: name, address: ring.Canonical(d.IP), replication: ring.Canonical(d.ReplicationIP), dedicated: map[Kind]string{}, disks: map[string][]diskServer{}}}
 				byNode[name] = at
 			}
 			if at.place.replication != ring.Canonical(d.ReplicationIP) {
@@ -62,6 +62,9 @@ func (r *Rings) makeFrame(spec fleet.Cluster) *frame {
 				at.place.dedicated[n.Kind] = net.JoinHostPort(to, strconv.Itoa(d.ReplicationPort))
 			}
 			at.place.add(d.Port, n.Kind)
+			if server := (diskServer{d.Port, n.Kind}); !slices.Contains(at.place.disks[d.Name], server) {
+				at.place.disks[d.Name] = append(at.place.disks[d.Name], server)
+			}
 			if !slices.Contains(at.rings, n.Name) {
 				at.rings = append(at.rings, n.Name)
 			}

@@ -76,6 +76,8 @@ type holdingsRequest struct {
 	Sample    map[string][]int `json:"sample"`  // partitions, by directory
 	Cutoffs   map[string]int64 `json:"cutoffs"` // by directory: later writes do not fill a sample
 	Size      int              `json:"size"`    // of a sample
+	Address   string           `json:"address"` // with Ports: the servers to try from the node itself
+	Ports     []int            `json:"ports"`
 	Seconds   int              `json:"seconds"`
 }
 
@@ -84,6 +86,8 @@ type holdings struct {
 	sums        map[string]string      // by ring
 	arrived     map[string]time.Time   // by ring
 	reclaimAges map[Kind]time.Duration // of the servers whose settings were read
+	conf        string                 // MD5 of swift.conf; "" if it was not read
+	isServing   bool                   // a server has answered on one of the Ports
 	blind       string                 // why no disk was read
 	disks       map[string]*diskHoldings
 }
@@ -97,11 +101,12 @@ func (h *holdings) failureOf(disk string) string {
 }
 
 type diskHoldings struct {
-	failed  string
-	left    []string
-	access  diskAccess
-	listed  map[string][]int                    // partitions, by directory
-	samples map[string]map[int]*partitionSample // by directory and partition
+	failed     string
+	fileSystem string // its identity
+	left       []string
+	access     diskAccess
+	listed     map[string][]int                    // partitions, by directory
+	samples    map[string]map[int]*partitionSample // by directory and partition
 }
 
 type diskAccess struct {
@@ -160,6 +165,10 @@ func parseHoldings(out []byte, now time.Time) (*holdings, error) {
 			if _, err := fmt.Sscan(rest, &kind, &seconds); err == nil && slices.Contains(Kinds, kind) {
 				h.reclaimAges[kind] = time.Duration(seconds) * time.Second
 			}
+		case "conf":
+			h.conf = sanitize.Line(rest)
+		case "serving":
+			h.isServing = true
 		case "blind":
 			h.blind = sanitize.Line(rest)
 		case "disk":
@@ -182,6 +191,8 @@ func (d *diskHoldings) parseLine(word, rest string) (ok bool) {
 		d.access.readOnly = true
 	case "root-only":
 		d.access.rootOnly = true
+	case "file-system":
+		d.fileSystem = sanitize.Line(rest)
 	case "left":
 		d.left = append(d.left, sanitize.Line(rest))
 	case "failed":
@@ -247,6 +258,9 @@ func (p *proxy) readRingsOverSSH(ctx context.Context) {
 		return // the error of recon stands
 	}
 
+	if found.conf != "" {
+		p.facts.SwiftConf = Timed[string]{Value: found.conf, At: time.Now()}
+	}
 	p.cluster.compareSums(p.facts.RingMD5.Value, found.sums)
 	p.facts.RingMD5 = Timed[map[string]string]{Value: found.sums, At: time.Now()}
 	p.cluster.rings.hear(found.sums)

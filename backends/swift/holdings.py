@@ -3,9 +3,12 @@
 The request is JSON on stdin. The answer has these lines:
 
     ring NAME MD5 SECONDS    a ring file, and how long it has been here
+    conf MD5                 swift.conf
+    serving                  a server answers on one of the ports that were named
     reclaim KIND SECONDS     how long the daemons of a kind of server remember deletions
     blind WHY                no disk can be read
     disk NAME                the next lines are about this disk
+    file-system ID           what tells its file system from any other
     used                     Swift has written to it
     read-only, root-only     who cannot write to it
     list DIRECTORY PART...   the partitions in a directory, such as objects-1
@@ -19,13 +22,16 @@ A sample has every file from the last suffix down to FLOOR, so samples of differ
 can be compared. NAME is the suffix and a digest of the object's hash. FRAGMENTS has a bit
 for each index; it is 1 for a whole copy and 0 for a deletion.
 """
+import binascii
 import errno
+import fcntl
 import glob
 import hashlib
 import json
 import os
 import re
 import signal
+import socket
 import sys
 import threading
 import time
@@ -50,6 +56,7 @@ RECLAIMERS = {
 DEFAULT_RECLAIM_AGE = 604800
 TICKS = 100000
 LEAST_SUFFIXES = 4
+XFS_IOC_FSGEOMETRY_V1 = 0x80705864
 DAMAGE = (errno.EIO, errno.EBADMSG, errno.ELOOP, errno.ENODATA, 117)  # the last is EUCLEAN
 
 
@@ -129,6 +136,21 @@ def describe_access(path, stores):
         yield 'root-only'
 
 
+def identify_file_system(path):
+    # type: (str) -> Iterator[str]
+    """statvfs has a part of the UUID for ext4, Btrfs and tmpfs, but only the device's number for XFS."""
+    directory = os.open(path, os.O_RDONLY)
+    try:
+        geometry = fcntl.ioctl(directory, XFS_IOC_FSGEOMETRY_V1, b'\0' * 112)
+        yield 'file-system ' + binascii.hexlify(geometry[64:80]).decode()
+    except EnvironmentError:
+        number = getattr(os.statvfs(path), 'f_fsid', 0)  # since Python 3.7
+        if number >> 32:
+            yield 'file-system %x' % number
+    finally:
+        os.close(directory)
+
+
 def read_store(request, disk, store):
     # type: (Request, str, str) -> Iterator[str]
     root = join(request['root'], disk)
@@ -174,6 +196,7 @@ def read_disk(request, disk, lines):
     try:
         stores = sorted(filter(STORE.match, os.listdir(path)))
         lines.extend(describe_access(path, stores))
+        lines.extend(identify_file_system(path))
         for store in stores:
             if disk in (request['drained'] or []) and has_data(join(path, store), store):
                 lines.append('left ' + store)
@@ -224,6 +247,32 @@ def print_rings(directory):
         pass  # no permission, or no MD5 in FIPS mode: the rings stay unknown
 
 
+def print_conf(directory):
+    # type: (str) -> None
+    for path in join(directory, 'swift.conf'), '/etc/swift/swift.conf':
+        try:
+            with open(path, 'rb') as f:
+                print('conf ' + hashlib.md5(f.read()).hexdigest())
+            return
+        except (EnvironmentError, ValueError):
+            if os.path.exists(path):
+                return  # as for the rings
+
+
+def print_serving(address, ports):
+    # type: (str, List[int]) -> None
+    """The kernel also accepts the connection of a server that hangs, so this waits for its answer."""
+    for port in ports:
+        try:
+            connection = socket.create_connection((address, port), 1)
+            connection.sendall(b'OPTIONS / HTTP/1.0\r\n\r\n')
+            if connection.recv(5) == b'HTTP/':
+                print('serving')
+                return
+        except EnvironmentError:
+            continue
+
+
 def read_reclaim_ages(config, kind):
     # type: (str, str) -> List[int]
     """Returns the setting of each daemon in one configuration, which is a file or a conf.d directory."""
@@ -270,6 +319,8 @@ def main():
     print_disks(request)
     directory = request['preferred'] if os.path.isdir(request['preferred']) else request['rings']
     print_rings(directory)
+    print_conf(directory)
+    print_serving(request['address'], request['ports'] or [])
     print_reclaim_ages(directory)
     print('end')
 

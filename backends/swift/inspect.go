@@ -93,6 +93,9 @@ func (in *inspector) watch(ctx context.Context) {
 // read-only, or may be writable again; a lapse depends on the cluster's reclaim_age; and a pass without
 // attempts is a fault only if there is data.
 func (in *inspector) suspectsDisks(o *Overview) bool {
+	if in.last != nil && in.last.awaitsIdentity(o) {
+		return true
+	}
 	if in.last == nil || time.Since(in.last.Tried) < retryAfter {
 		return false
 	}
@@ -104,7 +107,8 @@ func (in *inspector) suspectsDisks(o *Overview) bool {
 
 	mayBeReadOnly := len(in.last.Unwritable) > 0 || o.hasFailedTransfers()
 	mayMisjudgeLapse := lacksReclaimAge || mayHaveFilled
-	return mayBeReadOnly || mayMisjudgeLapse || o.mayHideSkipping()
+	lacksIdentities := in.last.FileSystems == nil && len(in.last.Contents) > 0 // the disks can be read, and were last by an older release
+	return mayBeReadOnly || mayMisjudgeLapse || lacksIdentities || o.mayHideSkipping()
 }
 
 // awaitNodes waits for the nodes' first reports. A generous timeout does not delay it once all are up.
@@ -149,6 +153,7 @@ func (in *inspector) update(ctx context.Context, q Question) {
 	if in.watches || q.Depth == Glance {
 		c.askFormerNodes(ctx, o, next.Former)
 	}
+	c.askAboutUnreachable(ctx, o, next)
 	if q.isDue(o, next) {
 		if next.Tried.IsZero() { // a new move must outlive a reading that is killed
 			c.memory.savePlacement(next)

@@ -24,6 +24,7 @@ const (
 	departedLimit = 30 * time.Second
 
 	outOfTime = "the check timed out"
+	ioError   = "input/output error" // as holdings.py reports it of a disk's top directory
 )
 
 // inspection is one reading of a cluster's disks. It lists their partitions, and then samples those in
@@ -106,7 +107,7 @@ func (x *inspection) chooseNodes() {
 		usualRoot = cmp.Or(n.Facts.Directories.Value.Root, usualRoot)
 		node := &inspectedNode{name: n.Name, host: n.Host, request: holdingsRequest{Root: usualRoot, RingDir: n.Facts.RingDir}}
 		for _, d := range n.Devices {
-			if d.IsMounted() {
+			if d.IsMounted() || d.Why == whyIOError { // only a login sees that one mended
 				node.request.Disks = addNames(node.request.Disks, d.Name)
 			}
 			if d.Parts == 0 {
@@ -202,6 +203,7 @@ func (x *inspection) addListing(n *inspectedNode, found *holdings) {
 		disk := found.disks[name]
 		x.read[id] = true
 		x.access[id] = disk.access
+		x.into.recordFileSystem(id, disk.fileSystem, time.Now())
 		if slices.Contains(n.request.Drained, name) {
 			x.into.Drained[id] = disk.left
 		}
@@ -313,8 +315,11 @@ func (x *inspection) recordUnwritable() {
 	reasons := findUnwritable(x.access)
 	for _, d := range x.o.Devices {
 		id := d.ID()
-		mayAnswerLater := !x.read[id] && !d.Dead() && x.unread[id] != errNoSSH.Error()
-		if earlier := x.into.Unwritable[id]; earlier != "" && mayAnswerLater {
+		isDeadByRecon := d.Dead() && d.Why != whyIOError
+		mayAnswerLater := !x.read[id] && !isDeadByRecon && x.unread[id] != errNoSSH.Error()
+		if x.unread[id] == ioError {
+			reasons[id] = whyIOError
+		} else if earlier := x.into.Unwritable[id]; earlier != "" && mayAnswerLater {
 			reasons[id] = earlier
 		}
 	}

@@ -316,7 +316,7 @@ func (r *ringInspection) describeUnread() string {
 	var nodes []string
 	var reason string
 	for id, d := range r.view.At {
-		if d != nil && !r.read[r.ids[id]] && !r.view.Off.Has(id) {
+		if isFaulty := r.unread[r.ids[id]] == ioError; d != nil && !r.read[r.ids[id]] && !r.view.Off.Has(id) && !isFaulty {
 			label := d.Node.Label()
 			if slices.ContainsFunc(d.Node.Devices, func(other *DeviceView) bool { return r.read[other.ID()] }) {
 				label = d.Label()

@@ -34,7 +34,6 @@ type LapseStage int
 const (
 	LapseNears   LapseStage = iota // the disk can still return safely
 	LapseOverdue                   // it was first seen away more than reclaim_age ago
-	LapseProven                    // it had data, and was seen away all that time
 )
 
 // Began returns when the disk became a danger. A reclaim_age of under two days gives half of it as notice.
@@ -43,7 +42,7 @@ func (l Lapse) Began() time.Time {
 }
 
 // IsOverdue reports whether deleted objects may come back if the disk returns now.
-func (d *DeviceView) IsOverdue() bool { return d.Lapse != nil && d.Lapse.Stage >= LapseOverdue }
+func (d *DeviceView) IsOverdue() bool { return d.Lapse != nil && d.Lapse.Stage == LapseOverdue }
 
 // findReclaimAge returns how long the others remember the deletions that a node has missed: the shortest
 // of their settings, or else the node's own. The objects' stands in for one that was not read.
@@ -125,12 +124,7 @@ func (o *Overview) judgeAbsence(d *DeviceView, a Absence) Lapse {
 	lapse := Lapse{Since: a.Since}
 	lapse.ReclaimAge, lapse.Assumed = o.Placement.findReclaimAgeOf(o, d)
 
-	isStillAway := o.Placement.takesNoWrites(d) && o.Now.Sub(a.Seen) <= longGap(lapse.ReclaimAge)
-	wasSeenThroughout := isStillAway && !lapse.Assumed && o.Now.Sub(a.Steady) >= lapse.ReclaimAge
-	switch {
-	case wasSeenThroughout && !o.WasSeenEmpty(d):
-		lapse.Stage = LapseProven
-	case o.Now.Sub(a.Since) >= lapse.ReclaimAge:
+	if o.Now.Sub(a.Since) >= lapse.ReclaimAge {
 		lapse.Stage = LapseOverdue
 	}
 	return lapse

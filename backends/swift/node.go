@@ -26,10 +26,11 @@ type place struct {
 	// replication is the address that other nodes replicate to, or "" if its devices use
 	// several.
 	replication string
-	ports       []port          // preferred recon port first
-	dedicated   map[Kind]string // one replication server of each kind, if it has its own address or port
-	ec          bool            // some policy is erasure-coded
-	relinking   bool            // a partition power change is in progress
+	ports       []port                  // preferred recon port first
+	dedicated   map[Kind]string         // one replication server of each kind, if it has its own address or port
+	disks       map[string][]diskServer // by name
+	ec          bool                    // some policy is erasure-coded
+	relinking   bool                    // a partition power change is in progress
 }
 
 // port is a port on a node and the kinds of server the rings expect there.
@@ -202,6 +203,7 @@ func (n *node) sweep(ctx context.Context) (time.Duration, error) {
 			n.due[i], n.slow[i] = time.Time{}, 0
 		}
 	}
+	n.askDisks(ctx, p)
 	n.facts.Servers = n.serversOf(p)
 	return n.nextDue(p), nil
 }

@@ -73,9 +73,6 @@ type Overview struct {
 	// Policies has one entry per ring, account and container first.
 	Policies []*PolicyView
 
-	// MountCheckOff is set if no disk was ever seen mounted. The disks are then plain
-	// directories (mount_check = false) and "unmounted" is meaningless.
-	MountCheckOff bool
 	// NobodyAnswers is set if every node is unreachable. That suggests a problem with our own
 	// network, so the nodes count as unknown, not down.
 	NobodyAnswers bool
@@ -99,6 +96,7 @@ type NodeView struct {
 	Region, Zone int    // taken from its first device
 	State        State
 	Why          string    // why it is not Up
+	IsAtWork     bool      // it does not answer Ringside, but its peers or a login show that it works; it is Unknown
 	Facts        *Node     // last known; nil if it never answered
 	At           time.Time // when Facts were read
 	Err          error
@@ -299,6 +297,14 @@ func (o *Overview) nodes(in JoinInput) {
 		o.NobodyAnswers = true
 		for _, n := range o.Nodes {
 			n.State, n.Why = Unknown, n.Why+"; no node answers: check this machine's network"
+		}
+	}
+
+	for _, n := range o.Nodes {
+		if evidence := o.Placement.findEvidenceOfWork(n.Name, o.Now); evidence != "" && n.State == Down {
+			n.State = Unknown
+			n.IsAtWork = true
+			n.Why += ", but " + evidence
 		}
 	}
 }

@@ -28,10 +28,12 @@ type Placement struct {
 	Roots      map[string]string     `json:"Roots"`            // where each node mounts its disks, for when it has left the rings
 	Former     map[string]FormerNode `json:"Former,omitempty"` // by address
 
-	Contents map[string][]string `json:"Contents,omitempty"` // the rings of which a disk had partitions, by its ID
-	Absences map[string]Absence  `json:"Absences,omitempty"` // by disk ID
-	Returns  map[string]Return   `json:"Returns,omitempty"`  // by disk ID
-	Looked   time.Time           `json:"Looked,omitzero"`    // about when a node last answered
+	Contents    map[string][]string        `json:"Contents,omitempty"`    // the rings of which a disk had partitions, by its ID
+	Absences    map[string]Absence         `json:"Absences,omitempty"`    // by disk ID
+	Returns     map[string]Return          `json:"Returns,omitempty"`     // by disk ID
+	FileSystems map[string]FileSystem      `json:"FileSystems,omitempty"` // by disk ID
+	Unreachable map[string]UnreachableNode `json:"Unreachable,omitempty"` // by node
+	Looked      time.Time                  `json:"Looked,omitzero"`       // about when a node last answered
 
 	// Replicated has, by node and daemon, the hour of the last pass that release 0.8 has seen; see findAbsence.
 	Replicated map[string]map[string]time.Time `json:"Replicated,omitempty"`

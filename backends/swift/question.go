@@ -93,6 +93,10 @@ func (q Question) isDue(o *Overview, p *Placement) bool {
 			return true
 		}
 
+		if p.awaitsIdentity(o) {
+			return true
+		}
+
 		isOpen := func(v *PolicyView) bool { r := p.of(v.Ring); return len(r.Open) > 0 || r.At.IsZero() || r.Unread != "" }
 		drains := func(d *DeviceView) bool { return d.Parts == 0 }
 		moves := slices.ContainsFunc(o.Policies, isOpen) || slices.ContainsFunc(o.Devices, drains)

@@ -283,6 +283,7 @@ func (o *Overview) joinPlacement(d *DeviceView) {
 	if o.Placement == nil {
 		return
 	}
+	d.FileSystem = o.Placement.FileSystems[d.ID()]
 	if d.Parts == 0 && d.IsMounted() {
 		d.Remains, d.RemainsKnown = o.Placement.Drained[d.ID()]
 	}

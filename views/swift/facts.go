@@ -164,9 +164,6 @@ func (p *page) diskFacts(o *swift.Overview) {
 			look = unsure
 		}
 	}
-	if o.MountCheckOff {
-		text += "; no node has mounted disks, so the mount check is ignored"
-	}
 	p.Fact(look, "disks", text)
 	var strays []string
 	for _, s := range o.Strays {

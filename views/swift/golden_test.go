@@ -18,7 +18,6 @@ var places = map[string]func(*robot){
 	"what-if":  func(r *robot) { r.page(nodesPage).Press("space", "space") },
 	"disks":    func(r *robot) { r.page(disksPage).screen.disks.SortBy("errors") },
 	"rings":    func(r *robot) { r.page(ringsPage).Press("end") },
-	"locate":   func(r *robot) { r.Press("L").Text("AUTH_shop/photos/cat.jpg").Press("enter") },
 	"prompt":   func(r *robot) { r.Press("L").Text("gold") },
 	"node":     func(r *robot) { r.screen.Show("node/objects/sw009"); r.Press("enter") },
 	"filter":   func(r *robot) { r.page(nodesPage).Press("/").Text("sw[005-009] colour:red") },

@@ -131,7 +131,7 @@ func (p *page) groups(o *swift.Overview, a *swift.Agreement) {
 		look  sign
 		list  []string
 		words string
-	}{{bad, a.Missing, "missing"}, {bad, a.Unreadable, "unreadable"}, {unsure, a.Unknown, "not reporting"}} {
+	}{{bad, a.Missing, "missing"}, {bad, a.Unreadable, "unreadable"}, {unsure, a.Unknown, "not reporting"}, {unsure, a.Uncompared, "not compared"}} {
 		if len(x.list) > 0 {
 			p.Fact(x.look, members(x.list), x.words+": "+few(memberLabels(o, x.list), 12))
 		}

@@ -1,7 +1,6 @@
 package swift
 
 import (
-	"fmt"
 	"math"
 	"strings"
 	"testing"
@@ -10,7 +9,6 @@ import (
 	"ringside/backends/base/human"
 	"ringside/backends/swift"
 	"ringside/backends/swift/ring"
-	"ringside/views/kit"
 )
 
 // TestNodes checks each node's state, sign and reason.
@@ -246,57 +244,16 @@ func TestRecovery(t *testing.T) {
 	}
 }
 
-func TestLocate(t *testing.T) {
-	w := troubled(t)
+func TestLocateRunsTheCommand(t *testing.T) {
+	o := troubled(t).overview()
 	for text, want := range map[string]string{
-		"AUTH_a":             "account",
-		"AUTH_a/c":           "container account",
-		"AUTH_a/c/o/p":       "object object-1 container account",
-		"/v1/AUTH_a/c/o":     "object object-1 container account",
-		"archive AUTH_a/c/o": "object-1 container account",
-		"AUTH_a/c/two words": "object object-1 container account",
-		"17":                 "object",
-		"object-1 17":        "object-1",
-		"account 63":         "account",
-		"/srv/node/d1/objects-1/17/5f2/8bf4115390d4611845f81da1f47645f2/1.data": "object-1",
+		"AUTH_a/c/two words": "--|AUTH_a/c/two words",
+		"archive AUTH_a/c/o": "--ring|archive|--|AUTH_a/c/o",
+		"17":                 "--partition|17",
+		"object-1 17":        "--ring|object-1|--partition|17",
 	} {
-		got, err := locate(w.rings, text)
-		var rings []string
-		if err == nil {
-			for _, p := range got.places {
-				rings = append(rings, p.ring)
-			}
-		}
-		if g := strings.Join(rings, " "); g != want || err != nil {
-			t.Errorf("%q is in %q (%v), want %q", text, g, err, want)
-		}
-	}
-	for text, want := range map[string]string{"": "enter something", "600": "partitions 0 to 511", "-1": "partitions 0 to 511", "silver 3": `no ring named "silver"`, "/": "is not ACCOUNT", "a//o": "is not ACCOUNT"} {
-		if _, err := locate(w.rings, text); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%q: %v, want %q", text, err, want)
-		}
-	}
-	bare := *w.rings.Conf
-	bare.Hash = ring.Hash{}
-	if _, err := locate(&swift.Rings{Rings: w.rings.Rings, Conf: &bare}, "AUTH_a"); err == nil || !strings.Contains(err.Error(), "swift.conf") {
-		t.Errorf("without a hash suffix: %v", err)
-	}
-	// The primaries match the ring and show their current state.
-	o := w.overview()
-	for _, v := range o.Policies {
-		for part := range v.Ring.Partitions() {
-			p := newPage(kit.NewTheme(true, true), 80)
-			p.partition(v, place{ring: v.Ring.Name, part: part})
-			text := strings.Join(p.Lines, "\n")
-			s := v.Ring.Part(part, v.Off, v.Ring.Quorum())
-			for i, d := range v.Ring.Primaries(part) {
-				if !strings.Contains(text, fmt.Sprintf("primary %d", i)) || !strings.Contains(text, v.At[d.ID].Label()) {
-					t.Fatalf("%s %d: primary %d is missing:\n%s", v.Ring.Name, part, i, text)
-				}
-			}
-			if s.Unreadable() != strings.Contains(text, "unreadable until") || s.BelowQuorum() && !s.Unreadable() != strings.Contains(text, ": below primary quorum") {
-				t.Fatalf("%s %d: %+v\n%s", v.Ring.Name, part, s, text)
-			}
+		if got := strings.Join(makeLocateCommand(o, text), "|"); got != "swift|locate|--cluster|objects|"+want {
+			t.Errorf("%q: got %s, want it to end with %s", text, got, want)
 		}
 	}
 }

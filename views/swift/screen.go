@@ -28,17 +28,15 @@ type Screen struct {
 	w, h int
 
 	tab    int
-	under  int // the page below locatePage
 	nodes  *nodeList
 	disks  *diskList
-	panes  [pages + 1]*kit.TextPane // for the text pages
-	side   *kit.TextPane            // next to the rings, on wide terminals
+	panes  [pages]*kit.TextPane // for the text pages
+	side   *kit.TextPane        // next to the rings, on wide terminals
 	prompt kit.Prompt
 	detail *detail // nil unless a node is open
 
 	problem problem.ID // the ID of the one that is selected on the overview
 	ask     whatIf
-	found   *located // result of the last lookup, or nil
 	figures ringFigures
 
 	wanted string    // subject to jump to once it appears
@@ -52,7 +50,6 @@ const (
 	disksPage
 	ringsPage
 	pages
-	locatePage = pages // has no tab: it covers the page on which it was opened
 )
 
 var titles = [pages]string{"Overview", "Nodes", "Disks", "Rings"}
@@ -78,9 +75,6 @@ func (s *Screen) Name() string { return "swift" }
 // Strip includes the name of the current cluster.
 func (s *Screen) Strip() screen.Strip {
 	strip := screen.Strip{Pages: titles[:], At: s.tab, Over: s.detail != nil}
-	if s.tab == locatePage {
-		strip.At, strip.Over = s.under, true
-	}
 	if s.o != nil {
 		strip.Note = s.o.Cluster.Name
 		if n := len(s.snap.Clusters); n > 1 {
@@ -211,7 +205,7 @@ func (s *Screen) Do(id keymap.ID) tea.Cmd {
 	case keymap.PickCluster:
 		return s.clusterMenu()
 	case keymap.Locate:
-		s.openPrompt()
+		s.askWhatToLocate()
 		return nil
 	case keymap.Probe:
 		return s.probeMenu()
@@ -294,8 +288,6 @@ func (s *Screen) Back() bool {
 			s.fill()
 		}
 		return true
-	case s.tab == locatePage:
-		s.returnTo(s.under)
 	case s.list() != nil && s.list().Unfilter():
 	case s.unmark():
 	case s.tab != overviewPage:

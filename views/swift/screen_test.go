@@ -307,8 +307,7 @@ func TestClusters(t *testing.T) {
 	r := newRobot(t, w, 80, 21).See("objects (1 of 2)").page(nodesPage).Press("space", "C")
 	r.Answer(kit.Item{ID: "backup"})
 	r.See("backup (2 of 2)", "? 16 unknown").Miss("marked")
-	r.Press("L").Text("gold 7").Press("enter").See("gold, partition 7")
-	r.Press("esc").See("[Nodes]").screen.Show("cluster//objects")
+	r.screen.Show("cluster//objects")
 	r.See("objects (1 of 2)")
 	newRobot(t, calm(t, 4, 2), 80, 21).Press("C")
 }

@@ -66,23 +66,12 @@ func (s *Screen) fill() {
 		s.detail.refresh()
 		return
 	}
-	t := s.look.Theme
-	p := newPage(t, s.w)
 	switch s.tab {
 	case overviewPage:
 		s.fillOverview()
-		return
 	case ringsPage:
 		s.fillRings()
-		return
-	case locatePage:
-		if s.o != nil {
-			p.locateLines(s.o, s.found)
-		}
-	default:
-		return
 	}
-	s.panes[s.tab].SetLines(p.Lines)
 }
 
 // explainMissingRings reports whether there is nothing else to show.

@@ -44,9 +44,6 @@ func (l *NodeLapse) Describe(now time.Time) string {
 		name = l.Node.Label()
 	}
 
-	if l.Stage == swift.LapseProven {
-		return fmt.Sprintf("deleted objects may come back: no write has reached %s for %s", name, human.About(now.Sub(l.Since)))
-	}
 	return fmt.Sprintf("deleted objects may come back: no write was seen to reach %s for %s", name, human.About(now.Sub(l.Since)))
 }
 
@@ -59,7 +56,7 @@ func (l *NodeLapse) DescribeReclaimAge() string {
 	return fmt.Sprintf("Swift forgets deletions after %s (%s)", human.About(l.ReclaimAge), source)
 }
 
-// Advise says what to do with the disks. Only proof justifies a wipe.
+// Advise says what to do with the disks. It never advises a wipe, since Ringside cannot know that no write has reached them.
 func (l *NodeLapse) Advise(o *swift.Overview) string {
 	keepAway, disks := "keep it unmounted", "the disk"
 	if l.isWholeNode() {
@@ -70,9 +67,7 @@ func (l *NodeLapse) Advise(o *swift.Overview) string {
 	case l.Stage == swift.LapseNears:
 		return "bring it back within " + human.About(l.Since.Add(l.ReclaimAge).Sub(o.Now)) + ", or replace it"
 	case l.mayHaveLastCopies(o):
-		return "do not wipe " + disks + ": last copies may be there; first repair the other nodes, or bring it back and accept that deleted objects return"
-	case l.Stage == swift.LapseProven:
-		return keepAway + "; replace or wipe " + disks + " before it returns"
+		return "keep " + disks + ": last copies may be there; first repair the other nodes, or bring it back and accept that deleted objects return"
 	}
 	return "find out whether it has worked within the cluster's reclaim_age; if so, bring it back; if not, " + keepAway + ", and replace " + disks
 }
@@ -102,4 +97,9 @@ func WarnOfReturn(disks ...*swift.DeviceView) string {
 // DescribeLateReturn says how a disk has come back with its old contents.
 func DescribeLateReturn(d *swift.DeviceView) string {
 	return fmt.Sprintf("%s is back after %s, and may still hold its old contents", d.Label(), human.About(d.Return.LateAfter))
+}
+
+// DescribeUnsureReturn is for a disk that has come back late, and may be a new one.
+func DescribeUnsureReturn(d *swift.DeviceView) string {
+	return "back after " + human.About(d.Return.LateAfter) + "; Ringside cannot tell whether it has a new file system, since it has not read both identities over SSH"
 }

@@ -6,6 +6,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/planning/impact"
+	"ringside/actions/reading/ringpush"
 	"ringside/backends/fleet"
 	"ringside/backends/swift"
 )
@@ -61,7 +62,7 @@ func blocking(losses []impact.Loss) string {
 func (w World) awaitDisk(env *actions.Env, p params, lamp *lamp) func(context.Context, actions.Progress) error {
 	return func(ctx context.Context, progress actions.Progress) error {
 		lit, warned, first := lamp != nil && lamp.lit(ctx), false, true
-		if !p.Down && p.Serial == "" {
+		if !p.Down && p.Serial == "" && p.FileSystem == "" {
 			progress.Log("without a serial number, Ringside must see the disk unmounted or empty; if it was replaced and refilled before Ringside noticed, cancel this run and roll it back to remove the hold")
 		}
 
@@ -70,6 +71,9 @@ func (w World) awaitDisk(env *actions.Env, p params, lamp *lamp) func(context.Co
 				p.Down = true
 			}
 			if mounted(d) && w.replaced(ctx, p, d) {
+				if d.Return.IsUnsure {
+					progress.Log("%s", ringpush.DescribeUnsureReturn(d))
+				}
 				return true
 			}
 			why := ""

@@ -35,17 +35,18 @@ const copiesLimit = 2 * time.Minute
 
 // params holds everything needed to rebuild the plan.
 type params struct {
-	Target fleet.Target  `json:"target"`
-	Device string        `json:"device"`        // the disk's ID in the cluster
-	Name   string        `json:"name"`          // directory under /srv/node
-	Host   string        `json:"host"`          // "" if the node is not a host in the fleet
-	Used   int64         `json:"used"`          // bytes on the old disk, 0 if unknown
-	Down   bool          `json:"down"`          // the old disk had failed
-	Seen   time.Time     `json:"seen,omitzero"` // when the old disk was first seen
-	Serial string        `json:"serial"`        // the old disk's serial number, "" if unknown
-	Drive  *bmc.Drive    `json:"drive"`         // nil if there is no light to turn on
-	Every  time.Duration `json:"every"`
-	Forced bool          `json:"forced"` // other copies were already missing, and the user overrode the block
+	Target     fleet.Target  `json:"target"`
+	Device     string        `json:"device"`                // the disk's ID in the cluster
+	Name       string        `json:"name"`                  // directory under /srv/node
+	Host       string        `json:"host"`                  // "" if the node is not a host in the fleet
+	Used       int64         `json:"used"`                  // bytes on the old disk, 0 if unknown
+	Down       bool          `json:"down"`                  // the old disk had failed
+	Seen       time.Time     `json:"seen,omitzero"`         // when the old disk was first seen
+	FileSystem string        `json:"file_system,omitempty"` // the old disk's identity, "" if unknown
+	Serial     string        `json:"serial"`                // the old disk's serial number, "" if unknown
+	Drive      *bmc.Drive    `json:"drive"`                 // nil if there is no light to turn on
+	Every      time.Duration `json:"every"`
+	Forced     bool          `json:"forced"` // other copies were already missing, and the user overrode the block
 }
 
 // Replace returns the disk replacement action.
@@ -101,6 +102,7 @@ func (w World) build(ctx context.Context, env *actions.Env, targets []fleet.Targ
 	}
 	p := params{Device: d.ID(), Name: d.Name, Host: d.Node.Host, Down: d.State != swift.DeviceOK && d.State != swift.NotKnown,
 		Target: fleet.Target{Kind: fleet.KindDevice, Scope: o.Cluster.Name, Name: d.Label(), Site: o.Cluster.Site, Environment: o.Cluster.Environment}}
+	p.FileSystem = d.FileSystem.ID
 	p.Every, _ = human.ParseSpan(args["every"])
 	if _, known := d.Fullness(); known {
 		p.Used = d.Usage.Used

@@ -61,3 +61,12 @@ func TestADiskThatWasAwayTooLongIsNotItsOwnReplacement(t *testing.T) {
 		}
 	}
 }
+
+func TestAWorkingDiskIsReplacedByAnotherFileSystem(t *testing.T) {
+	for now, want := range map[string]bool{"old": false, "new": true} {
+		d := &swift.DeviceView{State: swift.DeviceOK, Usage: &swift.Usage{Mounted: true, Used: 5}, FileSystem: swift.FileSystem{ID: now}}
+		if got := (World{}).replaced(t.Context(), params{Used: 600, FileSystem: "old"}, d); got != want {
+			t.Errorf("with the %s file system: it counts as replaced: %t, want %t", now, got, want)
+		}
+	}
+}

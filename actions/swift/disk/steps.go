@@ -215,7 +215,7 @@ func describeDisk(d *swift.DeviceView) string {
 		return state + ringpush.WarnOfReturn(d)
 	case ringpush.Obstacle(d) != "":
 		return ringpush.Obstacle(d)
-	case !d.Return.LateAt.IsZero():
+	case d.Return.HasOldContents():
 		return "deleted objects may come back: " + ringpush.DescribeLateReturn(d) + "; unmount it, and put in an empty disk"
 	case d.Awaited > 0:
 		return "waiting for " + human.Count(d.Awaited, "partition") + "; if that number does not fall, swift settled says why"
@@ -226,11 +226,17 @@ func describeDisk(d *swift.DeviceView) string {
 func mounted(d *swift.DeviceView) bool { return d.State == swift.DeviceOK && d.Usage != nil }
 
 // replaced reports whether a mounted disk ends the wait. One that had failed does, whichever disk it is:
-// the next step waits for its data. One that worked, or was away for too long, must show that it is another.
+// the next step waits for its data. One that worked, or is known to be back too late, must show that it is another.
 func (w World) replaced(ctx context.Context, p params, d *swift.DeviceView) bool {
-	wasSeenAnew := d.Usage.Anew && !p.Seen.IsZero() && d.Usage.Since.After(p.Seen)
-	mayBeAnyDisk := p.Down && d.Return.LateAt.IsZero()
-	if mayBeAnyDisk || wasSeenAnew || d.Usage.Used < p.Used/2 {
+	if mayBeAnyDisk := p.Down && !d.Return.HasOldContents(); mayBeAnyDisk {
+		return true
+	}
+	if p.FileSystem != "" && d.FileSystem.ID != "" {
+		return d.FileSystem.ID != p.FileSystem
+	}
+
+	isFilling := (d.Usage.Anew && !p.Seen.IsZero() && d.Usage.Since.After(p.Seen)) || d.Usage.Used < p.Used/2
+	if isFilling {
 		return true
 	}
 	if p.Serial == "" {

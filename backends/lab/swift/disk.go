@@ -11,8 +11,10 @@ type diskState string
 const (
 	mounted   diskState = "mounted"
 	unmounted diskState = "unmounted"
-	broken    diskState = "broken" // I/O errors
-	gone      diskState = "gone"   // even its directory is missing
+	broken    diskState = "broken"    // I/O errors
+	shutDown  diskState = "shut down" // still mounted, but recon leaves it out
+	directory diskState = "directory" // never mounted, with mount_check off
+	gone      diskState = "gone"      // even its directory is missing
 )
 
 // disk is a node's data disk. Its usage is computed from the clock.

@@ -29,6 +29,8 @@ type storageNode struct {
 	rot     map[string]int  // quarantine counts, by policy index, "containers" or "accounts"
 	strays  []string        // extra directories under /srv/node
 	version string
+
+	awaySince time.Time // see isLongAway
 }
 
 const swiftVersion = "2.33.0"
@@ -52,6 +54,9 @@ func (n *storageNode) handler() http.Handler {
 		case r.URL.Path == "/healthcheck":
 			fmt.Fprint(w, "OK")
 			return
+		case r.Method == http.MethodHead && n.refusesDisk(r.URL.Path):
+			w.WriteHeader(http.StatusInsufficientStorage)
+			return
 		}
 		check, isRecon := strings.CutPrefix(r.URL.Path, "/recon/")
 		answer := answers[check]
@@ -74,6 +79,23 @@ func (n *storageNode) handler() http.Handler {
 			_ = json.NewEncoder(w).Encode(body) // fails only if the client has disconnected
 		}
 	})
+}
+
+// refusesDisk reports whether a path such as /d1/7/a/c/o is on a disk that has failed.
+func (n *storageNode) refusesDisk(path string) bool {
+	n.cluster.mu.Lock()
+	defer n.cluster.mu.Unlock()
+	for _, d := range n.disks {
+		if strings.HasPrefix(path, "/"+d.name+"/") {
+			return !d.works(n.cluster.now())
+		}
+	}
+	return false
+}
+
+func (d *disk) works(now time.Time) bool {
+	state := d.at(now).state
+	return state == mounted || state == directory
 }
 
 func (c *Cluster) versionOf(n *storageNode) string {
@@ -101,7 +123,7 @@ var answers = map[string]func(*storageNode, time.Time) any{
 		list := []object{}
 		for _, d := range n.disks {
 			switch s := d.at(now); s.state {
-			case unmounted:
+			case unmounted, directory:
 				list = append(list, object{"device": d.name, "mounted": false})
 			case broken:
 				list = append(list, object{"device": d.name, "mounted": ioError(d)})
@@ -117,7 +139,7 @@ var answers = map[string]func(*storageNode, time.Time) any{
 		for _, d := range n.disks {
 			s := d.at(now)
 			switch s.state {
-			case gone:
+			case gone, shutDown:
 			case mounted:
 				list = append(list, object{"device": d.name, "mounted": true, "size": d.size, "used": s.used, "avail": d.size - s.used})
 			case broken:
@@ -299,11 +321,24 @@ func (n *storageNode) replication(now time.Time, kind string, length, unit time.
 // host returns the node's IP.
 func (n *storageNode) host() string { return n.address[:strings.LastIndexByte(n.address, ':')] }
 
+// isLongAway reports whether a node has not answered for so long that passes have met that.
+func (n *storageNode) isLongAway() bool {
+	isOff := n.cluster.opts.Powered != nil && !n.cluster.opts.Powered(n.name)
+	switch {
+	case n.running() && n.hung.Over() == nil && !isOff:
+		n.awaySince = time.Time{}
+	case n.awaySince.IsZero():
+		n.awaySince = time.Now()
+	}
+	return !n.awaySince.IsZero() && time.Since(n.awaySince) > 45*time.Second
+}
+
 // failing returns the disks that other nodes cannot replicate to.
 func (c *Cluster) failing(now time.Time) (out []*disk) {
 	for _, n := range c.nodes {
+		isAway := n.isLongAway()
 		for _, d := range n.disks {
-			if d.at(now).state != mounted {
+			if !d.works(now) || isAway {
 				out = append(out, d)
 			}
 		}

@@ -84,6 +84,12 @@ func (c *Cluster) Stick(node, check string, on bool) {
 // Unmount unmounts a disk, leaving its directory. Mount undoes it.
 func (c *Cluster) Unmount(node, disk string) { c.setDisk(node, disk, unmounted) }
 
+// ShutDown makes a disk fail as XFS does after a failed write.
+func (c *Cluster) ShutDown(node, disk string) { c.setDisk(node, disk, shutDown) }
+
+// UseDirectory makes a disk a working directory without a mount.
+func (c *Cluster) UseDirectory(node, disk string) { c.setDisk(node, disk, directory) }
+
 // Remove removes a disk and its directory.
 func (c *Cluster) Remove(node, disk string) { c.setDisk(node, disk, gone) }
 

@@ -69,6 +69,9 @@ func checked(o *swift.Overview, problems []problem.Problem) (checkedRow, int) {
 		r.Text = fmt.Sprintf("%d of %d servers, %s", s.Up, s.Total, r.Text)
 	}
 	r.Text += "; " + ringpush.DataEvidence(o)
+	if o.Cluster.Auth == nil {
+		r.Text += "; no login was tried, since the cluster has no auth:"
+	}
 
 	code := cli.PluginOK
 	for _, p := range problems {

@@ -21,3 +21,16 @@ func TestAURLOfAnOldVersionIsNotTakenForTheCurrentOne(t *testing.T) {
 		t.Errorf("got %q and %v, want an error without the signature", name, err)
 	}
 }
+
+func TestANameIsAlsoReadAsLogsWriteIt(t *testing.T) {
+	t.Parallel()
+	for name, want := range map[string]string{
+		"AUTH_a/c/sommer%2520x": "AUTH_a/c/sommer%20x|AUTH_a/c/sommer x",
+		"d2/2/AUTH_a/c/p%201":   "d2/2/AUTH_a/c/p 1|AUTH_a/c/p%201|AUTH_a/c/p 1",
+		"AUTH_a/c/100%":         "",
+	} {
+		if got := strings.Join(listLoggedReadings(name), "|"); got != want {
+			t.Errorf("%s: got %s, want %s", name, got, want)
+		}
+	}
+}

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/swift"
 	"ringside/backends/swift/ring"
@@ -38,8 +39,50 @@ type finding struct {
 	hasTrace bool // some disk has a copy or a deletion
 }
 
-// findPath returns the rows of one path's lookups, and those of its target if it is a link. Each has the verdict.
-func (x copySearch) findPath(ctx context.Context, lookups []wanted) (rows []LocateRow) {
+// findPath is findAsTyped. If no disk has a trace of the name, it tries it as Swift's logs write it.
+func (x copySearch) findPath(ctx context.Context, lookups []wanted) []LocateRow {
+	rows, hasTrace := x.findAsTyped(ctx, lookups)
+	if hasTrace || lookups[0].name == "" {
+		return rows
+	}
+
+	for _, name := range listLoggedReadings(lookups[0].name) {
+		others, err := x.lookUpName(x.rings, showName(name), name, x.isRing)
+		if err != nil {
+			continue
+		}
+		if found, hasTrace := x.findAsTyped(ctx, others); hasTrace {
+			for i := range found {
+				found[i].Because += "; nothing has the name that you gave, so it was read as Swift's logs write it"
+			}
+			return found
+		}
+	}
+	return rows
+}
+
+// storagePath matches what a storage server's log has before the account: "d2/117/".
+var storagePath = lazyregexp.New(`^[^/]+/\d+/`)
+
+// listLoggedReadings returns what else a name may mean. A proxy's log quotes it twice, and a storage server's once.
+func listLoggedReadings(name string) (readings []string) {
+	for _, reading := range []string{name, name[len(storagePath.FindString(name)):]} {
+		for range 3 {
+			if reading != name && !slices.Contains(readings, reading) {
+				readings = append(readings, reading)
+			}
+			plain, err := url.PathUnescape(reading)
+			if err != nil {
+				break
+			}
+			reading = plain
+		}
+	}
+	return readings
+}
+
+// findAsTyped returns the rows of one path's lookups, and those of its target if it is a link. Each has the verdict.
+func (x copySearch) findAsTyped(ctx context.Context, lookups []wanted) (rows []LocateRow, hasTrace bool) {
 	var found []finding
 	for _, w := range lookups {
 		found = append(found, x.ask(ctx, w))
@@ -47,10 +90,11 @@ func (x copySearch) findPath(ctx context.Context, lookups []wanted) (rows []Loca
 	}
 	name := lookups[0].name
 	if name == "" { // a server finds nothing by its hash
-		return rows
+		return rows, false
 	}
 
 	served := x.chooseServed(ctx, lookups, found)
+	hasTrace = served.hasTrace
 	verdict := served.ReadVerdict
 	for links := 1; served.Served.Link != ""; links++ {
 		if links > maxLinks {
@@ -69,15 +113,12 @@ func (x copySearch) findPath(ctx context.Context, lookups []wanted) (rows []Loca
 		verdict.Answer = swift.MaybeReadable
 		verdict.Because += ", but it is only the manifest of a large object, whose segments were not checked"
 	}
-	if plain, err := url.PathUnescape(name); err == nil && showName(plain) != showName(name) && !served.hasTrace {
-		verdict.Because += "; if the name is quoted, as in a log, try " + showName(plain)
-	}
 
 	for i := range rows {
 		rows[i].Readable = verdict.Answer
 		rows[i].Because = verdict.Because
 	}
-	return rows
+	return rows, hasTrace
 }
 
 // showName quotes the control characters that the names of old versions have.

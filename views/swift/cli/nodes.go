@@ -2,6 +2,7 @@ package cli
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -40,9 +41,9 @@ type nodeRow struct {
 
 func seconds(d time.Duration) *float64 { s := d.Seconds(); return &s }
 
-func nodeRows(o *swift.Overview) []nodeRow {
+func nodeRows(o *swift.Overview, nodes []*swift.NodeView) []nodeRow {
 	var out []nodeRow
-	for _, n := range o.Nodes {
+	for _, n := range nodes {
 		r := nodeRow{Cluster: o.Cluster.Name, Node: n.Name, Host: n.Host, Region: n.Region, Zone: n.Zone, State: string(n.State), Why: n.Why,
 			Devices: len(n.Devices), StaleRings: n.StaleRings, ConfDiffers: n.ConfDiffers}
 		for _, d := range n.Dead() {
@@ -150,8 +151,8 @@ func nodeColumns(*cli.App) []cli.Column[nodeRow] {
 }
 
 func swiftNodes(a *cli.App) *cobra.Command {
-	return ofCluster(a, "nodes", "Show every storage node", `Show one line per storage node in the rings, whether or not it answers. Values that
-a node does not report appear as "?", or as null in JSON.`, nodeRows, nodeColumns)
+	return ofMembers(a, "nodes", "Show every storage node", `Show one line per storage node in the rings, whether or not it answers. Values that
+a node does not report appear as "?", or as null in JSON.`, listNodes, nodeColumns)
 }
 
 // deviceRow is one disk in the rings.
@@ -175,13 +176,16 @@ type deviceRow struct {
 	UsedAge  *float64 `json:"used_age_seconds"`
 }
 
-func deviceRows(o *swift.Overview) []deviceRow {
+func deviceRows(o *swift.Overview, disks []*swift.DeviceView) []deviceRow {
 	var out []deviceRow
-	for _, d := range o.Devices {
+	for _, d := range disks {
 		r := deviceRow{Cluster: o.Cluster.Name, Device: d.Label(), Node: d.Node.Name, Host: d.Node.Host, Region: d.Node.Region, Zone: d.Node.Zone,
 			State: string(d.State), Why: d.Why, Weight: d.Weight, Replicas: d.Parts, Draining: d.Draining, Leftover: d.Leftover(), Expected: d.Expected}
 		if r.Why == "" {
 			r.Why = d.Lacks()
+		}
+		if r.Why == "" && d.Return.IsUnsure && d.Return.IsNews(o.Now, o.ReclaimAge(swift.Object, d.Node)) {
+			r.Why = ringpush.DescribeUnsureReturn(d)
 		}
 		for _, m := range d.In {
 			if d.State == swift.DeviceOK && d.StateIn(m) != swift.Up {
@@ -229,8 +233,8 @@ func deviceColumns(*cli.App) []cli.Column[deviceRow] {
 }
 
 func swiftDevices(a *cli.App) *cobra.Command {
-	return ofCluster(a, "devices", "Show every disk", `Show one line per device in the rings, with what its node reports. A device that is in
-the rings but not on its node is "absent"; recon does not report those.`, deviceRows, deviceColumns)
+	return ofMembers(a, "devices", "Show every disk", `Show one line per device in the rings, with what its node reports. A device that is in
+the rings but not on its node is "absent"; recon does not report those.`, listDevices, deviceColumns)
 }
 
 // fileRow is one version of a file that must be the same everywhere.
@@ -263,7 +267,7 @@ func fileRows(o *swift.Overview) []fileRow {
 		for _, x := range []struct {
 			state   string
 			members []string
-		}{{"missing", f.Missing}, {"unreadable", f.Unreadable}, {"unknown", f.Unknown}} {
+		}{{"missing", f.Missing}, {"unreadable", f.Unreadable}, {"unknown", slices.Concat(f.Unknown, f.Uncompared)}} {
 			if len(x.members) > 0 {
 				out = append(out, fileRow{Cluster: o.Cluster.Name, File: f.Name, State: x.state, Count: len(x.members), Members: x.members})
 			}
@@ -301,5 +305,6 @@ func fileColumns(*cli.App) []cli.Column[fileRow] {
 func swiftFiles(a *cli.App) *cobra.Command {
 	return ofCluster(a, "md5", "Compare ring files and swift.conf across all nodes and proxies", `For each file that must match everywhere, show one line per version, with the nodes and
 proxies that have it. A node that lacks a ring it needs is "missing"; swift-recon counts
-that as a match.`, fileRows, fileColumns)
+that as a match. A member that was not compared is "unknown": a proxy needs recon in
+its pipeline, or a login to its host.`, fileRows, fileColumns)
 }

@@ -12,10 +12,6 @@ import (
 )
 
 func checkFailedDisks(c *cluster) {
-	if c.overview.MountCheckOff {
-		return
-	}
-
 	words := map[swift.DeviceState]string{swift.Unmounted: "is not mounted", swift.Faulty: "has I/O errors", swift.Absent: "is in the rings but not on the node"}
 	var list []*swift.DeviceView
 	for _, d := range c.overview.Devices {

@@ -51,7 +51,7 @@ func checkLateReturns(c *cluster) {
 	o := c.overview
 	for _, n := range o.Nodes {
 		for _, d := range n.Devices {
-			if !d.Return.IsNews(o.Now, o.ReclaimAge(swift.Object, n)) {
+			if !d.Return.HasOldContents() || !d.Return.IsNews(o.Now, o.ReclaimAge(swift.Object, n)) {
 				continue
 			}
 

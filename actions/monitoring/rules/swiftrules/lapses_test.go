@@ -18,24 +18,20 @@ import (
 const day = 24 * time.Hour
 
 // backdate makes the disks that are away now have been watched so for twelve days, in a cluster whose
-// reclaim_age was read. change may alter each absence.
-func backdate(r *readingtest.Cluster, change func(*swift.Absence)) *swift.Overview {
+// reclaim_age was read.
+func backdate(r *readingtest.Cluster) *swift.Overview {
 	o := r.Poll()
 	seen := *o.Placement
 	seen.ReclaimAges = map[string]map[swift.Kind]time.Duration{o.Nodes[0].Name: {swift.Object: 7 * day}}
 	seen.Absences = map[string]swift.Absence{}
 	for id, a := range o.Placement.Absences {
 		a.Since = a.Since.Add(-12 * day)
-		a.Steady = a.Since
-		change(&a)
 		seen.Absences[id] = a
 	}
 
 	r.Store.Put(fleet.Reading{Source: swift.PlacementSource("objects"), At: time.Now(), Facts: &seen})
 	return r.Known()
 }
-
-func watched(*swift.Absence) {}
 
 func findLapse(t *testing.T, o *swift.Overview) problem.Problem {
 	t.Helper()
@@ -53,23 +49,13 @@ func TestNoHoldSilencesALapse(t *testing.T) {
 	r := readingtest.NewCluster(t)
 	r.Lab.Stop("sw003")
 
-	list := swiftrules.Problems(backdate(r, watched), map[string]string{"sw003": "waits for parts"})
-	const want = "warning objects/sw003: deleted objects may come back: no write has reached sw# for # days"
+	list := swiftrules.Problems(backdate(r), map[string]string{"sw003": "waits for parts"})
+	const want = "warning objects/sw003: deleted objects may come back: no write was seen to reach sw# for # days"
 	if got := texts(list); got != want {
 		t.Fatalf("got %q, want %q", got, want)
 	}
-	if p := list[0]; r.Fleet.HostOf(p.Subject) != "" || !strings.Contains(p.Do, "or wipe its disks") {
-		t.Errorf("got %+v, want no host for a silence to match, and the advice to wipe", p)
-	}
-}
-
-func TestAGapBetweenReadingsJustifiesNoWipe(t *testing.T) {
-	t.Parallel()
-	r := readingtest.NewCluster(t)
-	r.Lab.Stop("sw003")
-
-	if got := findLapse(t, backdate(r, func(a *swift.Absence) { a.Steady = a.Seen })).Do; strings.Contains(got, "wipe") {
-		t.Errorf("got the advice %q, want none to wipe", got)
+	if p := list[0]; r.Fleet.HostOf(p.Subject) != "" || !strings.HasPrefix(p.Do, "find out") || strings.Contains(p.Do, "wipe") {
+		t.Errorf("got %+v, want no host for a silence to match, and the advice to find out", p)
 	}
 }
 
@@ -80,8 +66,8 @@ func TestNoWipeIsAdvisedForLastCopies(t *testing.T) {
 		r.Lab.Stop(h.Name)
 	}
 
-	if got := findLapse(t, backdate(r, watched)).Do; !strings.HasPrefix(got, "do not wipe") {
-		t.Errorf("got the advice %q, want it to forbid a wipe", got)
+	if got := findLapse(t, backdate(r)).Do; !strings.HasPrefix(got, "keep its disks") {
+		t.Errorf("got the advice %q, want it to keep them", got)
 	}
 }
 
@@ -90,7 +76,7 @@ func TestAdviceToMountAnOverdueDiskWarns(t *testing.T) {
 	r := readingtest.NewCluster(t)
 	r.Lab.Unmount("sw004", "d1")
 
-	list := swiftrules.Problems(backdate(r, watched), nil)
+	list := swiftrules.Problems(backdate(r), nil)
 	i := slices.IndexFunc(list, func(p problem.Problem) bool { return strings.HasPrefix(p.Do, "mount it again") })
 	if i < 0 || !strings.Contains(list[i].Do, "deleted objects") {
 		t.Errorf("got %+v, want the advice to mount it, with a warning", list)
@@ -114,7 +100,7 @@ func TestAPlanThatCanBringAnOverdueDiskBackWarns(t *testing.T) {
 	r := readingtest.NewCluster(t)
 	r.Lab.Stop("sw003")
 	r.Lab.Unmount("sw004", "d1")
-	backdate(r, watched)
+	backdate(r)
 
 	env := &actions.Env{Fleet: r.Fleet, State: r.Store.State, Now: time.Now}
 	for target, want := range map[fleet.Target]bool{

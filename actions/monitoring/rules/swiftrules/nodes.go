@@ -95,13 +95,25 @@ func checkNodesReport(c *cluster) {
 		return
 	}
 
-	var list []*swift.NodeView
+	var list, atWork []*swift.NodeView
 	for _, n := range c.overview.Nodes {
-		if _, held := c.quiet[n.Host]; explainUnreported(n) != "" && (!held || n.Host == "") {
+		switch _, held := c.quiet[n.Host]; {
+		case held && n.Host != "":
+		case n.IsAtWork:
+			atWork = append(atWork, n)
+		case explainUnreported(n) != "":
 			list = append(list, n)
 		}
 	}
 
+	c.addForNodes(atWork, nodeProblem{
+		symptom:    problem.Swift.Symptom("unreachable"),
+		severity:   problem.Warning,
+		text:       always("Ringside cannot reach its Swift ports, so its state is unknown"),
+		textOfMany: "work, but Ringside cannot reach them",
+		why:        explainUnreported,
+		do:         "let this machine through the firewall to the ports in the rings",
+	})
 	c.addForNodes(list, nodeProblem{
 		symptom:    problem.Swift.Symptom("unreported"),
 		severity:   problem.Warning,

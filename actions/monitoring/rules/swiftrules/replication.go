@@ -1,6 +1,7 @@
 package swiftrules
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -106,9 +107,9 @@ func checkTransfers(c *cluster) {
 		text:       always("replication to it fails"),
 		textOfMany: "cannot be replicated to",
 		why: func(n *swift.NodeView) string {
-			return fmt.Sprintf("%d nodes failed to reach it in their last pass", accusers[n])
+			return fmt.Sprintf("%d nodes failed to reach %s in their last pass", accusers[n], nameFailingDisks(c.overview, n))
 		},
-		do: do,
+		do: "check those disks, then rsyncd and the replication network; read the replicator's log",
 	})
 
 	if len(victims) == 0 {
@@ -117,8 +118,10 @@ func checkTransfers(c *cluster) {
 			severity:   problem.Warning,
 			text:       always("its replication fails"),
 			textOfMany: "fail to replicate",
-			why:        always("transfers failed in the last pass, so copies may be missing"),
-			do:         do,
+			why: func(n *swift.NodeView) string {
+				return "transfers" + nameTargets(c.overview, n) + " failed in the last pass, so copies may be missing"
+			},
+			do: do,
 		})
 	}
 }
@@ -198,4 +201,36 @@ func checkReplicationServers(c *cluster) {
 		why:        func(n *swift.NodeView) string { return "connection refused: " + human.Some(n.Facts.Unserved) },
 		do:         "start the replication servers, or correct the replication address and port in the rings",
 	})
+}
+
+// nameFailingDisks returns the disks of a node that other nodes name in their failures.
+func nameFailingDisks(o *swift.Overview, n *swift.NodeView) string {
+	var names []string
+	for _, v := range o.Victims {
+		if v.Node == n {
+			names = append(names, n.Label()+"/"+v.Device)
+		}
+	}
+	slices.Sort(names)
+	return cmp.Or(human.Some(names), "it")
+}
+
+// nameTargets returns " to sw2/d1", for the disks that a node's last passes have failed to reach, or "".
+func nameTargets(o *swift.Overview, n *swift.NodeView) string {
+	var names []string
+	for _, k := range swift.Kinds {
+		pass := n.Facts.Replication.Of(k).Value
+		for address, disks := range pass.Failing {
+			if to := o.NodeAt(address); to != nil && pass.Failure > 0 {
+				for disk := range disks {
+					names = append(names, to.Label()+"/"+disk)
+				}
+			}
+		}
+	}
+	if names == nil {
+		return ""
+	}
+	slices.Sort(names)
+	return " to " + human.Some(slices.Compact(names))
 }
