@@ -16,8 +16,8 @@ func Log(line string) string {
 		line = strings.Join(LogLines(strings.Split(line, lineBreak)), lineBreak)
 	}
 
+	line = maskRowValues(maskInsert(line))
 	if hasSecretStem(line) {
-		line = maskInsert(line)
 		line = replaceGroups(spelledOut, line, func(name, value string) bool { return hexKey.MatchString(value) && secretName(name) })
 		line = replaceGroups(hashedInSQL, line, func(name, _ string) bool { return secretName(name) })
 	}
@@ -34,16 +34,51 @@ var (
 	sqlLiteral = lazyregexp.New(`'(?:[^']|'')*(?:'|$)`)
 )
 
-// maskInsert masks all strings of an INSERT that names a secret, since its values stand apart from their columns.
+// maskInsert masks all strings of an INSERT that names a secret or no column, since its values stand apart from their columns.
 func maskInsert(text string) string {
-	if !strings.Contains(text, "'") {
+	if !strings.Contains(text, "'") || !containsAny(text, "into", "INTO", "Into") {
 		return text
 	}
 	at := insertion.FindStringSubmatchIndex(text)
-	if at == nil || !slices.ContainsFunc(identifier.FindAllString(text[at[2]:at[3]], -1), secretName) {
+	if at == nil {
 		return text
 	}
-	return text[:at[1]] + sqlLiteral.ReplaceAllStringFunc(text[at[1]:], func(literal string) string {
+	target := text[at[2]:at[3]]
+	if namesColumns := strings.Contains(target, "("); namesColumns && !slices.ContainsFunc(identifier.FindAllString(target, -1), secretName) {
+		return text
+	}
+	return text[:at[1]] + maskLiterals(text[at[1]:])
+}
+
+// maskRowValues masks the values that PostgreSQL prints without their columns, except numbers and nulls.
+func maskRowValues(line string) string {
+	if head, values, isList := strings.Cut(line, "arameters: $1 = "); isList {
+		return head + "arameters: $1 = " + maskLiterals(values)
+	}
+
+	const rowBegins = "Failing row contains ("
+	head, row, isRow := strings.Cut(line, rowBegins)
+	if !isRow {
+		return line
+	}
+	tail := ""
+	if end := strings.LastIndex(row, ")."); end >= 0 {
+		row, tail = row[:end], row[end:]
+	}
+	values := strings.Split(row, ", ")
+	for i, value := range values {
+		if !plainRowValue.MatchString(value) {
+			values[i] = secrets.Masked
+		}
+	}
+	return head + rowBegins + strings.Join(values, ", ") + tail
+}
+
+// plainRowValue matches a null, a boolean, a small number or a time.
+var plainRowValue = lazyregexp.New(`^(?:null|[tf]|-?\d{1,5}(?:\.\d+)?|\d{4}-\d\d-\d\d[\d :.+-]*)$`)
+
+func maskLiterals(sql string) string {
+	return sqlLiteral.ReplaceAllStringFunc(sql, func(literal string) string {
 		return "'" + secrets.Masked + strings.Repeat("\n"+secrets.Masked, strings.Count(literal, "\n")) + "'"
 	})
 }
@@ -54,11 +89,13 @@ const generatedLength = 24
 var (
 	longWord = lazyregexp.New(`[A-Za-z0-9][\w+-]{9,}={0,2}`)
 
-	// mayHoldSecrets matches a word for a secret, or a database's list of values without their names.
-	mayHoldSecrets = lazyregexp.New(`(?i)passw|secret|token|api.?key|credential|parameters: |failing row contains`)
+	mayHoldSecrets = lazyregexp.New(`(?i)passw|secret|token|api.?key|credential`)
 
 	// labelBefore matches the name that ends a text such as `"request_id":"`.
 	labelBefore = lazyregexp.New(`([\w.-]+)[\\"']*(?:[:=>] ?| )[\\"'\[]*$`)
+
+	// selfLabelled matches a digest with its algorithm, and the ID of an object, as Stripe and others write it.
+	selfLabelled = lazyregexp.New(`^(?:sha\d{3}-.*|(?:pi|ch|cus|evt|in|sub|pm|req|txn|acct|prod|price|ord|msg|user|org)_[A-Za-z0-9]+)$`)
 
 	idWords = []string{"id", "uid", "uuid", "sid", "request", "trace", "span", "etag", "ref", "fingerprint", "h1", "rsa", "ed25519", "nistp256", "user", "username", "name"}
 )
@@ -95,7 +132,7 @@ func widenToBase64(line string, from, to int) (_, _ int) {
 }
 
 func isLabelledHarmless(before, word string) bool {
-	if strings.HasPrefix(word, "sha256-") || strings.HasPrefix(word, "sha384-") || strings.HasPrefix(word, "sha512-") {
+	if selfLabelled.MatchString(word) {
 		return true
 	}
 	label := labelBefore.FindStringSubmatch(before)

@@ -97,7 +97,7 @@ func harmlessValue(value string) bool {
 }
 
 var (
-	countingWords = []string{"max", "min", "num", "total", "input", "output", "prompt", "completion", "cached", "reasoning"}
+	countingWords = []string{"max", "min", "num", "total", "input", "output", "prompt", "completion", "cached", "reasoning", "used", "left", "remaining"}
 
 	// A value in a sentence or in JSON may end with punctuation.
 	smallNumber = lazyregexp.New(`^\d{1,7}[,.)}\]]*$`)
@@ -110,7 +110,8 @@ func isTokenCount(name, value string) bool {
 		return false
 	}
 	words := wordsOf(name)
-	return len(words) > 1 && words[len(words)-1] == "tokens" && slices.Contains(countingWords, words[len(words)-2])
+	isCounting := func(word string) bool { return slices.Contains(countingWords, word) }
+	return slices.Contains(words, "tokens") && slices.ContainsFunc(words, isCounting)
 }
 
 // isRefusedToken recognises "failed to fetch token: 401 Unauthorized".

@@ -60,12 +60,15 @@ var likelyShapes = []shape{
 	{"|", piped},
 	// Logins in the traces of Redis, SMTP, IMAP, FTP and PHP, and MySQL's first password.
 	{`" "`, lazyregexp.New(`(?i)"(?:auth|requirepass|masterauth)" (?:"[^"]*" )?"([^"]+)"`)},
+	{"' '", lazyregexp.New(`(?i)'auth' (?:'[^']*' )?'([^']+)'`)},
+	{"command '", lazyregexp.New(`(?i)command 'auth', with args beginning with: (.+)`)},
 	{"AUTH ", lazyregexp.New(`\bAUTH (?:PLAIN|LOGIN|XOAUTH2) ([A-Za-z0-9+/]{12,}=*)`)},
 	{" LOGIN ", lazyregexp.New(`\b[A-Za-z]*\d+ LOGIN (?:"[^"]*"|\S+@\S+) (\S+)`)},
 	{"PASS ", lazyregexp.New(`(?:> |[Cc]ommand: |", ")PASS ([^\s"]+)`)},
 	{"PDO", lazyregexp.New(`PDO(?:->__construct|::connect)\('[^']*', '[^']*', '([^']+)`)},
 	{"IDENTIFIED BY ", lazyregexp.New(`IDENTIFIED BY ([a-z]*[A-Z\d]\w*[a-z\d]\w*)`)}, // its quotes were forgotten
 	{"nonnumeric port", lazyregexp.New(`nonnumeric port: \\?'([^'@]+)@`)},            // Python, of a URL with a login
+	{"base 10", lazyregexp.New(`base 10: \\?'([^'@]+)@`)},                            // likewise
 	{"stats auth ", lazyregexp.New(`stats auth "?[\w.-]+:([^\s"]+)`)},                // HAProxy
 	{"temporary password", lazyregexp.New(`temporary password is generated for \S+ (\S+)`)},
 	{":", lazyregexp.New(`(?:\b|bot)(\d{8,10}:[\w-]{35,})`)}, // Telegram
@@ -88,9 +91,9 @@ var vendorShapes = func() (shapes []shape) {
 // namedShapes match a name and a value that stand together without "=" or ":".
 var namedShapes = []shape{
 	{"alue", namedValue},
-	{",", lazyregexp.New(`["']([A-Za-z][\w.-]*)["'],\s*b?["']([^"']*)`)},        // ('password', 'value'), as Python and Node print pairs
-	{`\x22`, lazyregexp.New(`\\x22([\w.-]+)\\x22\s*:\s*\\x22(.*?)(?:\\x22|$)`)}, // JSON in nginx's log
-	{`";s:`, lazyregexp.New(`"([\w.-]+)\\?";s:\d+:\\?"([^"]*)`)},                // PHP's serialize
+	{",", lazyregexp.New(`["']([A-Za-z][\w.-]*)["'],\s*b?["']([^"']*)(?:["'](?:[^:]|$)|$)`)}, // ('password', 'value'), as Python and Node print pairs
+	{`\x22`, lazyregexp.New(`\\x22([\w.-]+)\\x22\s*:\s*\\x22(.*?)(?:\\x22|$)`)},              // JSON in nginx's log
+	{`";s:`, lazyregexp.New(`"([\w.-]+)\\?";s:\d+:\\?"([^"]*)`)},                             // PHP's serialize
 	{"&quot;", lazyregexp.New(`&quot;([\w.-]+)&quot;: ?&quot;(.*?)(?:&quot;|$)`)},
 	{"%5", lazyregexp.New(`%5[Bb]([\w.-]+)%5[Dd](?:%5[Bb]\d*%5[Dd])?=([^\s&"']+)`)},       // user[password]=value in a query
 	{"%22", lazyregexp.New(`%22([\w.-]+)%22(?:%3[Aa]|:)(?:%20|\+)?%22(.*?)(?:%22|\s|$)`)}, // JSON in a query
@@ -103,10 +106,7 @@ var namedShapes = []shape{
 var namedValue = lazyregexp.New(`(?i)(?:name|key)\W{1,6}([a-z][\w.-]*)(?:</\w+>)?(?:\W|\\n){1,40}\w*value[\\"']*(?:>([^<]+)|(?:=>?|:) ?(?:\\*"([^"\\]*)|'([^']*)|([^\s,}]+)))`)
 
 // isSecretPair leaves the name of an object, which S3 calls its Key.
-func isSecretPair(name, value string) bool {
-	isNextName := strings.EqualFold(value, "value") // "name": "DB_PASSWORD", "value": …
-	return name != "Key" && !isNextName && isSecretSetting(name, value)
-}
+func isSecretPair(name, value string) bool { return name != "Key" && isSecretSetting(name, value) }
 
 func maskNamedShapes(text string) string {
 	for _, s := range namedShapes {
@@ -174,7 +174,7 @@ var (
 	assignments = lazyregexp.New(`([\w.-]*[A-Za-z][\w.-]*[\\"'\]]*\s*(?:=>?|:)\s*)(?:` + quotedList + `|\\+"([^"\\]*)|(?:string\(\d+\) )?"((?:[^"\\]|\\.)*)|b?'([^']*)|([^\s;&"'\\]+))`)
 	// connections matches connection strings, whose values end only at a semicolon (ADO.NET,
 	// ODBC, Azure).
-	connections = lazyregexp.New(`([A-Za-z][\w .-]*?)\s*=\s*(?:\{([^}]*)\}|"([^"]*)"|([^;"{][^;]*))(?:;|$)`)
+	connections = lazyregexp.New(`([A-Za-z][\w .-]*?)\s*=\s*(?:\{([^}]*)\}|"([^"]*)"|([^;"{](?:[^;'"]|['"][^,;}]|['"]$)*))(?:;|$)`)
 )
 
 func maskShapes(text string, shapes []shape) string {

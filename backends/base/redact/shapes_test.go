@@ -32,6 +32,17 @@ func TestCausesOfErrorsStayReadable(t *testing.T) {
 	}
 }
 
+func TestTheFieldAfterASecretStaysReadable(t *testing.T) {
+	for line, want := range map[string]string{
+		`{"password": "Json-pw-11", "request_id": "r1"}`:         `{"password": "********", "request_id": "r1"}`,
+		`{'Cookie': 'sid=a; csrftoken=b', 'X-Request-Id': 'r1'}`: `{'Cookie': '********', 'X-Request-Id': 'r1'}`,
+	} {
+		if got := Log(line); got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}
+
 func BenchmarkLog(b *testing.B) {
 	lines := []string{
 		`10.0.0.1 - - [10/Jan/2027:05:00:00 +0000] "GET /orders/8812?page=2 HTTP/1.1" 200 5120 "-" "Mozilla/5.0 (X11; Linux x86_64)"`,
