@@ -70,3 +70,15 @@ func findUnitFiles(known []string, unit string) (patterns []string) {
 	}
 	return patterns
 }
+
+// listCountingLogs returns the files in which nginx counts answers for Ringside.
+func listCountingLogs(f *fleet.Fleet) (paths []string) {
+	for _, s := range f.Services {
+		for _, proxy := range s.Traffic {
+			if proxy.Nginx != nil {
+				paths = append(paths, proxy.Nginx.Log)
+			}
+		}
+	}
+	return paths
+}

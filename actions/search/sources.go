@@ -34,6 +34,7 @@ func (s Searcher) listSources(c choice, files []string, found *logs.Results) []l
 
 	var withoutLogin []string
 	configured := listConfiguredFiles(s.Fleet, found)
+	counting := listCountingLogs(s.Fleet)
 	for _, h := range s.Fleet.Hosts {
 		if controller, hasBMC := s.BMCs.Controller(h.Name); hasBMC && c.named[h.Name] {
 			sources = append(sources, bmcSource{controller})
@@ -45,7 +46,9 @@ func (s Searcher) listSources(c choice, files []string, found *logs.Results) []l
 		shell, hasLogin := s.SSH.Host(h.Name)
 		switch {
 		case hasLogin:
-			sources = append(sources, newHostSource(c, shell, configured[h.Name], files))
+			source := newHostSource(c, shell, configured[h.Name], files)
+			source.Counting = counting
+			sources = append(sources, source)
 		case c.isWholeFleet && h.SSH == nil: // no search of this fleet could ever include it
 			withoutLogin = append(withoutLogin, h.Name)
 		default:

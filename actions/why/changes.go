@@ -26,6 +26,9 @@ type Change struct {
 	ended time.Time
 }
 
+// neighboursMatter is how long before the period a change of another container on the same host is listed.
+const neighboursMatter = 10 * time.Minute
+
 // listChanges takes events with the oldest first.
 func (q Question) listChanges(events []timeline.Event, p logs.Period) (all []Change) {
 	started := map[string]int{}
@@ -35,7 +38,11 @@ func (q Question) listChanges(events []timeline.Event, p logs.Period) (all []Cha
 			all[i].ended = e.At
 		}
 		isInPeriod := !e.At.Before(p.From) && !e.At.After(p.Until)
-		if !isInPeriod || !slices.ContainsFunc(e.Targets, q.isNeededOrNeighbour) {
+		concerns := q.isNeededOrNeighbour
+		if e.At.Before(p.Start.Add(-neighboursMatter)) {
+			concerns = q.isNeeded
+		}
+		if !isInPeriod || !slices.ContainsFunc(e.Targets, concerns) {
 			continue
 		}
 
@@ -56,7 +63,7 @@ func (q Question) isNeededOrNeighbour(t fleet.Target) bool {
 }
 
 // mergeChanges adds the reloads from outside the times of runs, since a swap reloads its proxy. It returns the last
-// change before the trouble began first, then the earlier ones, and then those since.
+// change before the trouble began first, then those since, and then the earlier ones, each from the newest.
 func mergeChanges(recorded, reloads []Change, began time.Time) []Change {
 	const slack = 2 * time.Second // between the clocks
 
@@ -70,12 +77,10 @@ func mergeChanges(recorded, reloads []Change, began time.Time) []Change {
 		}
 	}
 
-	slices.SortStableFunc(all, func(a, b Change) int {
-		if a.At.After(began) || b.At.After(began) {
-			return a.At.Compare(b.At)
-		}
-		return b.At.Compare(a.At)
-	})
+	slices.SortStableFunc(all, func(a, b Change) int { return b.At.Compare(a.At) })
+	if last := slices.IndexFunc(all, func(c Change) bool { return c.At.Before(began.Add(slack)) }); last > 0 {
+		all = slices.Concat(all[last:last+1], all[:last], all[last+1:])
+	}
 	return all
 }
 

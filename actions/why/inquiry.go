@@ -275,30 +275,15 @@ func (x *Inquiry) Report() Report {
 	for _, gap := range answer.Gaps {
 		r.Unread = append(r.Unread, gap.Log+": "+gap.Why)
 	}
-	if names := x.dropCountingLogs(undated); len(names) > 0 {
+	var names []string
+	for _, l := range undated {
+		names = append(names, l.Name)
+	}
+	if names != nil {
 		r.Unread = append(r.Unread, human.Some(names)+": no times that Ringside knows")
 	}
 	if skipped := x.tally.Skipped(); skipped > 0 {
 		r.Unread = append(r.Unread, fmt.Sprintf("%d lines: the logs have too many patterns", skipped))
 	}
 	return r
-}
-
-// dropCountingLogs leaves out the files in which nginx counts for Ringside. They have no times by design, and only
-// repeat the access log.
-func (q Question) dropCountingLogs(undated []*logs.Log) (names []string) {
-	isCounting := map[string]bool{}
-	for _, s := range q.Fleet.Services {
-		for _, proxy := range s.Traffic {
-			if proxy.Nginx != nil {
-				isCounting[proxy.Nginx.Log] = true
-			}
-		}
-	}
-	for _, l := range undated {
-		if !isCounting[l.Path] {
-			names = append(names, l.Name)
-		}
-	}
-	return names
 }

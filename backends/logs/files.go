@@ -214,6 +214,11 @@ func parseRotationRules(lines []string) map[string]rotationRule {
 // rotationCount is not anchored at the start, since a pattern may have several lines.
 var rotationCount = lazyregexp.New(`\((?:(\d+) rotations|no old logs will be kept)\)$`)
 
+func (s *hostSearch) isCounting(f *file) bool {
+	isExpected := slices.ContainsFunc(s.Expected, func(pattern string) bool { return matchesPath(pattern, f.family()) })
+	return slices.Contains(s.Counting, f.family()) && !isExpected
+}
+
 func quoteGlob(path string) string {
 	return strings.NewReplacer("*", "[*]", "?", "[?]", "[", "[[]").Replace(path)
 }
@@ -222,9 +227,11 @@ func (s *hostSearch) searchFile(log *Log, f *file) {
 	lines := scan{hostSearch: s, log: log, clock: f.clock, first: f.first, isMatch: s.filter.Matches}
 	from, to := int64(0), f.size
 	switch {
+	case f.first.IsZero() && s.isCounting(f):
+		return
 	case f.first.IsZero():
 		lines.fixed = slices.MinFunc([]time.Time{f.modified, s.until}, time.Time.Compare)
-		s.found.Remarkf("%s has no times that Ringside knows, so all of it was searched, and its lines have the time of its last change", s.nameFile(f.path))
+		s.found.Remarkf("%s has no times that Ringside knows, so all of it was searched, and its lines are listed at its last change, or at the range's end", s.nameFile(f.path))
 	case f.unpacker() == "":
 		from, to = s.findRange(f)
 	}

@@ -39,6 +39,10 @@ type Host struct {
 	// Expected are the patterns among Files that the user has asked for. One without a file is said.
 	Expected []string
 
+	// Counting are the files in which nginx counts for Ringside. Without times, they only repeat the access log,
+	// so they are left out unless they are Expected.
+	Counting []string
+
 	onlyJournal bool
 }
 

@@ -226,6 +226,18 @@ func TestTheRestOfARotatedTraceHasTheTimeOfItsFile(t *testing.T) {
 	expectTexts(t, searchIn(t, Query{Text: " at ", Since: newYear.Add(time.Minute), Until: newYear.Add(time.Hour)}, h.files()), "  at new")
 }
 
+func TestTheCountingLogIsSearchedOnlyIfItIsNamed(t *testing.T) {
+	t.Parallel()
+	h := startHost(t)
+	h.write("status.log", "200 10.0.0.1:80\n", newYear.Add(time.Minute))
+	q, source := Query{Since: newYear, Until: newYear.Add(time.Hour)}, h.files()
+	source.Counting = []string{h.dir + "/status.log"}
+	expectTexts(t, searchIn(t, q, source))
+
+	source.Expected = source.Files
+	expectTexts(t, searchIn(t, q, source), "200 10.0.0.1:80")
+}
+
 func TestWhatWasNotSearchedIsNamed(t *testing.T) {
 	t.Parallel()
 	h := startHost(t)

@@ -51,6 +51,18 @@ func TestResultsKeepTheNewestAndCountAll(t *testing.T) {
 	}
 }
 
+func TestLinesWithoutTimesGiveWayFirst(t *testing.T) {
+	found := NewResults(Query{Since: noon, Until: noon.Add(time.Hour)}, 2, nil)
+	log := &Log{Name: "web"}
+	found.Add(Line{At: noon, Log: log, Text: "dated"})
+	for range 10 {
+		found.Add(Line{At: noon.Add(time.Hour), Log: log, Text: "undated", IsUndated: true})
+	}
+	if a := found.Answer(); len(a.Lines) != 2 || a.Lines[0].Text != "dated" || a.Dropped != 9 {
+		t.Errorf("got %v and %d dropped, want the dated line, one other, and 9", a.Lines, a.Dropped)
+	}
+}
+
 // flakySource records from when on it has searched.
 type flakySource struct {
 	err   error

@@ -315,6 +315,17 @@ func (r *Results) trim() {
 		return cmp.Or(x.At.Compare(y.At), strings.Compare(x.Log.Name, y.Log.Name))
 	})
 
+	beyond := len(a.Lines) - r.limit
+	a.Lines = slices.DeleteFunc(a.Lines, func(l Line) bool { // they may be of any age, so they give way first
+		givesWay := l.IsUndated && beyond > 0
+		if givesWay {
+			beyond--
+			a.Dropped++
+			r.bytes -= len(l.Text)
+		}
+		return givesWay
+	})
+
 	excess := 0
 	for len(a.Lines)-excess > r.limit || r.bytes > maxKeptBytes {
 		r.bytes -= len(a.Lines[excess].Text)
