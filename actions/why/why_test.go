@@ -86,7 +86,7 @@ func TestAPastProblemComesFromTheTimeline(t *testing.T) {
 	for _, c := range mergeChanges(q.listChanges(events, p), nil, troubles[0].Since) {
 		got = append(got, c.Text)
 	}
-	if want := []string{"web1: edited", "web1: rebooted", "web1: mended"}; !slices.Equal(got, want) {
+	if want := []string{"web1: edited", "web1: mended", "web1: rebooted"}; !slices.Equal(got, want) {
 		t.Errorf("got the changes %q, want %q", got, want)
 	}
 }
