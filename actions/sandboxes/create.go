@@ -77,6 +77,9 @@ func (o order) assemble(set *sandbox.Set) (*actions.Plan, error) {
 	}
 	if o.Wait {
 		steps = append(steps, lookStep("healthy", "wait until "+t.String()+" is healthy", c.await))
+		if template, _ := set.Template(c.lease.Template); template.Cloud != "" && template.Port == 0 {
+			steps[len(steps)-1].Unchecked = "whether " + t.Name + " answers, since its template has no port:"
+		}
 	} else if c.Provider.Target().Kind == fleet.KindEngine {
 		steps = append(steps, lookStep("running", "check that no container of "+t.String()+" has failed", c.checkRunning))
 	}

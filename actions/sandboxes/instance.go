@@ -108,7 +108,13 @@ func describeFrozenLease(s *sandbox.Sandbox) string {
 // noteLaunch says what the owner of a new instance may not expect.
 func (b *planner) noteLaunch(s *sandbox.Sandbox, recipe sandbox.Recipe) {
 	c, inCloud := b.set.Cloud(s.RunsOn.Name)
-	if !inCloud || c.Kind == cloud.KVM {
+	if !inCloud {
+		return
+	}
+	if text := c.DescribeEmulation(b.ctx); text != "" {
+		b.say("emulated", actions.Note, s, "%s", text)
+	}
+	if c.Kind == cloud.KVM {
 		return
 	}
 

@@ -118,8 +118,8 @@ func TestCloudImage(t *testing.T) {
 	b := NewStore(&fleet.Fleet{}, t.TempDir(), nil)
 	want := func(c fleet.Cloud, text string) {
 		t.Helper()
-		if id, err := b.CloudImage("x", c); !strings.Contains(fmt.Sprintf("%q %v", id, err), text) {
-			t.Errorf("%q, %v; want %s", id, err, text)
+		if image, err := b.CloudImage("x", c); !strings.Contains(fmt.Sprintf("%q %v", image.Ref, err), text) {
+			t.Errorf("%q, %v; want %s", image.Ref, err, text)
 		}
 	}
 	want(fleet.Cloud{AWS: "a"}, "there is no build")
@@ -131,7 +131,9 @@ func TestCloudImage(t *testing.T) {
 	want(fleet.Cloud{AWS: "a", Region: "north"}, "made no image for")
 	want(fleet.Cloud{AWS: "a"}, "one of ami-1, ami-2")
 	want(fleet.Cloud{OpenStack: "o", Environment: "production"}, "was built for verification")
-	want(fleet.Cloud{Libvirt: "l"}, "into a pool")
+	want(fleet.Cloud{Libvirt: "l"}, "made no image for")
+	b.Put(Record{Build: "x", Run: "2", State: Built, Began: time.Now(), Machines: []Machine{{Builder: "qemu", File: "/x.qcow2", SHA256: "0123456789abcdef0123"}}})
+	want(fleet.Cloud{Libvirt: "l", Pool: "fast"}, `"fast/ringside-x-0123456789abcdef.qcow2" <nil>`)
 }
 
 func FuzzOutside(f *testing.F) {

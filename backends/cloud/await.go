@@ -36,6 +36,10 @@ func (c *Client) Change(ctx context.Context, v Verb, id string, log func(string,
 
 const usualShutdown = time.Minute
 
+// shutdownLooks is after how many looks a shutdown is sent again on KVM, where a guest that still boots does not
+// notice it. That is about every ten seconds, as nova does.
+const shutdownLooks = 4
+
 // Await returns once the instance has the state that the verb leads to, or the cloud has given up.
 func (c *Client) Await(ctx context.Context, v Verb, id string, log func(string, ...any)) error {
 	goal := v.Goal()
@@ -44,6 +48,7 @@ func (c *Client) Await(ctx context.Context, v Verb, id string, log func(string, 
 	}
 
 	began := time.Now()
+	looks := 0
 	for last, pause := "unknown", (retry.Backoff{Min: 200 * time.Millisecond, Max: Pace}); ; {
 		in, err := c.Get(ctx, id)
 		now := in.Status()
@@ -62,6 +67,10 @@ func (c *Client) Await(ctx context.Context, v Verb, id string, log func(string, 
 			now += "; cannot read its action log: " + fleet.Reason(unread)
 		}
 
+		looks++
+		if mayHaveMissedIt := v == Stop && c.Kind == KVM && in.State == Running; mayHaveMissedIt && looks%shutdownLooks == 0 {
+			_ = c.Do(ctx, Stop, id) // the next look shows the result
+		}
 		if v == Stop && err == nil && time.Since(began) > usualShutdown {
 			now += "; a hung guest ignores a shutdown: cut its power with instances force"
 		}

@@ -192,7 +192,7 @@ func (c *Client) OwnerTag() string { return cmp.Or(c.Spec.OwnerTag, "owner") }
 // finish sanitizes the fields that a driver has read and derives the others. It reports
 // whether a request made by this process has just ended.
 func (c *Client) finish(in *Instance) (ended bool) {
-	for _, s := range []*string{&in.ID, &in.Name, &in.Fault, &in.Size, &in.Zone, &in.Project, &in.Native, &in.Host} {
+	for _, s := range []*string{&in.ID, &in.Name, &in.Fault, &in.Size, &in.Image, &in.Zone, &in.Project, &in.Native, &in.Host} {
 		*s = clean(*s)
 	}
 	in.Name, in.Requested = cmp.Or(in.Name, in.ID), State(clean(string(in.Requested)))
@@ -209,6 +209,7 @@ func (c *Client) finish(in *Instance) (ended bool) {
 		}
 	}
 	in.Tags = tags
+	in.Image = cmp.Or(in.Image, tags[fleet.LabelImage])
 	in.osCloud = c.Spec.OpenStack
 	in.Owner = cmp.Or(folded[TagOwner], folded[strings.ToLower(c.OwnerTag())])
 	in.Project = cmp.Or(folded[TagProject], in.Project, c.Spec.Name)

@@ -67,6 +67,7 @@ type Instance struct {
 	Requested State             `json:"requested,omitempty"` // the state it is transitioning to; "" if none
 	Fault     string            `json:"fault,omitempty"`     // why it failed, or why the cloud turned it off
 	Size      string            `json:"size"`
+	Image     string            `json:"image,omitempty"` // as in Request; on KVM, known only for instances that Ringside created
 	Zone      string            `json:"zone,omitempty"`
 	Project   string            `json:"project,omitempty"`
 	Addresses []string          `json:"addresses,omitempty"`
@@ -85,7 +86,8 @@ type Instance struct {
 	Impaired string `json:"impaired,omitempty"` // "fails its system status check"
 	Retires  string `json:"retires,omitempty"`  // "Amazon retires it from 2026-12-31"
 
-	StaysOff bool `json:"-"` // libvirt does not start it when its host boots
+	Emulated bool `json:"emulated,omitempty"` // KVM only: it runs without the processor's help
+	StaysOff bool `json:"-"`                  // libvirt does not start it when its host boots
 
 	task     string   // what nova is doing with it
 	borrowed []string // EC2's public addresses that are not elastic

@@ -20,6 +20,7 @@ type ec2Instance struct {
 	ID        string    `xml:"instanceId"`
 	State     string    `xml:"instanceState>name"`
 	Type      string    `xml:"instanceType"`
+	Image     string    `xml:"imageId"`
 	Zone      string    `xml:"placement>availabilityZone"`
 	Launched  time.Time `xml:"launchTime"` // time of its latest start
 	Reason    string    `xml:"reason"`     // "User initiated (2026-11-03 10:00:00 GMT)"
@@ -56,7 +57,7 @@ var onPurpose = lazyregexp.New(`^Client\.(User|Instance)Initiated`)
 func (x ec2Instance) instance(project string) Instance {
 	states := ec2States[x.State]
 	in := Instance{ID: x.ID, State: cmp.Or(states[0], Unknown), Requested: states[1], Size: x.Type, Zone: x.Zone, Project: project,
-		Spot: x.Lifecycle == "spot", Created: x.Launched, Tags: map[string]string{}, ran: Span{From: x.Launched}}
+		Image: x.Image, Spot: x.Lifecycle == "spot", Created: x.Launched, Tags: map[string]string{}, ran: Span{From: x.Launched}}
 	if m := reasonTime.FindStringSubmatch(x.Reason); m != nil {
 		in.ran.To, _ = time.Parse(time.DateTime, m[1])
 	}

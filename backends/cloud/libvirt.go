@@ -73,8 +73,9 @@ type volume struct {
 }
 
 type description struct {
-	Memory   int64 `xml:"memory"` // KiB
-	CPUs     int   `xml:"vcpu"`
+	Type     string `xml:"type,attr"` // kvm, or qemu if it is emulated
+	Memory   int64  `xml:"memory"`    // KiB
+	CPUs     int    `xml:"vcpu"`
 	Metadata struct {
 		Own metadata `xml:"urn:ringside:instance instance"`
 	} `xml:"metadata"`
@@ -230,7 +231,7 @@ func (l *libvirt) read(ctx context.Context, c *rpc, d domain, fresh bool) (Insta
 		l.mu.Unlock()
 	}
 	own := about.Metadata.Own
-	in := Instance{ID: d.id(), Name: d.name, State: Running, Size: kvmSize(about.CPUs, about.Memory>>10), Zone: l.spec.Host, Tags: own.tags(), boot: fmt.Sprint(d.number, "@", c.epoch)}
+	in := Instance{ID: d.id(), Name: d.name, State: Running, Size: kvmSize(about.CPUs, about.Memory>>10), Zone: l.spec.Host, Tags: own.tags(), Emulated: about.Type == emulated, boot: fmt.Sprint(d.number, "@", c.epoch)}
 	if in.Created, _ = time.Parse(time.RFC3339, own.Created); d.number < 0 {
 		in.State = Stopped
 	}
@@ -281,7 +282,34 @@ func describe(ctx context.Context, c *rpc, d domain) (about description, err err
 			})
 		}
 	}
+
+	if isBooting := d.number >= 0 && about.addresses == nil; isBooting {
+		about.expires = time.Time{}
+	}
 	return about, nil
+}
+
+// isOwn reports whether Ringside has created the domain. A clone has the metadata too, but other disks.
+func (d description) isOwn() bool {
+	for _, disk := range d.Disks {
+		if slices.ContainsFunc(d.Metadata.Own.Volumes, func(v volume) bool { return v.Path == disk.File }) {
+			return true
+		}
+	}
+	return false
+}
+
+// followWithAutostart makes a domain that Ringside has created return to its requested state when its host boots.
+func followWithAutostart(ctx context.Context, c *rpc, d domain, v Verb) error {
+	autostart, isAffected := map[Verb]int{Start: 1, Stop: 0}[v.Graceful()]
+	if !isAffected {
+		return nil
+	}
+	about, err := describe(ctx, c, d)
+	if err == nil && about.isOwn() {
+		_, err = c.call(ctx, procSetAutostart, d.arg(), autostart)
+	}
+	return err
 }
 
 func (m metadata) tags() map[string]string {
@@ -354,6 +382,9 @@ func (l *libvirt) tag(ctx context.Context, id string, tags map[string]string) er
 
 func (l *libvirt) do(ctx context.Context, v Verb, id string) error {
 	c, d, err := l.find(ctx, id)
+	if err == nil {
+		err = followWithAutostart(ctx, c, d, v)
+	}
 	switch {
 	case err != nil:
 	case v == Delete:

@@ -1,6 +1,7 @@
 package cloud
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/binary"
@@ -31,7 +32,7 @@ const (
 	backingXML = `<backingStore><path>%s</path><format type="qcow2"/></backingStore>`
 	diskXML    = `<disk type="file" device="disk"><driver name="qemu" type="%s"/><source file="%s"/><target dev="%s" bus="virtio"/></disk>`
 	domainXML  = `<domain type="%s"><name>%s</name><metadata>%s</metadata><vcpu>%s</vcpu><memory unit="%s">%s</memory>
-<os><type>hvm</type></os><features><acpi/></features><cpu mode="host-model"/>
+<os><type>hvm</type></os><features><acpi/></features>%s
 <devices>%s<interface type="network"><source network="%s"/><model type="virtio"/></interface><console type="pty">%s</console></devices></domain>`
 )
 
@@ -44,6 +45,10 @@ func (l *libvirt) create(ctx context.Context, r Request) (id string, err error) 
 		return "", &reason{Trouble: Rejected, Why: "KVM needs a size such as 2c-4g, an image such as default/debian.qcow2, and at most 64 KB of user data"}
 	}
 	c, err := l.connect(ctx)
+	if err != nil {
+		return "", err
+	}
+	kind, err := l.chooseDomainType(ctx, c)
 	if err != nil {
 		return "", err
 	}
@@ -80,7 +85,7 @@ func (l *libvirt) create(ctx context.Context, r Request) (id string, err error) 
 		path := x.string()
 		own.Volumes[len(own.Volumes)-1].Path, disks = path, disks+fmt.Sprintf(diskXML, format, esc(path), device)
 		if content != nil {
-			_, err = c.upload(ctx, content, procVolUpload, made.rest, uint64(0), capacity, 0)
+			_, err = c.upload(ctx, bytes.NewReader(content), procVolUpload, made.rest, uint64(0), capacity, 0)
 		}
 		return err
 	}
@@ -95,20 +100,73 @@ func (l *libvirt) create(ctx context.Context, r Request) (id string, err error) 
 	text, _ := xml.Marshal(own) // cannot fail: it contains only strings
 	// libvirt requires a prefix on the element.
 	element := strings.NewReplacer("<instance", `<ringside:instance xmlns:ringside="`+namespace+`"`, "</instance", "</ringside:instance").Replace(string(text))
-	kind, log := "kvm", ""
-	if strings.HasPrefix(l.spec.Libvirt, "test:") {
-		kind = "test"
+	cpu, log := `<cpu mode="host-model"/>`, ""
+	if kind == emulated {
+		cpu = ""
 	}
 	if !strings.Contains(l.spec.Libvirt, "/session") { // a per-user daemon cannot write there
 		log = `<log file="/var/log/libvirt/qemu/` + esc(r.Name) + `-console.log"/>`
 	}
-	x, err := c.call(ctx, procDefineXML, fmt.Sprintf(domainXML, kind, esc(r.Name), element, size[1], strings.ToUpper(size[3])+"iB", size[2], disks, esc(cmp.Or(r.Network, "default")), log))
+	x, err := c.call(ctx, procDefineXML, fmt.Sprintf(domainXML, kind, esc(r.Name), element, size[1], strings.ToUpper(size[3])+"iB", size[2], cpu, disks, esc(cmp.Or(r.Network, "default")), log))
 	if err != nil {
 		return "", err
 	}
 	d := x.domain()
-	_, err = c.call(ctx, procCreate, d.arg())
+	if _, err = c.call(ctx, procSetAutostart, d.arg(), 1); err == nil {
+		_, err = c.call(ctx, procCreate, d.arg())
+	}
 	return d.id(), err
+}
+
+// emulated is the type of a domain that runs without KVM.
+const emulated = "qemu"
+
+// chooseDomainType returns kvm if the host has it.
+func (l *libvirt) chooseDomainType(ctx context.Context, c *rpc) (string, error) {
+	if strings.HasPrefix(l.spec.Libvirt, "test:") {
+		return "test", nil
+	}
+	x, err := c.call(ctx, procCapabilities)
+	if err != nil {
+		return "", err
+	}
+
+	var capabilities struct {
+		Domains []struct {
+			Type string `xml:"type,attr"`
+		} `xml:"guest>arch>domain"`
+	}
+	if err := xml.Unmarshal([]byte(x.string()), &capabilities); err != nil {
+		return "", err
+	}
+	for _, d := range capabilities.Domains {
+		if d.Type == "kvm" {
+			return d.Type, nil
+		}
+	}
+	return emulated, nil
+}
+
+// DescribeEmulation returns a sentence if new instances would be emulated. If that is unknown, it returns "" too, and
+// creating one reports the error.
+func (c *Client) DescribeEmulation(ctx context.Context) string {
+	l, isKVM := c.driver.(*libvirt)
+	if !isKVM {
+		return ""
+	}
+
+	var kind string
+	_ = c.call(ctx, "read the capabilities", func(ctx context.Context) error {
+		conn, err := l.connect(ctx)
+		if err == nil {
+			kind, err = l.chooseDomainType(ctx, conn)
+		}
+		return err
+	})
+	if kind != emulated {
+		return ""
+	}
+	return c.Spec.Name + " has no KVM, so new instances are emulated, which is many times slower"
 }
 
 // findVolume returns libvirt's handles for a pool and one of its volumes.

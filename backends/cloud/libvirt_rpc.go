@@ -19,6 +19,7 @@ import (
 // arguments are part of libvirt's stable interface: see remote_protocol.x.
 const (
 	procOpen            = 1
+	procCapabilities    = 7
 	procCreate          = 9
 	procDefineXML       = 11
 	procDestroy         = 12
@@ -27,6 +28,7 @@ const (
 	procLookupByUUID    = 24
 	procReboot          = 27
 	procResume          = 28
+	procSetAutostart    = 29
 	procShutdown        = 33
 	procAuthList        = 66
 	procAuthPolkit      = 70
@@ -52,6 +54,7 @@ const (
 	headerSize    = 28
 	mostMessage   = 32 << 20 // libvirt's own limit
 
+	streamChunk                 = 250 << 10 // every version takes that much at once
 	typeCall, typeStream        = 0, 3
 	statusError, statusContinue = 1, 2
 )
@@ -115,7 +118,7 @@ func (c *rpc) call(ctx context.Context, proc uint32, args ...any) (*xdr, error) 
 }
 
 // upload is like call, but then streams data if it is non-nil.
-func (c *rpc) upload(ctx context.Context, data []byte, proc uint32, args ...any) (*xdr, error) {
+func (c *rpc) upload(ctx context.Context, data io.Reader, proc uint32, args ...any) (*xdr, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
@@ -141,10 +144,13 @@ func (c *rpc) upload(ctx context.Context, data []byte, proc uint32, args ...any)
 	message := func(kind, status int, body []byte) []byte {
 		return append(encode(headerSize+len(body), remoteProgram, 1, int(proc), kind, int(serial), status), body...)
 	}
-	exchange := func(out []byte) (*xdr, error) {
+	send := func(out []byte) {
 		if _, err := c.conn.Write(out); err != nil { // one Write, so that messages do not interleave
 			c.conn.Close()
 		}
+	}
+	exchange := func(out []byte) (*xdr, error) {
+		send(out)
 		select {
 		case r := <-replies:
 			if r.status == statusError {
@@ -162,7 +168,21 @@ func (c *rpc) upload(ctx context.Context, data []byte, proc uint32, args ...any)
 	if err != nil || data == nil {
 		return x, err
 	}
-	return exchange(append(message(typeStream, statusContinue, data), message(typeStream, 0, nil)...))
+
+	chunk := make([]byte, streamChunk)
+	for len(replies) == 0 && ctx.Err() == nil { // a reply before the end is an error, such as a full disk
+		n, err := data.Read(chunk)
+		if n > 0 {
+			send(message(typeStream, statusContinue, chunk[:n]))
+		}
+		if errors.Is(err, io.EOF) {
+			break
+		} else if err != nil {
+			c.conn.Close() // which aborts the stream
+			return nil, err
+		}
+	}
+	return exchange(message(typeStream, 0, nil))
 }
 
 // noVolume is the Trouble for a storage volume that does not exist.

@@ -28,6 +28,7 @@ type server struct {
 	Locked           *bool
 	Metadata         map[string]string
 	Fault            struct{ Message string }
+	Image            any // {"id": …}, or "" if it boots from a volume
 	Flavor           struct {
 		Name string `json:"original_name"`
 	}
@@ -58,6 +59,9 @@ func (s server) instance(project string) Instance {
 	in := Instance{ID: s.ID, Name: s.Name, State: cmp.Or(novaStates[s.Status], Unknown), Requested: novaTasks[s.Task],
 		Size: s.Flavor.Name, Zone: s.Zone, Project: project, Tags: s.Metadata, Created: s.Created,
 		Native: s.Status, Locked: s.Locked != nil && *s.Locked, isSparse: s.Locked == nil, stub: s.Status == "UNKNOWN" && s.Name == ""}
+	if image, isObject := s.Image.(map[string]any); isObject {
+		in.Image, _ = image["id"].(string)
+	}
 	switch {
 	case in.State == Failed:
 		in.Fault = s.Fault.Message

@@ -31,6 +31,7 @@ type Cloud struct {
 	Endpoint    string        `key:"endpoint" doc:"EC2: the URL of the API, if not Amazon's."`
 	Host        string        `key:"host" doc:"KVM: the host to reach over SSH. Default: this machine."`
 	Socket      string        `key:"socket" doc:"KVM: libvirt's socket. Default: that of virtqemud, or else of libvirtd."`
+	Pool        string        `key:"pool" doc:"KVM: the storage pool that built images are uploaded to. Default: default."`
 	OwnerTag    string        `key:"owner_tag" doc:"The tag that holds an instance's owner. Default: owner."`
 	Every       time.Duration `key:"every" doc:"How often the instances are listed. Default: 1m."`
 }
@@ -56,7 +57,7 @@ func (c Cloud) check(d *decoder, v *value) {
 		d.add(v.at, "", `a cloud needs exactly one of "openstack", "aws" and "libvirt"`)
 		return
 	}
-	for _, key := range map[string][]string{"openstack": {"endpoint", "host", "socket"}, "aws": {"host", "socket"}, "libvirt": {"region", "file", "endpoint"}}[kinds[0]] {
+	for _, key := range map[string][]string{"openstack": {"endpoint", "host", "socket", "pool"}, "aws": {"host", "socket", "pool"}, "libvirt": {"region", "file", "endpoint"}}[kinds[0]] {
 		if v.get(key) != nil {
 			d.add(v.get(key).at, "", "%q does not apply to a cloud with %q", key, kinds[0])
 		}
@@ -101,4 +102,26 @@ func (p Price) check(d *decoder, v *value) {
 	if p.Cloud != "" && !slices.ContainsFunc(Clouds.Of(d.fleet), func(c Cloud) bool { return c.Name == p.Cloud }) {
 		d.add(v.get("cloud").at, `declare it under "clouds:"`, "there is no cloud %q", p.Cloud)
 	}
+}
+
+// MachineImage is what an instance is created from.
+type MachineImage struct {
+	Ref    string `json:"ref"`              // as the cloud names it
+	Build  string `json:"build,omitempty"`  // "" if no build of the fleet made it
+	Run    string `json:"run,omitempty"`    // of that build
+	File   string `json:"file,omitempty"`   // on this machine, if a KVM pool has to get it
+	SHA256 string `json:"sha256,omitempty"` // of File
+}
+
+// Tags returns those that tell an instance's image, also where its build is not on record.
+func (i MachineImage) Tags() map[string]string {
+	tags := map[string]string{LabelImage: i.Ref}
+	if i.Build != "" {
+		tags[LabelBuild] = i.Build
+		tags[LabelBuildRun] = i.Run
+	}
+	if i.SHA256 != "" {
+		tags[LabelDigest] = "sha256:" + i.SHA256
+	}
+	return tags
 }

@@ -26,6 +26,7 @@ type Template struct {
 	UserData string `key:"user_data" doc:"For \"cloud\": file with its user data."`
 	Memory   string `key:"memory" doc:"For \"cloud\": the memory that counts towards the owner's limit, such as 4GB."`
 
+	Port           int      `key:"port" doc:"For \"cloud\": a TCP port of the instance. --wait-healthy waits until it accepts connections from this machine."`
 	SecurityGroups []string `key:"security_groups" doc:"For OpenStack and EC2: its security groups, by name or ID. Default: the cloud's default group."`
 	KeyPair        string   `key:"key_pair" doc:"For OpenStack and EC2: the key pair that may log in."`
 	DiskGB         int      `key:"disk_gb" doc:"For OpenStack and EC2: the size of its root volume in GiB, which is deleted with it."`
@@ -76,6 +77,10 @@ func (t Template) check(d *decoder, v *value) {
 		d.add(v.at, "", `"cloud" needs "image" and "size", and cannot be used with "engines"`)
 	case t.Compose != "" && t.Image+t.Size+t.Network+t.UserData+t.Memory != "":
 		d.add(v.at, "set them in the Compose file", `"image", "size", "network", "user_data" and "memory" are only for "cloud"`)
+	case t.Compose != "" && t.Port != 0:
+		d.add(v.get("port").at, "give the service a healthcheck in the Compose file", `"port" is only for "cloud"`)
+	case t.Port > 65535:
+		d.add(v.get("port").at, "", "port must be at most 65535")
 	case t.Compose != "" && t.HasLaunchOptions():
 		d.add(v.at, "", `"security_groups", "key_pair" and "disk_gb" are only for "cloud"`)
 	}

@@ -5,10 +5,14 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"net"
+	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
 
+	"ringside/backends/base/network"
 	"ringside/backends/cloud"
 	"ringside/backends/fleet"
 )
@@ -18,6 +22,7 @@ import (
 type inCloud struct {
 	*cloud.Client
 	instances *sync.Map // the instance's ID, by the lease's
+	templates []fleet.Template
 }
 
 // labelDoomed holds the end time that a deletion decision was based on. Clouds have no
@@ -118,6 +123,12 @@ func tagsOf(l Lease, part string) map[string]string {
 }
 
 func (c inCloud) Reserve(ctx context.Context, r Recipe, l Lease) error {
+	if err := c.Upload(ctx, r.image, nil); err != nil {
+		return err
+	}
+
+	tags := tagsOf(l, l.Name)
+	maps.Copy(tags, r.image.Tags())
 	id, err := c.Create(ctx, cloud.Request{
 		Name:           l.Name,
 		Image:          r.Image,
@@ -127,7 +138,7 @@ func (c inCloud) Reserve(ctx context.Context, r Recipe, l Lease) error {
 		SecurityGroups: r.SecurityGroups,
 		KeyPair:        r.KeyPair,
 		DiskGB:         r.DiskGB,
-		Tags:           tagsOf(l, l.Name),
+		Tags:           tags,
 		Token:          l.ID,
 	})
 	if err == nil {
@@ -199,9 +210,45 @@ func (c inCloud) Stop(ctx context.Context, s *Sandbox) error {
 
 func logNothing(string, ...any) {}
 
-// Awaited has nothing to report: Start has already waited, and a cloud cannot see inside an
-// instance.
-func (inCloud) Awaited(context.Context, *Sandbox) (string, error) { return "", nil }
+// Awaited waits for the template's port. Without one, an address is all that shows of a guest's boot.
+func (c inCloud) Awaited(ctx context.Context, s *Sandbox) (string, error) {
+	var template fleet.Template
+	if i := slices.IndexFunc(c.templates, func(t fleet.Template) bool { return t.Name == s.Template }); i >= 0 {
+		template = c.templates[i]
+	}
+
+	in, err := c.Get(ctx, s.Instance.ID)
+	switch {
+	case err != nil:
+		return fleet.Reason(err), nil
+	case in.State != cloud.Running && in.State != cloud.Pending:
+		return "", fmt.Errorf("%s is %s", in.Name, in.Status())
+	case template.Network == "none":
+		return "", nil
+	case in.Addresses == nil:
+		return in.Name + " has no address yet", nil
+	case template.Port == 0:
+		return "", nil
+	}
+
+	for _, address := range in.Addresses {
+		if acceptsConnections(ctx, net.JoinHostPort(address, strconv.Itoa(template.Port))) {
+			return "", nil
+		}
+	}
+	return fmt.Sprintf("%s does not accept connections on port %d", in.Name, template.Port), nil
+}
+
+func acceptsConnections(ctx context.Context, address string) bool {
+	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
+	defer cancel()
+
+	conn, err := new(network.Dialer).DialContext(ctx, "tcp", address)
+	if err == nil {
+		conn.Close()
+	}
+	return err == nil
+}
 
 func (c inCloud) Remove(ctx context.Context, p Part) error {
 	return c.Change(ctx, cloud.Delete, p.ID, logNothing)

@@ -66,6 +66,7 @@ type Recipe struct {
 
 	project  *compose.Project
 	userData string
+	image    fleet.MachineImage
 
 	dir         string // of the Compose file, without symbolic links
 	definitions func() definitions
@@ -148,6 +149,7 @@ func (s *Set) instance(r Recipe, l *Lease) (Recipe, error) {
 	if r.Image = fill(r.Image); strings.Contains(r.Image, "${") {
 		return r, fmt.Errorf("template %s %w for its image %s: use --set", r.Name, compose.ErrUnset, r.Image)
 	}
+	r.image.Ref = r.Image
 	if name, ok := strings.CutPrefix(r.Image, "build:"); ok {
 		clouds := fleet.Clouds.Of(s.Fleet)
 		i := slices.IndexFunc(clouds, func(c fleet.Cloud) bool { return c.Name == r.Cloud })
@@ -155,9 +157,10 @@ func (s *Set) instance(r Recipe, l *Lease) (Recipe, error) {
 			return r, Nowhere(r.Template)
 		}
 		var err error
-		if r.Image, err = s.BuiltImage(name, clouds[i]); err != nil {
+		if r.image, err = s.BuiltImage(name, clouds[i]); err != nil {
 			return r, fmt.Errorf("template %s has no image: %w", r.Name, err)
 		}
+		r.Image = r.image.Ref
 	}
 	r.Limit, _ = fleet.ParseBytes(r.Memory, false) // 0 if there is no limit
 	r.Makes = []string{"an instance (" + r.Image + ", " + r.Size + ")"}

@@ -66,7 +66,7 @@ type Set struct {
 	Now       func() time.Time
 	// BuiltImage returns the newest image that a build produced for a cloud. It resolves
 	// "image: build:NAME".
-	BuiltImage func(build string, c fleet.Cloud) (id string, _ error)
+	BuiltImage func(build string, c fleet.Cloud) (fleet.MachineImage, error)
 
 	dir     string // directory for billing records
 	sources []*poll.Source
@@ -79,7 +79,7 @@ func NewSet(f *fleet.Fleet, engines *docker.Set, clouds *cloud.Set, dir string) 
 		s.Providers = append(s.Providers, engine{e})
 	}
 	for _, c := range clouds.All() {
-		if p := (inCloud{c, new(sync.Map)}); slices.ContainsFunc(fleet.Templates.Of(f), p.Takes) { // listing a cloud is slow
+		if p := (inCloud{c, new(sync.Map), fleet.Templates.Of(f)}); slices.ContainsFunc(fleet.Templates.Of(f), p.Takes) { // listing a cloud is slow
 			s.Providers = append(s.Providers, p)
 		}
 	}

@@ -116,7 +116,12 @@ func Describe(sheet *kit.Sheet, m *Machine, now time.Time) {
 	if m.Priced {
 		size += ", " + m.Cost() + " a day"
 	}
+	if m.Emulated {
+		size += ", emulated"
+	}
 	sheet.Add("size", size)
+	sheet.Add("image", m.Image)
+	sheet.Add("build", m.Origin.String())
 	sheet.Add("where", join(m.Kind, "project "+m.Project, join(slices.Compact([]string{m.Zone, m.Host})...), m.Target.Site, m.Target.Environment))
 	sheet.Add("ID", m.ID)
 	sheet.Add("carries", strings.Join(m.Runs, ", "))

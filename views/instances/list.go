@@ -88,6 +88,7 @@ var Language = selector.Language[*Machine]{
 		selector.NewField("state", selector.State, (*Machine).Says),
 		selector.NewField("size", selector.Whole, func(m *Machine) string { return m.Size }),
 		fleet.EnvironmentField(func(m *Machine) string { return m.Target.Environment }),
+		selector.NewField("build", selector.Whole, func(m *Machine) string { return m.Origin.Build }),
 		selector.NewField("name", selector.Search, func(m *Machine) string { return m.Name }),
 		{Name: "tag", Kind: selector.Pairs, Many: true, Values: spellTags},
 	},
@@ -143,6 +144,7 @@ func (s *Screen) kind() *lists.Kind[*Screen, *Machine] {
 			}},
 			plain(kit.Column{Key: "cost", Title: "A DAY", Min: 9, Want: 10, Right: true, Priority: 1}, (*Machine).Cost),
 			plain(kit.Column{Key: "runs", Title: "CARRIES", Min: 16, Want: 30, Priority: 5}, func(m *Machine) string { return strings.Join(m.Runs, ", ") }),
+			dim(kit.Column{Key: "build", Title: "BUILD", Min: 20, Want: 24, Priority: 8}, func(m *Machine) string { return m.Origin.String() }),
 			dim(kit.Column{Key: "age", Title: "AGE", Min: 4, Want: 4, Right: true, Priority: 3}, func(m *Machine) string { return screen.Since(m.Created, s.snap.Now) }),
 		},
 		Orders: []lists.Order[*Machine]{

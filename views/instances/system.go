@@ -56,6 +56,9 @@ func System(clouds *cloud.Set) screen.System {
 			if err != nil {
 				return text, err
 			}
+			if emulation := c.DescribeEmulation(ctx); emulation != "" {
+				text += "; " + emulation
+			}
 			if unseen := c.DescribeUnseen(ctx, list); unseen != "" {
 				return text + "; " + unseen, screen.ErrCaveat
 			}
@@ -75,7 +78,8 @@ type Machine struct {
 	Kind, Cloud string
 	Entry       watch.Entry
 	Runs        []string // the workloads known to run on it
-	PerDay      float64  // what it costs in its current state
+	Origin      vms.Origin
+	PerDay      float64 // what it costs in its current state
 	Unit        string
 	Priced      bool
 	Foreign     bool // of another project: it is only listed
@@ -128,6 +132,7 @@ func Machines(clouds *cloud.Set, s *screen.Snapshot, metal bool) (out []*Machine
 		}
 		out = append(out, m)
 	}
+	origins := vms.IndexOrigins(s.Fleet, s.State)
 	placeGuest := vms.PlaceGuests(s.Fleet, func(string) bool { return true })
 	seenByOperator := indexOtherProjects(s)
 	virtual, unread := map[string]bool{}, false
@@ -149,7 +154,7 @@ func Machines(clouds *cloud.Set, s *screen.Snapshot, metal bool) (out []*Machine
 			for _, t := range places.Of(&in, c.Spec.Site) {
 				keys, virtual[t.Key()] = append(keys, t.Key()), true
 			}
-			add(&Machine{Instance: in, Target: c.Target(in), Kind: c.Kind, Cloud: c.Spec.Name, Entry: e, on: on}, keys...)
+			add(&Machine{Instance: in, Target: c.Target(in), Kind: c.Kind, Cloud: c.Spec.Name, Entry: e, Origin: origins.Of(c.Spec.Name, in), on: on}, keys...)
 		}
 	}
 	for _, h := range s.Fleet.Hosts {

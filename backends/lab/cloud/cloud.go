@@ -39,10 +39,12 @@ type Options struct {
 	Name, Kind, Site, Environment string
 	Dir                           string // directory for its socket or credentials file
 	Machines                      []Machine
-	Operator                      bool            // OpenStack only: the login sees hosts and all projects
-	Takes                         time.Duration   // delay before an accepted change takes effect
-	Page                          int             // maximum machines per list page; default 1,000
-	Seen                          func(op string) // called before each request is served
+	Operator                      bool                     // OpenStack only: the login sees hosts and all projects
+	Emulates                      bool                     // KVM only: the host has no KVM
+	Address                       func(name string) string // chooses that of a new machine; may be nil
+	Takes                         time.Duration            // delay before an accepted change takes effect
+	Page                          int                      // maximum machines per list page; default 1,000
+	Seen                          func(op string)          // called before each request is served
 }
 
 // Machine is a virtual machine. Only Name is required.
@@ -86,6 +88,8 @@ type Faults struct {
 	Legacy    bool          // OpenStack only: microversions are ignored
 	Denied    string        // EC2 only: an action that the login may not use
 	NoStart   string        // EC2 only: starts are accepted, and then fail for this reason
+	Booting   int           // KVM only: number of upcoming shutdowns that are lost; until then, no guest has an address
+	Quota     int           // OpenStack and EC2: the most machines that may exist; 0 for no limit
 }
 
 // States of a machine.
@@ -99,20 +103,22 @@ const (
 
 type machine struct {
 	Machine
-	id, state string
-	task      string // the action in progress: create, start, stop, reboot or delete
-	due       time.Time
-	boot      int // changes on every start
-	created   time.Time
-	started   time.Time
-	ended     time.Time // when it last stopped
-	events    []event   // oldest first
-	givenUp   []int     // indexes into events
-	userData  string
-	token     string // EC2's client token
-	cause     string // why EC2 could not start it
-	metadata  string // libvirt's element
-	disks     []string
+	id, state           string
+	task                string // the action in progress: create, start, stop, reboot or delete
+	due                 time.Time
+	boot                int // changes on every start
+	created             time.Time
+	started             time.Time
+	ended               time.Time // when it last stopped
+	events              []event   // oldest first
+	givenUp             []int     // indexes into events
+	userData            string
+	token               string // EC2's client token
+	cause               string // why EC2 could not start it
+	metadata            string // libvirt's element
+	disks               []string
+	image               string
+	autostart, emulated bool // KVM only
 }
 
 type event struct {
@@ -244,6 +250,7 @@ func (c *Cloud) Edit(name string, change func(*Machine)) {
 type Server struct {
 	ID, Name, State string
 	Created         time.Time
+	Autostart       bool
 }
 
 // Servers returns all machines, including deleted ones.
@@ -251,7 +258,7 @@ func (c *Cloud) Servers() (out []Server) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, m := range c.machines {
-		out = append(out, Server{m.id, m.Name, m.state, m.created})
+		out = append(out, Server{m.id, m.Name, m.state, m.created, m.autostart})
 	}
 	return out
 }
@@ -342,6 +349,21 @@ func (c *Cloud) add(spec Machine, at time.Time) *machine {
 	m.Address, m.Tags = cmp.Or(m.Address, fmt.Sprintf("10.64.%d.%d", n/250, n%250+1)), maps.Collect(maps.All(spec.Tags))
 	c.machines = append(c.machines, m)
 	return m
+}
+
+// launch adds a machine that a request has asked for.
+func (c *Cloud) launch(spec Machine, image string) *machine {
+	if c.opts.Address != nil {
+		spec.Address = c.opts.Address(spec.Name)
+	}
+	m := c.add(spec, time.Now())
+	m.image = image
+	return m
+}
+
+func (c *Cloud) isQuotaExhausted() bool {
+	existing, _ := c.page("", -1, func(m *machine) bool { return m.state != deleted })
+	return c.faults.Quota > 0 && len(existing) >= c.faults.Quota
 }
 
 func uuid(b []byte) string {

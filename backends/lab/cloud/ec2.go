@@ -150,10 +150,13 @@ func (c *Cloud) runInstances(form url.Values) (string, *ec2Fault) {
 	}
 	token := form.Get("ClientToken")
 	i := slices.IndexFunc(c.machines, func(m *machine) bool { return token != "" && m.token == token })
+	if i < 0 && c.isQuotaExhausted() {
+		return "", &ec2Fault{400, "InstanceLimitExceeded", "You have requested more instances than your current instance limit allows."}
+	}
 	if i < 0 {
 		tags := formTags(form, "TagSpecification.1.")
 		data, _ := base64.StdEncoding.DecodeString(form.Get("UserData"))
-		m := c.add(Machine{Name: tags["Name"], Size: form.Get("InstanceType"), Tags: tags}, time.Now())
+		m := c.launch(Machine{Name: tags["Name"], Size: form.Get("InstanceType"), Tags: tags}, form.Get("ImageId"))
 		m.token, m.userData, i = token, string(data), len(c.machines)-1
 		c.begin(m, "create")
 	}
@@ -217,11 +220,11 @@ func (m *machine) ec2() string {
 	}
 	const stamp = "2006-01-02T15:04:05.000Z"
 	return fmt.Sprintf(`<item><instanceId>%s</instanceId><instanceState><name>%s</name></instanceState><reason>%s</reason><stateReason><message>%s</message></stateReason>
-<instanceType>%s</instanceType><launchTime>%s</launchTime><placement><availabilityZone>%sa</availabilityZone></placement><tagSet>%s</tagSet>
+<imageId>%s</imageId><instanceType>%s</instanceType><launchTime>%s</launchTime><placement><availabilityZone>%sa</availabilityZone></placement><tagSet>%s</tagSet>
 <blockDeviceMapping>%s</blockDeviceMapping>
 <networkInterfaceSet><item><privateIpAddress>%s</privateIpAddress>%s
 <attachment><attachTime>%s</attachTime><deleteOnTermination>true</deleteOnTermination></attachment></item></networkInterfaceSet></item>`,
-		m.id, state, reason, html.EscapeString(cause), html.EscapeString(m.Size), m.started.UTC().Format(stamp), region, tags, volumes, m.Address, public, m.created.UTC().Format(stamp))
+		m.id, state, reason, html.EscapeString(cause), html.EscapeString(m.image), html.EscapeString(m.Size), m.started.UTC().Format(stamp), region, tags, volumes, m.Address, public, m.created.UTC().Format(stamp))
 }
 
 // describeType knows every family but "unknown", and a few that have local disks.

@@ -78,6 +78,12 @@ func (c *Cloud) libvirt(proc int, a *args) ([]byte, *virError) {
 	switch proc {
 	case 1, 208: // open, upload
 		return nil, nil
+	case 7: // capabilities
+		kinds := `<domain type="qemu"/>`
+		if !c.opts.Emulates {
+			kinds += `<domain type="kvm"/>`
+		}
+		return pack(`<capabilities><guest><arch name="x86_64">` + kinds + `</arch></guest></capabilities>`), nil
 	case 66: // authentication: none
 		return pack(1, 0), nil
 	case 97: // by path; the pool keeps no descriptions
@@ -116,7 +122,12 @@ func (c *Cloud) libvirt(proc int, a *args) ([]byte, *virError) {
 		return pack(m.xml()), nil
 	case 212:
 		return pack(map[bool]int{true: 1, false: 5}[m.state == running], 0), nil
+	case 29:
+		m.autostart = a.int() == 1
 	case 353:
+		if c.faults.Booting > 0 {
+			return pack(0), nil
+		}
 		return pack(1, "vnet0", 0, 1, 0, m.Address, 24), nil
 	case 264:
 		a.take(8)
@@ -126,6 +137,10 @@ func (c *Cloud) libvirt(proc int, a *args) ([]byte, *virError) {
 	case 231: // undefine
 		m.state, m.task = deleted, ""
 	default:
+		if proc == 33 && c.faults.Booting > 0 {
+			c.faults.Booting--
+			return nil, nil
+		}
 		if task := map[int]string{9: "start", 27: "reboot", 245: "reboot", 33: "stop"}[proc]; m.task != task && !c.begin(m, task) || task == "" {
 			return nil, &virError{55, "Requested operation is not valid: domain is " + m.state}
 		}
@@ -138,8 +153,9 @@ var diskSource = regexp.MustCompile(`<source file="` + poolPath + `(.*?)"`)
 
 func (c *Cloud) define(text string) []byte {
 	parts := append(definition.FindStringSubmatch(text), make([]string, 6)...)
-	m := c.add(Machine{Name: html.UnescapeString(parts[1]), Size: parts[3] + "c-" + parts[5] + strings.ToLower(parts[4])}, time.Now())
+	m := c.launch(Machine{Name: html.UnescapeString(parts[1]), Size: parts[3] + "c-" + parts[5] + strings.ToLower(parts[4])}, "")
 	m.state, m.metadata, m.disks = stopped, parts[2], nil
+	m.emulated = strings.HasPrefix(text, `<domain type="qemu">`)
 	for _, disk := range diskSource.FindAllStringSubmatch(text, -1) {
 		m.disks = append(m.disks, html.UnescapeString(disk[1]))
 	}
@@ -200,8 +216,12 @@ func (m *machine) xml() string {
 	for _, d := range m.disks {
 		devices += `<disk type="file" device="disk"><source file="` + poolPath + html.EscapeString(d) + `"/></disk>`
 	}
-	return fmt.Sprintf(`<domain type="kvm"><name>%s</name><metadata>%s</metadata><memory unit="KiB">%d</memory><vcpu>%d</vcpu><devices>%s</devices></domain>`,
-		html.EscapeString(m.Name), m.metadata, memory<<10, cpus, devices)
+	kind := "kvm"
+	if m.emulated {
+		kind = "qemu"
+	}
+	return fmt.Sprintf(`<domain type="%s"><name>%s</name><metadata>%s</metadata><memory unit="KiB">%d</memory><vcpu>%d</vcpu><devices>%s</devices></domain>`,
+		kind, html.EscapeString(m.Name), m.metadata, memory<<10, cpus, devices)
 }
 
 // pack writes ints, strings and raw bytes as XDR.

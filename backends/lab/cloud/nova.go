@@ -181,7 +181,7 @@ func (m *machine) server() object {
 		"OS-EXT-STS:task_state":                map[string]any{"create": "spawning", "start": "powering-on", "stop": "powering-off", "reboot": "rebooting", "delete": "deleting"}[m.task],
 		"OS-EXT-AZ:availability_zone":          "nova",
 		"os-extended-volumes:volumes_attached": volumes,
-		"flavor":                               object{"original_name": m.Size}, "fault": object{"message": m.Fault}, "addresses": object{"default": addresses}}
+		"flavor":                               object{"original_name": m.Size}, "image": object{"id": m.image}, "fault": object{"message": m.Fault}, "addresses": object{"default": addresses}}
 }
 
 func namesDownCells(r *http.Request) bool {
@@ -240,7 +240,10 @@ func (c *Cloud) novaCreate(_ *http.Request, body novaRequest, _ *machine) any {
 	if s.ImageRef != imageID || len(s.FlavorRef) != 1 || !strings.Contains("012", s.FlavorRef) {
 		return novaFault{400, "Invalid imageRef or flavorRef provided."}
 	}
-	m := c.add(Machine{Name: s.Name, Size: flavors[s.FlavorRef[0]-'0'], Tags: s.Metadata}, time.Now())
+	if c.isQuotaExhausted() {
+		return novaFault{403, "Quota exceeded for instances"}
+	}
+	m := c.launch(Machine{Name: s.Name, Size: flavors[s.FlavorRef[0]-'0'], Tags: s.Metadata}, s.ImageRef)
 	m.userData = string(s.UserData)
 	c.begin(m, "create")
 	return object{"server": object{"id": m.id}}

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"os"
@@ -21,11 +22,11 @@ import (
 )
 
 func traceCommand(a *cli.App) *cobra.Command {
-	c := &cobra.Command{Use: "trace IMAGE|DIGEST|CONTAINER|FILE", Short: "Find where an image runs and what it is built on", Args: cobra.MaximumNArgs(1),
+	c := &cobra.Command{Use: "trace IMAGE|DIGEST|CONTAINER|INSTANCE|FILE", Short: "Find where an image runs and what it is built on", Args: cobra.MaximumNArgs(1),
 		Long: `Follow an image from its build through the registries to the engines, containers,
 services and hosts. Ringside finds images built on it by their layers, so they need
-no labels. Naming a container traces its image. You can also name a base image that is
-listed under flawed_bases: in ringside.yaml.
+no labels. Naming a container or an instance traces its image. You can also name a base
+image that is listed under flawed_bases: in ringside.yaml.
 FILE is a machine image, which is found by its checksum, or the template of a build.
 The exit code is 3 if a source did not answer.`,
 		Example: "  ringside trace debian:12.5\n  ringside trace tokyo-1/shop-api-1\n  ringside trace --all --output json"}
@@ -95,33 +96,26 @@ func traceAll(ctx context.Context, a *cli.App) error {
 
 func traceOne(ctx context.Context, a *cli.App, ref string) error {
 	sources, err := traceSources(a, ref, "services", "registries", "builds")
-	if err != nil && len(a.Builds.Builds) == 0 { // machine images need no engine
+	if err != nil && len(a.Builds.Builds)+len(a.Clouds.All()) == 0 { // machine images need no engine
 		return err
 	}
 	state, partial := readSources(ctx, a, sources)
-	w := traceWorld(a, state)
-	t := w.Trace(ref)
-	if info, err := os.Stat(ref); !t.Found() && err == nil && info.Mode().IsRegular() {
-		if t, err = traceFile(ctx, w, ref); err != nil {
-			return err
-		}
+	t, err := findTrace(ctx, a, traceWorld(a, state), ref)
+	// Listing the clouds is slow, and says nothing about a container image.
+	if mayBeOfMachines := t == nil || t.IsOfMachines(); err == nil && mayBeOfMachines && len(a.Clouds.All()) > 0 {
+		clouds, unread := readSources(ctx, a, ownProjects(a))
+		partial = cmp.Or(partial, unread)
+		t, err = findTrace(ctx, a, traceWorld(a, state.With(clouds)), ref)
 	}
-	if !t.Found() {
-		var containers []*docker.Container
-		for _, c := range w.Containers() {
-			containers = append(containers, c.Container)
-		}
-		c, err := cli.FindContainer(a.Fleet, containers, ref)
-		switch {
-		case err != nil:
-			return err
-		case c == nil && partial != nil:
-			return cli.Exitf(cli.ExitFailed, "no image or container %q was found, but some sources did not answer", ref)
-		case c == nil:
-			return cli.Usagef("no image or container %q was found; to trace a base, pull it on one engine, or give its full name in a configured registry", ref)
-		}
-		t = w.Trace(c.ImageID)
+	switch {
+	case err != nil:
+		return err
+	case t == nil && partial != nil:
+		return cli.Exitf(cli.ExitFailed, "no image or container %q was found, but some sources did not answer", ref)
+	case t == nil:
+		return cli.Usagef("no image or container %q was found; to trace a base, pull it on one engine, or give its full name in a configured registry", ref)
 	}
+
 	if a.Flags.Output == "table" {
 		a.Printf("%s\n", t.Summary())
 		if gap := t.Gap(); gap != "" {
@@ -130,6 +124,44 @@ func traceOne(ctx context.Context, a *cli.App, ref string) error {
 		a.Printf("\n")
 	}
 	return errors.Join(cli.Emit(a.Output, t.Rows(), traceColumns), partial)
+}
+
+func ownProjects(a *cli.App) (sources []watch.Source) {
+	for _, s := range a.Clouds.Sources() {
+		sources = append(sources, s.OwnProject())
+	}
+	return sources
+}
+
+// findTrace takes ref for an image, a file, a container or an instance, in that order. It returns nil if it is none.
+func findTrace(ctx context.Context, a *cli.App, w *trace.World, ref string) (*trace.Trace, error) {
+	if t := w.Trace(ref); t.Found() {
+		return t, nil
+	}
+	if info, err := os.Stat(ref); err == nil && info.Mode().IsRegular() {
+		return traceFile(ctx, w, ref)
+	}
+
+	var containers []*docker.Container
+	for _, c := range w.Containers() {
+		containers = append(containers, c.Container)
+	}
+	if c, err := cli.FindContainer(a.Fleet, containers, ref); err != nil {
+		return nil, err
+	} else if c != nil {
+		return w.Trace(c.ImageID), nil
+	}
+
+	switch named := w.FindInstances(ref); {
+	case len(named) == 0:
+		return nil, nil
+	case len(named) > 1:
+		return nil, cli.Usagef("several instances are called %s; use CLOUD/NAME", ref)
+	case named[0].Image == "":
+		return nil, cli.Exitf(cli.ExitFailed, "the cloud does not say which image %s has", named[0].Target)
+	default:
+		return w.Trace(named[0].Image), nil
+	}
 }
 
 // traceFile traces the newest image built from a template, or a machine image.
@@ -142,8 +174,8 @@ func traceFile(ctx context.Context, w *trace.World, path string) (*trace.Trace, 
 		for _, r := range w.Builds {
 			if r.Build == b.Name && r.Digest != "" {
 				return w.Trace(r.Digest), nil
-			} else if r.Build == b.Name && len(r.Machines) > 0 && r.Machines[0].SHA256 != "" {
-				return w.Trace(r.Machines[0].SHA256), nil
+			} else if r.Build == b.Name && len(r.Machines) > 0 {
+				return w.Trace(cmp.Or(r.Machines[0].SHA256, r.Machines[0].ID)), nil
 			}
 		}
 		return nil, cli.Usagef("the build %s has no image to trace yet; run %s", b.Name, advice.Action("build.run", b.Target()))

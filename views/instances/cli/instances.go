@@ -25,8 +25,8 @@ import (
 )
 
 const instanceNames = `An instance is NAME, CLOUD/NAME or its ID. Filters such as owner:mika, owner:none,
-project:shop, cloud:aws-tokyo, tag:KEY=VALUE, site:, host:, kind:, state:, size:, env: and
-name: must all match. Filters accept a|b, * and !; see ringside help choosing.`
+project:shop, cloud:aws-tokyo, tag:KEY=VALUE, site:, host:, kind:, state:, size:, env:,
+build: and name: must all match. Filters accept a|b, * and !; see ringside help choosing.`
 
 // InstanceChoice selects instances by name and by filter.
 type InstanceChoice struct{}
@@ -162,6 +162,9 @@ func isWildcard(name string) bool { return strings.Contains(name, "*") }
 func readOnce(ctx context.Context, a *cli.App, sources []watch.Source) (state *watch.State, silent, partial bool) {
 	ctx, cancel := a.Flags.WithReadLimit(ctx, 45*time.Second)
 	defer cancel()
+	if len(a.Builds.Builds) > 0 && !slices.Contains(sources, watch.Source(a.Builds)) {
+		sources = append(slices.Clip(sources), a.Builds)
+	}
 	state = watch.Once(ctx, sources...)
 	for e := range state.All() {
 		if e.Err != nil && strings.HasPrefix(e.Source, fleet.KindCloud+"/") {
@@ -226,7 +229,9 @@ type instanceRow struct {
 	Read   time.Time `json:"read,omitzero"`
 	Stale  bool      `json:"stale"` // the cloud did not answer, so this is the last known state
 
-	Foreign bool `json:"other_project,omitempty"`
+	Foreign  bool   `json:"other_project,omitempty"`
+	Build    string `json:"build,omitempty"` // that made its image
+	BuildRun string `json:"build_run,omitempty"`
 
 	m *instances.Machine
 }
@@ -234,7 +239,7 @@ type instanceRow struct {
 func printMachines(a *cli.App, list []*instances.Machine, extra ...cli.Column[instanceRow]) error {
 	var rows []instanceRow
 	for _, m := range list {
-		r := instanceRow{m.Kind, m.Cloud, m.Target.Site, m.Target.Environment, m.Instance, nil, m.Unit, m.Runs, m.Entry.At, m.Stale(), m.Foreign, m}
+		r := instanceRow{m.Kind, m.Cloud, m.Target.Site, m.Target.Environment, m.Instance, nil, m.Unit, m.Runs, m.Entry.At, m.Stale(), m.Foreign, m.Origin.Build, m.Origin.Run, m}
 		if m.Priced {
 			r.PerDay = &m.PerDay
 		}
@@ -266,6 +271,9 @@ func printMachines(a *cli.App, list []*instances.Machine, extra ...cli.Column[in
 		{Title: "A DAY", Right: true, Cell: cli.TextCell(func(r instanceRow) string { return r.m.Cost() })},
 		{Title: "AGE", Right: true, Drop: 2, Cell: cli.TextCell(func(r instanceRow) string { return screen.Since(r.Created, now) })},
 		{Title: "CARRIES", Flex: true, Drop: 5, Cell: cli.TextCell(func(r instanceRow) string { return strings.Join(r.Runs, ", ") })},
+	}
+	if slices.ContainsFunc(rows, func(r instanceRow) bool { return r.Build != "" }) {
+		extra = append(extra, cli.Column[instanceRow]{Title: "BUILD", Cell: cli.TextCell(func(r instanceRow) string { return r.m.Origin.String() })})
 	}
 	return cli.Emit(a.Output, rows, slices.Insert(columns, 3, extra...))
 }

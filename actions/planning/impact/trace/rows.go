@@ -14,14 +14,15 @@ import (
 
 // Row is one stage of a trace, which leads from the build to the containers.
 type Row struct {
-	Kind  string `json:"kind"` // base, build, machine, profile, registry, image, container or untraced
+	Kind  string `json:"kind"` // base, build, machine, profile, registry, image, container, instance or untraced
 	Name  string `json:"name"`
 	Where string `json:"where"` // the engine or the registries
 	Note  string `json:"note"`
 
 	Digest      string `json:"digest,omitempty"`
 	Image       string `json:"image,omitempty"`
-	Base        string `json:"base,omitempty"` // the base of its image
+	Base        string `json:"base,omitempty"`  // the base of its image
+	Build       string `json:"build,omitempty"` // that made an instance's image
 	Host        string `json:"host,omitempty"`
 	Environment string `json:"environment,omitempty"`
 	Service     string `json:"service,omitempty"`
@@ -86,6 +87,9 @@ func (t *Trace) Rows() (out []Row) {
 	}
 	for _, c := range t.Containers {
 		out = append(out, t.world.Row(c))
+	}
+	for _, in := range t.Instances {
+		out = append(out, t.world.InstanceRow(in))
 	}
 	for _, c := range t.Unknown {
 		r := t.world.Row(c)

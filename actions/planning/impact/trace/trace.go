@@ -19,15 +19,17 @@ import (
 
 // World holds the images of a fleet. It is not safe for concurrent use.
 type World struct {
-	Fleet    *fleet.Fleet
-	Engines  []*docker.Images // in fleet order
-	Unread   []string         // engines whose images are unknown or out of date
-	Remote   []*docker.Image  // images that were read from registries
-	Builds   []build.Record   // successful builds only
-	Services []deployed.Service
-	Synced   *synced.Images // may be nil
+	Fleet     *fleet.Fleet
+	Engines   []*docker.Images // in fleet order
+	Unread    []string         // engines whose images are unknown or out of date
+	Remote    []*docker.Image  // images that were read from registries
+	Builds    []build.Record   // successful builds only
+	Instances []Machine
+	Services  []deployed.Service
+	Synced    *synced.Images // may be nil
 
-	tops map[docker.Chain][]*docker.Image // named images, by top layer
+	unreadClouds []string
+	tops         map[docker.Chain][]*docker.Image // named images, by top layer
 }
 
 // Of collects the images in s.
@@ -51,6 +53,7 @@ func Of(f *fleet.Fleet, s *watch.State, services []deployed.Service, synced *syn
 			w.Builds = append(w.Builds, slices.DeleteFunc(slices.Clone(facts.Records[b.Name]), func(r build.Record) bool { return r.State != build.Built })...)
 		}
 	}
+	w.addInstances(s)
 	return w
 }
 
@@ -115,6 +118,7 @@ type Trace struct {
 	Ref        string
 	Roots      []*docker.Image // the images Ref resolves to; a tag can differ between engines
 	Copies     []Copy          // the roots on engines, and the images built on them
+	Instances  []Machine
 	Containers []Container
 	Unknown    []Container    // those that may belong here too: their image is gone
 	Builds     []build.Record // the runs that built the image or used it as a base
@@ -145,10 +149,11 @@ type Container struct {
 func (w *World) Trace(ref string) *Trace {
 	t := &Trace{Ref: ref, world: w}
 	for _, r := range w.Builds {
-		if slices.ContainsFunc(r.Machines, func(m build.Machine) bool { return m.SHA256 == strings.TrimPrefix(ref, "sha256:") }) {
+		if slices.ContainsFunc(r.Machines, func(m build.Machine) bool { return cmp.Or(m.SHA256, m.ID) == strings.TrimPrefix(ref, "sha256:") }) {
 			t.Builds, ref = append(t.Builds, r), cmp.Or(r.Digest, ref)
 		}
 	}
+	t.traceInstances()
 	ancestor := docker.NewAncestor(ref)
 	w.each(func(img *docker.Image) {
 		if img.Is(ref) && !slices.ContainsFunc(t.Roots, func(r *docker.Image) bool { return r.ID == img.ID }) {
@@ -213,9 +218,11 @@ func (w *World) users(e fleet.Engine, img *docker.Image) (out []Container) {
 
 // Idle reports whether a container belongs to a service colour that is known to receive no
 // user traffic.
-func Idle(services []deployed.Service, c *docker.Container) bool {
+func Idle(services []deployed.Service, c *docker.Container) bool { return isIdle(services, c.Labels) }
+
+func isIdle(services []deployed.Service, labels map[string]string) bool {
 	return slices.ContainsFunc(services, func(s deployed.Service) bool {
-		return s.Name == c.Labels[fleet.LabelService] && s.Live != "" && s.Share().Percent == 0 && s.Live != fleet.Colour(c.Labels[fleet.LabelColour])
+		return s.Name == labels[fleet.LabelService] && s.Live != "" && s.Share().Percent == 0 && s.Live != fleet.Colour(labels[fleet.LabelColour])
 	})
 }
 
@@ -233,7 +240,7 @@ func (c Container) rank() int {
 }
 
 // Found reports whether anything is known about the image.
-func (t *Trace) Found() bool { return len(t.Roots)+len(t.Copies)+len(t.Builds) > 0 }
+func (t *Trace) Found() bool { return len(t.Roots)+len(t.Copies)+len(t.Builds)+len(t.Instances) > 0 }
 
 // Services returns the blue-green services that own any of the containers, in fleet order.
 func (t *Trace) Services() []fleet.Service {
@@ -250,6 +257,8 @@ func (t *Trace) Summary() string {
 		what = "this base"
 	}
 	switch {
+	case len(t.Containers) == 0 && t.Instances != nil:
+		return "this image is used by " + human.Count(len(t.Instances), "instance")
 	case len(t.Containers) == 0 && len(t.Unknown) > 0:
 		return "no container is known to use " + what
 	case len(t.Containers) == 0:
@@ -275,8 +284,12 @@ func (t *Trace) Summary() string {
 // Gap describes what the trace may have missed, or returns "".
 func (t *Trace) Gap() string {
 	unread := ""
-	if len(t.world.Unread) > 0 {
-		unread = "there may be more on " + fleet.Fold(t.world.Unread) + ", which Ringside has not read"
+	places := t.world.Unread
+	if t.IsOfMachines() {
+		places = slices.Concat(places, t.world.unreadClouds)
+	}
+	if len(places) > 0 {
+		unread = "there may be more on " + fleet.Fold(places) + ", which Ringside has not read"
 	}
 	return strings.Join(slices.DeleteFunc([]string{unread, t.unknown(), t.moved()}, func(s string) bool { return s == "" }), "; ")
 }
