@@ -37,6 +37,9 @@ func startDemo(choice demo.Choice) (*demo.World, error) {
 		d.Builder, err = l.AddSmallSite(d.Fleet)
 	} else {
 		d.Held, d.Builder, err = l.AddAll(d.Fleet)
+		if err == nil {
+			err = addMachines(l, d)
+		}
 	}
 	if err != nil {
 		l.Close()
@@ -55,4 +58,13 @@ func startDemo(choice demo.Choice) (*demo.World, error) {
 		d.Extra = append(d.Extra, console.Command{ID: "demo." + f.ID, Title: "Demo: " + f.Title, Run: f.Toggle})
 	}
 	return d, nil
+}
+
+// addMachines gives the demo a service of machines that is live.
+func addMachines(l *lab.Lab, d *demo.World) error {
+	s, err := l.AddDemoMachines(d.Fleet)
+	if s == nil || err != nil {
+		return err
+	}
+	return demo.StartMachines(d.Fleet, *s)
 }

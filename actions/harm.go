@@ -36,6 +36,7 @@ var harms = map[string]Harm{
 	"instances/stop-destroys":   HarmLoss,
 	"instances/stop-unread":     HarmLoss,
 	"job/older":                 HarmLoss,
+	"machines/replaced":         HarmLoss,
 	"overwrite/newer":           HarmLoss,
 	"overwrite/unread":          HarmLoss,
 	"partitions/lapsed":         HarmLoss,

@@ -15,6 +15,7 @@ import (
 	"ringside/actions/reading/deployed"
 	"ringside/actions/services"
 	"ringside/actions/services/deploy"
+	"ringside/actions/services/machines"
 	"ringside/backends/base/human"
 	"ringside/backends/build"
 	"ringside/backends/docker"
@@ -70,6 +71,9 @@ func (x Set) Actions() []actions.Action {
 }
 
 func runsImage(s fleet.Service, b fleet.Build) bool {
+	if s.Machines != nil {
+		return s.Machines.Build == b.Name
+	}
 	for _, image := range s.Images {
 		if image == b.Repository {
 			return true
@@ -86,6 +90,9 @@ func Of(f *fleet.Fleet, name string) (fleet.Service, fleet.Build, error) {
 		return s, fleet.Build{}, err
 	}
 	found := slices.DeleteFunc(slices.Clone(fleet.Builds.Of(f)), func(b fleet.Build) bool { return !runsImage(s, b) })
+	if len(found) == 0 && s.Machines != nil {
+		return s, fleet.Build{}, fmt.Errorf("no build produces the image of %s: set build: under its machines: in ringside.yaml", s.Name)
+	}
 	if len(found) == 0 {
 		return s, fleet.Build{}, fmt.Errorf("no build produces %s, the image of %s: add one under builds: in ringside.yaml", s.Image, s.Name)
 	}
@@ -186,7 +193,7 @@ func (x Set) prepare(ctx context.Context, env *actions.Env, kind string, orders 
 			args[services.ArgRebuild] = "true"
 			p.noteLiveBase(b, services.Look(ctx, x.World, *o.service))
 		}
-		plan, err := x.Prepare(ctx, env, *o.service, unbuilt(env.Fleet, b, p.Run, one.Tag), args)
+		plan, err := x.prepareUnbuilt(ctx, env, *o.service, unbuilt(env.Fleet, b, p.Run, one.Tag), args)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", o.service.Name, err)
 		}
@@ -200,6 +207,16 @@ func (x Set) prepare(ctx context.Context, env *actions.Env, kind string, orders 
 		plan.Sides = sides
 	}
 	return plan, nil
+}
+
+func (x Set) machines() machines.Strategy { return machines.Strategy{World: x.World, Builds: x.Store} }
+
+// prepareUnbuilt checks the deploy of an image that the run will build.
+func (x Set) prepareUnbuilt(ctx context.Context, env *actions.Env, s fleet.Service, image deploy.Unbuilt, args actions.Args) (*actions.Plan, error) {
+	if s.Machines != nil {
+		return x.machines().PrepareUnbuilt(ctx, env, s, image.Run, args)
+	}
+	return x.Prepare(ctx, env, s, image, args)
 }
 
 // noteLiveBase keeps the digest of the base that a service's users have, by the labels of its containers.

@@ -13,6 +13,7 @@ import (
 	"ringside/actions/services"
 	"ringside/actions/services/deploy"
 	"ringside/actions/services/lock"
+	"ringside/actions/services/machines"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
 )
@@ -101,6 +102,9 @@ func (x Set) plan(env *actions.Env, p params) (*actions.Plan, error) {
 }
 
 func (x Set) deploy(env *actions.Env, p params, d plannedDeploy, earlier []actions.Step) (*actions.Plan, error) {
+	if machines.Owns(d.Params) {
+		return x.machines().PlanDeploy(env, d.Params)
+	}
 	return x.Plan(env, d.Params, earlier, func() (string, error) {
 		r, err := x.Store().Record(d.Build, p.Run)
 		return r.Digest, err

@@ -230,6 +230,9 @@ func (s *Set) Close() error {
 // Engine looks up a Docker engine.
 func (s *Set) Engine(name string) (*docker.Engine, bool) { return s.Docker.Engine(name) }
 
+// Cloud looks up a cloud.
+func (s *Set) Cloud(name string) (*cloud.Client, bool) { return s.Clouds.Client(name) }
+
 // Controller looks up a host's BMC.
 func (s *Set) Controller(host string) (power.Controller, bool) { return s.BMCs.Controller(host) }
 

@@ -77,6 +77,12 @@ func (r Review) Preconditions(c *cloud.Client) []actions.Precondition {
 	return m.stateStep(r.Verb).Requires
 }
 
+// DeleteStep returns the step that deletes the instance, as long as the login leads to the same account. The
+// caller names it, and gives it its target and effects.
+func (r Review) DeleteStep(c *cloud.Client, where cloud.Where) actions.Step {
+	return machine{cloud: c, id: r.ID, where: where, shown: r.Shown}.stateStep(cloud.Delete)
+}
+
 // FindObstacles reports the instances whose protection or state forbids a verb, or is unknown.
 func FindObstacles(ctx context.Context, c *cloud.Client, v cloud.Verb, list ...cloud.Instance) (out []actions.Finding, _ error) {
 	obstacles, err := c.Obstacles(ctx, v, list...)

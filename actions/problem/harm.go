@@ -51,10 +51,10 @@ var symptomsByHarm = map[System]map[Harm]string{
 		Capacity: "abandoned overdue",
 	},
 	Services: {
-		Users:        "bypassed canary dark errors half in-place late live part-down proxy role-down unguarded unproven unserved up",
+		Users:        "address bypassed canary dark errors half in-place late live part-down proxy role-down unguarded unproven unserved up",
 		Data:         "backup-late half-restored restoring role-idle",
 		Capacity:     "behind left-out rivals",
-		Housekeeping: "overdue refused",
+		Housekeeping: "foreign group overdue refused",
 	},
 	SSH: {
 		Users:        "dropped",

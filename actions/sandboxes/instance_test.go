@@ -1,6 +1,7 @@
 package sandboxes_test
 
 import (
+	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -129,4 +130,32 @@ func TestInstanceExtendedAtTheLastMoment(t *testing.T) {
 			t.Error(story(rec))
 		}
 	}
+}
+
+func TestAnInstanceIsHealthyOnceItsPortAnswers(t *testing.T) {
+	t.Parallel()
+	guest, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer guest.Close()
+
+	w := newWorld(t)
+	there := w.inCloud(labcloud.Options{Kind: cloud.KVM, Address: func(string) string { return "127.0.0.1" }})
+	b := w.bastion(there, func(f *fleet.Fleet) { fleet.Templates.Of(f)[0].Port = guest.Addr().(*net.TCPAddr).Port })
+	b.do(plans.UpID, "set", "VERSION=13", "wait-healthy", "true")
+
+	place, err := b.set.Provider("c")
+	w.must(err)
+	awaits := func(want string) {
+		t.Helper()
+		text, err := place.Awaited(t.Context(), b.only())
+		w.must(err)
+		contains(t, text, want)
+	}
+
+	guest.Close()
+	awaits("does not accept connections")
+	w.cloud.Set(labcloud.Faults{Booting: 1})
+	awaits("has no address yet")
 }

@@ -1,6 +1,7 @@
 package services
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"slices"
@@ -80,7 +81,13 @@ func Gates(runs []actions.RunRecord) map[Deployed]*actions.StepRecord {
 // deployedBy returns the ID of the run that deployed the release that r tested.
 func deployedBy(r *actions.RunRecord) string {
 	if r.Kind == "service.deploy" || Builds(r) {
-		return r.ID
+		var p struct {
+			Machines struct {
+				Group string `json:"group"` // an earlier run's, if this one has completed that
+			} `json:"machines"`
+		}
+		_ = json.Unmarshal(r.Params, &p) // containers have no such field
+		return cmp.Or(p.Machines.Group, r.ID)
 	}
 	var p struct {
 		Will deployed.Release `json:"will"`

@@ -65,6 +65,9 @@ const (
 	StepFrontPage       = "front-page" // follows the hooks; without any, the gate tests that page
 	StepEndUnfinished   = "end-unfinished"
 	StepBackup          = "backup"
+	StepUpload          = "upload" // a machine image
+	StepSlots           = "slots"  // followed by "/" and the colour
+	StepEmptySlots      = "empty-slots"
 	StepExec            = "exec"
 
 	StepProxyDirectory   = "proxy-directory"

@@ -27,7 +27,7 @@ func Linger(list []deployed.Service, holds []actions.Hold, runs []actions.RunRec
 // findLingering returns why a service's idle colour is no longer needed, or nil if it may be.
 func findLingering(s *deployed.Service, holds []actions.Hold, runs []actions.RunRecord, now time.Time) *deployed.Lingering {
 	idle := s.Colour(s.Live.Other())
-	mayLinger := isRunning(idle) || (s.AutoRetire && hasStopped(idle))
+	mayLinger := isRunning(idle) || idle.Group() != nil || (s.AutoRetire && hasStopped(idle))
 	if !mayLinger || s.Share().Percent > 0 || isHeld(idle, holds, now) {
 		return nil
 	}
@@ -87,6 +87,9 @@ func findEndOfHold(runs []actions.RunRecord, s *deployed.Service) (end time.Time
 // isRunning reports whether any engine is known to run a colour.
 func isRunning(c *deployed.ColourState) bool {
 	return slices.ContainsFunc(c.Engines, func(p deployed.EngineColour) bool {
+		if p.Err == nil && slices.ContainsFunc(deployed.GroupReplicas(p.Engine, p.Group), func(r deployed.Replica) bool { return r.Runs }) {
+			return true
+		}
 		isSeen := p.Err == nil && p.Container != nil
 		return isSeen && (p.Container.State == docker.Running || p.Container.State == docker.Restarting)
 	})
@@ -99,11 +102,10 @@ func hasStopped(c *deployed.ColourState) bool {
 	})
 }
 
-// isHeld reports whether a container of the colour is on hold.
+// isHeld reports whether a replica of the colour is on hold.
 func isHeld(c *deployed.ColourState, holds []actions.Hold, now time.Time) bool {
 	return slices.ContainsFunc(holds, func(h actions.Hold) bool {
 		stands := h.Until.IsZero() || h.Until.After(now)
-		return h.Target.Kind == fleet.KindContainer && stands &&
-			slices.ContainsFunc(c.Engines, func(p deployed.EngineColour) bool { return p.Container != nil && p.Container.ID == h.Target.ID })
+		return stands && c.Has(h.Target)
 	})
 }

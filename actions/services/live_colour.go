@@ -10,6 +10,7 @@ import (
 	"ringside/actions/planning/livestate"
 	"ringside/actions/reading/deployed"
 	"ringside/backends/base/sanitize"
+	"ringside/backends/cloud"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
@@ -36,7 +37,8 @@ func Now(ctx context.Context, env *actions.Env, w World, s fleet.Service) Presen
 func NowWithin(ctx context.Context, env *actions.Env, w World, s fleet.Service, engineLimit time.Duration) Present {
 	missed := readMissedSwitches(ctx, env, s.Name)
 	p := Present{Service: LookWithin(ctx, w, s, engineLimit)}
-	for _, e := range s.Engines {
+	p.NotePrices(env.Fleet)
+	for _, e := range s.Locations() {
 		if p.EngineErr(e) != nil {
 			p.Deaf = append(p.Deaf, e)
 		}
@@ -200,7 +202,7 @@ func RecordSwitch(env *actions.Env, s fleet.Service, x *traffic.Proxy, want flee
 type Without struct {
 	World
 	Silent []string // proxies
-	Deaf   []string // engines
+	Deaf   []string // engines, or a cloud
 }
 
 // Engine implements World.
@@ -209,6 +211,14 @@ func (w Without) Engine(name string) (*docker.Engine, bool) {
 		return nil, false
 	}
 	return w.World.Engine(name)
+}
+
+// Cloud implements World.
+func (w Without) Cloud(name string) (*cloud.Client, bool) {
+	if slices.Contains(w.Deaf, name) {
+		return nil, false
+	}
+	return w.World.Cloud(name)
 }
 
 // Proxies implements World.

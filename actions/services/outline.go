@@ -20,6 +20,7 @@ var phases = map[string]string{
 	StepProxyDirectory: "proxy", StepShip: "proxy", StepRouters: "proxy", StepNameCertificates: "proxy",
 	StepJob: "job", StepStopSingletons: "workers", StepStartSingletons: "workers", StepStartWorkers: "workers", StepStopWorkers: "drain",
 	StepStop: "remove", StepRemove: "remove",
+	StepUpload: "upload", StepSlots: "start", StepEmptySlots: "remove",
 	StepEndUnfinished: "end unfinished", StepBackup: "backup", StepFrontPage: "gate",
 }
 
@@ -33,7 +34,7 @@ func PhaseOf(key string) string {
 }
 
 // minorSteps only prepare a phase, often long before it, or tidy up.
-var minorSteps = []string{StepClaim, StepDisarm, StepCreate, StepFiles, StepNeed, StepFollow, StepStop, StepRemove, StepDrain, StepStopWorkers, StepKeep}
+var minorSteps = []string{StepSlots, StepEmptySlots, StepClaim, StepDisarm, StepCreate, StepFiles, StepNeed, StepFollow, StepStop, StepRemove, StepDrain, StepStopWorkers, StepKeep}
 
 // HeadingOf returns the entry of a step in a plan's outline, or "" if it has none.
 func HeadingOf(stepKey string) string {

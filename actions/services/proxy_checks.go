@@ -85,6 +85,10 @@ func CheckSilentProxies(p Present, level actions.Level, effect string) (found Fi
 // are published; otherwise another program could pass the gate. On the engines listed in
 // open, the container uses host networking and may listen on any address.
 func CheckAddresses(st deployed.Service, c fleet.Colour, open ...string) (found Findings) {
+	if st.Machines != nil {
+		return checkSlots(st, c)
+	}
+
 	for _, p := range st.Colour(c).Strays {
 		found.Add("proxy/unassigned", actions.Block, p.Engine+"/"+p.Container.Name, "may receive traffic, although colours: does not assign %s to %s; remove it, and remove its server from the proxies", c, p.Engine)
 	}

@@ -204,7 +204,7 @@ func RecordOf(r deployed.Release, c fleet.Colour) record.Release {
 }
 
 func capturePart(ctx context.Context, e *docker.Engine, s fleet.Service, r record.Release, c deployed.Role) (record.Part, error) {
-	part := record.Part{Name: c.Name, Role: c.Called(), Kind: c.Kind(), Nth: deployed.Replica(c.Container), Sum: c.Labels[fleet.LabelRoleSum]}
+	part := record.Part{Name: c.Name, Role: c.Called(), Kind: c.Kind(), Nth: deployed.NumberOf(c.Container), Sum: c.Labels[fleet.LabelRoleSum]}
 	if part.Kind == fleet.Job {
 		part.Done = c.Known && c.State == docker.Exited && c.ExitCode == 0
 		return part, nil

@@ -11,14 +11,16 @@ import (
 	"ringside/actions/planning/livestate"
 	"ringside/actions/reading/deployed"
 	"ringside/actions/reading/record"
+	"ringside/backends/cloud"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/traffic"
 )
 
-// World provides access to the engines and proxies of services.
+// World provides access to the engines, clouds and proxies of services.
 type World interface {
 	Engine(name string) (*docker.Engine, bool)
+	Cloud(name string) (*cloud.Client, bool)
 	Proxies(service string) []*traffic.Proxy
 }
 
@@ -44,6 +46,9 @@ func Look(ctx context.Context, w World, s fleet.Service) deployed.Service {
 func LookWithin(ctx context.Context, w World, s fleet.Service, engineLimit time.Duration) deployed.Service {
 	limits := livestate.ServiceLimits{Engine: engineLimit, Proxy: ReadLimit}
 	return livestate.ReadService(ctx, s, w.Proxies(s.Name), limits, func(ctx context.Context, engine string) (record.Holdings, error) {
+		if s.Machines != nil {
+			return ReadMachines(ctx, w, s)
+		}
 		return Holdings(ctx, w, engine, s.Name)
 	})
 }

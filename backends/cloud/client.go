@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"ringside/backends/base/bound"
@@ -46,6 +47,7 @@ type Client struct {
 
 	launched sync.Map // by instance ID: when this process created it
 
+	recent    atomic.Pointer[timedList] // see Recent
 	mu        sync.Mutex
 	requested map[string]request // by instance ID
 }
@@ -208,6 +210,7 @@ func (c *Client) finish(in *Instance) (ended bool) {
 			tags[clean(k)], folded[strings.ToLower(k)] = v, strings.TrimSpace(v)
 		}
 	}
+	in.token = in.Tags[tagToken]
 	in.Tags = tags
 	in.Image = cmp.Or(in.Image, tags[fleet.LabelImage])
 	in.osCloud = c.Spec.OpenStack

@@ -89,6 +89,7 @@ type Instance struct {
 	Emulated bool `json:"emulated,omitempty"` // KVM only: it runs without the processor's help
 	StaysOff bool `json:"-"`                  // libvirt does not start it when its host boots
 
+	token    string   // see HasToken
 	task     string   // what nova is doing with it
 	borrowed []string // EC2's public addresses that are not elastic
 	osCloud  string   // its cloud's name in clouds.yaml
@@ -97,6 +98,9 @@ type Instance struct {
 	ran      Span     // its latest running period, if the cloud lists it; To is zero while it runs
 	boot     string   // changes on every start, if the cloud provides such a value
 }
+
+// HasToken reports whether a Request with that token has created the instance, or the one that it is a copy of.
+func (in Instance) HasToken(token string) bool { return token != "" && in.token == token }
 
 // Status describes the observed and requested states: "running, requested: stopped".
 func (in Instance) Status() string {

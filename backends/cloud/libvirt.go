@@ -283,7 +283,9 @@ func describe(ctx context.Context, c *rpc, d domain) (about description, err err
 		}
 	}
 
-	if isBooting := d.number >= 0 && about.addresses == nil; isBooting {
+	isBooting := d.number >= 0 && about.addresses == nil
+	hasRecord := about.Metadata.Own.tags()[fleet.LabelService] != "" // which other processes amend
+	if isBooting || hasRecord {
 		about.expires = time.Time{}
 	}
 	return about, nil

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"ringside/backends/base/lazyregexp"
+	"ringside/backends/fleet"
 )
 
 // kvmSize returns a name for a domain's size, since libvirt has no flavors: "2c-4g",
@@ -24,8 +24,6 @@ func kvmSize(cpus int, mib int64) string {
 	}
 	return fmt.Sprintf("%dc-%dm", cpus, mib)
 }
-
-var kvmSizes = lazyregexp.New(`^([1-9]\d{0,3})c-([1-9]\d{0,6})([mg])$`)
 
 const (
 	volumeXML  = `<volume><name>%s</name><capacity>%d</capacity><target><format type="%s"/></target>%s</volume>`
@@ -39,7 +37,7 @@ const (
 // create defines and starts a domain. Its disk is a copy-on-write layer over the image, and
 // its user data is on a second disk. Both are in the image's pool.
 func (l *libvirt) create(ctx context.Context, r Request) (id string, err error) {
-	size := kvmSizes.FindStringSubmatch(r.Size)
+	size := fleet.KVMSize.FindStringSubmatch(r.Size)
 	poolName, imageName, ok := strings.Cut(r.Image, "/")
 	if size == nil || !ok || len(r.UserData) > 64<<10 {
 		return "", &reason{Trouble: Rejected, Why: "KVM needs a size such as 2c-4g, an image such as default/debian.qcow2, and at most 64 KB of user data"}

@@ -58,6 +58,25 @@ func (c *Client) Whole(ctx context.Context) ([]Instance, error) {
 	return all, c.fail("list instances", err)
 }
 
+type timedList struct {
+	items []Instance
+	at    time.Time
+}
+
+// Recent is Whole for a caller that polls. It asks the cloud once per Pace, and after each change by this process.
+// The result must not be modified.
+func (c *Client) Recent(ctx context.Context) ([]Instance, error) {
+	if last := c.recent.Load(); last != nil && time.Since(last.at) < Pace {
+		return last.items, nil
+	}
+
+	all, err := c.Whole(ctx)
+	if err == nil {
+		c.recent.Store(&timedList{all, time.Now()})
+	}
+	return all, err
+}
+
 // Get returns one instance. If it does not exist, its state is Deleted.
 func (c *Client) Get(ctx context.Context, id string) (in Instance, err error) {
 	err = c.call(ctx, "read the instance", func(ctx context.Context) error {

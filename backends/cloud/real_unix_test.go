@@ -3,6 +3,7 @@
 package cloud
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"os"
@@ -183,7 +184,7 @@ func TestRealSeedImage(t *testing.T) {
 	seed := seedImage("instance-id: a\n", data)
 	vol, err := conn.call(ctx, procVolCreateXML, pool.rest, fmt.Sprintf(volumeXML, "seed", len(seed), "raw", ""), 0)
 	must(t, err)
-	_, err = conn.upload(ctx, seed, procVolUpload, vol.rest, uint64(0), uint64(len(seed)), 0)
+	_, err = conn.upload(ctx, bytes.NewReader(seed), procVolUpload, vol.rest, uint64(0), uint64(len(seed)), 0)
 	must(t, err)
 	for want, argv := range map[string][]string{
 		"CIDATA\niso9660\n":       {"/sbin/blkid", "-p", "-o", "value", "-s", "LABEL", "-s", "TYPE", dir + "/seed"},

@@ -58,7 +58,10 @@ func NewSet(f *fleet.Fleet, o Options) *Set {
 			f.Placement = c.readPlacement(ctx, f.Instances)
 			return f, nil
 		})
-		c.refresh = source.Refresh
+		c.refresh = func() {
+			c.recent.Store(nil)
+			source.Refresh()
+		}
 		s.clients, s.sources = append(s.clients, c), append(s.sources, source)
 	}
 	return s

@@ -241,7 +241,8 @@ func (c *checker) checkKeys(n ast.Node, s *shape, name string, v *value) bool {
 		c.through(p.via, func() { v.items = append(v.items, c.check(p.Value, of, called, k.at)) })
 	}
 	for _, f := range s.fields {
-		if f.required && !slices.ContainsFunc(v.keys, func(k key) bool { return k.name == f.name }) {
+		isGiven := func(k key) bool { return k.name == f.name || (k.name == f.shape.neededUnless && k.name != "") }
+		if f.required && !slices.ContainsFunc(v.keys, isGiven) {
 			c.add(v.at, "", "%s needs a value for %q", name, f.name)
 		}
 	}

@@ -125,3 +125,13 @@ func (i MachineImage) Tags() map[string]string {
 	}
 	return tags
 }
+
+// Cloud returns the cloud with the given name.
+func (f *Fleet) Cloud(name string) (Cloud, bool) {
+	for _, c := range Clouds.Of(f) {
+		if c.Name == name {
+			return c, true
+		}
+	}
+	return Cloud{}, false
+}

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/goccy/go-yaml/ast"
@@ -126,6 +127,11 @@ func (d *decoder) decode(v *value) {
 	d.heartbeat(v.get("heartbeat"))
 	for _, s := range sections {
 		s.decode(d, v.get(s.name))
+	}
+	for i, s := range slices.DeleteFunc(slices.Clone(v.get("services").list()), func(s *value) bool { return s == nil }) {
+		if f.Services[i].Machines != nil {
+			d.placeMachines(s, &f.Services[i])
+		}
 	}
 }
 

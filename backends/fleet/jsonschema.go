@@ -85,15 +85,23 @@ func (s *shape) jsonSchema() map[string]any {
 
 func (s *shape) jsonObject(out map[string]any) {
 	properties, required := map[string]any{}, []string{}
+	var alternative string
+	var usual []string // required without the alternative
 	for _, f := range s.fields {
 		properties[f.name] = f.shape.jsonSchema()
-		if f.required {
+		if f.required && f.shape.neededUnless != "" {
+			alternative = f.shape.neededUnless
+			usual = append(usual, f.name)
+		} else if f.required {
 			required = append(required, f.name)
 		}
 	}
 	out["properties"], out["additionalProperties"] = properties, false
 	if len(required) > 0 {
 		out["required"] = required
+	}
+	if usual != nil {
+		out["anyOf"] = []any{map[string]any{"required": usual}, map[string]any{"required": []string{alternative}}}
 	}
 	var one []any
 	for _, name := range s.one {

@@ -117,6 +117,9 @@ func (d *decoder) roles(v *value, s *Service) {
 		s.Roles = append(s.Roles, r)
 	}
 	for _, name := range []string{"ports", "traffic"} {
+		if name == "ports" && s.Machines != nil {
+			continue
+		}
 		if !slices.ContainsFunc(v.keys, func(k key) bool { return k.name == name }) && (web || all == nil) && v.get("own_proxy") == nil {
 			d.add(v.at, "", "a service needs a value for %q", name)
 		}

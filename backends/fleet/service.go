@@ -39,6 +39,7 @@ func (c Colour) Other() Colour {
 type Service struct {
 	Name        string
 	Environment string
+	Machines    *Machines           `json:",omitempty"` // nil for a service of containers
 	Engines     []string            // names of the engines it runs on
 	Colours     map[Colour][]string // the engines of each colour; nil if both run on all Engines
 	Image       string              // repository without a tag: "registry.tyo.example:5000/team/web"
@@ -187,6 +188,10 @@ type HAProxy struct {
 	Key         string
 	Canary      string // the map of canaries; "" means canary.map next to Map
 	Blue, Green string // backends
+
+	// For a service of machines, the servers of its backends are slots, which get their addresses at run time.
+	State  string `json:",omitempty"` // the file that keeps them over a restart
+	Config string `json:",omitempty"`
 }
 
 // Backend returns the backend for c.

@@ -41,13 +41,16 @@ type taken struct {
 
 // service decodes one entry of the services list.
 func (d *decoder) service(v *value, t *taken) {
-	s := Service{Name: v.str("name"), Image: v.str("image"), Engines: v.get("engines").texts(), Where: v.at,
+	s := Service{Name: v.str("name"), Where: v.at,
 		Verify: d.span(v, "verify", defaultVerify), Drain: d.span(v, "drain", defaultDrain), Hold: d.span(v, "hold", defaultHold), AutoRetire: v.true("auto_retire")}
 	if first, twice := t.names[s.Name]; twice && s.Name != "" {
 		d.add(v.get("name").at, "", "service %q is already defined on %s", s.Name, d.line(first))
 	} else {
 		t.names[s.Name] = v.at
 	}
+	v = d.machines(v, &s)
+	s.Image = v.str("image")
+	s.Engines = v.get("engines").texts()
 	s.FromCompose = v.str("release") == "compose"
 	s.Shares = v.get("shares").texts()
 	d.upkeep(v, &s)
@@ -270,13 +273,16 @@ func (d *decoder) traffic(v *value, s *Service, t *taken) {
 	case v.get("traefik") != nil:
 		kind = v.get("traefik")
 		p.Traefik, key = d.traefik(kind, path)
-		d.deriveServers(kind, s, p.Traefik)
+		if s.Machines == nil {
+			d.deriveServers(kind, s, p.Traefik)
+		}
 		if p.Traefik.Create && slices.Contains([]string{p.SSH, p.URL, p.Traefik.API, p.Traefik.Service}, "") {
 			d.add(kind.get("create").at, "", `"create" needs "api" and "service", and the proxy's "ssh" and "url"`)
 		}
 	default:
 		return // already reported
 	}
+	d.slots(v, s, &p, path)
 	d.httpURL(v.get("url"))
 	p.Name = cmp.Or(v.str("name"), p.Kind())
 	if slices.ContainsFunc(s.Traffic, func(o Traffic) bool { return o.Name == p.Name }) {

@@ -27,24 +27,25 @@ func (k kind) String() string {
 // shape describes one value in the configuration file. The tree of shapes in schema.go is
 // the single source for both the checker and the JSON Schema.
 type shape struct {
-	kind   kind
-	doc    string
-	fields []field  // object
-	one    []string // object: exactly one of these keys is set
-	short  string   // object: the key that is set when only a string or a number is given
-	inline string   // object: error message for a bare string; the string is never shown
-	names  *syntax  // dict: syntax of the keys
-	of     *shape   // dict, list, many
-	enum   []string // text
-	only   []int    // number: allowed values, instead of min and max
-	ranges bool     // number: may also be a range, such as 200-299
-	syntax *syntax  // text, texts
-	lines  bool     // text, texts: may span several lines
-	use    textUse  // text, texts
-	hidden bool     // might hold a secret by mistake, so never quote its value or keys
-	min    int      // number: minimum; list, texts, many: minimum length
-	max    int      // number: maximum; text: maximum length, or 0 for maxText
-	empty  bool     // may be null, which is the same as omitting it
+	kind         kind
+	doc          string
+	fields       []field  // object
+	one          []string // object: exactly one of these keys is set
+	short        string   // object: the key that is set when only a string or a number is given
+	inline       string   // object: error message for a bare string; the string is never shown
+	names        *syntax  // dict: syntax of the keys
+	of           *shape   // dict, list, many
+	enum         []string // text
+	only         []int    // number: allowed values, instead of min and max
+	ranges       bool     // number: may also be a range, such as 200-299
+	syntax       *syntax  // text, texts
+	lines        bool     // text, texts: may span several lines
+	use          textUse  // text, texts
+	hidden       bool     // might hold a secret by mistake, so never quote its value or keys
+	min          int      // number: minimum; list, texts, many: minimum length
+	max          int      // number: maximum; text: maximum length, or 0 for maxText
+	neededUnless string   // of a required key: another key of its object that takes its place
+	empty        bool     // may be null, which is the same as omitting it
 }
 
 // textUse says what ${NAME} and curly quotes mean in a text.

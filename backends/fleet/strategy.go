@@ -103,7 +103,7 @@ const (
 // strategy decodes how releases replace each other.
 func (d *decoder) strategy(v *value, s *Service) {
 	s.InPlace = v.str("strategy") == InPlace
-	s.StopOld = v.get("stop_old") == nil || v.true("stop_old")
+	s.StopOld = s.Machines == nil && (v.get("stop_old") == nil || v.true("stop_old"))
 	s.RestoreData = RestorePolicy(v.str("restore_data"))
 	s.FromCompose = s.FromCompose || s.InPlace
 

@@ -48,6 +48,10 @@ func (l *Lab) AddBuilds(f *fleet.Fleet) (_ *Packer, err error) {
 	}
 	p := &Packer{Engine: l.engines[0]}
 	for _, s := range f.Services {
+		if s.Machines != nil {
+			add(fleet.Build{Name: s.Name, Environment: s.Environment}, machineTemplate(s.Name))
+			continue
+		}
 		add(fleet.Build{Name: s.Name, Environment: s.Environment, Engine: p.Engine.opts.Name, Repository: s.Image},
 			template(`{"type": "docker", "image": "`+templateBase+`", "commit": true}`, "apt-get update", "apt-get -y upgrade", "make -C /src/"+s.Name, "make -C /src/"+s.Name+" test", "make -C /src/"+s.Name+" install"))
 	}
@@ -101,7 +105,7 @@ func (p *Packer) Run(ctx context.Context, command []string, dir string, out io.W
 		p.Engine.mu.Unlock()
 	} else {
 		made["files"] = []map[string]string{{"name": b.File}}
-		err = os.WriteFile(filepath.Join(dir, b.File), fmt.Appendf(make([]byte, 1<<20), "%v", time.Now()), 0o600)
+		err = os.WriteFile(filepath.Join(dir, b.File), fmt.Appendf(append([]byte("QFI\xfb"), make([]byte, 1<<20-4)...), "%v", time.Now()), 0o600)
 	}
 	text, _ = json.Marshal(map[string]any{"builds": []any{made}, "last_run_uuid": "1"})
 	return errors.Join(err, os.WriteFile(filepath.Join(dir, "packer-manifest.json"), text, 0o600))

@@ -50,6 +50,7 @@ type Lab struct {
 	ownDir   string // removed on Close
 	engines  []*Engine
 	services []*labService
+	machines []*MachineService
 	ports    ports.Set    // the services' ports
 	apps     safe.Group   // running apps
 	failing  atomic.Value // the tag of a release; see FailUsers

@@ -50,6 +50,7 @@ type Proxy struct {
 	closed   bool   // ignores the preview header
 	pid      int    // PID of the new process after TakeOver, not visible locally; 0 if none
 	running  *proxying
+	slots    map[string][]slot // by backend, for a service of machines
 }
 
 // proxying holds the state between a start and a stop.
@@ -65,6 +66,7 @@ type proxying struct {
 type backend struct {
 	name    string
 	servers []string
+	names   []string // of the servers, if they are slots
 	turn    atomic.Int64
 	out     sync.Map        // DRAIN or MAINT, by address
 	open    atomic.Int64    // current sessions
@@ -247,6 +249,7 @@ func (p *Proxy) readMap() error {
 	for _, b := range p.backends {
 		b.out.Clear()
 	}
+	p.loadSlots()
 	return nil
 }
 
@@ -418,6 +421,10 @@ func (p *Proxy) command(f []string) string {
 	case word(0) == "del" && word(1) == "map" && len(f) == 4:
 		delete(p.colours, f[3])
 		return ""
+	case word(0) == "set" && word(1) == "server" && p.slots != nil:
+		return p.setSlot(word(2), word(3), word(4), word(6))
+	case word(0) == "show" && word(1) == "servers":
+		return p.showSlots(word(3))
 	case word(0) == "set" && word(1) == "server":
 		return p.setServer(word(2), word(3), word(4))
 	case word(0) == "show" && word(1) == "stat":
@@ -450,7 +457,16 @@ func (p *Proxy) stat(only string) string {
 			if state, ok := b.out.Load(b.servers[i]); ok && (up || state == "MAINT") {
 				status = state.(string)
 			}
-			fmt.Fprintf(&out, "%s,s%d,0,0,%s,%s,0,0,0,0,0,0,%s,\n", name, i+1, status, check, b.servers[i])
+			server := fmt.Sprint("s", i+1)
+			if b.names != nil {
+				server = b.names[i]
+			}
+			fmt.Fprintf(&out, "%s,%s,0,0,%s,%s,0,0,0,0,0,0,%s,\n", name, server, status, check, b.servers[i])
+		}
+		for _, s := range p.slots[name] {
+			if !s.isReady {
+				fmt.Fprintf(&out, "%s,%s,0,0,MAINT,,,,0,0,0,0,0,0,%s,\n", name, s.name, net.JoinHostPort(s.host, s.port))
+			}
 		}
 		status := map[bool]string{true: "UP", false: "DOWN"}[alive]
 		fmt.Fprintf(&out, "%s,BACKEND,0,%d,%s,,,,", name, b.open.Load(), status)

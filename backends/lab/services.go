@@ -186,6 +186,9 @@ func (s *labService) steady() {
 
 func (l *Lab) stopServices() {
 	l.fronts.Close()
+	for _, s := range l.machines {
+		s.close()
+	}
 	for _, s := range l.services {
 		if s.stop != nil {
 			s.stop()

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"net"
-	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -22,7 +21,7 @@ import (
 type inCloud struct {
 	*cloud.Client
 	instances *sync.Map // the instance's ID, by the lease's
-	templates []fleet.Template
+	fleet     *fleet.Fleet
 }
 
 // labelDoomed holds the end time that a deletion decision was based on. Clouds have no
@@ -213,8 +212,10 @@ func logNothing(string, ...any) {}
 // Awaited waits for the template's port. Without one, an address is all that shows of a guest's boot.
 func (c inCloud) Awaited(ctx context.Context, s *Sandbox) (string, error) {
 	var template fleet.Template
-	if i := slices.IndexFunc(c.templates, func(t fleet.Template) bool { return t.Name == s.Template }); i >= 0 {
-		template = c.templates[i]
+	for _, t := range fleet.Templates.Of(c.fleet) {
+		if t.Name == s.Template {
+			template = t
+		}
 	}
 
 	in, err := c.Get(ctx, s.Instance.ID)

@@ -79,7 +79,7 @@ func NewSet(f *fleet.Fleet, engines *docker.Set, clouds *cloud.Set, dir string) 
 		s.Providers = append(s.Providers, engine{e})
 	}
 	for _, c := range clouds.All() {
-		if p := (inCloud{c, new(sync.Map), fleet.Templates.Of(f)}); slices.ContainsFunc(fleet.Templates.Of(f), p.Takes) { // listing a cloud is slow
+		if p := (inCloud{c, new(sync.Map), f}); slices.ContainsFunc(fleet.Templates.Of(f), p.Takes) { // listing a cloud is slow
 			s.Providers = append(s.Providers, p)
 		}
 	}

@@ -18,8 +18,9 @@ import (
 // process, so that a concurrent reload can only complete the switch, not undo it.
 type haproxy struct {
 	fleet.HAProxy
-	on   machine
-	file *saved
+	on    machine
+	file  *saved
+	state *saved // used only with slots
 }
 
 func (h *haproxy) look(ctx context.Context) (*View, error) {
@@ -29,17 +30,20 @@ func (h *haproxy) look(ctx context.Context) (*View, error) {
 	}
 
 	var info, entries string
+	var kept keptSlots
 	err := readAll(h.on,
 		func() (err error) { entries, err = h.readLive(ctx, v); return err },
 		func() error { return h.readKept(ctx, v) },
 		func() error { return h.stat(ctx, &v.Blue) },
 		func() error { return h.stat(ctx, &v.Green) },
 		func() (err error) { info, err = h.command(ctx, "show info"); return err },
+		func() error { kept = h.readKeptSlots(ctx); return nil },
 	)
 	if err != nil {
 		return nil, err
 	}
 
+	h.sortSlots(v, kept)
 	h.markRestarts(v, entries)
 	h.addEarlierSessions(ctx, v, info)
 	return v, nil
@@ -194,7 +198,7 @@ func setLine(text, key, value string) (string, error) {
 func (h *haproxy) swap(ctx context.Context, was *View, to fleet.Colour) error {
 	backend := h.Backend(to)
 	// Mapping to a missing backend would silently return 503 to everyone.
-	if len(was.Side(to).Servers) == 0 {
+	if len(was.Side(to).Servers)+len(was.Side(to).Spare) == 0 {
 		return &reason{why: "HAProxy has no backend " + backend + " with a server", hint: "add it to haproxy.cfg and reload HAProxy"}
 	}
 	if err := h.keep(ctx, backend); err != nil {

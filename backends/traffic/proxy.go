@@ -84,7 +84,7 @@ func New(s fleet.Service, t fleet.Traffic, hosts ...*ssh.Host) *Proxy {
 	}
 	switch {
 	case t.HAProxy != nil:
-		p.drv = &haproxy{*t.HAProxy, on, savedIn(on, t.HAProxy.File, "haproxy")}
+		p.drv = &haproxy{*t.HAProxy, on, savedIn(on, t.HAProxy.File, "haproxy"), savedIn(on, t.HAProxy.State, "haproxy")}
 	case t.Caddy != nil:
 		p.log = logAt(on, t.Caddy.Log, s.Gate)
 		p.drv = newCaddy(*t.Caddy, p.userHost(), on, p.log)

@@ -126,6 +126,10 @@ type Side struct {
 	Requests int64    // responses since the proxy started, or since its log was first read; -1 if unknown
 	Errors   int64    // 5xx responses among those; -1 if unknown
 
+	// Only the proxy of a service of machines has slots.
+	Spare   []string // the names of those that have no machine; they are not among Servers
+	Unsaved string   // why a restart would change the servers, or ""
+
 	// Only Traefik's file can have other servers for a colour than the configuration.
 	Listed []string // its URLs
 	Lacks  []string // the engines that it has none for
@@ -179,6 +183,9 @@ const (
 // Ready reports whether every server can take traffic and, if not, why. One that is out for a restart
 // says nothing about its release, so it does not count while others serve.
 func (s Side) Ready() (bool, string) {
+	if len(s.Servers) == 0 && len(s.Spare) > 0 {
+		return false, s.Name + " has no machine in the proxy"
+	}
 	for _, srv := range s.Servers {
 		isCovered := srv.Restart != nil && s.Serves()
 		if srv.State == Up || srv.State == Unchecked || isCovered {

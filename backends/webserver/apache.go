@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"ringside/backends/base/lazyregexp"
+	"ringside/backends/base/proxyconf"
 	"ringside/backends/sitecheck"
 )
 
@@ -75,7 +76,7 @@ func (v *virtualHost) listen(addresses ...string) {
 }
 
 func (a *apache) parse(text string) {
-	for _, words := range splitLines(text) {
+	for _, words := range proxyconf.SplitLines(text) {
 		switch directive := strings.ToLower(words[0]); {
 		case strings.HasPrefix(directive, "<if"):
 			a.conditional++

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"ringside/backends/base/lazyregexp"
+	"ringside/backends/base/proxyconf"
 	"ringside/backends/sitecheck"
 )
 
@@ -59,7 +60,7 @@ func (f *caddyfile) closeBlock() {
 func (f *caddyfile) parse(text string) {
 	depth := 0
 	scopes := []Pass{{Path: "/"}} // of the open blocks
-	for _, words := range splitLines(text) {
+	for _, words := range proxyconf.SplitLines(text) {
 		scope := narrow(scopes[len(scopes)-1], words)
 		f.notePoolsAndLogs(words, scope)
 		last := words[len(words)-1]

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"ringside/backends/base/lazyregexp"
+	"ringside/backends/base/proxyconf"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/sitecheck"
 )
@@ -56,7 +57,7 @@ func readHAProxy(c *config) (sites []sitecheck.Site) {
 		parent := cmp.Or(defaults[name], &haproxySection{})
 		return &haproxySection{mode: parent.mode, serverDefaults: parent.serverDefaults, isSticky: parent.isSticky}
 	}
-	for _, words := range splitLines(strings.Join(texts, "\n")) {
+	for _, words := range proxyconf.SplitLines(strings.Join(texts, "\n")) {
 		switch keyword := words[0]; {
 		case keyword == "defaults":
 			section = &haproxySection{}

@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"ringside/backends/base/imagename"
-	"ringside/backends/base/lazyregexp"
 	"ringside/backends/base/ownfile"
 	"ringside/backends/sitecheck"
 )
@@ -191,22 +190,4 @@ func (c *config) flagValues(flag string) (values []string) {
 		}
 	}
 	return values
-}
-
-var word = lazyregexp.New(`#.*|"(?:\\.|[^"\\])*"|'[^']*'|\S+`)
-
-// splitLines returns the words of each line that has any, without comments and quotes.
-func splitLines(text string) (lines [][]string) {
-	for line := range strings.Lines(strings.NewReplacer("\\\r\n", " ", "\\\n", " ").Replace(text)) {
-		var words []string
-		for _, w := range word.FindAllString(line, -1) {
-			if w[0] != '#' {
-				words = append(words, strings.Trim(w, `"'`))
-			}
-		}
-		if words != nil {
-			lines = append(lines, words)
-		}
-	}
-	return lines
 }

@@ -20,6 +20,7 @@ import (
 type oneEngine struct{ engine *docker.Engine }
 
 func (w oneEngine) Engine(string) (*docker.Engine, bool) { return w.engine, true }
+func (oneEngine) Cloud(string) (*cloud.Client, bool)     { return nil, false }
 func (oneEngine) Proxies(string) []*traffic.Proxy        { return nil }
 
 func TestALockOfAnotherMachineLastsAsLongAsItsRun(t *testing.T) {

@@ -36,7 +36,7 @@ func (it *item) answer(t *kit.Theme, snap *screen.Snapshot) screen.Answer {
 		a.Say(it.describeState())
 	}
 
-	vitals := []string{"on " + strings.Join(it.Engines, " ")}
+	vitals := []string{"on " + strings.Join(it.svc.Locations(), " ")}
 	if len(it.Proxies) > 0 {
 		vitals = append(vitals, "behind "+strings.Join(it.Proxies, " "))
 	}

@@ -49,7 +49,7 @@ var columns = []lists.Column[*Screen, *item]{
 		return kit.Cell{Text: orNone(it.Environment), Style: s.look.Theme.Dim}
 	}},
 	{Column: kit.Column{Title: "ENGINES", Min: 40, Want: 40, Priority: 8}, Cell: func(s *Screen, it *item) kit.Cell {
-		return kit.Cell{Text: strings.Join(it.Engines, " "), Style: s.look.Theme.Dim}
+		return kit.Cell{Text: strings.Join(it.svc.Locations(), " "), Style: s.look.Theme.Dim}
 	}},
 }
 

@@ -187,7 +187,7 @@ func (d *detail) headline() string {
 	t, it := d.s.look.Theme, d.it
 	live := liveCell(d.s, it)
 	left := " " + t.Strong.Paint(it.Service) + "  " + live.Style.Paint(live.Text)
-	facts := append([]string{orNone(it.Environment)}, it.Engines...)
+	facts := append([]string{orNone(it.Environment)}, it.svc.Locations()...)
 	if age := DescribeLastBackup(*it.svc, d.s.snap.Now); age != "" {
 		facts = append(facts, "backup: "+age)
 	}

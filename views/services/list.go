@@ -137,7 +137,7 @@ func foot(s *Screen, it *item) (text string, style kit.Style) {
 		text, style = "a proxy restart would switch colours; K saves the live colour", t.Warn
 	default:
 		style = t.Text
-		facts := []string{kit.Cut(it.Digest, len("sha256:")+12, ""), "on " + strings.Join(it.Engines, " ")}
+		facts := []string{kit.Cut(it.Digest, len("sha256:")+12, ""), "on " + strings.Join(it.svc.Locations(), " ")}
 		if len(it.Proxies) > 0 {
 			facts = append(facts, "behind "+strings.Join(it.Proxies, " "))
 		}

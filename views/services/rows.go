@@ -12,8 +12,10 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/reading/deployed"
+	"ringside/actions/services"
 	"ringside/actions/services/data"
 	"ringside/actions/services/swap"
+	"ringside/backends/cloud"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/traffic"
@@ -57,6 +59,7 @@ type Row struct {
 	Roles []RoleRow `json:"roles,omitempty"` // of the live release
 
 	Engines []string `json:"engines"`
+	Cloud   string   `json:"cloud,omitempty"` // of a service of machines
 	Proxies []string `json:"proxies"`
 	Error   string   `json:"error"` // why a value is unknown or no colour is live
 }
@@ -72,6 +75,10 @@ func Rows(list []deployed.Service, holds []actions.Hold, now time.Time) []Row {
 
 func row(s *deployed.Service, holds []actions.Hold, now time.Time) Row {
 	r := Row{Service: s.Name, Environment: s.Environment, Live: string(s.Live), Settled: s.Settled(), Engines: s.Engines, Error: trouble(s)}
+	if s.Machines != nil {
+		r.Engines = []string{}
+		r.Cloud = s.Machines.Cloud
+	}
 	if s.InPlace {
 		r.Strategy = fleet.InPlace
 	}
@@ -178,7 +185,7 @@ func trouble(s *deployed.Service) string {
 			out = append(out, p.Err.Error())
 		}
 	}
-	for _, e := range s.Engines {
+	for _, e := range s.Locations() {
 		if err := s.EngineErr(e); err != nil {
 			out = append(out, err.Error())
 		}
@@ -212,6 +219,8 @@ func health(p deployed.EngineColour) string {
 	switch {
 	case !p.Known || p.Err != nil:
 		return "unknown"
+	case p.Group != nil:
+		return groupHealth(p)
 	case c == nil:
 		return "missing"
 	case c.State != docker.Running:
@@ -222,9 +231,57 @@ func health(p deployed.EngineColour) string {
 	return "running"
 }
 
+func groupHealth(p deployed.EngineColour) string {
+	running := len(slices.DeleteFunc(p.Replicas(), func(r deployed.Replica) bool { return !r.Runs }))
+	switch {
+	case running >= p.Group.Count:
+		return "running"
+	case slices.ContainsFunc(p.Replicas(), func(r deployed.Replica) bool { return strings.HasPrefix(r.Status, string(cloud.Pending)) }):
+		return "starting"
+	case running == 0:
+		return "stopped"
+	}
+	return "unhealthy"
+}
+
+// machineParts lists a colour's machines.
+func machineParts(s *deployed.Service, c *deployed.ColourState, holds []actions.Hold, now time.Time) (out []Part) {
+	for i, group := range c.Groups() {
+		for _, m := range deployed.GroupReplicas(s.Machines.Cloud, group) {
+			r := Part{
+				Type:     "machine",
+				Service:  s.Name,
+				Colour:   string(c.Colour),
+				Live:     s.Live == c.Colour && i == 0,
+				Engine:   m.Target.Scope,
+				Name:     m.Target.Name,
+				ID:       m.Target.ID,
+				Address:  m.Address,
+				State:    m.Status,
+				Image:    m.Release.Image,
+				Version:  m.Release.Version,
+				Digest:   m.Release.Digest,
+				Run:      m.Release.Run,
+				By:       m.Release.By,
+				Created:  &m.Started,
+				Release:  m.Release.Name(),
+				Replaced: i > 0,
+			}
+			if i == 0 {
+				r.Failed = string(c.Failed)
+			}
+			if h, isHeld := releases.Held(c, holds, now); isHeld && i == 0 && !h.Until.IsZero() {
+				r.HeldUntil = &h.Until
+			}
+			out = append(out, r)
+		}
+	}
+	return out
+}
+
 // Part is one container or proxy of a service, as a flat record.
 type Part struct {
-	Type      string     `json:"type"` // container (of the web role), role or proxy
+	Type      string     `json:"type"` // container (of the web role), machine, role or proxy
 	Service   string     `json:"service"`
 	Colour    string     `json:"colour"` // containers only
 	Live      bool       `json:"live"`   // belongs to the live colour
@@ -271,11 +328,12 @@ func (p Part) IsLeftover(liveRun string) bool {
 // Parts lists the containers and proxies of a service.
 func Parts(s deployed.Service, holds []actions.Hold, now time.Time) (out []Part) {
 	for _, c := range []*deployed.ColourState{&s.Blue, &s.Green} {
+		out = append(out, machineParts(&s, c, holds, now)...)
 		for _, p := range c.Engines {
 			for i, x := range slices.Concat(p.Web(), p.Others) {
 				replaced := i > len(p.More)
 				r := Part{Type: "container", Service: s.Name, Colour: string(c.Colour), Live: s.Live == c.Colour && !replaced, Engine: p.Engine, Name: x.Name, ID: x.ID,
-					Address: s.Ports.On(p.Engine).Nth(deployed.Replica(x)).Address(c.Colour), State: string(x.State), Health: string(x.Health), Created: &x.Created, Replaced: replaced}
+					Address: s.Ports.On(p.Engine).Nth(deployed.NumberOf(x)).Address(c.Colour), State: string(x.State), Health: string(x.Health), Created: &x.Created, Replaced: replaced}
 				if s.Ports.Blue == 0 {
 					r.Address = ""
 				}
@@ -292,7 +350,7 @@ func Parts(s deployed.Service, holds []actions.Hold, now time.Time) (out []Part)
 				out = append(out, r)
 			}
 			if out = append(out, roleParts(&s, c.Colour, p)...); p.Err != nil {
-				out = append(out, Part{Type: "container", Service: s.Name, Colour: string(c.Colour), Engine: p.Engine, State: "unknown", Error: p.Err.Error()})
+				out = append(out, Part{Type: services.NameReplicas(s.Service), Service: s.Name, Colour: string(c.Colour), Engine: p.Engine, State: "unknown", Error: p.Err.Error()})
 			}
 		}
 	}

@@ -101,7 +101,7 @@ func (d *detail) colours(sheet *kit.Sheet, w int) {
 		}
 		return t.Dim.Paint(none)
 	}, blue, green)
-	for _, e := range it.Engines {
+	for _, e := range it.svc.Locations() {
 		s.both("  "+e, func(c *deployed.ColourState) string {
 			if p, ok := c.On(e); ok {
 				return d.place(p)
@@ -195,6 +195,8 @@ func (d *detail) place(p deployed.EngineColour) string {
 		return t.Unknown.Paint(t.Glyph.Unknown) + " no answer"
 	case !p.Known:
 		return t.Unknown.Paint(t.Glyph.Unknown) + " not read yet"
+	case p.Group != nil:
+		return healthStyle(t, word).Paint(healthSign(t, word)+" "+word) + fmt.Sprintf(" %d of %s", len(p.Group.Machines), human.Count(p.Group.Count, "machine"))
 	case p.Container == nil:
 		return t.Dim.Paint(none)
 	case word == "stopped" && p.Container.State != docker.Exited:

@@ -16,7 +16,7 @@ import (
 // ServiceLimits are the timeouts for one engine and one proxy.
 type ServiceLimits struct{ Engine, Proxy time.Duration }
 
-// ReadService reads a service's proxies and engines at once. holdingsOn reads what one engine has of it.
+// ReadService reads a service's proxies and engines at once. holdingsOn reads what one engine, or its cloud, has of it.
 func ReadService(ctx context.Context, s fleet.Service, all []*traffic.Proxy, limits ServiceLimits, holdingsOn func(ctx context.Context, engine string) (record.Holdings, error)) deployed.Service {
 	var mu sync.Mutex
 	var wg safe.Group
@@ -30,7 +30,7 @@ func ReadService(ctx context.Context, s fleet.Service, all []*traffic.Proxy, lim
 		})
 	}
 
-	for _, name := range s.Engines {
+	for _, name := range s.Locations() {
 		start(name, limits.Engine, func(ctx context.Context) {
 			list, err := holdingsOn(ctx, name)
 			mu.Lock()

@@ -71,12 +71,16 @@ func (r Reader) Sweep(ctx context.Context, f *fleet.Fleet, includes func(host st
 	}
 
 	involved, engines := map[string]bool{}, map[string]bool{}
+	clouds := map[string]bool{}
 	for _, s := range f.Services {
 		if involved[s.Name] = slices.ContainsFunc(HostsOf(f, s), includes); !involved[s.Name] {
 			continue
 		}
 		for _, e := range s.Engines {
 			engines[e] = true
+		}
+		if s.Machines != nil {
+			clouds[s.Machines.Cloud] = true
 		}
 		for _, p := range r.Traffic.Proxies(s.Name) {
 			add(p.Name(), func(ctx context.Context) { store.Put(p.Read(ctx)) })
@@ -94,7 +98,7 @@ func (r Reader) Sweep(ctx context.Context, f *fleet.Fleet, includes func(host st
 			add(c.Spec.Name, func(ctx context.Context) {
 				r.Clouds.Sources()[i].ReadGuests(ctx, vms.MatchNodes(f, includes), store.Put)
 			})
-		} else if includes(c.Spec.Host) {
+		} else if includes(c.Spec.Host) || clouds[c.Spec.Name] {
 			add(c.Spec.Name, func(ctx context.Context) { r.Clouds.Sources()[i].Read(ctx, store.Put) })
 		}
 	}

@@ -23,17 +23,19 @@ type Reading[T any] struct {
 // both keyed by name.
 func ServiceOf(s fleet.Service, engines map[string]Reading[record.Holdings], proxies map[string]Reading[*traffic.Facts]) Service {
 	out := Service{Service: s, Blue: ColourState{Colour: fleet.Blue}, Green: ColourState{Colour: fleet.Green}}
-	for _, e := range s.Engines {
+	for _, e := range s.Locations() {
 		r := engines[e]
+		out.Foreign = r.Facts.Foreign
 		out.Mover = cmp.Or(out.Mover, r.Facts.Mover)
 		out.Moving = out.Mover != nil
 		out.History = record.Merge(out.History, r.Facts.History)
 		for _, c := range []*ColourState{&out.Blue, &out.Green} {
-			p := EngineColour{Engine: e, Known: !r.At.IsZero(), At: r.At, Err: r.Err, Headless: s.Headless()}
+			p := EngineColour{Engine: e, Known: !r.At.IsZero(), At: r.At, Err: r.Err, Headless: s.Headless(), OfMachines: s.Machines != nil}
 			p.chooseContainers(s, c.Colour, r.Facts)
+			p.chooseGroup(c.Colour, r.Facts)
 			p.findRecord(c.Colour, r.Facts.History)
 			p.findUnadopted(s, c.Colour, r.Facts)
-			if slices.Contains(s.EnginesOf(c.Colour), e) {
+			if slices.Contains(s.LocationsOf(c.Colour), e) {
 				c.Engines = append(c.Engines, p)
 			} else if p.Container != nil && p.Container.State == docker.Running {
 				c.Strays = append(c.Strays, p)
@@ -101,7 +103,7 @@ func (p *EngineColour) chooseContainers(s fleet.Service, c fleet.Colour, has rec
 			return cmp.Compare(b.Labels[fleet.LabelRun], a.Labels[fleet.LabelRun])
 		}
 		if a.Labels[fleet.LabelRun] == b.Labels[fleet.LabelRun] && a.Labels[fleet.LabelReplica] != b.Labels[fleet.LabelReplica] {
-			return cmp.Compare(Replica(a), Replica(b))
+			return cmp.Compare(NumberOf(a), NumberOf(b))
 		}
 		return b.Created.Compare(a.Created)
 	})
@@ -110,7 +112,7 @@ func (p *EngineColour) chooseContainers(s fleet.Service, c fleet.Colour, has rec
 		switch {
 		case i == 0:
 			p.Container = x
-		case x.Labels[fleet.LabelRun] == p.Container.Labels[fleet.LabelRun] && Replica(x) != Replica(p.Container):
+		case x.Labels[fleet.LabelRun] == p.Container.Labels[fleet.LabelRun] && NumberOf(x) != NumberOf(p.Container):
 			p.More = append(p.More, x)
 		default:
 			p.Others = append(p.Others, x)
@@ -199,6 +201,9 @@ func (m *Memo) Services(f *fleet.Fleet, s *watch.State) []Service {
 			engines[name] = r
 		}
 
+		if svc.Machines != nil {
+			engines[svc.Machines.Cloud] = readCloud(svc, s)
+		}
 		proxies := map[string]Reading[*traffic.Facts]{}
 		for _, t := range svc.Traffic {
 			if facts, entry := traffic.Latest(s, svc.Name, t.Name); entry.Heard {
@@ -207,6 +212,7 @@ func (m *Memo) Services(f *fleet.Fleet, s *watch.State) []Service {
 		}
 		state := ServiceOf(svc, engines, proxies)
 		state.FindStoppedParts(engines)
+		state.NotePrices(f)
 		state.ClockAhead = findClockAhead(s, svc)
 		out = append(out, state)
 	}

@@ -33,17 +33,20 @@ func (c *ColourState) On(engine string) (p EngineColour, ok bool) {
 	return EngineColour{Engine: engine}, false
 }
 
-// EngineColour is a colour on one engine.
+// EngineColour is a colour on one engine. For a service of machines, Engine is the cloud, and there is no container.
 type EngineColour struct {
-	Engine    string
-	Known     bool      // the engine was polled
-	At        time.Time // when
-	Err       error
-	Container *docker.Container   // the newest running container or, failing that, the newest; nil if none
-	More      []*docker.Container // the further web containers of Container's release
-	Others    []*docker.Container // older containers left by a deploy
-	Roles     []Role              // of all releases, newest first
-	Headless  bool                // the service has no web role
+	Engine      string
+	Known       bool      // the engine was polled
+	At          time.Time // when
+	Err         error
+	Container   *docker.Container   // the newest running container or, failing that, the newest; nil if none
+	More        []*docker.Container // the further web containers of Container's release
+	Others      []*docker.Container // older containers left by a deploy
+	Group       *record.Group       // its machines; nil if none
+	OtherGroups []*record.Group
+	OfMachines  bool
+	Roles       []Role // of all releases, newest first
+	Headless    bool   // the service has no web role
 
 	History   record.History    // as this engine has it
 	Record    *record.Release   // of the colour's release; nil if there is none
@@ -88,8 +91,8 @@ func (c *ColourState) Release() (r Release, same bool) {
 		if p.Behind {
 			continue
 		}
-		if lead := p.Lead(); lead != nil {
-			x = ReleaseOf(lead)
+		if lead := p.LeadReplica(); lead != nil {
+			x = lead.Release
 		} else if p.Err != nil || !p.Known || p.Headless {
 			continue
 		}
@@ -122,9 +125,9 @@ func ReleaseOf(c *docker.Container) Release {
 	return r
 }
 
-// Empty reports whether no polled engine has a container of this colour.
+// Empty reports whether no polled engine has a container of this colour, and no cloud a machine.
 func (c *ColourState) Empty() bool {
-	return !slices.ContainsFunc(c.Engines, func(p EngineColour) bool { return p.Lead() != nil })
+	return !slices.ContainsFunc(c.Engines, func(p EngineColour) bool { return p.Lead() != nil || p.Group != nil })
 }
 
 // Up reports whether the colour is running and healthy on every engine and, if not, why.
@@ -137,16 +140,22 @@ func (c *ColourState) Up() (bool, string) {
 			return false, fmt.Sprintf("%s cannot be read", p.Engine)
 		case !p.Known:
 			return false, fmt.Sprintf("%s has not been polled", p.Engine)
-		case p.Container == nil && (!p.Headless || c.Empty()):
+		case p.OfMachines && p.Group == nil:
+			return false, fmt.Sprintf("there is no %s machine in %s", c.Colour, p.Engine)
+		case DescribeShortage(p.Group) != "":
+			return false, DescribeShortage(p.Group)
+		case !p.OfMachines && p.Container == nil && (!p.Headless || c.Empty()):
 			return false, fmt.Sprintf("there is no %s container on %s", c.Colour, p.Engine)
 		}
 
-		for _, x := range p.Web() {
-			if x.State != docker.Running {
-				return false, fmt.Sprintf("%s/%s is %s", p.Engine, x.Name, x.State)
-			}
-			if x.Health == docker.Unhealthy || x.Health == docker.Starting {
-				return false, fmt.Sprintf("%s/%s is %s", p.Engine, x.Name, x.Health)
+		for _, r := range p.Replicas() {
+			switch {
+			case !r.Runs:
+				return false, fmt.Sprintf("%s is %s", r, r.Status)
+			case r.IsUnhealthy:
+				return false, fmt.Sprintf("%s is %s", r, docker.Unhealthy)
+			case r.IsStarting:
+				return false, fmt.Sprintf("%s is %s", r, docker.Starting)
 			}
 		}
 	}
@@ -185,8 +194,8 @@ type Lingering struct {
 	Since  time.Time // when that happened
 }
 
-// Replica returns the number of a web container on its engine, from 1.
-func Replica(c *docker.Container) int {
+// NumberOf returns the number of a web container on its engine, from 1.
+func NumberOf(c *docker.Container) int {
 	n, _ := strconv.Atoi(c.Labels[fleet.LabelReplica])
 	return max(1, n)
 }

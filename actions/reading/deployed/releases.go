@@ -13,8 +13,8 @@ import (
 func (p *EngineColour) findRecord(c fleet.Colour, h record.History) {
 	p.History = h
 	p.Record = h.KeptIn(c)
-	if lead := p.Lead(); lead != nil {
-		p.Record = h.Release(lead.Labels[fleet.LabelRun])
+	if lead := p.LeadReplica(); lead != nil {
+		p.Record = h.Release(lead.Release.Run)
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"ringside/actions/reading/record"
+	"ringside/backends/cloud"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/traffic"
@@ -29,6 +30,8 @@ type Service struct {
 
 	Members []*docker.Container // in place, the containers besides the web part
 
+	Foreign    []cloud.Instance // see record.GatherMachines
+	prices     *fleet.Fleet
 	Running    bool              // according to the ledger, a run is at work on it
 	Moving     bool              // a run is moving its work from one colour to the other
 	Mover      *docker.Container // the lock that says so
@@ -177,7 +180,7 @@ func (s *Service) MayHaveOtherRelease(run string) bool {
 	mayHaveOne := func(p EngineColour) bool {
 		isRead := p.Known && p.Err == nil
 		hasComposed := p.Unadopted != nil || p.mayHaveServed
-		hasOther := p.Lead() != nil && ReleaseOf(p.Lead()).Run != run
+		hasOther := p.LeadReplica() != nil && p.LeadReplica().Release.Run != run
 		return !isRead || hasComposed || hasOther
 	}
 	isRecorded := slices.ContainsFunc(s.History.Releases, func(r record.Release) bool { return r.Run != run })

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"ringside/backends/base/sanitize"
+	"ringside/backends/cloud"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 )
@@ -119,9 +120,11 @@ func isMoving(lock *docker.Container, records []docker.Record) bool {
 // Unready ends the name of a container that is still being recreated.
 const Unready = "-unready"
 
-// Holdings is what one engine has of a service.
+// Holdings is what one engine, or one cloud, has of a service.
 type Holdings struct {
 	Containers []*docker.Container // with the adopted ones
+	Groups     []*Group            // of a service of machines, newest first
+	Foreign    []cloud.Instance    // they carry its name, but are not its own; see GatherMachines
 	History    History
 	Mover      *docker.Container   // its lock, if a recent run that moves users holds that
 	Composed   []*docker.Container // all that Compose runs, until the service is first deployed

@@ -13,13 +13,16 @@ import (
 // Origin is the run of a build that made an instance's image. It is zero if none is known.
 type Origin struct{ Build, Run string }
 
-// String returns "web 20270110-051000".
-func (o Origin) String() string {
+// Name returns what the releases of that image are called: "20270110-051000".
+func (o Origin) Name() string {
 	if at, isKnown := actions.TimeOfID(o.Run); isKnown {
-		return o.Build + " " + at.UTC().Format("20060102-150405")
+		return at.UTC().Format("20060102-150405")
 	}
-	return strings.TrimSpace(o.Build + " " + o.Run)
+	return o.Run
 }
+
+// String returns "web 20270110-051000".
+func (o Origin) String() string { return strings.TrimSpace(o.Build + " " + o.Name()) }
 
 // Origins has the builds on record, by cloud and by its name for their images.
 type Origins map[[2]string]Origin

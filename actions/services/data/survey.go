@@ -149,7 +149,7 @@ func (v surveyor) filesAt(c *docker.Container, m docker.Storage) Source {
 		Image:     c.ImageID,
 		Owner:     c,
 	}
-	if nth := deployed.Replica(c); m.Unnamed && nth > 1 {
+	if nth := deployed.NumberOf(c); m.Unnamed && nth > 1 {
 		source.Replica = nth
 	}
 	return source

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"ringside/backends/cloud"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/traffic"
@@ -21,6 +22,7 @@ type smallWorld struct {
 }
 
 func (w smallWorld) Engine(string) (*docker.Engine, bool) { return w.engine, w.engine != nil }
+func (smallWorld) Cloud(string) (*cloud.Client, bool)     { return nil, false }
 func (w smallWorld) Proxies(string) []*traffic.Proxy      { return w.proxies }
 
 // engineWith returns an engine whose one container has the given labels. With "", it fails to list it.

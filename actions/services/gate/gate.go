@@ -13,12 +13,12 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/planning/livestate"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/services"
 	"ringside/backends/base/bound"
 	"ringside/backends/base/human"
 	"ringside/backends/base/retry"
 	"ringside/backends/base/safe"
-	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/sitecheck"
 	"ringside/backends/traffic"
@@ -105,16 +105,14 @@ func (g Gate) run(ctx context.Context, p actions.Progress) error {
 
 var errGateCommand = errors.New("gate command")
 
+func isActive(r deployed.Replica) bool { return r.IsActive }
+
 // keepLog is for a release that runs, but answers badly.
 func (g Gate) keepLog(ctx context.Context) {
-	for _, name := range g.Service.EnginesOf(g.Colour) {
-		e, ok := g.World.Engine(name)
-		if !ok {
-			continue
-		}
-		list, _ := services.WebContainers(ctx, g.World, name, g.Service.Name, g.Colour) // the gate's error matters more
-		if i := slices.IndexFunc(list, services.IsActive); i >= 0 {
-			e.KeepLog(ctx, list[i].ID, fmt.Sprintf("%s on %s", g.Colour, name))
+	for _, name := range g.Service.LocationsOf(g.Colour) {
+		list, _, _ := services.ReadReplicas(ctx, g.World, g.Service, name, g.Colour) // the gate's error matters more
+		if i := slices.IndexFunc(list, isActive); i >= 0 {
+			services.KeepLog(ctx, g.World, list[i], fmt.Sprintf("%s on %s", g.Colour, name))
 			return
 		}
 	}
@@ -153,29 +151,28 @@ func (e *exitError) Error() string { return e.text }
 // includes the last log lines of its newest container. restarts holds each container's
 // restart count from earlier polls, so that a crash loop also counts as an exit.
 func (g Gate) checkStillRunning(ctx context.Context, restarts map[string]int) error {
-	for _, name := range g.Service.EnginesOf(g.Colour) {
-		e, ok := g.World.Engine(name)
-		if !ok {
-			continue
-		}
-		list, err := services.WebContainers(ctx, g.World, name, g.Service.Name, g.Colour)
+	for _, name := range g.Service.LocationsOf(g.Colour) {
+		list, _, err := services.ReadReplicas(ctx, g.World, g.Service, name, g.Colour)
 		if err == nil && len(list) == 0 && !g.Partial {
-			return &exitError{fmt.Sprintf("no %s container on %s", g.Colour, name)}
+			return &exitError{fmt.Sprintf("no %s %s on %s", g.Colour, services.NameReplicas(g.Service), name)}
 		}
-		for _, c := range list {
-			if before, seen := restarts[c.ID]; seen && c.Restarts > before {
-				return &exitError{fmt.Sprintf("%s/%s exited and was restarted%s", name, c.Name, services.LastWords(ctx, e, c.ID))}
+
+		for _, r := range list {
+			if before, seen := restarts[r.Target.ID]; seen && r.Restarts > before {
+				return &exitError{fmt.Sprintf("%s exited and was restarted%s", r, services.LastWordsOf(ctx, g.World, r))}
 			}
-			restarts[c.ID] = c.Restarts
+			restarts[r.Target.ID] = r.Restarts
 		}
-		if err != nil || len(list) == 0 || slices.ContainsFunc(list, services.IsActive) {
+
+		if g.Service.Machines != nil { // each of them counts, while an engine may have stopped containers of older releases
+			list = slices.DeleteFunc(list, isActive)
+		}
+		if err != nil || len(list) == 0 || slices.ContainsFunc(list, isActive) {
 			continue
 		}
-		c := slices.MaxFunc(list, func(a, b *docker.Container) int {
-			return strings.Compare(a.Labels[fleet.LabelRun], b.Labels[fleet.LabelRun])
-		})
-		if c.State == docker.Exited || c.State == docker.Dead {
-			return &exitError{fmt.Sprintf("%s/%s exited with code %d%s", name, c.Name, c.ExitCode, services.LastWords(ctx, e, c.ID))}
+		newest := slices.MaxFunc(list, func(a, b deployed.Replica) int { return strings.Compare(a.Release.Run, b.Release.Run) })
+		if newest.Ending != "" {
+			return &exitError{fmt.Sprintf("%s %s%s", newest, newest.Ending, services.LastWordsOf(ctx, g.World, newest))}
 		}
 	}
 	return nil
@@ -204,7 +201,12 @@ func (g Gate) testColour(ctx context.Context, p actions.Progress) error {
 		return err
 	}
 	if c := g.Service.Gate.Command; len(c) > 0 {
-		return g.runCommand(ctx, p, c)
+		if err := g.runCommand(ctx, p, c); err != nil {
+			return err
+		}
+	}
+	if g.Service.Machines != nil {
+		return g.admitGroup(ctx)
 	}
 	return nil
 }
@@ -235,7 +237,7 @@ func (g Gate) awaitProxy(ctx context.Context, p actions.Progress, x *traffic.Pro
 		}
 		actions.ReportWait(ctx, x.Spec().Name+": "+why)
 		if !retry.Rest(ctx, gatePace, nil) {
-			return fmt.Errorf("%s failed the gate: %s after %s: %s", g.Colour, x.Spec().Name, human.Span(g.Service.Gate.Within), why+cmp.Or(g.adviseOnAddress(ctx, side), services.SlowStartHint))
+			return fmt.Errorf("%s failed the gate: %s after %s: %s", g.Colour, x.Spec().Name, human.Span(g.Service.Gate.Within), why+cmp.Or(g.adviseOnAddress(ctx, side), g.slowStartHint()))
 		}
 	}
 }
@@ -265,19 +267,34 @@ func (g Gate) adviseOnAddress(ctx context.Context, side traffic.Side) string {
 	return ""
 }
 
-// runCommand runs the operator's custom check.
-func (g Gate) runCommand(ctx context.Context, p actions.Progress, argv []string) error {
-	ctx, cancel := context.WithTimeout(ctx, g.Service.Gate.Within)
-	defer cancel()
+// listAddresses returns that of each replica.
+func (g Gate) listAddresses(ctx context.Context) (addresses []string, _ error) {
+	if g.Service.Machines != nil {
+		group, err := g.readGroup(ctx)
+		if err != nil {
+			return nil, err
+		}
+		return group.Addresses(), nil
+	}
 
-	var addresses []string
 	for _, e := range g.Service.EnginesOf(g.Colour) {
 		for n := range g.Service.Ports.Replicas() {
 			addresses = append(addresses, g.Service.Ports.On(e).Nth(n+1).Address(g.Colour))
 		}
 	}
+	return addresses, nil
+}
 
-	err := services.RunLocally(ctx, p, argv, nil, "RINGSIDE_SERVICE="+g.Service.Name, "RINGSIDE_COLOUR="+string(g.Colour), "RINGSIDE_DIGEST="+g.Digest,
+// runCommand runs the operator's custom check.
+func (g Gate) runCommand(ctx context.Context, p actions.Progress, argv []string) error {
+	ctx, cancel := context.WithTimeout(ctx, g.Service.Gate.Within)
+	defer cancel()
+
+	addresses, err := g.listAddresses(ctx)
+	if err != nil {
+		return services.Inconclusive(err)
+	}
+	err = services.RunLocally(ctx, p, argv, nil, "RINGSIDE_SERVICE="+g.Service.Name, "RINGSIDE_COLOUR="+string(g.Colour), "RINGSIDE_DIGEST="+g.Digest,
 		"RINGSIDE_ADDRESSES="+strings.Join(addresses, " "))
 	if err != nil && ctx.Err() != nil {
 		err = fmt.Errorf("timed out after %s", human.Span(g.Service.Gate.Within))

@@ -1,7 +1,6 @@
 package gate
 
 import (
-	"cmp"
 	"context"
 
 	"ringside/actions/services"
@@ -40,7 +39,7 @@ func AskDirectly(ctx context.Context, w services.World, s fleet.Service, c fleet
 	defer cancel()
 
 	s.Gate.Path = path
-	direct, err := Way{Engine: cmp.Or(s.EnginesOf(c)...)}.open(ctx, w, s, c)
+	direct, err := firstWay(s, c).open(ctx, w, s, c)
 	if err != nil {
 		return 0
 	}

@@ -82,7 +82,7 @@ func (g Gate) openWays(ctx context.Context, askers []asker) error {
 				askers[i].visit = nil
 			}
 			if isProxyRound { // some engines may be reachable only this way
-				return g.awaitGoodAnswers(ctx, askers[i], len(g.Service.EnginesOf(g.Colour))*g.Service.Ports.Replicas())
+				return g.awaitGoodAnswers(ctx, askers[i], g.countReplicas())
 			}
 			return g.awaitGoodAnswers(ctx, askers[i], 1)
 		})
@@ -158,7 +158,7 @@ func (r wayFailure) Error() string { return r.why + r.hint }
 // awaitGoodAnswers waits for need good responses in a row.
 func (g Gate) awaitGoodAnswers(ctx context.Context, x asker, need int) error {
 	last := "no response"
-	hint := services.SlowStartHint
+	hint := g.slowStartHint()
 	for row := 0; row < need; {
 		a, err := x.ask(ctx)
 		why := sitecheck.CheckGate(g.Service.Gate, a, err)
@@ -172,7 +172,7 @@ func (g Gate) awaitGoodAnswers(ctx context.Context, x asker, need int) error {
 		row = 0
 		if ctx.Err() == nil {
 			last = why
-			hint = warmHint(a, err, x.inside)
+			hint = strings.Replace(warmHint(a, err, x.inside), services.SlowStartHint, g.slowStartHint(), 1)
 			actions.ReportWait(ctx, why)
 		}
 		if !retry.Rest(ctx, warmPace, nil) {

@@ -49,7 +49,7 @@ func askSite(ctx context.Context, w services.World, s fleet.Service, live fleet.
 		}
 	}
 
-	direct, err := Way{Engine: s.EnginesOf(live)[0]}.open(ctx, w, s, live)
+	direct, err := firstWay(s, live).open(ctx, w, s, live)
 	if err != nil {
 		return "", err
 	}

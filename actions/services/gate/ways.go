@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net/http"
 	"net/netip"
 	"net/url"
 	"slices"
@@ -26,16 +27,20 @@ import (
 )
 
 // Way is a route for test requests that only the idle colour can answer: either its own
-// address on an engine, or a proxy whose responses identify the colour.
+// address on an engine, a machine, or a proxy whose responses identify the colour.
 type Way struct {
 	Engine string `json:"engine,omitempty"`
+	Cloud  string `json:"cloud,omitempty"`
 	Proxy  string `json:"proxy,omitempty"`
-	Nth    int    `json:"nth,omitempty"` // the engine's web container, from 2 on
+	Nth    int    `json:"nth,omitempty"` // the engine's web container, from 2 on; or the cloud's machine, from 1
 }
 
 func (w Way) String() string {
 	if w.Proxy != "" {
 		return "through " + w.Proxy
+	}
+	if w.Cloud != "" {
+		return fmt.Sprintf("on %s (machine %d)", w.Cloud, w.Nth)
 	}
 	if w.Nth > 1 {
 		return fmt.Sprintf("on %s (container %d)", w.Engine, w.Nth)
@@ -59,7 +64,18 @@ func (w Way) open(ctx context.Context, world services.World, s fleet.Service, c 
 	if w.Proxy != "" {
 		return w.openThroughProxy(world, s, c)
 	}
+	if w.Cloud != "" {
+		return w.openOnMachine(ctx, world, s, c)
+	}
 	return w.openOnEngine(ctx, world, s, c)
+}
+
+// firstWay returns the direct one to a colour's first replica.
+func firstWay(s fleet.Service, c fleet.Colour) Way {
+	if s.Machines != nil {
+		return Way{Cloud: s.Machines.Cloud}
+	}
+	return Way{Engine: cmp.Or(s.EnginesOf(c)...)}
 }
 
 func (w Way) openThroughProxy(world services.World, s fleet.Service, c fleet.Colour) (asker, error) {
@@ -113,15 +129,23 @@ func (w Way) openOnEngine(ctx context.Context, world services.World, s fleet.Ser
 		route.Dial = ahead.dial
 	}
 
-	host := cmp.Or(s.Gate.Host, UserHost(s, at.String()))
-	ask := sitecheck.Direct(route.Dial, host, header)
-	x := asker{close: route.Close, inside: inside, ahead: ahead}
+	x := askDirectly(s, route.Dial, at.String(), header)
+	x.close = route.Close
+	x.inside = inside
+	x.ahead = ahead
+	return x, nil
+}
+
+// askDirectly returns an asker for a replica's own address.
+func askDirectly(s fleet.Service, dial sitecheck.DialFunc, address string, header http.Header) (x asker) {
+	host := cmp.Or(s.Gate.Host, UserHost(s, address))
+	ask := sitecheck.Direct(dial, host, header)
 	x.ask = func(ctx context.Context) (sitecheck.Response, error) { return ask(ctx, s.Gate.Path) }
 	x.visit = func(ctx context.Context) (sitecheck.Response, error) {
 		site := cmp.Or(header.Get("X-Forwarded-Proto"), "http") + "://" + host
-		return sitecheck.Server{Site: site, Header: header, Dial: route.Dial}.Visit(ctx, s.Gate.Path)
+		return sitecheck.Server{Site: site, Header: header, Dial: dial}.Visit(ctx, s.Gate.Path)
 	}
-	return x, nil
+	return x
 }
 
 // checkOwnsAddress checks that the address belongs to one of the colour's containers, since a response
@@ -174,6 +198,9 @@ func FindWays(ctx context.Context, w services.World, st deployed.Service) (ways 
 	proxies := w.Proxies(st.Name)
 	engineErrs, proxyErrs := tryWays(ctx, w, st, engines, proxies)
 
+	if st.Machines != nil {
+		ways = listMachineWays(st.Service, cmp.Or(st.Colour(st.Live.Other()).Group(), &record.Group{Count: st.Machines.Count}).Count)
+	}
 	blind = map[string]string{}
 	for i, engine := range engines {
 		if engineErrs[i] != nil {

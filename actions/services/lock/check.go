@@ -27,6 +27,10 @@ func Check(ctx context.Context, t *services.Findings, env *actions.Env, w servic
 // Check is like the function of that name, but heeds Back, Deploys and Rival.
 func (l Lock) Check(ctx context.Context, t *services.Findings, env *actions.Env) (takeover []string) {
 	s := l.Service
+	if s.Machines != nil && env.Team == nil && !l.Back {
+		t.Add("machines/unlocked", actions.Note, s.Name, "without a team:, only runs on this computer are kept apart; make sure that nobody else changes it now")
+	}
+
 	seen := map[string]bool{}
 	for _, on := range l.read(ctx, livestate.AnswerLimit) {
 		if on.container == nil {

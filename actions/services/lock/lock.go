@@ -76,7 +76,7 @@ func (l Lock) Lock(ctx context.Context, run actions.RunRecord) error {
 			taken++
 		}
 	}
-	if taken == 0 && !l.Back {
+	if taken == 0 && !l.Back && l.Service.Machines == nil { // a cloud has nothing that only one run can create
 		return fmt.Errorf("cannot lock service %s on any of its engines: %w", l.Service.Name, errors.Join(silent...))
 	}
 
@@ -268,6 +268,10 @@ func (l Lock) recordOutcome(ctx context.Context, locks []engineLock, run actions
 		learned.Takeover = record.Takeover{From: l.Rival, By: run.ID}
 	}
 	hasNews := len(learned.Outcomes)+len(learned.Releases) > 0 || l.Rival != "" || l.Back // a rollback restores a pruned record too
+
+	if l.Service.Machines != nil && len(learned.Outcomes) > 0 {
+		_ = services.AmendIn(ctx, l.World, l.Service, l.Service.Machines.Cloud, func(h *record.History) { *h = record.Merge(*h, learned) }) // the ledger has it too
+	}
 
 	var wg safe.Group
 	for _, on := range locks {

@@ -52,6 +52,11 @@ func readRecordedHistory(ctx context.Context, w services.World, s fleet.Service)
 	ctx, cancel := bound.Silence(ctx, livestate.AnswerLimit)
 	defer cancel()
 
+	if s.Machines != nil {
+		has, _ := services.ReadMachines(ctx, w, s)
+		return has.History
+	}
+
 	histories := make([]record.History, len(s.Engines))
 	safe.Each("read the record of "+s.Name, s.Engines, safe.AllAtOnce, func(i int, name string) {
 		if e, isConfigured := w.Engine(name); isConfigured {

@@ -23,19 +23,15 @@ import (
 func ahead(ctx context.Context, env *actions.Env, st services.Present) (next deployed.Release, ok bool) {
 	now, _ := st.Colour(st.Live).Release()
 	for _, p := range st.Colour(st.Live.Other()).Engines {
-		if p.Lead() == nil || now.Run == "" {
+		lead := p.LeadReplica()
+		if lead == nil || now.Run == "" {
 			continue
 		}
-		if r := deployed.ReleaseOf(p.Lead()); order(p.Lead()) > liveOrder(st) {
+		if r := lead.Release; lead.Order > liveOrder(st) {
 			return r, !swapped(ctx, env, st, r, now) && !removed(ctx, env, st, r)
 		}
 	}
 	return next, false
-}
-
-// order returns a key for sorting containers by when they were deployed.
-func order(c *docker.Container) string {
-	return cmp.Or(c.Labels[fleet.LabelOrder], c.Labels[fleet.LabelRun])
 }
 
 // liveOrder returns the sort key of the live colour's newest container.
@@ -44,8 +40,8 @@ func liveOrder(st services.Present) string { return newest(st.Colour(st.Live)) }
 // newest returns the sort key of a colour's newest container, or "" if it has none.
 func newest(c *deployed.ColourState) (key string) {
 	for _, p := range c.Engines {
-		if p.Lead() != nil {
-			key = max(key, order(p.Lead()))
+		if lead := p.LeadReplica(); lead != nil {
+			key = max(key, lead.Order)
 		}
 	}
 	return key
@@ -146,7 +142,7 @@ func explainForward(st services.Present, now, next deployed.Release) (text strin
 // findReplaced returns the release from before the live one, if the idle colour still has its container.
 func findReplaced(st services.Present) (_ deployed.Release, isFound bool) {
 	for _, p := range st.Colour(st.Live.Other()).Engines {
-		if i := slices.IndexFunc(p.Others, func(c *docker.Container) bool { return order(c) < liveOrder(st) }); i >= 0 {
+		if i := slices.IndexFunc(p.Others, func(c *docker.Container) bool { return deployed.ContainerReplica(p.Engine, c).Order < liveOrder(st) }); i >= 0 {
 			return deployed.ReleaseOf(p.Others[i]), true
 		}
 	}

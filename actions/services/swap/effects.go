@@ -10,7 +10,7 @@ import (
 	"ringside/backends/fleet"
 )
 
-// DeclareWorkOn notes in steps that they change a service and its engines, so that a hold on any of
+// DeclareWorkOn notes in steps that they change a service and its engines or cloud, so that a hold on any of
 // those, or on their locations, stops them.
 func DeclareWorkOn(env *actions.Env, s fleet.Service, steps []actions.Step) {
 	targets := []fleet.Target{s.Target()}
@@ -20,6 +20,10 @@ func DeclareWorkOn(env *actions.Env, s fleet.Service, steps []actions.Step) {
 		}
 	}
 
+	if s.Machines != nil {
+		c, _ := env.Fleet.Cloud(s.Machines.Cloud)
+		targets = append(targets, fleet.Target{Kind: fleet.KindCloud, Name: c.Name, Site: c.Site, Environment: c.Environment})
+	}
 	for i := range steps {
 		steps[i].AddEffectsBothWays(actions.Changes.On(targets...)...)
 	}

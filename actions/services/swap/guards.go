@@ -152,7 +152,7 @@ func (m move) findChangesSinceGate(to *deployed.ColourState) []actions.Finding {
 	planned := *m.Params
 	if m.deploys {
 		planned.Planned = map[string]plannedRelease{}
-		for _, engine := range m.service.Engines {
+		for _, engine := range m.service.Locations() {
 			planned.Planned[engine] = plannedRelease{Run: m.Will.Run}
 		}
 	}
@@ -221,11 +221,13 @@ func checkStopForRollback(_ context.Context, _ *actions.Env, plan *actions.Plan)
 	return actions.Found(actions.NewFinding("restore/replaces", actions.Warn, plan.Targets[0].Name, "is down while its earlier data is restored"))
 }
 
-// checkIdleHolds warns of people's holds on the idle containers that a plan starts, stops or removes. The
+// checkIdleHolds warns of people's holds on the idle replicas that a plan starts, stops or removes. The
 // plan itself says what becomes of a colour that a swap keeps for rollback.
 func checkIdleHolds(ctx context.Context, env *actions.Env, plan *actions.Plan) actions.Answer {
 	effects := plan.EffectsAhead()
-	idle := actions.TargetsOf(effects, func(e actions.Effect) bool { return e.DespiteHold && e.Target.Kind == fleet.KindContainer })
+	idle := actions.TargetsOf(effects, func(e actions.Effect) bool {
+		return e.DespiteHold && (e.Target.Kind == fleet.KindContainer || e.Target.Kind == fleet.KindInstance)
+	})
 	if idle == nil || env.Ledger == nil || plan.Undo {
 		return actions.DoesNotApply
 	}

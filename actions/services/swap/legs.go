@@ -124,7 +124,7 @@ func (l *legs) before(ctx context.Context, pr actions.Progress, i int) error {
 	if !t.Passthrough {
 		err = confirm(ctx, pr, fmt.Sprintf("%s, preview of %s", t.Name, l.p.To), refuses, l.preview(t, was))
 	} else {
-		engines := l.s.EnginesOf(l.p.To)
+		engines := l.s.LocationsOf(l.p.To)
 		errs := make([]error, len(engines))
 		safe.Each("probe a service", errs, safe.AllAtOnce, func(i int, _ error) {
 			errs[i] = confirm(ctx, pr, fmt.Sprintf("%s, %s on %s", t.Name, l.p.To, engines[i]), refuses, l.colours(t, engines[i]))
@@ -232,6 +232,9 @@ func (l *legs) colours(t endpoint.Target, engine string) round {
 func (l *legs) colour(ctx context.Context, t endpoint.Target, engine string, c fleet.Colour) (*endpoint.Report, error) {
 	if own := l.s.EnginesOf(c); len(own) > 0 && !slices.Contains(own, engine) {
 		engine = own[0]
+	}
+	if l.s.Machines != nil {
+		return nil, errors.New("machines are compared only through the proxy, after the switch")
 	}
 	e, ok := l.Engine(engine)
 	at, err := netip.ParseAddrPort(l.s.Ports.On(engine).Address(c))

@@ -16,6 +16,7 @@ import (
 	"ringside/actions/services/lock"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 	"ringside/backends/traffic"
 )
 
@@ -28,7 +29,10 @@ type oldContainer struct {
 // NoteOverlap says what becomes of the colour that users leave, unless the plan stops it.
 func (p Params) NoteOverlap(t *services.Findings, s deployed.Service) {
 	isUnread := slices.ContainsFunc(s.Colour(p.From).Engines, func(at deployed.EngineColour) bool { return at.Err != nil })
-	if mayRun := len(p.Keep) > 0 || isUnread; mayRun && !s.StopOld {
+	mayRun := len(p.Keep) > 0 || isUnread
+	if mayRun && s.Machines != nil {
+		t.Lead("hold/both-run", s.Name, "the machines of %s keep running until it is retired, so their timers run too", p.From)
+	} else if mayRun && !s.StopOld {
 		t.Add("hold/both-run", actions.Note, s.Name, "two releases run until %s is retired, so their timers run twice; set stop_old: true to stop it after the watch", p.From)
 	}
 }
@@ -124,6 +128,9 @@ func (p Params) stopNewColourIf(plan *actions.Plan, env *actions.Env, w services
 	plan.AddAfterFailure(func(ctx context.Context, pr actions.Progress) string {
 		if !isUnwanted(ctx) {
 			return ""
+		}
+		if s.Machines != nil {
+			return fmt.Sprintf("The machines of %s keep running, with their timers. To delete them, run: %s", p.To, advice.Action("service.retire", s.Target()))
 		}
 		if p.doubtsOldColour(ctx, env, s) {
 			return fmt.Sprintf("Ringside left %s running, since %s may not serve users.", p.To, p.From)

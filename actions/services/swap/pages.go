@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"ringside/actions/planning/livestate"
+	"ringside/actions/reading/deployed"
 	"ringside/actions/services"
 	"ringside/actions/services/gate"
 	"ringside/backends/base/bound"
@@ -98,15 +99,15 @@ func (r pageReader) release(c fleet.Colour) gate.Release {
 	}
 }
 
-// isStarting reports whether a web container of a colour has started within the time that the gate allows.
+// isStarting reports whether a replica of a colour has started within the time that the gate allows.
 func (r pageReader) isStarting(ctx context.Context, c fleet.Colour) bool {
 	ctx, cancel := bound.Silence(ctx, livestate.AnswerLimit)
 	defer cancel()
 
-	for _, name := range r.service.EnginesOf(c) {
-		webs, _ := services.WebContainers(ctx, r.world, name, r.service.Name, c)
-		for _, web := range webs {
-			if web.State == docker.Running && (web.Health == docker.Starting || r.readUptime(ctx, name, web) < r.service.Gate.Within) {
+	for _, name := range r.service.LocationsOf(c) {
+		replicas, _, _ := services.ReadReplicas(ctx, r.world, r.service, name, c)
+		for _, web := range replicas {
+			if web.Runs && (web.IsStarting || r.readUptime(ctx, web) < r.service.Gate.Within) {
 				return true
 			}
 		}
@@ -115,8 +116,8 @@ func (r pageReader) isStarting(ctx context.Context, c fleet.Colour) bool {
 }
 
 // readUptime goes by the engine's clock, which this machine's may differ from.
-func (r pageReader) readUptime(ctx context.Context, engine string, c *docker.Container) time.Duration {
-	if e, isConfigured := r.world.Engine(engine); isConfigured {
+func (r pageReader) readUptime(ctx context.Context, c deployed.Replica) time.Duration {
+	if e, isConfigured := r.world.Engine(c.Target.Scope); isConfigured && c.Target.Kind == fleet.KindContainer {
 		if now, err := e.Now(ctx); err == nil {
 			return now.Sub(c.Started)
 		}

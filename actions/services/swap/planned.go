@@ -20,8 +20,8 @@ type plannedRelease struct {
 func deployedIn(c *deployed.ColourState) map[string]plannedRelease {
 	out := map[string]plannedRelease{}
 	for _, place := range c.Engines {
-		if lead := place.Lead(); lead != nil {
-			r := deployed.ReleaseOf(lead)
+		if lead := place.LeadReplica(); lead != nil {
+			r := lead.Release
 			out[place.Engine] = plannedRelease{r.Run, r.Digest}
 		} else if place.Known && place.Err == nil {
 			out[place.Engine] = plannedRelease{}
@@ -34,8 +34,8 @@ func deployedIn(c *deployed.ColourState) map[string]plannedRelease {
 func (p Params) replaced(to *deployed.ColourState) error {
 	for _, place := range to.Engines {
 		was, seen := p.Planned[place.Engine]
-		if lead := place.Lead(); seen && lead != nil {
-			if now := deployed.ReleaseOf(lead); now.Run != was.Run || now.Digest != was.Digest && now.Digest != "" && was.Digest != "" {
+		if lead := place.LeadReplica(); seen && lead != nil {
+			if now := lead.Release; now.Run != was.Run || now.Digest != was.Digest && now.Digest != "" && was.Digest != "" {
 				return actions.Stale(fmt.Errorf("the service has been deployed again, and %s now has release %s; make a new plan", place.Engine, now.Name()))
 			}
 		}

@@ -131,7 +131,7 @@ func buildRetire(ctx context.Context, env *actions.Env, w services.World, s flee
 		return nil, fmt.Errorf("retire: %w: %s is live, and the idle colour of %s is empty", actions.ErrNothingToDo, st.Live, s.Name)
 	}
 	var err error
-	if p.Holds, err = holdsOn(ctx, env, old); err != nil {
+	if p.Holds, err = HoldsOn(ctx, env, old); err != nil {
 		return nil, err
 	}
 	if !old.Empty() {

@@ -24,6 +24,7 @@ import (
 	"ringside/actions/services/oneoff"
 	"ringside/actions/services/swap"
 	"ringside/actions/store/ledger"
+	"ringside/backends/cloud"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/lab"
@@ -47,6 +48,7 @@ type world struct {
 	hosts   *ssh.Pool
 }
 
+func (world) Cloud(string) (*cloud.Client, bool)        { return nil, false }
 func (w world) Proxies(service string) []*traffic.Proxy { return w.proxies.Proxies(service) }
 
 // rig is the full stack from the action registry to engines and proxies.

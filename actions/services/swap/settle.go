@@ -31,6 +31,7 @@ type settled struct {
 	Roles    *Params      `json:"roles,omitempty"` // set if the work is settled too
 
 	PutBack [][]replicas.Server `json:"put_back,omitempty"` // what restarts have left out, for each proxy
+	Slots   []wrongSlots        `json:"slots,omitempty"`
 }
 
 // settle switches late proxies to the live colour and updates each proxy's saved config to
@@ -82,11 +83,12 @@ func settle(w services.World) actions.Action {
 					return nil, Undecided("settle", st, nil)
 				}
 			}
+			p.Slots = findWrongSlots(&t, st)
 			if args["roles"] == "true" {
 				p.Roles = rolesToSettle(st)
 			}
 
-			idle := len(p.Proxies)+len(p.Behind)+len(p.Unknown)+len(p.PutBack) == 0 && p.Roles == nil
+			idle := len(p.Proxies)+len(p.Behind)+len(p.Unknown)+len(p.PutBack)+len(p.Slots) == 0 && p.Roles == nil
 			if idle && !servicerules.RolesInOrder(&st.Service) {
 				return nil, advice.Errorf("settle: %w for the proxies; to fix the workers of %s, run: %s", actions.ErrNothingToDo, s.Name, deployed.SettleRoles(s))
 			}
@@ -134,6 +136,15 @@ func (p settled) plan(env *actions.Env, w services.World, s fleet.Service) (*act
 	if len(steps)+len(p.Proxies) == 0 && p.PutBack != nil {
 		plan.Title = "put back the replicas of " + s.Name
 		plan.Outcome = "Each replica that a restart has left out gets users again, once it answers."
+	}
+	if p.Slots != nil {
+		refills, err := p.refillSteps(w, s)
+		if err != nil {
+			return nil, err
+		}
+		plan.Steps = append(refills, plan.Steps...) // before a late proxy's users move
+		plan.Title = "give the proxies of " + s.Name + " the addresses of its machines"
+		plan.Outcome = "Users reach each machine at its current address once it passes the proxy's health check, also after a restart."
 	}
 	if p.Roles != nil {
 		plan.Title = fmt.Sprintf("give the work of %s to %s", s.Name, labelled(p.Roles.To, p.Roles.Will))

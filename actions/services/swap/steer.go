@@ -51,7 +51,7 @@ func steer(w services.World, a actions.Action) actions.Action {
 		if err != nil {
 			return nil, err
 		}
-		st := services.Now(ctx, env, services.Without{World: w, Deaf: s.Engines}, s)
+		st := services.Now(ctx, env, services.Without{World: w, Deaf: s.Locations()}, s)
 		switch {
 		case st.Share().Percent == 0 && len(st.Silent) > 0:
 			return nil, fmt.Errorf("%s: nothing was changed: no canary was found, and %s does not answer", a.Verb, st.Silent[0])

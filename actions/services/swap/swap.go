@@ -17,7 +17,6 @@ import (
 	"ringside/actions/services/lock"
 	"ringside/actions/services/replicas"
 	"ringside/actions/services/workers"
-	"ringside/backends/docker"
 	"ringside/backends/endpoint"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
@@ -60,7 +59,7 @@ type Params struct {
 	Verify   time.Duration    `json:"verify"`         // nanoseconds, like the other durations
 	Drain    time.Duration    `json:"drain"`
 	Hold     time.Duration    `json:"hold"`
-	Keep     []fleet.Target   `json:"keep,omitempty"`    // containers to keep for rollback
+	Keep     []fleet.Target   `json:"keep,omitempty"`    // replicas to keep for rollback
 	Release  []actions.Hold   `json:"release,omitempty"` // holds to release
 	By       string           `json:"by"`
 	Takeover []string         `json:"takeover,omitempty"` // markers of dead runs
@@ -217,7 +216,7 @@ func (a *way) build(ctx context.Context, env *actions.Env, targets []fleet.Targe
 	}
 	awaitDiscarded := p.checkDiscarded(ctx, services.Without{World: a.World, Deaf: p.Deaf}, st, seen)
 	defer awaitDiscarded()
-	if p.Release, err = holdsOn(ctx, env, st.Colour(to)); err != nil && !p.Back {
+	if p.Release, err = HoldsOn(ctx, env, st.Colour(to)); err != nil && !p.Back {
 		return nil, err
 	}
 	if p.Contract = !p.Back && st.Colour(to).Migration(); p.Back {
@@ -252,6 +251,9 @@ func (a *way) build(ctx context.Context, env *actions.Env, targets []fleet.Targe
 
 	if !p.Back {
 		p.judgeDirection(&t, st)
+		if group := st.Colour(to).Group(); group != nil {
+			t.Include(services.CheckSlotSettings(ctx, services.Without{World: a.World, Silent: p.Silent}, s, to, group.Count))
+		}
 		if err := p.AddCanary(&t, st, args[CanaryArg.Name]); err != nil {
 			return nil, err
 		}
@@ -322,10 +324,12 @@ func Prepare(env *actions.Env, st services.Present, run string) Params {
 		}
 	}
 	for _, place := range st.Colour(p.From).Engines {
-		for _, c := range place.Web() {
-			if c.State == docker.Running {
-				p.Keep = append(p.Keep, services.ContainerTarget(st.Service.Service, place.Engine, c.ID, c.Name))
+		for _, r := range place.Replicas() {
+			if r.Runs {
+				p.Keep = append(p.Keep, r.TargetIn(st.Service.Service))
 			}
+		}
+		for _, c := range place.Web() {
 			returnsAtBoot := c.Policy == "always" // also if a person has stopped it
 			mayRun := services.IsActive(c) || returnsAtBoot
 			if st.StopOld && mayRun && place.Err == nil {
@@ -460,8 +464,8 @@ func Migrations(t *services.Findings, st deployed.Service, contract, migrated bo
 	}
 }
 
-// holdsOn returns the holds on a colour's containers.
-func holdsOn(ctx context.Context, env *actions.Env, c *deployed.ColourState) (out []actions.Hold, err error) {
+// HoldsOn returns the holds on a colour's replicas.
+func HoldsOn(ctx context.Context, env *actions.Env, c *deployed.ColourState) (out []actions.Hold, err error) {
 	if env.Ledger == nil {
 		return nil, nil
 	}
@@ -469,14 +473,8 @@ func holdsOn(ctx context.Context, env *actions.Env, c *deployed.ColourState) (ou
 	if err != nil {
 		return nil, err
 	}
-	ids := map[string]bool{}
-	for _, p := range c.Engines {
-		for _, x := range p.Web() {
-			ids[x.ID] = true
-		}
-	}
 	for _, h := range all {
-		if h.Target.Kind == fleet.KindContainer && ids[h.Target.ID] {
+		if c.Has(h.Target) {
 			out = append(out, h)
 		}
 	}

@@ -10,7 +10,6 @@ import (
 	"ringside/actions/reading/deployed"
 	"ringside/actions/services"
 	"ringside/backends/base/bound"
-	"ringside/backends/docker"
 	"ringside/backends/traffic"
 )
 
@@ -26,11 +25,11 @@ func (p Params) mayHaveMoved(st services.Present, steps []actions.StepRecord) bo
 	})
 }
 
-// stopped reports whether every engine responded and none is running a container of the
+// stopped reports whether every engine responded and none is running a replica of the
 // colour.
 func stopped(c *deployed.ColourState) bool {
 	return known(c) && !slices.ContainsFunc(c.Engines, func(p deployed.EngineColour) bool {
-		return p.Container != nil && p.Container.State == docker.Running
+		return slices.ContainsFunc(p.Replicas(), func(r deployed.Replica) bool { return r.Runs })
 	})
 }
 

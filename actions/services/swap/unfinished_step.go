@@ -167,7 +167,7 @@ func (e *ender) vouches(ctx context.Context) bool {
 
 // checkAsPlanned repeats the plan's tests, since it may have waited for a confirmation or a build.
 func (e *ender) checkAsPlanned(ctx context.Context, st deployed.Service) error {
-	for _, engine := range st.Engines {
+	for _, engine := range st.Locations() {
 		if err := st.EngineErr(engine); err != nil {
 			return err
 		}

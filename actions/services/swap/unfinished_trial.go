@@ -82,10 +82,15 @@ func (t colourTest) findFailedContainer(c fleet.Colour) string {
 		if at.Behind {
 			continue
 		}
-		for _, web := range at.Web() {
-			if trouble := (deployed.Role{Container: web}).Trouble(); trouble != "" {
-				return fmt.Sprintf("its web container on %s %s", at.Engine, trouble)
+		for _, r := range at.Replicas() {
+			if r.Trouble != "" && r.Target.Kind == fleet.KindContainer {
+				return fmt.Sprintf("its web container on %s %s", at.Engine, r.Trouble)
+			} else if r.Trouble != "" {
+				return fmt.Sprintf("%s %s", r, r.Trouble)
 			}
+		}
+		if shortage := deployed.DescribeShortage(at.Group); shortage != "" {
+			return shortage
 		}
 
 		other, _ := t.state.Colour(c.Other()).On(at.Engine)

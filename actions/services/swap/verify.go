@@ -211,6 +211,13 @@ func (v *verifying) keepLog(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, verifyPace)
 	defer cancel()
 
+	if v.s.Machines != nil {
+		if list, _, _ := services.ReadReplicas(ctx, v.World, v.s, v.s.Machines.Cloud, v.p.To); len(list) > 0 {
+			services.KeepConsole(ctx, v.World, list[0], "the machine")
+		}
+		return
+	}
+
 	e, isConfigured := v.Engine(cmp.Or(v.s.EnginesOf(v.p.To)...))
 	if !isConfigured {
 		return
@@ -434,29 +441,35 @@ func (v *verifying) excuseLogin(ctx context.Context, x *traffic.Proxy, a siteche
 	return true
 }
 
-// health checks the containers on each engine. An unreachable engine does not trigger a
+// health checks the replicas in each location. An unreachable one does not trigger a
 // rollback, since the proxies know whether users are being served.
 func (v *verifying) health(ctx context.Context) error {
-	for _, name := range v.s.EnginesOf(v.p.To) {
+	hasSeveral := v.s.Ports.Count > 1 || v.s.Machines != nil
+	for _, name := range v.s.LocationsOf(v.p.To) {
 		limited, cancel := context.WithTimeout(ctx, 3*time.Second)
-		list, err := services.WebContainers(limited, v.World, name, v.s.Name, v.p.To)
+		list, shortage, err := services.ReadReplicas(limited, v.World, v.s, name, v.p.To)
 		cancel()
 		if err != nil {
 			continue
 		}
+		if shortage != "" {
+			return errors.New(shortage)
+		}
+
 		running := 0
-		for _, c := range list {
-			if before, seen := v.restarts[c.ID]; seen && c.Restarts > before {
-				return fmt.Errorf("%s/%s exited, and the engine restarted it", name, c.Name)
+		for _, r := range list {
+			if before, seen := v.restarts[r.Target.ID]; seen && r.Restarts > before {
+				return fmt.Errorf("%s exited, and the engine restarted it", r)
 			}
-			if v.restarts[c.ID] = c.Restarts; c.State != docker.Running && v.s.Ports.Count > 1 && c.Labels[fleet.LabelRun] == v.p.Will.Run {
-				return fmt.Errorf("%s/%s is %s", name, c.Name, c.State)
+			v.restarts[r.Target.ID] = r.Restarts
+			if !r.Runs && hasSeveral && r.Release.Run == v.p.Will.Run {
+				return fmt.Errorf("%s is %s", r, r.Status)
 			}
-			if c.State != docker.Running {
+			if !r.Runs {
 				continue
 			}
-			if running++; c.Health == docker.Unhealthy {
-				return fmt.Errorf("%s/%s is unhealthy", name, c.Name)
+			if running++; r.IsUnhealthy {
+				return fmt.Errorf("%s is unhealthy", r)
 			}
 		}
 		if running == 0 {

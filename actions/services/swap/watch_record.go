@@ -10,9 +10,10 @@ import (
 	"ringside/backends/fleet"
 )
 
-// recordSwap tells all machines that the release is about to get users. A deploy says so in its own record.
+// recordSwap tells all machines that the release is about to get users. A deploy of containers says so in its own
+// record.
 func (p Params) recordSwap(ctx context.Context, pr actions.Progress, w services.World, s fleet.Service) {
-	if !p.deploys {
+	if !p.deploys || s.Machines != nil {
 		p.amendRelease(ctx, pr, w, s, p.Will.Run, func(_ *record.History, r *record.Release) { r.BeginSwap(p.Run, p.Verify) })
 	}
 }
@@ -27,15 +28,10 @@ func (v *verifying) recordPass(ctx context.Context, pr actions.Progress) {
 	}
 }
 
-// amendRelease changes the record on each engine that knows a release. A failure stops nothing.
+// amendRelease changes the record in each location that knows a release. A failure stops nothing.
 func (p Params) amendRelease(ctx context.Context, pr actions.Progress, w services.World, s fleet.Service, release string, change func(*record.History, *record.Release)) {
-	safe.Each("amend the record of "+s.Name, s.Engines, safe.AllAtOnce, func(_ int, name string) {
-		e, ok := services.Without{World: w, Deaf: p.Deaf}.Engine(name)
-		if !ok {
-			return
-		}
-
-		err := services.Amend(ctx, e, s.Name, func(h *record.History) {
+	safe.Each("amend the record of "+s.Name, s.Locations(), safe.AllAtOnce, func(_ int, name string) {
+		err := services.AmendIn(ctx, services.Without{World: w, Deaf: p.Deaf}, s, name, func(h *record.History) {
 			if r := h.Release(release); r != nil {
 				change(h, r)
 			}

@@ -13,6 +13,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"sync"
 	"time"
@@ -251,6 +252,7 @@ type Server struct {
 	ID, Name, State string
 	Created         time.Time
 	Autostart       bool
+	Image, Address  string
 }
 
 // Servers returns all machines, including deleted ones.
@@ -258,7 +260,7 @@ func (c *Cloud) Servers() (out []Server) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, m := range c.machines {
-		out = append(out, Server{m.id, m.Name, m.state, m.created, m.autostart})
+		out = append(out, Server{m.id, m.Name, m.state, m.created, m.autostart, cmp.Or(m.image, m.imageInMetadata()), m.Address})
 	}
 	return out
 }
@@ -273,6 +275,16 @@ func (c *Cloud) Replace(name string) {
 		}
 	}
 	c.add(Machine{Name: name}, time.Now()).state = running
+}
+
+var imageTag = regexp.MustCompile(`key="ringside.image">([^<]*)`)
+
+// imageInMetadata stands in for the backing file of a domain's disk, which the pool does not keep.
+func (m *machine) imageInMetadata() string {
+	if match := imageTag.FindStringSubmatch(m.metadata); match != nil {
+		return match[1]
+	}
+	return ""
 }
 
 // Close stops the cloud and removes its file.

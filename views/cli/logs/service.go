@@ -20,6 +20,10 @@ import (
 
 // PrintService prints the logs of a service's live release, or of some of its roles.
 func (o *Options) PrintService(ctx context.Context, a *cli.App, s fleet.Service, roles []string) error {
+	if s.Machines != nil {
+		return cli.Usagef("%s consists of machines; for the console of one, run: %s", s.Name, advice.Command("instances logs", "NAME"))
+	}
+
 	st := services.Look(ctx, a, s)
 	containers, err := findContainers(ctx, a, st, roles)
 	if errors.Is(err, services.ErrNoPart) {

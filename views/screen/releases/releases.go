@@ -168,8 +168,10 @@ func Watched(r *actions.RunRecord) string {
 // Held returns the hold that keeps a colour for rollback.
 func Held(c *deployed.ColourState, holds []actions.Hold, now time.Time) (actions.Hold, bool) {
 	for _, p := range c.Engines {
+		replicas := p.Replicas()
 		for _, h := range holds {
-			if p.Container != nil && h.Target.Kind == fleet.KindContainer && h.Target.ID == p.Container.ID && (h.Until.IsZero() || h.Until.After(now)) {
+			isOnLead := replicas != nil && h.Target.Kind == replicas[0].Target.Kind && h.Target.ID == replicas[0].Target.ID
+			if isOnLead && (h.Until.IsZero() || h.Until.After(now)) {
 				return h, true
 			}
 		}

@@ -76,8 +76,8 @@ stops the old release, saves the data, then starts and tests the new release.
 If the release is already live and healthy, a deploy with --swap changes nothing
 and exits with 0. To deploy it again, give @live as the image.`
 
-// defaultToCompose lets deploy go without an image for a service with "release: compose". For any
-// other, that stays an error: it may come from a script's empty variable.
+// defaultToCompose lets deploy go without an image for a service with "release: compose", or with
+// machines. For any other, that stays an error: it may come from a script's empty variable.
 func defaultToCompose(a *cli.App, c *cobra.Command) {
 	c.Use = "deploy SERVICE [IMAGE]"
 	image := c.Flags().Lookup("image")
@@ -100,6 +100,8 @@ func defaultToCompose(a *cli.App, c *cobra.Command) {
 		}
 		if named[0].FromCompose {
 			args = append(args, deployed.ComposeImage)
+		} else if named[0].Machines != nil {
+			args = append(args, deployed.NewestImage)
 		}
 		return run(c, args)
 	}
@@ -244,7 +246,10 @@ func readServices(ctx context.Context, a *cli.App, names []string, rates bool) (
 	out := make([]deployed.Service, len(list))
 	var wg safe.Group
 	for i, s := range list {
-		wg.Go("read "+s.Name, func() { out[i] = services.Look(ctx, a, s) })
+		wg.Go("read "+s.Name, func() {
+			out[i] = services.Look(ctx, a, s)
+			out[i].NotePrices(a.Fleet)
+		})
 	}
 	wg.Wait()
 	services.Mark(out, late, runs)
@@ -541,7 +546,7 @@ func servicesHistory(a *cli.App) *cobra.Command {
 		})
 		for _, st := range recorded {
 			rows = view.WithReleases(rows, st.Name, st.History)
-			if !slices.ContainsFunc(st.Engines, func(engine string) bool { return st.EngineErr(engine) == nil }) {
+			if !slices.ContainsFunc(st.Locations(), func(engine string) bool { return st.EngineErr(engine) == nil }) {
 				a.Complain("note: %s: its engines do not answer, so other people's releases are missing", st.Name)
 			}
 		}

@@ -21,6 +21,7 @@ import (
 	"ringside/actions/services/gate"
 	"ringside/actions/services/inplace"
 	"ringside/actions/services/lock"
+	"ringside/actions/services/machines"
 	"ringside/actions/services/oneoff"
 	"ringside/actions/services/removal"
 	"ringside/actions/services/swap"
@@ -43,9 +44,10 @@ func System(a *cli.App) cli.System {
 	deploys := deploy.Actions(a, a)
 	deploys[0] = builder.BuildingFirst(deploys[0])
 	s.Actions = slices.Concat(deploys, swap.Actions(a), []actions.Action{oneoff.Action(a)}, backup.Actions(a, deploy.FindProject), []actions.Action{deploy.Replace(a), removal.Action(a)})
-	s.Actions = inPlace(a).Extend(s.Actions)
+	ofMachines := machines.Strategy{World: a, Builds: builder.Store}
+	s.Actions = ofMachines.Extend(inPlace(a).Extend(s.Actions))
 	s.Guards = append(deploy.Guards(a), swap.Guards(a)...)
-	s.Guards = append(s.Guards, backup.RestoreGuard(a), backup.UpgradeGuard(), inplace.ResumeGuard(), lock.OvertakenGuard(a))
+	s.Guards = append(s.Guards, backup.RestoreGuard(a), backup.UpgradeGuard(), inplace.ResumeGuard(), lock.OvertakenGuard(a), ofMachines.Guard())
 	s.Checks = serviceChecks(a)
 	configured := cmp.Or(a.Fleet, &fleet.Fleet{})
 	return cli.System{
@@ -99,6 +101,10 @@ func serviceChecks(a *cli.App) (out []screen.Check) {
 // checkService checks what a deploy would need: the service's Compose file, its proxies,
 // and a route from each proxy to each colour's published address.
 func checkService(ctx context.Context, a *cli.App, s fleet.Service) (string, error) {
+	if s.Machines != nil {
+		return checkMachines(ctx, a, s)
+	}
+
 	var errs []error
 	if !s.InPlace {
 		errs = deploy.CheckRoles(ctx, s)
@@ -217,6 +223,35 @@ func checkService(ctx context.Context, a *cli.App, s fleet.Service) (string, err
 		detail += ", the gate cannot use " + gate.JoinReasons(blind)
 	}
 	return detail + mend, cmp.Or(joined(errs), screen.CaveatIf(len(blind) > 0 || mend != ""))
+}
+
+// checkMachines is checkService for machines. Their cloud has a check of its own.
+func checkMachines(ctx context.Context, a *cli.App, s fleet.Service) (string, error) {
+	st := services.Now(ctx, a.Stores.LatestEnv, a, s)
+	t := services.CheckSilentProxies(st, actions.Block, "a swap would not move its users")
+	t.Include(services.CheckProxies(st, false))
+	for _, c := range fleet.Colours {
+		t.Include(services.CheckSlotSettings(ctx, services.Without{World: a, Silent: st.Silent}, s, c, s.Machines.Count))
+		t.Include(services.CheckAddresses(st.Service, c))
+	}
+
+	var errs []error
+	for _, f := range t {
+		if f.Level >= actions.Warn && f.Guard != "canary" {
+			errs = append(errs, fmt.Errorf("%s %s", f.Subject, f.Text))
+		}
+	}
+
+	switch live := st.Colour(st.Live).Group(); {
+	case st.Deaf != nil:
+		return "its machines are unknown", cmp.Or(joined(errs), st.EngineErr(s.Machines.Cloud))
+	case st.IsNeverDeployed():
+		return fmt.Sprintf("not deployed yet; for the first release, run %s deploy %s --swap", a.SameFleet(), s.Name), cmp.Or(joined(errs), screen.ErrCaveat)
+	case st.Live == "" || live == nil:
+		return "no machines are known to be live", cmp.Or(joined(errs), screen.ErrCaveat)
+	default:
+		return fmt.Sprintf("%s is live: %s", st.Live, st.DescribeCost(live)), joined(errs)
+	}
 }
 
 // gaps returns the gaps in a proxy's view, and adds one if its access log is behind.

@@ -46,6 +46,9 @@ func AdviseFirstDeploys(problems []problem.Problem, services []deployed.Service)
 }
 
 func offerFirstDeploy(s *deployed.Service) *advice.Advice {
+	if s.Machines != nil {
+		return advice.Action("service.deploy", s.Target()).With("image", deployed.NewestImage).WithFlag("swap")
+	}
 	if s.FromCompose {
 		return advice.Action("service.deploy", s.Target()).With("image", deployed.ComposeImage).WithFlag("swap").WithFlag("start-missing")
 	}
@@ -63,7 +66,7 @@ func awaitsFile(s *deployed.Service, proxy deployed.ProxyState) bool {
 func AwaitsFirstDeploy(s *deployed.Service) bool {
 	mayHaveIt := func(on deployed.EngineColour) bool {
 		isRead := on.Known && on.Err == nil
-		return !isRead || on.Lead() != nil || on.Unadopted != nil
+		return !isRead || on.LeadReplica() != nil || on.Unadopted != nil
 	}
 	return s.History.Releases == nil && !slices.ContainsFunc(slices.Concat(s.Blue.Engines, s.Green.Engines), mayHaveIt)
 }

@@ -100,6 +100,8 @@ func findUnserved(s *deployed.Service) []problem.Problem {
 		p.Do = "somebody disabled its servers: enable one in the proxy"
 	case idleIsReady:
 		p.Advise("swap to the idle colour, which is healthy: %s", advice.Action("service.swap", s.Target()))
+	case s.Colour(s.Live).Group() != nil:
+		p.Advise("see why its health page fails: %s", advice.Command("instances logs", s.Colour(s.Live).Replicas()[0].String()))
 	default:
 		p.Advise("see why its health page fails: %s", advice.Command("services logs", s.Name))
 	}

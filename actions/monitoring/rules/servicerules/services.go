@@ -26,6 +26,7 @@ func Problems(list []deployed.Service) (out []problem.Problem) {
 
 		out = append(out, proxyProblems(s)...)
 		out = append(out, restartProblems(s)...)
+		out = append(out, machineProblems(s)...)
 		if p, ok := canaryProblem(s); ok {
 			out = append(out, p)
 		}
@@ -136,6 +137,9 @@ func servingProblems(s *deployed.Service) []problem.Problem {
 		return nil
 	}
 
+	if s.Machines != nil {
+		return liveGroupProblems(s)
+	}
 	if isUp, why := live.Up(); !isUp && !live.ServedByCompose() && !s.AwaitsFirstCheck(s.Live) {
 		return []problem.Problem{downProblem(s, why)}
 	}
