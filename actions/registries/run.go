@@ -238,7 +238,7 @@ func look(ctx context.Context, s *registry.Sync, t fleet.Target, a audit) (p syn
 					p.Copy = append(p.Copy, w)
 				}
 			case registry.Extra:
-				if extra && facts.MayBeLost(repository) {
+				if extra && repository.MayBeLost() {
 					spared = append(spared, y.Name)
 				} else if extra {
 					w.Digest = y.Target

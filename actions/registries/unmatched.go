@@ -25,7 +25,7 @@ func leadingNote(id, subject, text string) actions.Finding {
 // noteSpared names the extra tags of a repository that the source may have lost.
 func noteSpared(f *registry.Facts, r *registry.Repository, tags []string) actions.Finding {
 	return leadingNote("delete/spared", f.To.Registry+"/"+r.Target,
-		"keeps "+human.Few(tags, 3)+": "+f.From.Registry+" has no image for this repository, so these may be the last copies")
+		"keeps "+human.Few(tags, 3)+": "+f.From.Registry+" has no tag of this repository that the sync selects, so these may be the last copies")
 }
 
 // unmatchedStep is always left out, so that the run does not end as a full success.

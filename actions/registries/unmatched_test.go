@@ -54,6 +54,9 @@ func TestNothingIsDeletedForARepositoryThatTheSourceLacks(t *testing.T) {
 		r.b.Push("team/lost", "1", r.build("team/lost", "1"))
 		r.b.Push("team/emptied", "1", r.push("team/emptied", "1"))
 		r.a.Untag("team/emptied", "1")
+		if tags != nil {
+			r.push("team/emptied", "unselected")
+		}
 
 		r.run(r.plan("sync.run", actions.Args{"delete-extra": "true"}, r.sync()))
 		for _, repository := range []string{"team/web", "team/lost", "team/emptied"} {

@@ -75,11 +75,9 @@ func (s *Sync) findUnmatched(compared []*Repository, only func(repository string
 	return []string{"the tags " + strings.Join(s.spec.Tags, ", ")}
 }
 
-// MayBeLost reports whether the source has nothing to show for a repository, as after a loss of its data.
-// The target may then have the last copy.
-func (f *Facts) MayBeLost(r *Repository) bool {
-	return r.IsEmptyAtSource || (f.Unmatched != nil && !slices.ContainsFunc(f.Repositories, (*Repository).mayHaveSourceTag))
-}
+// MayBeLost reports whether the source has no tag of a repository that the sync selects, as after a loss of its
+// data. The target may then have the last copy.
+func (r *Repository) MayBeLost() bool { return r.IsEmptyAtSource || !r.mayHaveSourceTag() }
 
 // DescribeUnmatched says which entries find nothing at the source, or returns "".
 func (f *Facts) DescribeUnmatched() string {
