@@ -136,3 +136,20 @@ func TestOnlyComposeWritesConfigs(t *testing.T) {
 		}
 	}
 }
+
+func TestAConfigReplacesTheImagesDefaultInEveryRelease(t *testing.T) {
+	s := newServer(t)
+	if s == nil {
+		return
+	}
+	app := standIn{name: "app", image: `put etc/site.ini "default $R"; put release $R`}
+	s.importStandIn(app, 1)
+	s.write("wiki.yaml", `{configs: {own: {content: hello}}, services: {app: {image: app, network_mode: none, configs: [{source: own, target: /etc/site.ini}]}}}`)
+	s.must("compose wiki up -d")
+
+	for release := 2; release <= 3; release++ {
+		s.importStandIn(app, release)
+		s.must(nightlyUpdate)
+		s.prints("docker exec wiki-app-1 cat /release /etc/site.ini | xargs", fmt.Sprint(release, " hello"))
+	}
+}

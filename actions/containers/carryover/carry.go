@@ -27,7 +27,7 @@ func CopyWhole(ctx context.Context, e *docker.Engine, from *docker.Container, to
 }
 
 // Handover is what a container of another image gets of its predecessor's files. A file that the new image
-// has changed is never overwritten.
+// has changed is never overwritten, except by one of Compose's configs, as Compose does.
 type Handover struct {
 	Files     layer.Files
 	GivenUp   []string // the files and databases that would come along, but the new image has changed them too
@@ -79,6 +79,9 @@ func (r Rule) ReadHandover(ctx context.Context, e *docker.Engine, old, fresh *do
 	changes, err := own.CompareImages(ctx, e, old, fresh)
 
 	for _, name := range changes.OnBothSides {
+		if slices.Contains(r.Configs, name) {
+			continue
+		}
 		h.GivenUp = append(h.GivenUp, r.wholeOf(name))
 		listed, _ := r.findListed(name)
 		isSystems := accountList.MatchString(name) || systemList.MatchString(name)
@@ -86,7 +89,10 @@ func (r Rule) ReadHandover(ctx context.Context, e *docker.Engine, old, fresh *do
 			h.Conflicts = append(h.Conflicts, name)
 		}
 	}
-	h.Files = own.Only(func(name string) bool { return !changes.IsImages[name] && !slices.Contains(h.GivenUp, r.wholeOf(name)) })
+	h.Files = own.Only(func(name string) bool {
+		isFree := !changes.IsImages[name] && !slices.Contains(h.GivenUp, r.wholeOf(name))
+		return isFree || slices.Contains(r.Configs, name)
+	})
 	return h, err
 }
 
