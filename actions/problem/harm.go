@@ -65,7 +65,7 @@ var symptomsByHarm = map[System]map[Harm]string{
 		Users: "api perhaps-unreadable proxy quorum unreadable",
 		Data: "clock conf conf-quarantine damaged disk disks drive-errors empty empty-pass lapsed missing no-pass pass quarantine " +
 			"read-only replication replication-server replication-to returned returned-late rings server silent",
-		Capacity:     "async async-never async-stale filling full rebalance unreported",
+		Capacity:     "async async-never async-stale filling full rebalance unreachable unreported",
 		Housekeeping: "insecure ours relinker sharder stale unmatched",
 	},
 }

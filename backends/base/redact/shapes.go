@@ -60,6 +60,8 @@ var likelyShapes = []shape{
 	{"|", piped},
 	// Logins in the traces of Redis, SMTP, IMAP, FTP and PHP, and MySQL's first password.
 	{`" "`, lazyregexp.New(`(?i)"(?:auth|requirepass|masterauth)" (?:"[^"]*" )?"([^"]+)"`)},
+	{"requirepass ", redisSetting},
+	{"masterauth ", redisSetting},
 	{"' '", lazyregexp.New(`(?i)'auth' (?:'[^']*' )?'([^']+)'`)},
 	{"command '", lazyregexp.New(`(?i)command 'auth', with args beginning with: (.+)`)},
 	{"AUTH ", lazyregexp.New(`\bAUTH (?:PLAIN|LOGIN|XOAUTH2) ([A-Za-z0-9+/]{12,}=*)`)},
@@ -76,6 +78,9 @@ var likelyShapes = []shape{
 	// Password hashes, as in htpasswd and shadow. Compose escapes $ as $$.
 	{"$", lazyregexp.New(`\$\$?(?:apr1|2[abxy]?|[156y]|argon2\w*|pbkdf2[\w-]*)\$\S+`)},
 }
+
+// redisSetting matches the line of its configuration that Redis quotes in an error.
+var redisSetting = lazyregexp.New(`(?:>>> '|--)(?:requirepass|masterauth) "?([^\s'"]+)`)
 
 // vendorShapes match API keys by their prefixes.
 var vendorShapes = func() (shapes []shape) {
