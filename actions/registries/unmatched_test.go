@@ -65,6 +65,23 @@ func TestNothingIsDeletedForARepositoryThatTheSourceLacks(t *testing.T) {
 	}
 }
 
+func TestDeletingAllOfARepositorysTagsWarns(t *testing.T) {
+	r := newRig(t, lab.Options{Name: "shanghai"}, func(s *fleet.Sync) { s.DeleteExtra = 9 })
+	current := r.push("team/web", "1")
+	r.b.Push("team/web", "1", current)
+	r.b.Push("team/web", "old", current)
+	r.b.Push("team/lost", "1", r.build("team/lost", "1"))
+	r.push("team/lost", "dev")
+
+	var warned []string
+	for _, f := range r.plan("sync.run", actions.Args{"delete-extra": "true"}, r.sync()).Findings {
+		if f.Level == actions.Warn {
+			warned = append(warned, f.Subject)
+		}
+	}
+	wants(t, "the warnings", warned, "[shanghai/team/lost]")
+}
+
 func TestTagsThatSelectNothingAreNoSuccess(t *testing.T) {
 	r := newRig(t, lab.Options{Name: "shanghai"}, func(s *fleet.Sync) { s.DeleteExtra, s.Tags = 9, []string{"v*"} })
 	r.b.Push("team/web", "v1", r.push("team/web", "main"))

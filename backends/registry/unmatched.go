@@ -79,6 +79,11 @@ func (s *Sync) findUnmatched(compared []*Repository, only func(repository string
 // data. The target may then have the last copy.
 func (r *Repository) MayBeLost() bool { return r.IsEmptyAtSource || !r.mayHaveSourceTag() }
 
+// SharesTag reports whether both registries have a tag of the same name in a repository.
+func (r *Repository) SharesTag() bool {
+	return slices.ContainsFunc(r.Tags, func(t Tag) bool { return t.Target != "" && t.State != Extra })
+}
+
 // DescribeUnmatched says which entries find nothing at the source, or returns "".
 func (f *Facts) DescribeUnmatched() string {
 	if f.Unmatched == nil {
