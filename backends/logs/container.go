@@ -113,6 +113,9 @@ func KnownClockError(e Engine) time.Duration {
 
 // withoutOwnTime keeps a time that a program has printed out of a line's body, since the engine's is shown.
 func withoutOwnTime(l Line) Line {
+	if strings.HasPrefix(l.Text, "{") { // the time of a JSON line never leads
+		return l
+	}
 	if stamp, hasTime := (logline.Clock{Zone: time.UTC, Written: l.At, OnlyLeading: true}).Find(l.Text); hasTime && stamp.Length > 0 {
 		l.messageAt = len(l.Text) - len(strings.TrimLeft(l.Text[stamp.Length:], " "))
 	}

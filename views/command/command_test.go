@@ -45,14 +45,19 @@ func newBench(t *testing.T) *bench {
 	for i := range 12 {
 		many = append(many, spec(fmt.Sprintf("n%02d", i)))
 	}
-	l, err := lab.Start(lab.Options{Seed: 1, Engines: []lab.EngineOptions{
+	return newBenchOf(t,
 		engine("dev", "development", spec("web"), spec("db")),
 		engine("test", "verification", spec("web"), spec("ショップ🛒")),
 		engine("prod", "production", spec("api")),
 		engine("many", "development", append(many,
 			lab.ContainerSpec{Name: "shop-db-1", Project: "shop", Service: "db"},
 			lab.ContainerSpec{Name: "shop-app-1", Project: "shop", Service: "app", Labels: map[string]string{"com.docker.compose.depends_on": "db:service_started:false"}})...),
-	}})
+	)
+}
+
+func newBenchOf(t *testing.T, engines ...lab.EngineOptions) *bench {
+	t.Helper()
+	l, err := lab.Start(lab.Options{Seed: 1, Engines: engines})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -9,7 +9,9 @@ import (
 
 func TestWhyShowsAContainersNewError(t *testing.T) {
 	t.Parallel()
-	b := newBench(t)
+	db := spec("db")
+	db.LogRate = 0.1 // each command reads the whole hour
+	b := newBenchOf(t, engine("dev", "development", db))
 	b.expectLine(t, cli.ExitFailed, "why dev/db", "No problem of dev/db is known, and nothing differs in what could be read") // nothing records
 
 	for range 3 {
