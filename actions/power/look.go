@@ -218,7 +218,9 @@ func (x *troubles) findings() (out []actions.Finding) {
 	for _, kind := range x.order {
 		f := actions.NewFinding("stale/unread", actions.Warn, fleet.Fold(names(x.by[kind])), "skipped: "+x.why[kind])
 		if kind == string(bmcstate.WrongPassword) {
-			f.Text, _, _ = strings.Cut(f.Text, bmc.TryNow)
+			if before, _, hasCommand := strings.Cut(f.Text, bmc.TryNow); hasCommand {
+				f.Text = before + ")" // the command ends a hint in brackets
+			}
 			f.Text += retryAdvice
 			f = f.Offering(advice.Flag(retryLoginName))
 		}
