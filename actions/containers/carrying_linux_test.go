@@ -153,3 +153,19 @@ func TestAConfigReplacesTheImagesDefaultInEveryRelease(t *testing.T) {
 		s.prints("docker exec wiki-app-1 cat /release /etc/site.ini | xargs", fmt.Sprint(release, " hello"))
 	}
 }
+
+func TestAnUnconfirmedConfigIsAConflict(t *testing.T) {
+	s := newServer(t)
+	if s == nil {
+		return
+	}
+	app := standIn{name: "app", image: `put etc/robots.txt "default $R"`}
+	s.importStandIn(app, 1)
+	s.must(`docker create --name web --network none -l ringside.configs=/etc/robots.txt app
+		echo copied >robots.txt; docker cp robots.txt web:/etc/; docker start web`)
+
+	s.importStandIn(app, 2)
+	s.says(3, nightlyUpdate, "would lose its own /etc/robots.txt")
+	s.must(nightlyUpdate + " --accept data/conflict")
+	s.prints("docker exec web cat /etc/robots.txt", "default 2")
+}

@@ -121,6 +121,7 @@ func readLegacy(ctx context.Context, e *docker.Engine, c *docker.Container) (l L
 func findRule(ctx context.Context, e *docker.Engine, c *docker.Container, left docker.Left) (Rule, map[string]layer.Start, error) {
 	r, starts, err := findDatabases(ctx, e, c, left)
 	r.Configs = findConfigs(ctx, e, c, starts)
+	r.Doubtful = findDoubtful(c, r.Configs, starts)
 	r.FirstStart = cmp.Or(c.Life().FirstStart, c.Created)
 	r.Unpacked = r.findUnpackedData(ctx, e, c, left)
 	return r, starts, err

@@ -79,7 +79,7 @@ func (r Rule) ReadHandover(ctx context.Context, e *docker.Engine, old, fresh *do
 	changes, err := own.CompareImages(ctx, e, old, fresh)
 
 	for _, name := range changes.OnBothSides {
-		if slices.Contains(r.Configs, name) {
+		if r.replacesDefault(name) {
 			continue
 		}
 		h.GivenUp = append(h.GivenUp, r.wholeOf(name))
@@ -91,7 +91,7 @@ func (r Rule) ReadHandover(ctx context.Context, e *docker.Engine, old, fresh *do
 	}
 	h.Files = own.Only(func(name string) bool {
 		isFree := !changes.IsImages[name] && !slices.Contains(h.GivenUp, r.wholeOf(name))
-		return isFree || slices.Contains(r.Configs, name)
+		return isFree || r.replacesDefault(name)
 	})
 	return h, err
 }

@@ -66,6 +66,17 @@ func findConfigs(ctx context.Context, e *docker.Engine, c *docker.Container, sta
 	return names
 }
 
+// findDoubtful returns the configs that only the label vouches for. Compose's are read-only by default.
+func findDoubtful(c *docker.Container, configs []string, starts map[string]layer.Start) []string {
+	if _, isLabelled := c.Labels[labelConfigs]; !isLabelled {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(configs), func(name string) bool {
+		start, isRead := starts[name]
+		return isRead && start.IsReadOnly()
+	})
+}
+
 // composedLife is the life of a container that Compose has made.
 type composedLife struct {
 	docker.Life

@@ -80,6 +80,7 @@ type Rule struct {
 	Databases []string `json:"databases,omitempty"` // files, and the directories of servers
 	Extra     []string `json:"extra,omitempty"`     // the directories around those
 	Configs   []string `json:"configs,omitempty"`   // of Compose
+	Doubtful  []string `json:"doubtful,omitempty"`  // those configs that somebody may have copied in instead
 
 	FirstStart time.Time `json:"first_start,omitzero"` // of the container; its creation if it has been stopped since
 	Unpacked   []string  `json:"unpacked,omitempty"`   // see findUnpackedData
@@ -168,6 +169,11 @@ func (r Rule) isInCarriedPlace(name string) bool {
 
 func (r Rule) isOfCompose(name string) bool {
 	return slices.Contains(r.Configs, name) || strings.HasPrefix(name, secretsPlace)
+}
+
+// replacesDefault reports whether a file is surely one of Compose's configs, which replace an image's files.
+func (r Rule) replacesDefault(name string) bool {
+	return slices.Contains(r.Configs, name) && !slices.Contains(r.Doubtful, name)
 }
 
 func (r Rule) isWithDatabase(name string) bool {
