@@ -16,7 +16,7 @@ func Log(line string) string {
 		line = strings.Join(LogLines(strings.Split(line, lineBreak)), lineBreak)
 	}
 
-	line = maskRowValues(maskInsert(line))
+	line = maskTracedTest(maskRowValues(maskInsert(line)))
 	if hasSecretStem(line) {
 		line = replaceGroups(spelledOut, line, func(name, value string) bool { return hexKey.MatchString(value) && secretName(name) })
 		line = replaceGroups(hashedInSQL, line, func(name, _ string) bool { return secretName(name) })
@@ -49,6 +49,27 @@ func maskInsert(text string) string {
 	}
 	return text[:at[1]] + maskLiterals(text[at[1]:])
 }
+
+// tracedTest matches a test of a variable under "set -x", and has the value as its group.
+var tracedTest = lazyregexp.New(`(?:^|\s)\++ (?:\[\[?|'\['|test) (?:'?!'? )?(?:-[zn] (.*?)|([^-].*?)(?: '?[!=]?='? (?:''|x)?)?) ?(?:\]\]?|'\]'|$)$`)
+
+// maskTracedTest masks what a script tests for being set. The trace lacks the variable's name, and scripts test their passwords.
+func maskTracedTest(line string) string {
+	if !containsAny(line, "+ [", "+ '['", "+ test ") {
+		return line
+	}
+	at := tracedTest.FindStringSubmatchIndex(line)
+	if at == nil {
+		return line
+	}
+	from, to := max(at[2], at[4]), max(at[3], at[5])
+	if value := line[from:to]; len(value) < shortestTraced || value[0] == '/' || (at[2] < 0 && strings.Contains(value, " ")) {
+		return line
+	}
+	return line[:from] + secrets.Masked + line[to:]
+}
+
+const shortestTraced = 6
 
 // maskRowValues masks the values that PostgreSQL prints without their columns, except numbers and nulls.
 func maskRowValues(line string) string {

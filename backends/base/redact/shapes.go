@@ -58,6 +58,10 @@ var likelyShapes = []shape{
 	{"LoginModule", lazyregexp.New(`\buser_[\w-]+\s*=\s*["']([^"']+)`)},                                            // Java JAAS: user_aoi="secret"
 	{"define(", lazyregexp.New(`define\(\s*['"]\w*(?:PASSWORD|SECRET|KEY|SALT|TOKEN)['"]\s*,\s*['"]([^'"]+)`)},     // PHP
 	{"|", piped},
+	{"USER ", mistypedAccount},
+	{"user ", mistypedAccount},
+	{"ROLE ", mistypedAccount},
+	{"role ", mistypedAccount},
 	// Logins in the traces of Redis, SMTP, IMAP, FTP and PHP, and MySQL's first password.
 	{`" "`, lazyregexp.New(`(?i)"(?:auth|requirepass|masterauth)" (?:"[^"]*" )?"([^"]+)"`)},
 	{"requirepass ", redisSetting},
@@ -78,6 +82,9 @@ var likelyShapes = []shape{
 	// Password hashes, as in htpasswd and shadow. Compose escapes $ as $$.
 	{"$", lazyregexp.New(`\$\$?(?:apr1|2[abxy]?|[156y]|argon2\w*|pbkdf2[\w-]*)\$\S+`)},
 }
+
+// mistypedAccount matches a password after a misspelt keyword, since a server quotes the statements that it rejects.
+var mistypedAccount = lazyregexp.New(`(?i)\b(?:create|alter) +(?:user|role) [^:]*? (?:p\w*w\w*|pas\w+|by) +'([^']+)`)
 
 // redisSetting matches the line of its configuration that Redis quotes in an error.
 var redisSetting = lazyregexp.New(`(?:>>> '|--)(?:requirepass|masterauth) "?([^\s'"]+)`)
