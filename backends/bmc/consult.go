@@ -63,7 +63,7 @@ func (c *Controller) consultInTime(ctx context.Context, main driver, use func(co
 	err := c.useRedfish(limited, main, func(r *redfish) error { return use(limited, r) })
 	isLate := err != nil && limited.Err() != nil && ctx.Err() == nil
 	if isLate {
-		err = &reason{Trouble: bmcstate.Silent, Why: "Redfish has not answered within " + human.Span(whole), Err: &SkippedError{bmcstate.GapTime}}
+		err = &reason{Trouble: bmcstate.Silent, Why: "Redfish has not answered within " + human.Span(whole) + " (a larger bmc.timeout waits longer)", Err: &SkippedError{bmcstate.GapTime}}
 	}
 
 	c.mu.Lock()

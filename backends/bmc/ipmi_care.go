@@ -20,9 +20,12 @@ func (d *ipmi) ping(ctx context.Context) error {
 
 func (d *ipmi) restartBMC(ctx context.Context) error {
 	// This only verifies the session, so an error code will do.
-	err := d.ping(ctx)
-	if (err != nil && !hasErrorCode(err)) || (SaysUpdating(err) && mindsUpdate(ctx)) {
+	isUpdating, err := d.isUpdating(ctx)
+	if err != nil && !hasErrorCode(err) {
 		return unsentError{err}
+	}
+	if isUpdating && mindsUpdate(ctx) {
+		return unsentError{errUpdating}
 	}
 
 	err = d.change(ctx, func(ctx context.Context, c *client.Client) error { return c.ColdReset(ctx) })

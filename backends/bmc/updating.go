@@ -39,18 +39,46 @@ func (c *Controller) noteUpdating(isUpdating bool) {
 	}
 }
 
-// AskIfUpdating has Notes say whether Redfish reports an update of the BMC. IPMI says that in any answer.
+// AskIfUpdating has Notes say whether either protocol reports an update of firmware.
 func (c *Controller) AskIfUpdating(ctx context.Context) {
-	if time.Since(c.readVisit().pingedAt) < answersLast {
-		return
-	}
 	_ = c.call(ctx, "read the BMC's state", actLimit, func(ctx context.Context, main driver) error {
+		if d, isIPMI := main.(*ipmi); isIPMI {
+			isUpdating, _ := d.isUpdating(ctx) // the plan's steps report a BMC that does not answer
+			c.noteUpdating(isUpdating)
+		}
+
 		return c.consultRedfish(ctx, main, "a firmware update", func(ctx context.Context, r *redfish) error {
-			_, m, err := r.manager(ctx)
-			c.noteUpdating(m.Status.State == stateUpdating || SaysUpdating(err))
-			return err
+			if time.Since(c.readVisit().pingedAt) >= answersLast {
+				_, m, err := r.manager(ctx)
+				if c.noteUpdating(m.Status.State == stateUpdating || SaysUpdating(err)); err != nil {
+					return err
+				}
+			}
+			c.noteUpdating(r.isUpdateServiceBusy(ctx))
+			return nil
 		})
 	})
+}
+
+// isUpdating reads the bit that also covers an update of sensor records, and the BMC's own start (IPMI v2.0 section 20.1).
+func (d *ipmi) isUpdating(ctx context.Context) (bool, error) {
+	id, err := d.readDeviceID(ctx)
+	return SaysUpdating(err) || (err == nil && !id.DeviceAvailable), err
+}
+
+// isUpdateServiceBusy is false if the service cannot be read: many BMCs lack it, or show it only to administrators.
+func (d *redfish) isUpdateServiceBusy(ctx context.Context) bool {
+	root, err := d.rootOf(ctx)
+	if err != nil {
+		return false
+	}
+
+	var service struct {
+		Status statusOf
+		Oem    struct{ Hpe struct{ State string } }
+	}
+	_, err = d.part(ctx, root.Updates.ID, &service)
+	return SaysUpdating(err) || service.Status.State == stateUpdating || slices.Contains([]string{"Writing", stateUpdating}, service.Oem.Hpe.State)
 }
 
 type despiteUpdateKey struct{}

@@ -115,9 +115,13 @@ func (d *ipmi) isDell(ctx context.Context) bool {
 
 // readMaker returns the number that the BMC's manufacturer has with IANA.
 func (d *ipmi) readMaker(ctx context.Context) (uint32, error) {
-	var id app.GetDeviceIDResponse
-	err := d.read(ctx, func(ctx context.Context, c *client.Client) error {
+	id, err := d.readDeviceID(ctx)
+	return id.ManufacturerID, err
+}
+
+func (d *ipmi) readDeviceID(ctx context.Context) (id app.GetDeviceIDResponse, err error) {
+	err = d.read(ctx, func(ctx context.Context, c *client.Client) error {
 		return c.Exchange(ctx, &app.GetDeviceIDRequest{}, padded{&id, 5, 11})
 	})
-	return id.ManufacturerID, err
+	return id, err
 }

@@ -2,6 +2,7 @@ package bmc
 
 import (
 	"context"
+	"encoding/json"
 	"net/http"
 	"slices"
 	"strings"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	"ringside/backends/bmc/bmcstate"
+	lab "ringside/backends/lab/bmc"
 )
 
 func TestAPlanLogsInOnceOverEachProtocol(t *testing.T) {
@@ -39,7 +41,15 @@ func TestAHurriedPlansQuestionsShareOneLimit(t *testing.T) {
 	c, _, b := both(t)
 	c.BeginPlan(PlanNeeds{IsHurried: true})
 	status(t, c)
-	before := b.Counters().Total()
+	countRedfishRequests := func() (n int) {
+		for name, times := range b.Counters().Commands {
+			if strings.Contains(name, "/redfish") {
+				n += times
+			}
+		}
+		return n
+	}
+	before := countRedfishRequests()
 	c.changeVisit(func(v *visit) {
 		v.spent = time.Hour
 		v.lastConsult = time.Now().Add(time.Hour)
@@ -51,8 +61,8 @@ func TestAHurriedPlansQuestionsShareOneLimit(t *testing.T) {
 	if want := []string{"the self-test", "a firmware update"}; !slices.Equal(n.Unanswered, want) || n.Gap != bmcstate.GapTime {
 		t.Errorf("got %+v, want %q unanswered for lack of time", n, want)
 	}
-	if got := b.Counters().Total() - before; got != 0 {
-		t.Errorf("got %d requests after the limit, want none", got)
+	if got := countRedfishRequests() - before; got != 0 {
+		t.Errorf("got %d requests to Redfish after the limit, want none", got)
 	}
 }
 
@@ -91,6 +101,40 @@ func (f *fake) addManager(state string) {
 		f.tree["/m"] = object{"Members": []any{object{"@odata.id": "/m/1"}}}
 		f.tree["/m/1"] = object{"Status": object{"State": state}, "Actions": object{"#Manager.Reset": object{"target": "/m/1/Reset"}}}
 	})
+}
+
+func TestIPMISaysThatItIsUpdating(t *testing.T) {
+	t.Parallel()
+	c, _, b := both(t)
+	must(t, b.Set(lab.Updating, true))
+	c.BeginPlan(PlanNeeds{})
+
+	c.AskIfUpdating(soon(t))
+	if err := c.RestartBMC(soon(t)); !c.Notes().IsUpdating || !SaysUpdating(err) {
+		t.Errorf("got %+v and %v; want an update, and no reset", c.Notes(), err)
+	}
+	must(t, c.RestartBMC(DespiteUpdate(soon(t))))
+}
+
+func TestTheUpdateServiceSaysThatItIsUpdating(t *testing.T) {
+	t.Parallel()
+	for service, want := range map[string]bool{
+		`{"Status": {"State": "Updating"}}`:                                       true,
+		`{"Status": {"State": "Enabled"}, "Oem": {"Hpe": {"State": "Writing"}}}`:  true,
+		`{"Status": {"State": "Enabled"}, "Oem": {"Hpe": {"State": "Complete"}}}`: false,
+	} {
+		f := newFake(t, true)
+		f.addManager("Enabled")
+		f.with(func() {
+			f.tree["/redfish/v1/"].(object)["UpdateService"] = linkTo("/redfish/update")
+			f.tree["/redfish/update"] = json.RawMessage(service)
+		})
+		c := f.controller(t)
+		c.BeginPlan(PlanNeeds{})
+		if c.AskIfUpdating(soon(t)); c.Notes().IsUpdating != want {
+			t.Errorf("%s: got %+v, want an update: %t", service, c.Notes(), want)
+		}
+	}
 }
 
 func TestRedfishSaysThatItIsUpdating(t *testing.T) {

@@ -64,6 +64,10 @@ func observe(next handlers.Handler) handlers.Handler {
 		switch {
 		case h.Command.NetFn != types.NetFnAppRequest && hw.bmc.wrong.has(Starting):
 			return nil, types.CodeCannotProvideResponseBMCInitialize, nil
+		case h.Command == types.CommandGetDeviceID && hw.bmc.wrong.has(Updating):
+			answer, code, err := next.Handle(ctx, h, data)
+			answer[2] |= 0x80
+			return answer, code, err
 		case h.Command == types.CommandCloseSession && len(data) >= 4:
 			hw.life.sessions.close(binary.LittleEndian.Uint32(data))
 		}

@@ -16,6 +16,7 @@ const (
 	WrongPassword Fault = "wrong-password" // the password was changed; sessions end
 	SessionsFull  Fault = "sessions-full"  // another client takes every session slot, ending ours
 	Starting      Fault = "starting"       // the BMC reports that it is not ready
+	Updating      Fault = "updating"       // IPMI's Get Device ID reports an update of firmware
 	NeverSoftOff  Fault = "never-soft-off" // the OS ignores the power button
 	Stuck         Fault = "stuck"          // power commands are accepted but ignored
 	LegacyOnly    Fault = "legacy-only"    // Redfish accepts a boot mode, but stores Legacy
