@@ -29,7 +29,7 @@ var levelWords = map[string]levelWord{
 	"PANIC": {level: Error}, "SEVERE": {level: Error}, "ERROR": {level: Error}, "ERR": {level: Error},
 	"panic": {level: Error}, "fatal": {level: Error}, "Traceback": {level: Error},
 	"emerg": {Error, true}, "alert": {Error, true}, "crit": {Error, true}, "critical": {Error, true}, "error": {Error, true}, "err": {Error, true},
-	"WARN": {level: Warning}, "WARNING": {level: Warning}, "warn": {Warning, true}, "warning": {Warning, true},
+	"WARN": {level: Warning}, "WARNING": {level: Warning}, "warn": {Warning, true}, "warning": {Warning, true}, "Warning": {Warning, true},
 }
 
 // levelWithin is the number of bytes searched at the start of a line, where levels appear.

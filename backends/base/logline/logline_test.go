@@ -63,6 +63,7 @@ func TestLevelsAndTheirHints(t *testing.T) {
 		"psycopg2.errors.UndefinedTable: x":         Error,
 		"GET /ErrorPage 200":                        Plain,
 		"level=warn msg=x":                          Warning,
+		"2027-01-10  7:30:41 3 [Warning] Aborted":   Warning,
 		`"GET /error HTTP/1.1" 200 512 `:            Plain,
 		"0 error pages":                             Plain,
 		`g g/<NOSRV> 0/-1/-1/-1/0 503 217 - - SC--`: Error,

@@ -23,6 +23,7 @@ func TestASecretBelowItsNameIsMasked(t *testing.T) {
 		"password: |\n  madeup words\n  more madeup",
 		"api_keys:\n  - madeup\n  - madeup2",
 		"STATEMENT:  ALTER ROLE app\n\tWITH LOGIN\n\tPASSWORD 'madeup';",
+		"STATEMENT:  ALTER USER app\n\tWITH PASWORD 'madeup';",
 		"STATEMENT:  INSERT INTO users (name, password)\n\tVALUES ('a', 'madeup'),\n\t('b', 'madeup');",
 		"[SQL: INSERT INTO users (name, password) VALUES (?, ?)]\n[parameters: ('a', 'madeup')]",
 		"MC4CAQAwBQYDK2VwBCIEIZqabcdef0123456789abcdefghijklmnopqrstuvwxy\nmadeup==",

@@ -46,6 +46,7 @@ var sureShapes = []shape{
 	// The quotes may be escaped for a shell. A $VARIABLE is not the password itself.
 	{"'", lazyregexp.New(sqlPassword + `[\\'"]*'((?:[^\s;'"\\$]|\$[^A-Z_({'])(?:[^']|'')*)'`)},
 	{`"`, lazyregexp.New(sqlPassword + `\\?"([^\s;'"\\$][^"\\]*)\\?"`)},
+	{"STATEMENT: ", rejectedAccount},
 }
 
 // likelyShapes may also match a name or a sentence.
@@ -58,14 +59,11 @@ var likelyShapes = []shape{
 	{"LoginModule", lazyregexp.New(`\buser_[\w-]+\s*=\s*["']([^"']+)`)},                                            // Java JAAS: user_aoi="secret"
 	{"define(", lazyregexp.New(`define\(\s*['"]\w*(?:PASSWORD|SECRET|KEY|SALT|TOKEN)['"]\s*,\s*['"]([^'"]+)`)},     // PHP
 	{"|", piped},
-	{"USER ", mistypedAccount},
-	{"user ", mistypedAccount},
-	{"ROLE ", mistypedAccount},
-	{"role ", mistypedAccount},
+	{"or near ", lazyregexp.New(`at or near "(['"].+|\w*[A-Za-z]\w*\d\w*)" at character`)}, // PostgreSQL: a string, or no keyword
 	// Logins in the traces of Redis, SMTP, IMAP, FTP and PHP, and MySQL's first password.
 	{`" "`, lazyregexp.New(`(?i)"(?:auth|requirepass|masterauth)" (?:"[^"]*" )?"([^"]+)"`)},
-	{"requirepass ", redisSetting},
-	{"masterauth ", redisSetting},
+	{"--", lazyregexp.New(`--(?:requirepass|masterauth) "?([^\s'"]+)`)},
+	{">>> '", lazyregexp.New(`>>> '[\w-]*(?:pas|auth)[\w-]* (.+?)'?$`)}, // Redis quotes a line that it rejects
 	{"' '", lazyregexp.New(`(?i)'auth' (?:'[^']*' )?'([^']+)'`)},
 	{"command '", lazyregexp.New(`(?i)command 'auth', with args beginning with: (.+)`)},
 	{"AUTH ", lazyregexp.New(`\bAUTH (?:PLAIN|LOGIN|XOAUTH2) ([A-Za-z0-9+/]{12,}=*)`)},
@@ -83,11 +81,9 @@ var likelyShapes = []shape{
 	{"$", lazyregexp.New(`\$\$?(?:apr1|2[abxy]?|[156y]|argon2\w*|pbkdf2[\w-]*)\$\S+`)},
 }
 
-// mistypedAccount matches a password after a misspelt keyword, since a server quotes the statements that it rejects.
-var mistypedAccount = lazyregexp.New(`(?i)\b(?:create|alter) +(?:user|role) [^:]*? (?:p\w*w\w*|pas\w+|by) +'([^']+)`)
-
-// redisSetting matches the line of its configuration that Redis quotes in an error.
-var redisSetting = lazyregexp.New(`(?:>>> '|--)(?:requirepass|masterauth) "?([^\s'"]+)`)
+// rejectedAccount matches all that follows the keywords in SQL about an account. PostgreSQL quotes what it
+// rejects, so the password may be mistyped in any way.
+var rejectedAccount = lazyregexp.New(`STATEMENT: +(?i:(?:create|alter) +(?:user|role)) +\S+(?:\s+(?:[A-Z]+|with|login|encrypted|password))*\s+([^\sA-Z].*|[A-Z]+[^\sA-Z;].*)`)
 
 // vendorShapes match API keys by their prefixes.
 var vendorShapes = func() (shapes []shape) {
