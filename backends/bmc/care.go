@@ -22,7 +22,11 @@ const (
 // RestartBMC restarts the BMC without affecting its host. It never retries. Many BMCs go
 // down before responding, so callers should poll to confirm the restart.
 func (c *Controller) RestartBMC(ctx context.Context) error {
-	return c.sendOnce(ctx, "restart BMC", actLimit, func(ctx context.Context, d driver) error {
+	const op = "restart BMC"
+	if err := c.refuseIfUpdateHasBegun(ctx, op); err != nil {
+		return err
+	}
+	return c.sendOnce(ctx, op, actLimit, func(ctx context.Context, d driver) error {
 		err := d.restartBMC(ctx)
 		if troubleOf(err) == bmcstate.Silent && !isUnsent(err) && ctx.Err() == nil {
 			err = nil

@@ -39,13 +39,17 @@ func (c *Controller) consultRedfish(ctx context.Context, main driver, question s
 		return errNoRedfish
 	}
 	if err != nil {
-		c.changeVisit(func(v *visit) {
-			v.notes.Unanswered = appendNew(v.notes.Unanswered, question)
-			v.notes.Why = explainConsult(c.fail("", err))
-			v.notes.Gap = gapOf(err)
-		})
+		c.noteUnanswered(question, err)
 	}
 	return err
+}
+
+func (c *Controller) noteUnanswered(question string, err error) {
+	c.changeVisit(func(v *visit) {
+		v.notes.Unanswered = appendNew(v.notes.Unanswered, question)
+		v.notes.Why = explainConsult(c.fail("", err))
+		v.notes.Gap = gapOf(err)
+	})
 }
 
 func (c *Controller) consultInTime(ctx context.Context, main driver, use func(context.Context, *redfish) error) error {

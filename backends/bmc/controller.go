@@ -65,6 +65,7 @@ type Controller struct {
 	standsInFor    string    // the error that it works around
 	consultAfter   time.Time // see consultRedfish
 	consultFailure error     // for which Redfish is not asked until then
+	askedOfUpdate  time.Time // zero if no plan has asked whether firmware is being updated
 	retry          retryWish
 	lastLogin      login // the latest that has worked
 	visit          visit
@@ -163,7 +164,11 @@ func (c *Controller) Switch(ctx context.Context, v bmcstate.Verb) error {
 	if v == bmcstate.TurnOn { // that interrupts nothing
 		ctx = DespiteUpdate(ctx)
 	}
-	err := c.sendOnce(ctx, "switch power: "+string(v), actLimit, func(ctx context.Context, d driver) error {
+	op := "switch power: " + string(v)
+	if err := c.refuseIfUpdateHasBegun(ctx, op); err != nil {
+		return err
+	}
+	err := c.sendOnce(ctx, op, actLimit, func(ctx context.Context, d driver) error {
 		return d.power(ctx, v)
 	})
 	if err == nil && v != bmcstate.SoftOff && v != bmcstate.ForceOff {

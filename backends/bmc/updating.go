@@ -3,6 +3,7 @@ package bmc
 import (
 	"context"
 	"errors"
+	"net/http"
 	"slices"
 	"time"
 
@@ -40,24 +41,44 @@ func (c *Controller) noteUpdating(isUpdating bool) {
 }
 
 // AskIfUpdating has Notes say whether either protocol reports an update of firmware.
-func (c *Controller) AskIfUpdating(ctx context.Context) {
+func (c *Controller) AskIfUpdating(ctx context.Context) { c.noteUpdating(c.readIfUpdating(ctx)) }
+
+// refuseIfUpdateHasBegun asks again if a plan's answer is old, as it is after a confirmation or an earlier wave.
+func (c *Controller) refuseIfUpdateHasBegun(ctx context.Context, op string) error {
+	c.mu.Lock()
+	isOld := !c.askedOfUpdate.IsZero() && time.Since(c.askedOfUpdate) > answersLast
+	c.mu.Unlock()
+
+	if isOld && mindsUpdate(ctx) && c.readIfUpdating(ctx) {
+		return c.fail(op, errUpdating)
+	}
+	return nil
+}
+
+// readIfUpdating leaves it to Notes to name a question that got no answer.
+func (c *Controller) readIfUpdating(ctx context.Context) (isUpdating bool) {
+	const question = "a firmware update"
 	_ = c.call(ctx, "read the BMC's state", actLimit, func(ctx context.Context, main driver) error {
 		if d, isIPMI := main.(*ipmi); isIPMI {
-			isUpdating, _ := d.isUpdating(ctx) // the plan's steps report a BMC that does not answer
-			c.noteUpdating(isUpdating)
-		}
-
-		return c.consultRedfish(ctx, main, "a firmware update", func(ctx context.Context, r *redfish) error {
-			if time.Since(c.readVisit().pingedAt) >= answersLast {
-				_, m, err := r.manager(ctx)
-				if c.noteUpdating(m.Status.State == stateUpdating || SaysUpdating(err)); err != nil {
-					return err
-				}
+			if isUpdating, _ = d.isUpdating(ctx); isUpdating { // the next request reports a BMC that does not answer
+				return nil
 			}
-			c.noteUpdating(r.isUpdateServiceBusy(ctx))
-			return nil
+		}
+		return c.consultRedfish(ctx, main, question, func(ctx context.Context, r *redfish) (err error) {
+			hasReadManager := time.Since(c.readVisit().pingedAt) < answersLast
+			isUpdating, err = r.isUpdating(ctx, hasReadManager)
+			isUpdating = isUpdating || SaysUpdating(err)
+			if r == main && err != nil && !isUpdating { // consultRedfish notes only a Redfish beside IPMI
+				c.noteUnanswered(question, err)
+			}
+			return err
 		})
 	})
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.askedOfUpdate = time.Now()
+	return isUpdating
 }
 
 // isUpdating reads the bit that also covers an update of sensor records, and the BMC's own start (IPMI v2.0 section 20.1).
@@ -66,20 +87,30 @@ func (d *ipmi) isUpdating(ctx context.Context) (bool, error) {
 	return SaysUpdating(err) || (err == nil && !id.DeviceAvailable), err
 }
 
-// isUpdateServiceBusy is false if the service cannot be read: many BMCs lack it, or show it only to administrators.
-func (d *redfish) isUpdateServiceBusy(ctx context.Context) bool {
+// isUpdating asks the manager and the update service. Many BMCs lack the service, or show it only to administrators.
+func (d *redfish) isUpdating(ctx context.Context, hasReadManager bool) (bool, error) {
+	if !hasReadManager {
+		if _, m, err := d.manager(ctx); err != nil || m.Status.State == stateUpdating {
+			return err == nil, err
+		}
+	}
 	root, err := d.rootOf(ctx)
-	if err != nil {
-		return false
+	if err != nil || root.Updates.ID == "" {
+		return false, err
 	}
 
 	var service struct {
 		Status statusOf
 		Oem    struct{ Hpe struct{ State string } }
 	}
-	_, err = d.part(ctx, root.Updates.ID, &service)
-	return SaysUpdating(err) || service.Status.State == stateUpdating || slices.Contains([]string{"Writing", stateUpdating}, service.Oem.Hpe.State)
+	_, err = d.get(ctx, root.Updates.ID, &service)
+	if refused, isHTTP := errors.AsType[*httpError](err); isHTTP && slices.Contains(statusesOfNoService, refused.status) {
+		return false, nil
+	}
+	return service.Status.State == stateUpdating || slices.Contains([]string{"Writing", stateUpdating}, service.Oem.Hpe.State), err
 }
+
+var statusesOfNoService = []int{http.StatusForbidden, http.StatusNotFound, http.StatusMethodNotAllowed, http.StatusNotImplemented}
 
 type despiteUpdateKey struct{}
 

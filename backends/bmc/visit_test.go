@@ -116,6 +116,36 @@ func TestIPMISaysThatItIsUpdating(t *testing.T) {
 	must(t, c.RestartBMC(DespiteUpdate(soon(t))))
 }
 
+func TestAnUpdateThatBeginsAfterThePlanStopsTheCut(t *testing.T) {
+	t.Parallel()
+	c, _, b := both(t)
+	c.BeginPlan(PlanNeeds{})
+	c.AskIfUpdating(soon(t))
+	must(t, b.Set(lab.Updating, true))
+	c.askedOfUpdate = c.askedOfUpdate.Add(-time.Minute)
+
+	if err := c.Switch(soon(t), bmcstate.ForceOff); !SaysUpdating(err) || b.Counters().Cuts != 0 {
+		t.Errorf("got %v and %d cuts; want an update, and no cut", err, b.Counters().Cuts)
+	}
+}
+
+func TestAFailingUpdateServiceIsUnanswered(t *testing.T) {
+	t.Parallel()
+	for status, want := range map[int]int{http.StatusInternalServerError: 1, http.StatusForbidden: 0} {
+		f := newFake(t, true)
+		f.addManager("Enabled")
+		f.with(func() {
+			f.tree["/redfish/v1/"].(object)["UpdateService"] = linkTo("/redfish/update")
+			f.on["GET /redfish/update"] = answers(status, "GeneralError")
+		})
+		c := f.controller(t)
+		c.BeginPlan(PlanNeeds{})
+		if c.AskIfUpdating(soon(t)); len(c.Notes().Unanswered) != want {
+			t.Errorf("%d: got %+v, want %d unanswered", status, c.Notes(), want)
+		}
+	}
+}
+
 func TestTheUpdateServiceSaysThatItIsUpdating(t *testing.T) {
 	t.Parallel()
 	for service, want := range map[string]bool{
