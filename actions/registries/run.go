@@ -223,7 +223,7 @@ func look(ctx context.Context, s *registry.Sync, t fleet.Target, a audit) (p syn
 	equal := 0
 	for _, repository := range facts.Repositories {
 		var spared []string
-		earlierDeletes := len(p.Delete)
+		isMostlyGone := repository.LacksMostAtSource()
 		picked := only.picks(repository)
 		unknown := map[string][]string{} // tags, grouped by why they cannot be compared
 		for _, y := range repository.Tags {
@@ -244,6 +244,9 @@ func look(ctx context.Context, s *registry.Sync, t fleet.Target, a audit) (p syn
 				} else if extra {
 					w.Digest = y.Target
 					p.Delete = append(p.Delete, w)
+					if isMostlyGone {
+						findings = append(findings, warnOfLastCopy(s, w))
+					}
 				}
 			case registry.Unknown:
 				unknown[y.Why] = append(unknown[y.Why], y.Name)
@@ -251,9 +254,6 @@ func look(ctx context.Context, s *registry.Sync, t fleet.Target, a audit) (p syn
 		}
 		if spared != nil {
 			findings = append(findings, noteSpared(facts, repository, spared))
-		}
-		if len(p.Delete) > earlierDeletes && !repository.SharesTag() {
-			findings = append(findings, warnOfLastTags(facts, repository))
 		}
 		for _, why := range slices.Sorted(maps.Keys(unknown)) {
 			tell("stale/uncompared", actions.Warn, t.Name+"/"+repository.Name, fmt.Sprintf("%s cannot be compared and will not be copied: %s: %s", human.Count(len(unknown[why]), "tag"), human.Few(unknown[why], 3), why))

@@ -28,10 +28,11 @@ func noteSpared(f *registry.Facts, r *registry.Repository, tags []string) action
 		"keeps "+human.Few(tags, 3)+": "+f.From.Registry+" has no tag of this repository that the sync selects, so these may be the last copies")
 }
 
-// warnOfLastTags only asks, since a repository with one changing tag looks like one that was lost and pushed to again.
-func warnOfLastTags(f *registry.Facts, r *registry.Repository) actions.Finding {
-	return actions.NewFinding("delete/last-tags", actions.Warn, f.To.Registry+"/"+r.Target,
-		f.From.Registry+" has none of its tags any more, so this may delete the last copies: check that the source is complete")
+// warnOfLastCopy only asks, since a repository that was cleaned up looks like one that was lost and pushed to again.
+func warnOfLastCopy(s *registry.Sync, w wanted) actions.Finding {
+	tag := tagTarget(s.To(), s.Spec().TargetName(w.Repository), w.Tag)
+	return actions.NewFinding("delete/last-copy", actions.Warn, tag.String(),
+		"may be the last copy: "+s.From().Spec().Name+" lacks most tags of this repository; check that it is complete")
 }
 
 // unmatchedStep is always left out, so that the run does not end as a full success.

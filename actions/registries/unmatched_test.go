@@ -65,13 +65,14 @@ func TestNothingIsDeletedForARepositoryThatTheSourceLacks(t *testing.T) {
 	}
 }
 
-func TestDeletingAllOfARepositorysTagsWarns(t *testing.T) {
+func TestDeletingMostOfARepositorysTagsWarns(t *testing.T) {
 	r := newRig(t, lab.Options{Name: "shanghai"}, func(s *fleet.Sync) { s.DeleteExtra = 9 })
 	current := r.push("team/web", "1")
 	r.b.Push("team/web", "1", current)
 	r.b.Push("team/web", "old", current)
 	r.b.Push("team/lost", "1", r.build("team/lost", "1"))
-	r.push("team/lost", "dev")
+	r.b.Push("team/lost", "2", r.build("team/lost", "2"))
+	r.b.Push("team/lost", "dev", r.push("team/lost", "dev"))
 
 	var warned []string
 	for _, f := range r.plan("sync.run", actions.Args{"delete-extra": "true"}, r.sync()).Findings {
@@ -79,7 +80,15 @@ func TestDeletingAllOfARepositorysTagsWarns(t *testing.T) {
 			warned = append(warned, f.Subject)
 		}
 	}
-	wants(t, "the warnings", warned, "[shanghai/team/lost]")
+	wants(t, "the warnings", warned, "[shanghai/team/lost:1 shanghai/team/lost:2]")
+
+	unattended := actions.WithUnattended(t.Context(), &actions.Unattended{})
+	p, err := r.reg.Build(unattended, r.env, "sync.run", []fleet.Target{r.sync()}, actions.Args{"delete-extra": "true"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	r.run(p)
+	wants(t, "the tags after a run with nobody there", [][]string{r.b.Tags("team/web"), r.b.Tags("team/lost")}, "[[1] [1 2 dev]]")
 }
 
 func TestTagsThatSelectNothingAreNoSuccess(t *testing.T) {

@@ -79,9 +79,18 @@ func (s *Sync) findUnmatched(compared []*Repository, only func(repository string
 // data. The target may then have the last copy.
 func (r *Repository) MayBeLost() bool { return r.IsEmptyAtSource || !r.mayHaveSourceTag() }
 
-// SharesTag reports whether both registries have a tag of the same name in a repository.
-func (r *Repository) SharesTag() bool {
-	return slices.ContainsFunc(r.Tags, func(t Tag) bool { return t.Target != "" && t.State != Extra })
+// LacksMostAtSource reports whether the source lacks more than half of the tags that the target has in a repository.
+func (r *Repository) LacksMostAtSource() bool {
+	var atTarget, extra int
+	for _, t := range r.Tags {
+		if t.Target != "" {
+			atTarget++
+		}
+		if t.State == Extra {
+			extra++
+		}
+	}
+	return 2*extra > atTarget
 }
 
 // DescribeUnmatched says which entries find nothing at the source, or returns "".
