@@ -144,7 +144,7 @@ func TestAConfigReplacesTheImagesDefaultInEveryRelease(t *testing.T) {
 	}
 	app := standIn{name: "app", image: `put etc/site.ini "default $R"; put release $R`}
 	s.importStandIn(app, 1)
-	s.write("wiki.yaml", `{configs: {own: {content: hello}}, services: {app: {image: app, network_mode: none, configs: [{source: own, target: /etc/site.ini}]}}}`)
+	s.write("wiki.yaml", `{configs: {own: {content: hello}}, services: {app: {image: app, network_mode: none, configs: [{source: own, target: /etc/site.ini, mode: 0644}]}}}`)
 	s.must("compose wiki up -d")
 
 	for release := 2; release <= 3; release++ {

@@ -66,14 +66,15 @@ func findConfigs(ctx context.Context, e *docker.Engine, c *docker.Container, sta
 	return names
 }
 
-// findDoubtful returns the configs that only the label vouches for. Compose's are read-only by default.
+// findDoubtful returns the configs that only 0.9's label vouches for. Compose's are read-only by default.
 func findDoubtful(c *docker.Container, configs []string, starts map[string]layer.Start) []string {
 	if _, isLabelled := c.Labels[labelConfigs]; !isLabelled {
 		return nil
 	}
+	confirmed := splitPaths(c.Labels[labelConfirmed])
 	return slices.DeleteFunc(slices.Clone(configs), func(name string) bool {
 		start, isRead := starts[name]
-		return isRead && start.IsReadOnly()
+		return (isRead && start.IsReadOnly()) || slices.Contains(confirmed, name)
 	})
 }
 

@@ -17,8 +17,11 @@ const (
 	labelLeave = "ringside.update.leave"
 )
 
-// labelConfigs lists Compose's configs in a container that Compose has not made itself.
-const labelConfigs = "ringside.configs"
+// Labels of a container that Compose has not made itself.
+const (
+	labelConfigs   = "ringside.configs"           // Compose's configs
+	labelConfirmed = "ringside.configs.confirmed" // those that are not Rule.Doubtful
+)
 
 // Well-known places. /tmp is not among them: Kafka and others keep their data there.
 var (
@@ -106,6 +109,9 @@ func (r Rule) LabelConfigs(spec *docker.Spec) {
 	if r.Configs != nil || hasSearched {
 		spec.SetLabel(labelConfigs, strings.Join(r.Configs, ","))
 	}
+	if confirmed := slices.DeleteFunc(slices.Clone(r.Configs), r.isDoubtful); len(confirmed) > 0 {
+		spec.SetLabel(labelConfirmed, strings.Join(confirmed, ","))
+	}
 }
 
 func splitPaths(label string) (paths []string) {
@@ -173,8 +179,10 @@ func (r Rule) isOfCompose(name string) bool {
 
 // replacesDefault reports whether a file is surely one of Compose's configs, which replace an image's files.
 func (r Rule) replacesDefault(name string) bool {
-	return slices.Contains(r.Configs, name) && !slices.Contains(r.Doubtful, name)
+	return slices.Contains(r.Configs, name) && !r.isDoubtful(name)
 }
+
+func (r Rule) isDoubtful(name string) bool { return slices.Contains(r.Doubtful, name) }
 
 func (r Rule) isWithDatabase(name string) bool {
 	return isWorthNaming(name) && findPlace(r.Databases, name)+findPlace(r.Extra, name) != ""
