@@ -73,7 +73,7 @@ func runAction(r Registries) actions.Action {
 				if err != nil {
 					return nil, err
 				}
-				findings = append(findings, one.skipRefused(actions.UnattendedIn(ctx), s, found)...)
+				findings = append(findings, actions.Fold(one.skipRefused(actions.UnattendedIn(ctx), s, found))...)
 				notes = append(notes, note)
 				hasWork = hasWork || len(one.Copy)+len(one.Delete) > 0
 				if len(one.Copy)+len(one.Delete) > 0 || one.Unmatched != "" {

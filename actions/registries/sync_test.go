@@ -393,7 +393,9 @@ func TestTheLastGoodCopyIsNotDeleted(t *testing.T) {
 func TestDeleteExtra(t *testing.T) {
 	r := newRig(t, lab.Options{Name: "shanghai"}, func(s *fleet.Sync) { s.DeleteExtra = 2 })
 	one := r.push("team/web", "1")
-	for _, tag := range []string{"1", "old1", "old2", "old3"} {
+	r.a.Push("team/web", "2", one)
+	r.a.Push("team/web", "3", one)
+	for _, tag := range []string{"1", "2", "3", "old1", "old2", "old3"} {
 		r.b.Push("team/web", tag, one)
 	}
 	p := r.plan("sync.run", actions.Args{"delete-extra": "true"}, r.sync())
@@ -403,7 +405,7 @@ func TestDeleteExtra(t *testing.T) {
 	p = r.plan("sync.run", actions.Args{"delete-extra": "true"}, r.sync())
 	wants(t, "still run", findings(p), "warn shanghai/team/web:old1: in use by e1/web: they keep running but cannot be recreated; deploy another tag first")
 	wants(t, "deleted", r.run(p).Status, actions.Succeeded)
-	wants(t, "left", r.b.Tags("team/web"), "[1]")
+	wants(t, "left", r.b.Tags("team/web"), "[1 2 3]")
 	r.is(r.b, "team/web:1", one.Digest)
 
 	r = newRig(t, lab.Options{Name: "shanghai"}, nil)

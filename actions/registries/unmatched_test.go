@@ -80,7 +80,7 @@ func TestDeletingMostOfARepositorysTagsWarns(t *testing.T) {
 			warned = append(warned, f.Subject)
 		}
 	}
-	wants(t, "the warnings", warned, "[shanghai/team/lost:1 shanghai/team/lost:2]")
+	wants(t, "the warnings", warned, "[shanghai/team/lost:[1-2]]")
 
 	unattended := actions.WithUnattended(t.Context(), &actions.Unattended{})
 	p, err := r.reg.Build(unattended, r.env, "sync.run", []fleet.Target{r.sync()}, actions.Args{"delete-extra": "true"})
