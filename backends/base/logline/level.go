@@ -60,8 +60,9 @@ func isWordByte(c byte) bool { return isLetter(c) || isDigit(c) || c == '_' || c
 func isLetter(c byte) bool   { return 'a' <= c|0x20 && c|0x20 <= 'z' }
 func isDigit(c byte) bool    { return '0' <= c && c <= '9' }
 
-// failure matches a server error in an access log, also in HAProxy's or in JSON, and Apache's `[proxy:error]`.
-var failure = lazyregexp.New(`" 5\d\d |\d/\+?\d+ 50\d |"status": ?"?5\d\d\b|:(error|crit|alert|emerg)\]`)
+// failure matches a server error in an access log, also in HAProxy's or in JSON, Apache's `[proxy:error]`,
+// and a tool's last words, as in `pg_dump: error: `.
+var failure = lazyregexp.New(`" 5\d\d |\d/\+?\d+ 50\d |"status": ?"?5\d\d\b|:(error|crit|alert|emerg)\]|(?:^|: |Got |rsync )error: `)
 
 // LevelOf returns the level that a line names. A request with a server error is an Error.
 func LevelOf(line string) Level {

@@ -62,6 +62,8 @@ func TestLevelsAndTheirHints(t *testing.T) {
 		"app[7]: java.io.IOException: closed":       Error,
 		"psycopg2.errors.UndefinedTable: x":         Error,
 		"GET /ErrorPage 200":                        Plain,
+		"pg_dump: error: connection refused":        Error,
+		"finished, last error: none":                Plain,
 		"level=warn msg=x":                          Warning,
 		"2027-01-10  7:30:41 3 [Warning] Aborted":   Warning,
 		`"GET /error HTTP/1.1" 200 512 `:            Plain,

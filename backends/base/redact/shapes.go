@@ -59,7 +59,7 @@ var likelyShapes = []shape{
 	{"LoginModule", lazyregexp.New(`\buser_[\w-]+\s*=\s*["']([^"']+)`)},                                            // Java JAAS: user_aoi="secret"
 	{"define(", lazyregexp.New(`define\(\s*['"]\w*(?:PASSWORD|SECRET|KEY|SALT|TOKEN)['"]\s*,\s*['"]([^'"]+)`)},     // PHP
 	{"|", piped},
-	{"or near ", lazyregexp.New(`at or near "(['"].+|\w*[A-Za-z]\w*\d\w*)" at character`)}, // PostgreSQL: a string, or no keyword
+	{"or near ", lazyregexp.New(`at or near "(['"].+|\w*[a-z\d]\w{5,}|\w{5,}[a-z\d])" at character`)}, // PostgreSQL: a string, or a long word that may be a password
 	// Logins in the traces of Redis, SMTP, IMAP, FTP and PHP, and MySQL's first password.
 	{`" "`, lazyregexp.New(`(?i)"(?:auth|requirepass|masterauth)" (?:"[^"]*" )?"([^"]+)"`)},
 	{"--", lazyregexp.New(`--(?:requirepass|masterauth) "?([^\s'"]+)`)},
