@@ -60,6 +60,23 @@ func (a act) checkBMC(ctx context.Context, j *job) {
 	}
 }
 
+func (j *job) notes() bmc.Notes {
+	if j.Controller == nil {
+		return bmc.Notes{}
+	}
+	return j.Notes()
+}
+
+// logUnansweredSince names the questions that a step has asked in vain, unless the plan has named them.
+func (j *job) logUnansweredSince(known bmc.Notes) {
+	now := j.notes()
+	for _, question := range now.Unanswered {
+		if !slices.Contains(known.Unanswered, question) && !now.Gap.IsBySetup() {
+			j.pr.Log("not checked: %s: %s", question, now.Why)
+		}
+	}
+}
+
 // BlockForUpdate returns the finding for a plan that would interrupt an update of firmware.
 func BlockForUpdate(host string) actions.Finding {
 	return actions.NewFinding("bmc/updating", actions.Block, host,

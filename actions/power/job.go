@@ -72,7 +72,10 @@ func (j *job) begin(ctx context.Context, pr actions.Progress, f func(context.Con
 		ctx = bmc.DespiteUpdate(ctx)
 	}
 	earlier := j.sent
+	known := j.notes()
 	err := f(ctx, j)
+	j.logUnansweredSince(known)
+
 	isUntouched := untouched[fleet.TroubleOf(err)] || bmc.SaysUpdating(err)
 	if isUntouched && j.sent.Equal(earlier) {
 		return actions.NothingDone(err)

@@ -44,9 +44,11 @@ func (c *Controller) noteUpdating(isUpdating bool) {
 func (c *Controller) AskIfUpdating(ctx context.Context) { c.noteUpdating(c.readIfUpdating(ctx)) }
 
 // refuseIfUpdateHasBegun asks again if a plan's answer is old, as it is after a confirmation or an earlier wave.
+// A resumed run has no answer at all.
 func (c *Controller) refuseIfUpdateHasBegun(ctx context.Context, op string) error {
 	c.mu.Lock()
-	isOld := !c.askedOfUpdate.IsZero() && time.Since(c.askedOfUpdate) > answersLast
+	isOfPlan := !c.visit.began.IsZero() || !c.askedOfUpdate.IsZero()
+	isOld := isOfPlan && time.Since(c.askedOfUpdate) > answersLast
 	c.mu.Unlock()
 
 	if isOld && mindsUpdate(ctx) && c.readIfUpdating(ctx) {

@@ -129,6 +129,17 @@ func TestAnUpdateThatBeginsAfterThePlanStopsTheCut(t *testing.T) {
 	}
 }
 
+func TestAResumedRunAsksAboutAnUpdate(t *testing.T) {
+	t.Parallel()
+	c, _, b := both(t)
+	must(t, b.Set(lab.Updating, true))
+	c.BeginPlan(PlanNeeds{MayOwePower: true})
+
+	if err := c.Switch(soon(t), bmcstate.ForceOff); !SaysUpdating(err) || b.Counters().Cuts != 0 {
+		t.Errorf("got %v and %d cuts; want an update, and no cut", err, b.Counters().Cuts)
+	}
+}
+
 func TestAFailingUpdateServiceIsUnanswered(t *testing.T) {
 	t.Parallel()
 	for status, want := range map[int]int{http.StatusInternalServerError: 1, http.StatusForbidden: 0} {
