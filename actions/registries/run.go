@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"ringside/actions"
+	"ringside/actions/running/schedule"
 	"ringside/backends/base/human"
 	"ringside/backends/base/match"
 	"ringside/backends/fleet"
@@ -220,6 +221,7 @@ func look(ctx context.Context, s *registry.Sync, t fleet.Target, a audit) (p syn
 		findings = append(findings, leadingNote(findingUnmatched, t.Name, "is incomplete: "+p.Unmatched+"; "+fixUnmatched))
 	}
 
+	skipped := (&schedule.Skipped{Dir: a.env.StateDir, Kind: t.Kind}).Read()
 	equal := 0
 	for _, repository := range facts.Repositories {
 		var spared []string
@@ -244,9 +246,7 @@ func look(ctx context.Context, s *registry.Sync, t fleet.Target, a audit) (p syn
 				} else if extra {
 					w.Digest = y.Target
 					p.Delete = append(p.Delete, w)
-					if isMostlyGone {
-						findings = append(findings, warnOfLastCopy(s, w))
-					}
+					findings = append(findings, judgeDeletion(s, w, isMostlyGone, skipped)...)
 				}
 			case registry.Unknown:
 				unknown[y.Why] = append(unknown[y.Why], y.Name)

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"ringside/actions"
+	"ringside/actions/running/schedule"
 	"ringside/backends/fleet"
 	lab "ringside/backends/lab/registry"
 )
@@ -82,13 +83,17 @@ func TestDeletingMostOfARepositorysTagsWarns(t *testing.T) {
 	}
 	wants(t, "the warnings", warned, "[shanghai/team/lost:[1-2]]")
 
-	unattended := actions.WithUnattended(t.Context(), &actions.Unattended{})
-	p, err := r.reg.Build(unattended, r.env, "sync.run", []fleet.Target{r.sync()}, actions.Args{"delete-extra": "true"})
-	if err != nil {
-		t.Fatal(err)
+	r.env.StateDir = t.TempDir()
+	order := actions.Order{Action: "sync.run", Targets: []fleet.Target{r.sync()}, Args: actions.Args{"delete-extra": "true"}}
+	for _, tag := range []string{"x", "y"} { // after the first round, the source has half of the tags
+		r.push("team/lost", tag)
+		p, err := schedule.PlanAndRemember(t.Context(), r.env, r.reg, order, &actions.Unattended{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		r.run(p)
 	}
-	r.run(p)
-	wants(t, "the tags after a run with nobody there", [][]string{r.b.Tags("team/web"), r.b.Tags("team/lost")}, "[[1] [1 2 dev]]")
+	wants(t, "the tags after runs with nobody there", [][]string{r.b.Tags("team/web"), r.b.Tags("team/lost")}, "[[1] [1 2 dev x y]]")
 }
 
 func TestTagsThatSelectNothingAreNoSuccess(t *testing.T) {
