@@ -47,6 +47,7 @@ var sureShapes = []shape{
 	{"'", lazyregexp.New(sqlPassword + `[\\'"]*'((?:[^\s;'"\\$]|\$[^A-Z_({'])(?:[^']|'')*)'`)},
 	{`"`, lazyregexp.New(sqlPassword + `\\?"([^\s;'"\\$][^"\\]*)\\?"`)},
 	{"STATEMENT: ", rejectedAccount},
+	{"LINE ", rejectedAccount},
 }
 
 // likelyShapes may also match a name or a sentence.
@@ -59,7 +60,7 @@ var likelyShapes = []shape{
 	{"LoginModule", lazyregexp.New(`\buser_[\w-]+\s*=\s*["']([^"']+)`)},                                            // Java JAAS: user_aoi="secret"
 	{"define(", lazyregexp.New(`define\(\s*['"]\w*(?:PASSWORD|SECRET|KEY|SALT|TOKEN)['"]\s*,\s*['"]([^'"]+)`)},     // PHP
 	{"|", piped},
-	{"or near ", lazyregexp.New(`at or near "(['"].+|\w*[a-z\d]\w{5,}|\w{5,}[a-z\d])" at character`)}, // PostgreSQL: a string, or a long word that may be a password
+	{"or near ", lazyregexp.New(`at or near "(['"].+|\w*[a-z\d]\w{5,}|\w{5,}[a-z\d])"(?: at character|$)`)}, // PostgreSQL: a string, or a long word that may be a password
 	// Logins in the traces of Redis, SMTP, IMAP, FTP and PHP, and MySQL's first password.
 	{`" "`, lazyregexp.New(`(?i)"(?:auth|requirepass|masterauth)" (?:"[^"]*" )?"([^"]+)"`)},
 	{"--", lazyregexp.New(`--(?:requirepass|masterauth) "?([^\s'"]+)`)},
@@ -81,9 +82,9 @@ var likelyShapes = []shape{
 	{"$", lazyregexp.New(`\$\$?(?:apr1|2[abxy]?|[156y]|argon2\w*|pbkdf2[\w-]*)\$\S+`)},
 }
 
-// rejectedAccount matches all that follows the keywords in SQL about an account. PostgreSQL quotes what it
-// rejects, so the password may be mistyped in any way.
-var rejectedAccount = lazyregexp.New(`STATEMENT: +(?i:(?:create|alter) +(?:user|role)) +\S+(?:\s+(?:[A-Z]+|with|login|encrypted|password))*\s+([^\sA-Z].*|[A-Z]+[^\sA-Z;].*)`)
+// rejectedAccount matches all that follows the keywords in SQL about an account. PostgreSQL and psql quote
+// what was rejected, so the password may be mistyped in any way.
+var rejectedAccount = lazyregexp.New(`(?:STATEMENT|LINE \d+): +(?i:(?:create|alter) +(?:user|role)) +\S+(?:\s+(?:[A-Z]+|with|login|encrypted|password))*\s+([^\sA-Z].*|[A-Z]+[^\sA-Z;].*)`)
 
 // vendorShapes match API keys by their prefixes.
 var vendorShapes = func() (shapes []shape) {
