@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"ringside/actions"
-	"ringside/actions/running/schedule"
 	"ringside/backends/base/human"
 	"ringside/backends/base/match"
 	"ringside/backends/fleet"
@@ -221,7 +220,7 @@ func look(ctx context.Context, s *registry.Sync, t fleet.Target, a audit) (p syn
 		findings = append(findings, leadingNote(findingUnmatched, t.Name, "is incomplete: "+p.Unmatched+"; "+fixUnmatched))
 	}
 
-	skipped := (&schedule.Skipped{Dir: a.env.StateDir, Kind: t.Kind}).Read()
+	copies := readLastCopies(a.env, s, t)
 	equal := 0
 	for _, repository := range facts.Repositories {
 		var spared []string
@@ -246,7 +245,7 @@ func look(ctx context.Context, s *registry.Sync, t fleet.Target, a audit) (p syn
 				} else if extra {
 					w.Digest = y.Target
 					p.Delete = append(p.Delete, w)
-					findings = append(findings, judgeDeletion(s, w, isMostlyGone, skipped)...)
+					findings = append(findings, copies.judge(w, isMostlyGone)...)
 				}
 			case registry.Unknown:
 				unknown[y.Why] = append(unknown[y.Why], y.Name)
@@ -259,6 +258,8 @@ func look(ctx context.Context, s *registry.Sync, t fleet.Target, a audit) (p syn
 			tell("stale/uncompared", actions.Warn, t.Name+"/"+repository.Name, fmt.Sprintf("%s cannot be compared and will not be copied: %s: %s", human.Count(len(unknown[why]), "tag"), human.Few(unknown[why], 3), why))
 		}
 	}
+	copies.keepUnsettled(actions.UnattendedIn(ctx), facts, p.Delete)
+
 	refused := p.prepare(ctx, s, facts)
 	for _, repository := range slices.Sorted(maps.Keys(refused)) {
 		tell("repository/read-only", actions.Warn, s.To().Spec().Name+"/"+repository, "does not accept pushes; skipped: "+fleet.Reason(refused[repository]))

@@ -3,7 +3,6 @@ package registries
 import (
 	"context"
 	"errors"
-	"slices"
 
 	"ringside/actions"
 	"ringside/backends/base/human"
@@ -27,20 +26,6 @@ func leadingNote(id, subject, text string) actions.Finding {
 func noteSpared(f *registry.Facts, r *registry.Repository, tags []string) actions.Finding {
 	return leadingNote("delete/spared", f.To.Registry+"/"+r.Target,
 		"keeps "+human.Few(tags, 3)+": "+f.From.Registry+" has no tag of this repository that the sync selects, so these may be the last copies")
-}
-
-const findingLastCopy = "delete/last-copy"
-
-// judgeDeletion only warns, since a repository that was cleaned up looks like one that was lost and pushed to again.
-// A tag that was skipped for this stays so, although later pushes make the repository look whole.
-func judgeDeletion(s *registry.Sync, w wanted, isMostlyGone bool, skipped []actions.Skip) []actions.Finding {
-	tag := tagTarget(s.To(), s.Spec().TargetName(w.Repository), w.Tag).String()
-	wasSkipped := slices.ContainsFunc(skipped, func(s actions.Skip) bool { return s.Finding.Subject == tag && s.Finding.ID() == findingLastCopy })
-	if !isMostlyGone && !wasSkipped {
-		return nil
-	}
-	return []actions.Finding{actions.NewFinding(findingLastCopy, actions.Warn, tag,
-		"may be the last copy: "+s.From().Spec().Name+" has lost or deleted most tags of this repository; check that it is complete")}
 }
 
 // unmatchedStep is always left out, so that the run does not end as a full success.

@@ -84,16 +84,16 @@ func TestDeletingMostOfARepositorysTagsWarns(t *testing.T) {
 	wants(t, "the warnings", warned, "[shanghai/team/lost:[1-2]]")
 
 	r.env.StateDir = t.TempDir()
-	order := actions.Order{Action: "sync.run", Targets: []fleet.Target{r.sync()}, Args: actions.Args{"delete-extra": "true"}}
-	for _, tag := range []string{"x", "y"} { // after the first round, the source has half of the tags
-		r.push("team/lost", tag)
+	for i, deletes := range []string{"true", "false", "true"} { // after the first round, the source has half of the tags
+		r.push("team/lost", fmt.Sprint("new", i))
+		order := actions.Order{Action: "sync.run", Targets: []fleet.Target{r.sync()}, Args: actions.Args{"delete-extra": deletes}}
 		p, err := schedule.PlanAndRemember(t.Context(), r.env, r.reg, order, &actions.Unattended{})
 		if err != nil {
 			t.Fatal(err)
 		}
 		r.run(p)
 	}
-	wants(t, "the tags after runs with nobody there", [][]string{r.b.Tags("team/web"), r.b.Tags("team/lost")}, "[[1] [1 2 dev x y]]")
+	wants(t, "the tags after runs with nobody there", [][]string{r.b.Tags("team/web"), r.b.Tags("team/lost")}, "[[1] [1 2 dev new0 new1 new2]]")
 }
 
 func TestTagsThatSelectNothingAreNoSuccess(t *testing.T) {
