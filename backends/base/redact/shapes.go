@@ -48,6 +48,7 @@ var sureShapes = []shape{
 	{`"`, lazyregexp.New(sqlPassword + `\\?"([^\s;'"\\$][^"\\]*)\\?"`)},
 	{"STATEMENT: ", rejectedAccount},
 	{"LINE ", rejectedAccount},
+	{"LINE ", lazyregexp.New(`LINE \d+: .*?(?i:\b(?:with|encrypted|login) +pas+wo?\w*) +(.+)`)}, // psql may leave out the statement's start
 }
 
 // likelyShapes may also match a name or a sentence.
