@@ -104,13 +104,14 @@ func TestARefusedPasswordWaitsForAPerson(t *testing.T) {
 	for _, protocol := range []bmc.Protocol{bmc.IPMI, bmc.Redfish} {
 		b := newBMCBench(t, protocol)
 		b.change = func(f *fleet.Fleet) { patientBMCs(f, "") }
-		for _, asking := range []string{"power status sw001 --retry-login", "power off sw001 --yes"} {
+		for _, asking := range []string{"power status sw001 --retry-login", "power off sw001 --yes --retry-login"} {
 			b.lab.BMC("sw001").Set(bmc.WrongPassword, true)
 			b.prints(t, "power status sw001", cli.ExitFailed)
 			b.lab.BMC("sw001").Set(bmc.WrongPassword, false)
 
 			b.prints(t, "power off sw001 --dry-run", cli.ExitFailed, "next attempt after")
 			b.prints(t, "power status sw001", cli.ExitFailed, "--retry-login")
+			b.prints(t, "power off sw001 --yes", cli.ExitFailed, "add --retry-login")
 			b.prints(t, asking, cli.ExitDone)
 			b.prints(t, "power status sw001", cli.ExitDone)
 		}

@@ -18,7 +18,7 @@ func TestWhyShowsAContainersNewError(t *testing.T) {
 		b.lab.Engine("dev").Log("db", "stderr", "FATAL: sorry, too many clients already")
 	}
 	b.expectLine(t, cli.ExitFailed, "why dev/db", "something differs", "New in the logs", "3  db: FATAL: sorry, too many clients already")
-	if r := b.run(t, "why", "dev/db", "-o", "json"); !strings.Contains(r.out, `"kind":"pattern","subject":"dev/db"`) {
+	if r := b.run(t, "why", "dev/db", "-o", "json"); !strings.Contains(r.out, `"kind":"pattern","subject":"db"`) {
 		t.Errorf("got %+v, want the pattern in JSON", r)
 	}
 
