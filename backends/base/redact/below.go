@@ -29,7 +29,8 @@ func Below(above []string, line string) string {
 	if isInSecretBlock(above, line) {
 		return line[:indentOf(line)] + secrets.Masked
 	}
-	if strings.Contains(line, "'") {
+	isRejected := func(earlier string) bool { return strings.Contains(earlier, "STATEMENT: ") }
+	if strings.Contains(line, "'") || slices.ContainsFunc(above, isRejected) {
 		return maskRestOfStatement(above, line)
 	}
 	return line
@@ -111,7 +112,8 @@ func maskRestOfStatement(above []string, line string) string {
 			break
 		}
 		if sqlStart.MatchString(earlier) {
-			masked := maskInsert(maskShapes(strings.Join(above[i:], "\n")+"\n"+line, sureShapes))
+			statement := strings.Join(above[i:], "\n") + "\n" + line
+			masked := maskInsert(maskShapes(maskRejectedSQL(statement), sureShapes))
 			return masked[strings.LastIndexByte(masked, '\n')+1:]
 		}
 		if !MayContinue(earlier) {

@@ -24,6 +24,8 @@ func TestASecretBelowItsNameIsMasked(t *testing.T) {
 		"api_keys:\n  - madeup\n  - madeup2",
 		"STATEMENT:  ALTER ROLE app\n\tWITH LOGIN\n\tPASSWORD 'madeup';",
 		"STATEMENT:  ALTER USER app\n\tWITH PASWORD 'madeup';",
+		"STATEMENT:  ALTER USER app WITH PASSWORD\n\tmadeup;",
+		"STATEMENT:  CREATE ROLE app\n\tLOGIN\n\tPASSWORD madeup\n\tVALID UNTIL madeup;",
 		"STATEMENT:  INSERT INTO users (name, password)\n\tVALUES ('a', 'madeup'),\n\t('b', 'madeup');",
 		"[SQL: INSERT INTO users (name, password) VALUES (?, ?)]\n[parameters: ('a', 'madeup')]",
 		"MC4CAQAwBQYDK2VwBCIEIZqabcdef0123456789abcdefghijklmnopqrstuvwxy\nmadeup==",

@@ -27,28 +27,7 @@ func Log(line string) string {
 var (
 	hexKey      = lazyregexp.New(`^[0-9a-fA-F-]{24,}[.)\]]?$`)
 	hashedInSQL = lazyregexp.New("(\\w+)[\"`]? ?= ?(?i:crypt|md5|sha\\d*|password|digest|encrypt)\\( ?'([^']+)")
-
-	// insertion matches SQL up to its values, and has the table and the columns as its group.
-	insertion  = lazyregexp.New(`(?is)\b(?:insert|replace)\s+(?:\w+\s+){0,2}into\s+(.*?)\bvalues\b`)
-	identifier = lazyregexp.New(`\w+`)
-	sqlLiteral = lazyregexp.New(`'(?:[^']|'')*(?:'|$)`)
 )
-
-// maskInsert masks all strings of an INSERT that names a secret or no column, since its values stand apart from their columns.
-func maskInsert(text string) string {
-	if !strings.Contains(text, "'") || !containsAny(text, "into", "INTO", "Into") {
-		return text
-	}
-	at := insertion.FindStringSubmatchIndex(text)
-	if at == nil {
-		return text
-	}
-	target := text[at[2]:at[3]]
-	if namesColumns := strings.Contains(target, "("); namesColumns && !slices.ContainsFunc(identifier.FindAllString(target, -1), secretName) {
-		return text
-	}
-	return text[:at[1]] + maskLiterals(text[at[1]:])
-}
 
 // tracedTest matches a test of a variable under "set -x", and has the value as its group.
 var tracedTest = lazyregexp.New(`(?:^|\s)\++ (?:\[\[?|'\['|test) (?:'?!'? )?(?:-[zn] (.*?)|([^-].*?)(?: '?[!=]?='? (?:''|x)?)?) ?(?:\]\]?|'\]'|$)$`)
@@ -63,46 +42,16 @@ func maskTracedTest(line string) string {
 		return line
 	}
 	from, to := max(at[2], at[4]), max(at[3], at[5])
-	if value := line[from:to]; len(value) < shortestTraced || value[0] == '/' || (at[2] < 0 && strings.Contains(value, " ")) {
+	value := line[from:to]
+	isPath := strings.HasPrefix(value, "/")
+	isComparison := at[2] < 0 && strings.Contains(value, " ") // [ 3 -gt 2 ]
+	if len(value) < shortestTraced || isPath || isComparison {
 		return line
 	}
 	return line[:from] + secrets.Masked + line[to:]
 }
 
 const shortestTraced = 6
-
-// maskRowValues masks the values that PostgreSQL prints without their columns, except numbers and nulls.
-func maskRowValues(line string) string {
-	if head, values, isList := strings.Cut(line, "arameters: $1 = "); isList {
-		return head + "arameters: $1 = " + maskLiterals(values)
-	}
-
-	const rowBegins = "Failing row contains ("
-	head, row, isRow := strings.Cut(line, rowBegins)
-	if !isRow {
-		return line
-	}
-	tail := ""
-	if end := strings.LastIndex(row, ")."); end >= 0 {
-		row, tail = row[:end], row[end:]
-	}
-	values := strings.Split(row, ", ")
-	for i, value := range values {
-		if !plainRowValue.MatchString(value) {
-			values[i] = secrets.Masked
-		}
-	}
-	return head + rowBegins + strings.Join(values, ", ") + tail
-}
-
-// plainRowValue matches a null, a boolean, a small number or a time.
-var plainRowValue = lazyregexp.New(`^(?:null|[tf]|-?\d{1,5}(?:\.\d+)?|\d{4}-\d\d-\d\d[\d :.+-]*)$`)
-
-func maskLiterals(sql string) string {
-	return sqlLiteral.ReplaceAllStringFunc(sql, func(literal string) string {
-		return "'" + secrets.Masked + strings.Repeat("\n"+secrets.Masked, strings.Count(literal, "\n")) + "'"
-	})
-}
 
 // generatedLength is the shortest word that is masked wherever it stands. After mayHoldSecrets, any longWord is.
 const generatedLength = 24

@@ -46,9 +46,6 @@ var sureShapes = []shape{
 	// The quotes may be escaped for a shell. A $VARIABLE is not the password itself.
 	{"'", lazyregexp.New(sqlPassword + `[\\'"]*'((?:[^\s;'"\\$]|\$[^A-Z_({'])(?:[^']|'')*)'`)},
 	{`"`, lazyregexp.New(sqlPassword + `\\?"([^\s;'"\\$][^"\\]*)\\?"`)},
-	{"STATEMENT: ", rejectedAccount},
-	{"LINE ", rejectedAccount},
-	{"LINE ", lazyregexp.New(`LINE \d+: .*?(?i:\b(?:with|encrypted|login) +pas+wo?\w*) +(.+)`)}, // psql may leave out the statement's start
 }
 
 // likelyShapes may also match a name or a sentence.
@@ -61,7 +58,6 @@ var likelyShapes = []shape{
 	{"LoginModule", lazyregexp.New(`\buser_[\w-]+\s*=\s*["']([^"']+)`)},                                            // Java JAAS: user_aoi="secret"
 	{"define(", lazyregexp.New(`define\(\s*['"]\w*(?:PASSWORD|SECRET|KEY|SALT|TOKEN)['"]\s*,\s*['"]([^'"]+)`)},     // PHP
 	{"|", piped},
-	{"or near ", lazyregexp.New(`at or near "(['"].+|\w*[a-z\d]\w{5,}|\w{5,}[a-z\d])"(?: at character|$)`)}, // PostgreSQL: a string, or a long word that may be a password
 	// Logins in the traces of Redis, SMTP, IMAP, FTP and PHP, and MySQL's first password.
 	{`" "`, lazyregexp.New(`(?i)"(?:auth|requirepass|masterauth)" (?:"[^"]*" )?"([^"]+)"`)},
 	{"--", lazyregexp.New(`--(?:requirepass|masterauth) "?([^\s'"]+)`)},
@@ -82,10 +78,6 @@ var likelyShapes = []shape{
 	// Password hashes, as in htpasswd and shadow. Compose escapes $ as $$.
 	{"$", lazyregexp.New(`\$\$?(?:apr1|2[abxy]?|[156y]|argon2\w*|pbkdf2[\w-]*)\$\S+`)},
 }
-
-// rejectedAccount matches all that follows the keywords in SQL about an account. PostgreSQL and psql quote
-// what was rejected, so the password may be mistyped in any way.
-var rejectedAccount = lazyregexp.New(`(?:STATEMENT|LINE \d+): +(?i:(?:create|alter) +(?:user|role)) +\S+(?:\s+(?:[A-Z]+|with|login|encrypted|password))*\s+([^\sA-Z].*|[A-Z]+[^\sA-Z;].*)`)
 
 // vendorShapes match API keys by their prefixes.
 var vendorShapes = func() (shapes []shape) {
@@ -198,7 +190,7 @@ func maskShapes(text string, shapes []shape) string {
 
 // Text masks whatever may be a secret in text from outside.
 func Text(text string) string {
-	text = maskShapes(text, sureShapes)
+	text = maskShapes(maskRejectedSQL(text), sureShapes)
 	if strings.Contains(text, "@") {
 		text = replaceGroups(schemeLogin, text, isURLPassword)
 	}
@@ -270,7 +262,7 @@ var proseWords = strings.Fields(`a an and are as at be by can cannot could does 
 	bad broken certificate connect connection context deadline denied dial empty eof error exit expired failed forbidden get
 	i/o illegal incorrect invalid lookup malformed mismatch missing network oauth2 open operation parse permission post read refused
 	rejected request resource revoked rpc signature stat status timed timeout tls too unable unauthorized unavailable unexpected
-	unknown unsupported wrong x509 [errno eacces enoent quota`)
+	unknown unsupported wrong x509 [errno <urlopen eacces enoent quota`)
 
 func isProse(word string) bool {
 	return slices.Contains(proseWords, strings.ToLower(strings.TrimRight(word, ":,.)")))

@@ -1,0 +1,109 @@
+package redact
+
+import (
+	"slices"
+	"strings"
+
+	"ringside/backends/base/lazyregexp"
+	"ringside/backends/base/secrets"
+)
+
+// accountOptions are the keywords that can follow the name in CREATE ROLE.
+const accountOptions = `with|(?:un)?encrypted|password|(?:no)?(?:login|superuser|createdb|createrole|inherit|replication|bypassrls)`
+
+var (
+	// rejectedStatement matches all that may be a password in SQL that PostgreSQL or psql quote after an
+	// error. It may be mistyped in any way, and psql may leave out the statement's start.
+	rejectedStatement = lazyregexp.New(`(?s)(?:(?:STATEMENT|LINE \d+): +(?i:(?:create|alter)\s+(?:user|role|group))\s+\S+` +
+		`|LINE \d+: (?:.*?(?i:\b(?:` + accountOptions + `)) +| *)(?i:pas+wo?\w*))` +
+		`(?i:\s+(?:` + accountOptions + `)\b)*(.*)`)
+
+	// loneExcerpt matches psql's excerpt of a line that has one value only.
+	loneExcerpt = lazyregexp.New(`LINE \d+: +(\S{6,})$`)
+
+	// rejectedToken matches the string or long word at which PostgreSQL gave up. The statement comes only
+	// later, so any may be a password.
+	rejectedToken = lazyregexp.New(`(at or near) "(['"].+|[\w$]{6,})"(?: at character|$)`)
+
+	longKeyword = lazyregexp.New(`^(?i:` + accountOptions + `|select|insert|update|delete|create|values|returning|conflict|offset|having|exists|` +
+		`column|constraint|primary|foreign|references|default|unique|distinct|between|database|identified|auto_increment|engine|unsigned|;)?$`)
+)
+
+// maskRejectedSQL keeps the number of lines.
+func maskRejectedSQL(text string) string {
+	if strings.Contains(text, "at or near ") {
+		text = replaceGroups(rejectedToken, text, func(_, token string) bool { return !longKeyword.MatchString(token) })
+	}
+	if !containsAny(text, "STATEMENT: ", "LINE ") {
+		return text
+	}
+
+	text = replaceGroups(loneExcerpt, text, nil)
+	at := rejectedStatement.FindStringSubmatchIndex(text)
+	if at == nil {
+		return text
+	}
+	lines := strings.Split(text[at[2]:], "\n")
+	for i, line := range lines {
+		if !longKeyword.MatchString(strings.TrimSpace(line)) {
+			lines[i] = line[:indentOf(line)] + secrets.Masked
+		}
+	}
+	return text[:at[2]] + strings.Join(lines, "\n")
+}
+
+var (
+	// insertion matches SQL up to its values, and has the table and the columns as its group.
+	insertion  = lazyregexp.New(`(?is)\b(?:insert|replace)\s+(?:\w+\s+){0,2}into\s+(.*?)\bvalues\b`)
+	identifier = lazyregexp.New(`\w+`)
+	sqlLiteral = lazyregexp.New(`'(?:[^']|'')*(?:'|$)`)
+)
+
+// maskInsert masks all strings of an INSERT that names a secret or no column, since its values stand apart from their columns.
+func maskInsert(text string) string {
+	if !strings.Contains(text, "'") || !containsAny(text, "into", "INTO", "Into") {
+		return text
+	}
+	at := insertion.FindStringSubmatchIndex(text)
+	if at == nil {
+		return text
+	}
+	target := text[at[2]:at[3]]
+	if namesColumns := strings.Contains(target, "("); namesColumns && !slices.ContainsFunc(identifier.FindAllString(target, -1), secretName) {
+		return text
+	}
+	return text[:at[1]] + maskLiterals(text[at[1]:])
+}
+
+// maskRowValues masks the values that PostgreSQL prints without their columns, except numbers and nulls.
+func maskRowValues(line string) string {
+	if head, values, isList := strings.Cut(line, "arameters: $1 = "); isList {
+		return head + "arameters: $1 = " + maskLiterals(values)
+	}
+
+	const rowBegins = "Failing row contains ("
+	head, row, isRow := strings.Cut(line, rowBegins)
+	if !isRow {
+		return line
+	}
+	tail := ""
+	if end := strings.LastIndex(row, ")."); end >= 0 {
+		row, tail = row[:end], row[end:]
+	}
+	values := strings.Split(row, ", ")
+	for i, value := range values {
+		if !plainRowValue.MatchString(value) {
+			values[i] = secrets.Masked
+		}
+	}
+	return head + rowBegins + strings.Join(values, ", ") + tail
+}
+
+// plainRowValue matches a null, a boolean, a small number or a time.
+var plainRowValue = lazyregexp.New(`^(?:null|[tf]|-?\d{1,5}(?:\.\d+)?|\d{4}-\d\d-\d\d[\d :.+-]*)$`)
+
+func maskLiterals(sql string) string {
+	return sqlLiteral.ReplaceAllStringFunc(sql, func(literal string) string {
+		return "'" + secrets.Masked + strings.Repeat("\n"+secrets.Masked, strings.Count(literal, "\n")) + "'"
+	})
+}
