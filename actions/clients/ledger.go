@@ -16,23 +16,37 @@ import (
 // for the disk. Its methods block until it is open and return the error if opening failed.
 type Ledger struct {
 	since  time.Time
+	limit  time.Duration // for opening it, so that a hung disk cannot hang Ringside
 	ready  chan struct{}
 	ledger *ledger.Ledger
 	err    error
 }
 
-// OpenLedger opens a ledger and adds holds and events to it.
-func OpenLedger(open func(context.Context, string) (*ledger.Ledger, error), path string, holds []actions.Hold, events []timeline.Event) *Ledger {
-	p := &Ledger{since: time.Now(), ready: make(chan struct{})}
+// OpenLedger opens an account's ledger. It gives up soon, since a rollback may be waiting to run without it.
+func OpenLedger(open func(context.Context, string) (*ledger.Ledger, error), path string) *Ledger {
+	return openInBackground(10*time.Second, func(ctx context.Context) (*ledger.Ledger, error) { return open(ctx, path) })
+}
+
+// OpenTemporaryLedger opens a ledger for a simulated fleet, with its holds and events. No rollback waits for
+// it, so it outlasts a busy disk, on which creating one file can take many seconds.
+func OpenTemporaryLedger(path string, holds []actions.Hold, events []timeline.Event) *Ledger {
+	return openInBackground(time.Minute, func(ctx context.Context) (*ledger.Ledger, error) {
+		l, err := ledger.OpenTemporary(ctx, path)
+		for i := 0; i < len(holds) && err == nil; i++ {
+			err = l.Hold(ctx, holds[i])
+		}
+		if err == nil && len(events) > 0 {
+			err = l.Record(ctx, events...)
+		}
+		return l, err
+	})
+}
+
+func openInBackground(limit time.Duration, open func(context.Context) (*ledger.Ledger, error)) *Ledger {
+	p := &Ledger{since: time.Now(), limit: limit, ready: make(chan struct{})}
 	safe.Go("open the ledger", func() {
 		defer close(p.ready)
-		p.ledger, p.err = open(context.Background(), path)
-		for i := 0; i < len(holds) && p.err == nil; i++ {
-			p.err = p.ledger.Hold(context.Background(), holds[i])
-		}
-		if p.err == nil && len(events) > 0 {
-			p.err = p.ledger.Record(context.Background(), events...)
-		}
+		p.ledger, p.err = open(context.Background())
 	})
 	return p
 }
@@ -43,11 +57,11 @@ func (p *Ledger) Opened(ctx context.Context) (*ledger.Ledger, error) {
 	case <-p.ready:
 	case <-ctx.Done():
 		return nil, ctx.Err()
-	case <-time.After(time.Until(p.since.Add(openLimit))):
+	case <-time.After(time.Until(p.since.Add(p.limit))):
 		select {
 		case <-p.ready: // it opened in time, though the deadline has since passed
 		default:
-			return nil, fmt.Errorf("%w: it did not open within %v; check for a hung disk", actions.ErrBrokenLedger, human.Span(openLimit))
+			return nil, fmt.Errorf("%w: it did not open within %v; its disk is very busy, or hangs", actions.ErrBrokenLedger, human.Span(p.limit))
 		}
 	}
 	if p.err != nil {
@@ -55,9 +69,6 @@ func (p *Ledger) Opened(ctx context.Context) (*ledger.Ledger, error) {
 	}
 	return p.ledger, nil
 }
-
-// openLimit is the timeout for opening the ledger, so a hung disk cannot hang Ringside.
-const openLimit = 10 * time.Second
 
 // with calls f with the ledger once it is open.
 func with[T any](ctx context.Context, p *Ledger, f func(actions.Ledger) (T, error)) (T, error) {

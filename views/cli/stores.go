@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -54,15 +53,15 @@ func (s *Stores) Ledger() actions.Ledger {
 }
 
 func (s *Stores) open() {
-	open := ledger.Open
-	switch {
-	case s.config.Embedded != nil:
-		open = ledger.OpenTemporary
+	path := s.config.LedgerPath()
+	switch embedded := s.config.Embedded; {
+	case embedded != nil:
+		s.use(clients.OpenTemporaryLedger(path, embedded.Holds, embedded.History))
 	case s.completing:
-		open = ledger.OpenCurrent // the shell would hide the message about a migration
+		s.use(clients.OpenLedger(ledger.OpenCurrent, path)) // the shell would hide the message about a migration
+	default:
+		s.use(clients.OpenLedger(ledger.Open, path))
 	}
-	start := cmp.Or(s.config.Embedded, &Embedded{})
-	s.use(clients.OpenLedger(open, s.config.LedgerPath(), start.Holds, start.History))
 }
 
 func (s *Stores) use(own *clients.Ledger) {
