@@ -125,6 +125,7 @@ func (d *decoder) decode(v *value) {
 	d.team(v.get("team"))
 	d.receivers(v.get("notify"))
 	d.heartbeat(v.get("heartbeat"))
+	d.serve(v.get("serve"))
 	for _, s := range sections {
 		s.decode(d, v.get(s.name))
 	}

@@ -40,6 +40,9 @@ type Fleet struct {
 	Receivers []Receiver   `json:"-"`
 	Heartbeat *Destination `json:"-"`
 
+	// Listen is the address of "ringside serve", or "" for DefaultListen.
+	Listen string `json:"-"`
+
 	sightings Sightings // see WithSightings
 
 	includes []string       // patterns of the included files

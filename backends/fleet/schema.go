@@ -74,6 +74,7 @@ var root = &shape{kind: kindObject, doc: "What Ringside manages.", fields: []fie
 	{name: "team", shape: teamShape},
 	{name: "notify", shape: &shape{kind: kindList, of: receiverShape, empty: true, doc: notifyDoc}},
 	{name: "heartbeat", shape: heartbeatShape},
+	{name: "serve", shape: serveShape},
 	{name: "keys", shape: &shape{kind: kindDict, names: bindingSyntax, empty: true,
 		of:  &shape{kind: kindTexts, doc: "A key or a list of keys; an empty list removes the binding."},
 		doc: "Custom key bindings, by binding ID."}},

@@ -73,6 +73,7 @@ func Starter(f *Fleet) []byte {
 		w.entries(s, f)
 	}
 	w.receivers(f)
+	w.serve(f)
 	w.team(f)
 	w.section("keys", len(f.Keys) > 0, "Custom key bindings, by binding ID.", `keys:
   help: [f1, "?"]

@@ -24,6 +24,7 @@ import (
 	"ringside/backends/base/network"
 	"ringside/backends/base/safe"
 	"ringside/backends/base/sanitize"
+	"ringside/backends/fleet"
 	"ringside/backends/watch"
 	"ringside/views/cli"
 	"ringside/views/screen"
@@ -51,7 +52,7 @@ Problems go to the receivers under "notify:", and to the configured Alertmanager
 /metrics has the latest values for Prometheus, and /healthz answers while Ringside works.
 Consoles read the recorded graphs from /graphs. Nothing can be changed over HTTP.`,
 		Example: "  ringside serve\n  ringside serve --listen 10.0.0.5:9793 --read-only"}
-	listen := c.Flags().String("listen", "127.0.0.1:9793", "serve /metrics and /healthz on this `ADDRESS`")
+	listen := c.Flags().String("listen", fleet.DefaultListen, "serve /metrics and /healthz on this `ADDRESS`, instead of serve.listen")
 	_ = c.RegisterFlagCompletionFunc("listen", cobra.NoFileCompletions)
 
 	c.AddCommand(installCommand(a), testCommand(a))
@@ -79,9 +80,12 @@ Consoles read the recorded graphs from /graphs. Nothing can be changed over HTTP
 		if s.alertsFrom, err = endOfBootWait(); err != nil {
 			return err
 		}
+		if a.Fleet.Listen != "" && !c.Flags().Changed("listen") {
+			*listen = a.Fleet.Listen
+		}
 		ln, err := network.Listen("tcp", *listen)
 		if err != nil {
-			return cli.Usagef("cannot listen: %w; choose another address with --listen", err)
+			return cli.Usagef("cannot listen: %w; choose another address with --listen, or with serve.listen in the file", err)
 		}
 		return s.serve(ctx, a, ln, lasting)
 	})
