@@ -63,7 +63,8 @@ func (r *round) others(ctx context.Context) (others, error) {
 				if o.held[h.Name] = fmt.Sprintf("put on hold by %s: %s", hold.By, hold.Why); wave {
 					o.down = append(o.down, h.Name)
 				}
-			case hold.Account == "" && slices.Contains(enginesOn(f, h.Name), engineOf(hold.Target)), hold.On != nil && hold.On.Meet(identity.KeysOf(r.env, t)):
+			case hold.Account == "" && slices.Contains(enginesOn(f, h.Name), engineOf(hold.Target)), hold.On != nil && hold.On.Meet(identity.KeysOf(r.env, t)),
+				identity.HoldsServiceOn(r.env, hold, h.Name):
 				o.held[h.Name] = fmt.Sprintf("it runs %s, put on hold by %s: %s", hold.Target, hold.By, hold.Why)
 			}
 		}

@@ -21,9 +21,12 @@ func AckOf(p Problem, all []Problem) actions.Ack {
 	}
 	p.extendToLabels(a.Members)
 
-	isServiceDown := p.IsFailingSite() && p.Subject.Name == p.Service && FaultOf(string(p.ID), true).Partial == ""
-	if isServiceDown { // its proxy may count its users' errors only later
+	// The service's proxy may count its users' errors only later.
+	isFailingPage := p.IsFailingSite() && p.Service != "" && FaultOf(string(p.ID), true).Partial == ""
+	if isFailingPage {
 		a.Members[string(UsersGetErrors.Of(p.Service))] = true
+	} else if p.IsServiceFailure() {
+		a.Members[string(UsersGetErrors.Of(p.Subject.Name))] = true
 	}
 
 	related := slices.Clone(p.SharesAlert)

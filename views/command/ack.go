@@ -8,12 +8,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions"
-	"ringside/actions/monitoring/rules/endpointrules"
+	"ringside/actions/monitoring/alerts"
 	"ringside/actions/planning/livestate"
 	"ringside/actions/problem"
 	"ringside/actions/store/ledger"
+	"ringside/actions/store/timeline"
 	"ringside/backends/base/sanitize"
-	"ringside/backends/endpoint"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
 	"ringside/backends/watch"
@@ -72,8 +72,7 @@ func ackCommand(a *cli.App) *cobra.Command {
 				if err != nil {
 					return err
 				}
-				_, _ = a.Load() // only for the sites of services
-				list, unknown := acksNamed(all, args, a.Fleet)
+				list, unknown := acksNamed(all, args, func(service string) []fleet.Target { return recallParts(ctx, a, service) })
 				if unknown != nil {
 					return cli.Usagef("no problem of %q is acknowledged; see %s", unknown[0], advice.Command("ack list"))
 				}
@@ -89,7 +88,7 @@ func ackAdd(a *cli.App) *cobra.Command {
 		Long: `Acknowledge the current problems of each SUBJECT, as ringside status shows it. To pick
 one of several problems, give its id from ringside status --output json. --reason is kept
 as a note. SUBJECT may be some hosts of a group: sw003, sw[001-002]. A service stands for its
-sites too.
+pages and containers too.
 
 An acknowledgement ends when its problem does, or after 8 hours. With --for it lasts that
 long, even if the problem ends and returns. Either way, a problem is reported again if it
@@ -150,9 +149,27 @@ func chooseProblems(snap *screen.Snapshot, names []string) (found []actions.Ack,
 		stored = append(stored, problem.AckOf(p, nil))
 	}
 
-	found, unknown = acksNamed(visible, names, snap.Fleet)
-	more, unknown := acksNamed(stored, unknown, snap.Fleet)
+	partsOf := func(service string) []fleet.Target {
+		if snap.Fleet == nil {
+			return nil
+		}
+		return alerts.ListSilencedWith(snap.Fleet, snap.State, service)
+	}
+	found, unknown = acksNamed(visible, names, partsOf)
+	more, unknown := acksNamed(stored, unknown, partsOf)
 	return append(found, more...), unknown
+}
+
+// recallParts returns a service's pages and containers without asking its engines.
+func recallParts(ctx context.Context, a *cli.App, service string) []fleet.Target {
+	ctx, cancel := a.Flags.WithReadLimit(ctx, livestate.ReadLimit)
+	defer cancel()
+
+	parts, err := timeline.ReadParts(ctx, a.Stores.Timeline(), service)
+	if err != nil {
+		a.Complain("the acknowledgements of a service's pages and containers may stay: %v", err)
+	}
+	return parts
 }
 
 func currentAcks(ctx context.Context, a *cli.App) ([]actions.Ack, error) {
@@ -163,16 +180,16 @@ func currentAcks(ctx context.Context, a *cli.App) ([]actions.Ack, error) {
 }
 
 // acksNamed selects by a problem's ID or subject. A name without its engine or cluster counts
-// only if it means one subject. A service stands for its sites too. f may be nil.
-func acksNamed(all []actions.Ack, names []string, f *fleet.Fleet) (found []actions.Ack, unknown []string) {
+// only if it means one subject. A service stands for its parts too.
+func acksNamed(all []actions.Ack, names []string, partsOf func(service string) []fleet.Target) (found []actions.Ack, unknown []string) {
 	picked := map[string]bool{}
 	for _, name := range names {
 		var exact, short []string
 		subjects := map[fleet.Target]bool{}
-		sites := endpointrules.SitesOf(f, name)
+		parts := partsOf(name)
 		for _, k := range all {
-			isOfItsSite := name != "" && slices.ContainsFunc(sites, func(site endpoint.Target) bool { return site.Subject().Key() == k.Subject.Key() })
-			if name == k.Problem || name == k.Subject.String() || isOfItsSite {
+			isOfItsPart := slices.ContainsFunc(parts, func(part fleet.Target) bool { return timeline.Subject(part) == timeline.Subject(k.Subject) })
+			if name == k.Problem || name == k.Subject.String() || isOfItsPart {
 				exact = append(exact, k.Key())
 			} else if name == k.Subject.Name {
 				short, subjects[k.Subject] = append(short, k.Key()), true

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"ringside/actions"
+	"ringside/actions/monitoring/alerts"
 	"ringside/backends/fleet"
 )
 
@@ -15,7 +16,8 @@ func TestAServiceStandsForItsSitesInAnAcknowledgement(t *testing.T) {
 		all = append(all, actions.Ack{Problem: "endpoint/" + name + "/status", Subject: fleet.Target{Kind: fleet.KindEndpoint, Name: name}})
 	}
 
-	if found, unknown := acksNamed(all, []string{"shop"}, f); len(found) != 1 || found[0].Subject.Name != "home" {
+	partsOf := func(service string) []fleet.Target { return alerts.ListSilencedWith(f, nil, service) }
+	if found, unknown := acksNamed(all, []string{"shop"}, partsOf); len(found) != 1 || found[0].Subject.Name != "home" {
 		t.Errorf("got %+v, and %q unknown; want only the site home", found, unknown)
 	}
 }

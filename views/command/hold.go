@@ -105,9 +105,10 @@ func holdList(a *cli.App) *cobra.Command {
 
 func holdAdd(a *cli.App) *cobra.Command {
 	c := &cobra.Command{Use: "add TARGET... --reason WHY", Annotations: cli.Uses("dry-run", "reason", "as"), Short: "Block plans for hosts, engines, containers, racks or sites", Args: cobra.MinimumNArgs(1),
-		Long: `Block plans for containers, engines, hosts, rack:RACK or site:SITE until the hold
-is removed or expires. A hold on an engine, host, rack or site covers everything
-on it. Name hosts as you would for ringside power: sw001, sw[001-040], tag:swift.
+		Long: `Block plans for services, containers, engines, hosts, rack:RACK or site:SITE until the
+hold is removed or expires. A hold on an engine, host, rack or site covers everything
+on it. A hold on a service covers its pages and containers, but no shared proxy.
+Name hosts as you would for ringside power: sw001, sw[001-040], tag:swift.
 A name shared by a host and its engine means the host. For the engine, use engine:NAME.
 Name a daemon from "units:" as HOST/UNIT, such as sw001/swiftd.
 Prefix any other target with its kind, as in endpoint:www, cluster:objects,

@@ -3,8 +3,8 @@ package screen
 import (
 	"slices"
 
-	"ringside/actions"
 	"ringside/actions/containers"
+	"ringside/actions/monitoring/alerts"
 	"ringside/actions/monitoring/notices"
 	"ringside/actions/monitoring/rules/containerrules"
 	"ringside/actions/monitoring/rules/hostrules"
@@ -62,16 +62,24 @@ func (s *Snapshot) listStopsWithHolds() []notices.Stop {
 
 // mentionHolds marks the problems that a hold silences, but does not hide.
 func (s *Snapshot) mentionHolds() {
-	for i, p := range s.Problems {
-		silencesIt := func(h actions.Hold) bool {
-			isOnItsService := h.Target.Kind == fleet.KindService && h.Target.Name == p.Service
-			return h.Silences(s.Now) && (isOnItsService || h.Target.Key() == p.Subject.Key())
-		}
-		if !slices.Contains(MonitoredKinds, p.Subject.Kind) {
+	reasons := map[string]string{} // by the key of a target
+	for _, h := range slices.Backward(s.Holds) {
+		if !h.Silences(s.Now) {
 			continue
 		}
-		if k := slices.IndexFunc(s.Holds, silencesIt); k >= 0 {
-			s.Problems[i].Text += problem.HoldSuffix(sanitize.Line(s.Holds[k].Why))
+		if slices.Contains(MonitoredKinds, h.Target.Kind) {
+			reasons[h.Target.Key()] = h.Why
+		}
+		if h.Target.Kind == fleet.KindService {
+			for _, t := range append(alerts.ListSilencedWith(s.Fleet, s.State, h.Target.Name), h.Target) {
+				reasons[t.Key()] = h.Why
+			}
+		}
+	}
+
+	for i, p := range s.Problems {
+		if why, isHeld := reasons[p.Subject.Key()]; isHeld {
+			s.Problems[i].Text += problem.HoldSuffix(sanitize.Line(why))
 		}
 	}
 }

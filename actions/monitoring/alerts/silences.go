@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"ringside/actions"
-	"ringside/actions/monitoring/rules/endpointrules"
 	"ringside/actions/problem"
 	"ringside/backends/alertmanager"
 	"ringside/backends/fleet"
@@ -41,8 +40,8 @@ func (p *Planner) Silences(m Moment) (out []Quiet) {
 			out = append(out, Quiet{Why: why, Labels: map[string]string{"engine": h.Target.Name}})
 		}
 		if h.Target.Kind == fleet.KindService {
-			for _, site := range endpointrules.SitesOf(m.Fleet, h.Target.Name) {
-				out = append(out, about(site.Subject(), why))
+			for _, part := range ListSilencedWith(m.Fleet, m.State, h.Target.Name) {
+				out = append(out, about(part, why))
 			}
 		}
 		if h.Target.Kind != fleet.KindHost {

@@ -37,6 +37,7 @@ func (w *Watcher) findChanges(m alerts.Moment) []timeline.Event {
 	c.compareBoots()
 	c.compareUnits()
 	c.compareContainers()
+	c.compareParts()
 	c.compareRings()
 	c.compareProxies()
 	c.compareConfiguration()

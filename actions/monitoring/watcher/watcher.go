@@ -60,6 +60,7 @@ type Watcher struct {
 	differed map[string]bool      // the keys whose change waited at the last look
 	stamp    string               // of the configuration's files
 
+	partsListed   time.Time
 	agreedEngines []*docker.Facts // the facts whose containers matched the store at the last look
 }
 

@@ -39,7 +39,8 @@ func checkCarriedHolds(ctx context.Context, env *actions.Env, p *actions.Plan) a
 			found = append(found, actions.NewFinding("hold/held", actions.Block, subject, text).Affecting(h.Identity()))
 		}
 		for _, host := range hosts {
-			if runsOn(env, h, fleet.Target{Kind: fleet.KindHost, Name: host}) {
+			runsHeldService := !isWayBack(p) && identity.HoldsServiceOn(env, h, host)
+			if runsHeldService || runsOn(env, h, fleet.Target{Kind: fleet.KindHost, Name: host}) {
 				block(host, fmt.Sprintf("runs %s, put on hold by %s: %s; skip the host or remove the hold", h.Target, h.By, h.Why))
 			}
 		}

@@ -80,7 +80,11 @@ func checkHolds(ctx context.Context, env *actions.Env, p *actions.Plan) actions.
 		if h.KeepsColour() {
 			forbidden = actions.TargetsOf(effects, func(e actions.Effect) bool { return e.IsForbiddenBy(h) })
 		}
-		if found := describeHold(env, h, forbidden); found != nil {
+		found := describeHold(env, h, forbidden)
+		if found == nil && !isWayBack(p) {
+			found = describeHeldParts(env, h, forbidden)
+		}
+		if found != nil {
 			blocks = append(blocks, found...)
 		} else {
 			rest = append(rest, h)
@@ -151,7 +155,7 @@ func describeHold(env *actions.Env, h actions.Hold, targets []fleet.Target) (fou
 func nameHeldStores(env *actions.Env, holds []actions.Hold, effects []actions.Effect) (found []actions.Finding) {
 	for _, t := range actions.TargetsOf(effects, func(e actions.Effect) bool { return e.Manner == actions.ToMigrate }) {
 		for _, h := range holds {
-			if !identity.HoldApplies(env, h, t) {
+			if !identity.HoldApplies(env, h, t) && findHeldParts(env, h, []fleet.Target{t}) == nil {
 				continue
 			}
 

@@ -88,7 +88,7 @@ func (s *Service) guessNeeds(live *ColourState, engines map[string]Reading[recor
 }
 
 // ExcuseStoppedParts drops those that are on hold, or that a run is at work on. A hold on the service
-// excuses none: it freezes releases, while users still come.
+// excuses none: it silences their alerts, but the service is still down.
 func ExcuseStoppedParts(f *fleet.Fleet, state *watch.State, list []Service, holds []actions.Hold, runs []actions.RunRecord, now time.Time) {
 	for i := range list {
 		s := &list[i]

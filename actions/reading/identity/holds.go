@@ -2,6 +2,7 @@ package identity
 
 import (
 	"fmt"
+	"slices"
 
 	"ringside/actions"
 	"ringside/backends/fleet"
@@ -29,6 +30,25 @@ func HoldMeans(env *actions.Env, h actions.Hold, host fleet.Target) bool {
 	}
 	isListed := h.Target.Kind == fleet.KindHost && Identified(env, h.Target) && !namesAnother(env, h)
 	return !isListed || h.Target.Name == host.Name
+}
+
+// ListHeldServices returns the services that a hold is on, whatever its holder calls them.
+func ListHeldServices(env *actions.Env, h actions.Hold) (held []fleet.Service) {
+	if h.Target.Kind != fleet.KindService || env.Fleet == nil {
+		return nil
+	}
+	for _, s := range env.Fleet.Services {
+		if HoldApplies(env, h, s.Target()) {
+			held = append(held, s)
+		}
+	}
+	return held
+}
+
+// HoldsServiceOn reports whether a hold is on a service that has an engine on a host.
+func HoldsServiceOn(env *actions.Env, h actions.Hold, host string) bool {
+	isOnHost := func(name string) bool { engine, _ := env.Fleet.Engine(name); return engine.Host == host }
+	return slices.ContainsFunc(ListHeldServices(env, h), func(s fleet.Service) bool { return slices.ContainsFunc(s.Engines, isOnHost) })
 }
 
 // ExplainHold says why a hold applies to t, or returns "" if the names show it.

@@ -77,7 +77,11 @@ func Read(ctx context.Context, store Store, q Query, now time.Time) (a Answer, e
 	limit := q.Limit
 	q.Limit = maxRead
 	if q.Subjects != nil {
-		q.Subjects = append(slices.Clip(q.Subjects), WholeFleet)
+		parts, err := findSubjectsOfParts(ctx, store, q.Subjects)
+		if err != nil {
+			return a, err
+		}
+		q.Subjects = slices.Concat(q.Subjects, parts, []string{WholeFleet})
 	}
 	events, err := store.Events(ctx, q)
 	if errors.Is(err, actions.ErrNoTeam) {
