@@ -72,6 +72,8 @@ type Problem struct {
 	Under ID `json:"-"`
 	// LastError quotes the log of a failing site or a crash loop. It is only for the screen, and is never stored or sent.
 	LastError string `json:"-"`
+	// ErrorsSeen is when a proxy last counted new errors, if the problem is that users get them.
+	ErrorsSeen time.Time `json:"-"`
 	// LastRecovery is when the timeline has last seen its component become healthy, or zero.
 	LastRecovery time.Time `json:"-"`
 

@@ -73,7 +73,7 @@ var service = &shape{kind: kindObject, doc: "A service with two colours, one of 
 	{name: "assets", shape: &shape{kind: kindText, max: 4096, doc: "Directory of hashed assets in the image. Ringside copies them between the colours, so that pages of both releases can load theirs."}},
 	{name: "keep_images", shape: &shape{kind: kindNumber, min: 2, max: 50, doc: "A deploy keeps the images of this many releases, and of as many that passed their watch, and removes the rest. The images of the last four releases are always kept, because they still have containers. Default: keep all."}},
 	{name: "log_limit_mb", shape: &shape{kind: kindNumber, min: 2, max: 1e6, doc: "Megabytes of log for each new container that has no logging: in the Compose file. It gets the driver json-file."}},
-	{name: "max_error_percent", shape: &shape{kind: kindNumber, min: 1, max: 100, doc: "Share of users' requests from which lasting server errors are a problem. 100 turns that problem off. Deploys ignore it. Default: 10."}},
+	{name: "max_error_percent", shape: &shape{kind: kindNumber, min: 1, max: 100, doc: "Share of users' requests from which lasting server errors are critical. 100 turns that problem off. Deploys ignore it. Without it, 10 % are a warning, unless a page or a part fails too, or a release is new."}},
 	{name: "backups", shape: backupsShape},
 	{name: "traffic", shape: traffic},
 }}

@@ -123,7 +123,7 @@ func (p *Painter) Paint(state *watch.State, l Ledger, now time.Time) Snapshot {
 	s.Problems = append(s.Problems, teamrules.SilentServes(p.fleet, l.Memory.SilentServes(), l.Team, now)...)
 	s.Problems = servicerules.AddRestores(s.Problems, s.Services, state, l.Runs, now)
 	s.Problems = append(s.Problems, servicerules.LateBackups(s.Services, now)...)
-	s.Problems = append(s.Problems, p.findUsersErrors(&s)...)
+	s.Problems = append(s.Problems, p.errors.Problems(s.Services, circumstances{s.Moment(), &p.planner})...)
 	servicerules.AdviseFirstDeploys(s.Problems, s.Services)
 	p.onset.Fill(s.Problems, read, now)
 	s.Problems = l.Memory.Complete(s.Problems, state, s.Quiet)
@@ -139,10 +139,22 @@ func (p *Painter) Paint(state *watch.State, l Ledger, now time.Time) Snapshot {
 	return s
 }
 
-func (p *Painter) findUsersErrors(s *Snapshot) []problem.Problem {
-	return p.errors.Problems(s.Services, s.Problems, func(service *deployed.Service) bool {
-		return p.planner.IsDownAsPlanned(s.Moment(), service.Service)
-	})
+// circumstances implements servicerules.Circumstances.
+type circumstances struct {
+	alerts.Moment
+	planner *alerts.Planner
+}
+
+func (c circumstances) IsDownAsPlanned(s *deployed.Service) bool {
+	return c.planner.IsDownAsPlanned(c.Moment, s.Service)
+}
+
+func (c circumstances) IsSilencedByHold(s *deployed.Service) bool {
+	return slices.ContainsFunc(c.Holds, func(h actions.Hold) bool { return h.Silences(c.Now) && h.Target.Key() == s.Target().Key() })
+}
+
+func (c circumstances) ListFailures(s *deployed.Service) []problem.ID {
+	return c.planner.ListFailuresOf(c.Moment, s.Name)
 }
 
 // Picture returns the snapshot's readings.

@@ -25,7 +25,7 @@ const (
 	// relapse is how long a symptom is remembered while its component has others: a crash loop is
 	// critical only in some readings.
 	relapse = 3 * time.Minute
-	// someErrorsLast is how long a share of errors that is only a warning must last. A crawler can cause one.
+	// someErrorsLast is how long errors that are only a warning must keep coming. One client can cause them.
 	someErrorsLast = 10 * time.Minute
 )
 
@@ -131,7 +131,9 @@ func (t *Tracker) isConfirmed(r *round, s symptom) bool {
 	case mayTurnCritical && age < relapse:
 		return false
 	case s.single.ID.Has(problem.UsersGetErrors) && !s.Critical:
-		return r.Now.Sub(cmp.Or(t.SomeErrors[s.id].First, o.first)) >= someErrorsLast
+		return s.single.ErrorsSeen.Sub(cmp.Or(t.SomeErrors[s.id].First, o.first)) >= someErrorsLast
+	case s.single.ID.Has(problem.UsersGetErrors): // a reading of the same errors confirms nothing
+		return s.single.ErrorsSeen.Sub(o.first) >= pending
 	case s.single.ID.Has(problem.SiteRateLimited): // it waits for the site's own next reading
 		return o.listAwaited(r.Moment) == nil
 	case s.single.ID.Has(slowSwiftSymptoms...) && !s.Critical:

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"ringside/actions/problem"
+	"ringside/backends/fleet"
 )
 
 func (s *shop) giveUsersErrors(severity problem.Severity, d time.Duration) {
@@ -18,15 +19,35 @@ func (s *shop) giveUsersErrors(severity problem.Severity, d time.Duration) {
 		Service:  service.Name,
 		Probe:    problem.NewErrorsProbe(),
 		Since:    s.now,
+
+		ErrorsSeen: s.now,
 	}}
-	s.wait(d)
+	s.keepFailing(d)
+}
+
+// keepFailing lets some time pass in which every reading has new errors.
+func (s *shop) keepFailing(d time.Duration) {
+	const interval = 5 * time.Second
+	for range d / interval {
+		s.given[0].ErrorsSeen = s.now
+		s.wait(interval)
+	}
+}
+
+func TestErrorsThatHaveStoppedPageNobody(t *testing.T) {
+	for severity, length := range map[problem.Severity]time.Duration{problem.Critical: 20 * time.Second, problem.Warning: 570 * time.Second} {
+		s := newShop(t, 2)
+		s.giveUsersErrors(severity, length)
+		s.wait(3 * time.Minute)
+		s.expect()
+	}
 }
 
 func TestSomeErrorsPageOnlyAfterTenMinutes(t *testing.T) {
 	s := newShop(t, 2)
 	s.giveUsersErrors(problem.Warning, 9*time.Minute)
 	s.expect()
-	s.wait(2 * time.Minute)
+	s.keepFailing(2 * time.Minute)
 	s.expect("warning service/errors/api")
 
 	s.giveUsersErrors(problem.Critical, time.Minute)
@@ -39,7 +60,7 @@ func TestASiteAndItsUsersErrorsPageOnce(t *testing.T) {
 	s.set("status", 45*time.Second, "endpoint/api")
 	s.giveUsersErrors(problem.Critical, 0)
 	s.given[0].Since = began
-	s.wait(5 * time.Minute)
+	s.keepFailing(5 * time.Minute)
 	s.expect("critical endpoint/api/status")
 
 	s.given = nil
@@ -75,4 +96,21 @@ func TestUsersErrorsOfAnAcknowledgedOutagePageNoMore(t *testing.T) {
 	s.acknowledge(s.snap.Problems[0])
 	s.giveUsersErrors(problem.Critical, 5*time.Minute)
 	s.expect("critical endpoint/api/status")
+}
+
+func TestAcknowledgingAnyPageOrPartCoversUsersErrors(t *testing.T) {
+	service := fleet.Service{Name: "api"}
+	for _, acked := range []problem.Problem{
+		{ID: "endpoint/home/status", Subject: fleet.Target{Kind: fleet.KindEndpoint, Name: "home"}, Service: "api", Probe: problem.NewErrorsProbe()},
+		{ID: problem.PartDown.Of("web2", "db", "api"), Subject: service.Target()},
+	} {
+		s := newShop(t, 2)
+		acked.Severity = problem.Critical
+		s.acknowledge(acked)
+		s.giveUsersErrors(problem.Critical, 5*time.Minute)
+		s.expect()
+
+		s.set("status", 2*time.Minute, "endpoint/api")
+		s.expect("critical endpoint/api/status")
+	}
 }

@@ -107,6 +107,9 @@ func (m *Memory) Complete(problems []problem.Problem, state *watch.State, quiet 
 	for i := range problems {
 		p := &problems[i]
 		p.LastRecovery = m.recovered[p.Component()]
+		if p.ID.Has(problem.UsersGetErrors) && m.hasCountedLonger(*p, state) {
+			p.Severity = max(p.Severity, recallProblem(m.open[problemKey(*p)]).Severity)
+		}
 		for _, single := range p.Singles() {
 			key := problemKey(single)
 			listed[key] = true
@@ -134,8 +137,8 @@ func (m *Memory) carryOver(e timeline.Event, state *watch.State, quiet map[strin
 	switch p.System {
 	case problem.ServeSystem:
 		return p, m.watched
-	case "services": // the watcher has counted for longer than a command can
-		return p, m.watched && p.ID.Has(problem.UsersGetErrors) && isCountedBriefly(state, e.Sources)
+	case "services":
+		return p, p.ID.Has(problem.UsersGetErrors) && m.hasCountedLonger(p, state)
 	case "docker":
 		if awaitsInspection(state, p.Subject) {
 			return p, true
@@ -159,8 +162,9 @@ func (m *Memory) carryOver(e timeline.Event, state *watch.State, quiet map[strin
 	return p, false
 }
 
-func isCountedBriefly(state *watch.State, sources []string) bool {
-	return slices.ContainsFunc(sources, func(source string) bool {
+// hasCountedLonger reports whether a watcher has users' errors open, of which this command has seen only seconds.
+func (m *Memory) hasCountedLonger(p problem.Problem, state *watch.State) bool {
+	return m.watched && slices.ContainsFunc(m.open[problemKey(p)].Sources, func(source string) bool {
 		facts, _ := watch.Get[*traffic.Facts](state, source)
 		return facts != nil && facts.Users.IsBrief
 	})

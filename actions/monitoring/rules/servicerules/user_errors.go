@@ -1,6 +1,7 @@
 package servicerules
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -13,9 +14,11 @@ import (
 )
 
 const (
-	errorsLast      = 45 * time.Second // before they are a problem
-	criticalPercent = 50
-	easedPercent    = 40 // a critical share must fall clearly, or the problem would flap
+	errorsLast = 45 * time.Second // before they are a problem
+
+	// A release is blamed for errors that begin within blamedFor, or that rise by clearRise percentage points.
+	blamedFor = time.Hour
+	clearRise = 25
 
 	// Errors are over after calmAfter with a low share, or sooner, once enough requests have succeeded in a row.
 	calmAfter     = time.Minute
@@ -43,12 +46,30 @@ type errorHistory struct {
 	countedSince time.Time // changes when users move to another release
 	readings     []reading // from the last one before the errors began
 	began        time.Time
-	severity     problem.Severity // 0 until the errors have lasted
+	firstError   time.Time // the readings that had them
+	lastError    time.Time
+	hasLasted    bool
 	peakPercent  float64
+	wasBlamed    bool // on a release
+	wasHeld      bool
+	usual        usualErrors
 }
 
-// Problems takes the other problems too: beside a failure of the service, its errors are reported sooner.
-func (w *ErrorWatch) Problems(services []deployed.Service, others []problem.Problem, isDownAsPlanned func(*deployed.Service) bool) (out []problem.Problem) {
+// usualErrors are those that had lasted when a release began.
+type usualErrors struct {
+	percent float64
+	at      time.Time
+}
+
+// Circumstances are what else is known about a service whose errors are counted.
+type Circumstances interface {
+	IsDownAsPlanned(s *deployed.Service) bool
+	IsSilencedByHold(s *deployed.Service) bool
+	ListFailures(s *deployed.Service) []problem.ID // of its pages and parts
+}
+
+// Problems returns one for each service whose users get errors.
+func (w *ErrorWatch) Problems(services []deployed.Service, around Circumstances) (out []problem.Problem) {
 	earlier := w.byService
 	w.byService = map[string]*errorHistory{}
 
@@ -59,32 +80,72 @@ func (w *ErrorWatch) Problems(services []deployed.Service, others []problem.Prob
 			continue
 		}
 
-		h := earlier[s.Name]
-		if h == nil || !h.countedSince.Equal(usage.Since) {
-			h = &errorHistory{countedSince: usage.Since}
-			h.restart(reading{at: usage.Since})
-		}
+		h := cmp.Or(earlier[s.Name], &errorHistory{})
 		w.byService[s.Name] = h
-
-		now := reading{usage.Counts, usage.At}
-		if now.Errors > h.readings[0].Errors && isDownAsPlanned(s) {
-			h.restart(now)
-		}
-		h.add(s, now)
-
-		hasFailure := slices.ContainsFunc(others, func(p problem.Problem) bool { return p.IsServiceFailure() && p.Subject.Name == s.Name })
-		switch recent := h.sumRecent(); {
-		case h.severity != 0:
-			out = append(out, h.describe(s, h.severity))
-		case !s.ErrorLimit.IsReachedBy(recent.ErrorPercent()):
-		case usage.IsBrief && recent.Errors >= enoughInBrief:
-			h.began = time.Time{} // perhaps long ago
-			out = append(out, h.describe(s, h.rate(recent)))
-		case hasFailure && recent.Errors >= traffic.EnoughErrors:
-			out = append(out, h.describe(s, h.rate(recent)))
+		h.update(s, usage, around)
+		if p, isFound := h.findProblem(s, usage, around); isFound {
+			out = append(out, p)
 		}
 	}
 	return out
+}
+
+// update starts counting afresh for another release, and after a run's downtime or a hold.
+func (h *errorHistory) update(s *deployed.Service, usage traffic.Usage, around Circumstances) {
+	if !h.countedSince.Equal(usage.Since) {
+		h.restartForRelease(reading{at: usage.Since})
+		h.countedSince = usage.Since
+	}
+
+	now := reading{usage.Counts, usage.At}
+	isHeld := around.IsSilencedByHold(s)
+	if now.Errors > h.readings[0].Errors && around.IsDownAsPlanned(s) {
+		h.restartForRelease(now)
+	} else if h.wasHeld && !isHeld {
+		h.restart(now)
+	}
+	h.wasHeld = isHeld
+	h.add(s, now)
+}
+
+// findProblem reports errors that have lasted. Beside a failure of the service, or to a command, it reports them sooner.
+func (h *errorHistory) findProblem(s *deployed.Service, usage traffic.Usage, around Circumstances) (_ problem.Problem, isFound bool) {
+	recent := h.sumRecent()
+	isHigh := s.ErrorLimit.IsReachedBy(recent.ErrorPercent())
+	if !h.hasLasted && !isHigh {
+		return problem.Problem{}, false
+	}
+
+	failures := around.ListFailures(s)
+	isSeenByCommand := usage.IsBrief && recent.Errors >= enoughInBrief
+	accompaniesFailure := failures != nil && recent.Errors >= traffic.EnoughErrors
+	if !h.hasLasted && !isSeenByCommand && !accompaniesFailure {
+		return problem.Problem{}, false
+	}
+
+	// The share alone is not urgent: at night, one bot or forgotten tab makes most of a small website's requests.
+	p := h.describe(s)
+	hasOwnLimit := s.ErrorLimit != 0
+	h.wasBlamed = h.followsRelease(s)
+	switch {
+	case hasOwnLimit, h.wasBlamed:
+		p.Severity = problem.Critical
+	case failures != nil:
+		p.Severity = problem.Critical
+		p.SharesAlert = failures
+	}
+	if usage.IsBrief && !h.hasLasted {
+		p.Since = time.Time{} // perhaps long ago
+	}
+	return p, true
+}
+
+// followsRelease reports whether the errors began soon after a release that replaced another.
+func (h *errorHistory) followsRelease(s *deployed.Service) bool {
+	replaced, hasReplaced := s.LastReplacement()
+	goesOnAsBefore := h.began.Sub(h.usual.at) < errorsKeptFor && h.sumRecent().ErrorPercent() < h.usual.percent+clearRise
+	beganSoonAfter := h.firstError.After(replaced.Began) && h.began.Sub(replaced.Ended) < blamedFor
+	return hasReplaced && beganSoonAfter && !goesOnAsBefore
 }
 
 func sumUsage(s *deployed.Service) (sum traffic.Usage) {
@@ -107,7 +168,15 @@ func sumUsage(s *deployed.Service) (sum traffic.Usage) {
 }
 
 func (h *errorHistory) restart(from reading) {
-	*h = errorHistory{countedSince: h.countedSince, readings: []reading{from}, began: from.at}
+	*h = errorHistory{countedSince: h.countedSince, readings: []reading{from}, began: from.at, wasHeld: h.wasHeld, usual: h.usual}
+}
+
+// restartForRelease remembers errors that have lasted, so that the new release is not blamed for a bot that goes on.
+func (h *errorHistory) restartForRelease(from reading) {
+	if h.hasLasted && !h.wasBlamed {
+		h.usual = usualErrors{percent: h.sumRecent().ErrorPercent(), at: from.at}
+	}
+	h.restart(from)
 }
 
 func (h *errorHistory) last() reading { return h.readings[len(h.readings)-1] }
@@ -128,14 +197,17 @@ func (h *errorHistory) add(s *deployed.Service, now reading) {
 		h.restart(now)
 		return
 	}
+	if now.Errors > previous.Errors {
+		h.firstError = cmp.Or(h.firstError, now.at)
+		h.lastError = now.at
+	}
 
 	recent := h.sumRecent()
 	h.peakPercent = max(h.peakPercent, recent.ErrorPercent())
-	hasLasted := now.at.Sub(h.began) >= errorsLast && recent.Errors >= traffic.EnoughErrors
+	isEnough := now.at.Sub(h.began) >= errorsLast && recent.Errors >= traffic.EnoughErrors
 	goesOn := now.Minus(previous.Counts).ErrorPercent() >= lowPercent
-	opens := hasLasted && goesOn && s.ErrorLimit.IsReachedBy(recent.ErrorPercent())
-	if opens || h.severity != 0 {
-		h.severity = h.rate(recent)
+	if isEnough && goesOn && s.ErrorLimit.IsReachedBy(recent.ErrorPercent()) {
+		h.hasLasted = true
 	}
 }
 
@@ -173,22 +245,15 @@ func (h *errorHistory) sumRecent() (recent sitecheck.Counts) {
 	return recent
 }
 
-func (h *errorHistory) rate(recent sitecheck.Counts) problem.Severity {
-	staysCritical := h.severity == problem.Critical && recent.ErrorPercent() >= easedPercent
-	if staysCritical || recent.ErrorPercent() >= criticalPercent {
-		return problem.Critical
-	}
-	return problem.Warning
-}
-
-func (h *errorHistory) describe(s *deployed.Service, severity problem.Severity) problem.Problem {
+func (h *errorHistory) describe(s *deployed.Service) problem.Problem {
 	recent := h.sumRecent()
-	p := newProblem(s, problem.UsersGetErrors.Of(s.Name), severity)
+	p := newProblem(s, problem.UsersGetErrors.Of(s.Name), problem.Warning)
 	p.Text = fmt.Sprintf("users of %s get errors: %.0f %%", s.Name, recent.ErrorPercent())
 	p.Why = fmt.Sprintf("its proxy counts a server error for %d of the last %d requests", recent.Errors, max(recent.Responses, recent.Errors))
 	p.Since = h.began
+	p.ErrorsSeen = h.lastError
 	p.Service = s.Name
 	p.Probe = problem.NewErrorsProbe()
-	p.Advise("read its logs: %s; if this share is usual, set max_error_percent", advice.Command("services logs", s.Name))
+	p.Advise("read its logs: %s; max_error_percent sets the share from which this is urgent", advice.Command("services logs", s.Name))
 	return p
 }
