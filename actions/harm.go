@@ -9,7 +9,7 @@ type Harm string
 const (
 	HarmRisk Harm = "risk" // downtime, a doubt, or a deletion that the command has asked for
 	HarmLeak Harm = "leak" // something private is opened
-	HarmLoss Harm = "loss" // data is lost, left behind or overwritten, although the command has not asked for that
+	HarmLoss Harm = "loss" // data is lost, left behind or overwritten, or all alerts end, although the command has not asked for that
 )
 
 // harms has the warnings that are more than a HarmRisk. tests/rules compares it with docs/reference/warnings.md,
@@ -49,6 +49,7 @@ var harms = map[string]Harm{
 	"sandbox/data-lost":         HarmLoss,
 	"sandbox/second-writer":     HarmLoss,
 	"sandbox/task-again":        HarmLoss,
+	"serve/last-receiver":       HarmLoss,
 	"volume/elsewhere":          HarmLoss,
 	"volume/unread":             HarmLoss,
 	"volume/unrecalled":         HarmLoss,

@@ -14,6 +14,7 @@ import (
 	"slices"
 
 	"ringside/actions"
+	"ringside/actions/monitoring/engineholds"
 	"ringside/backends/base/bound"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
@@ -108,18 +109,17 @@ func (r *Request) plan(ctx context.Context) (*actions.Plan, error) {
 		return nil, err
 	}
 
-	var old *fleet.Fleet
-	if text, err := bound.File(fleet.ServeFile, maxFile); err == nil {
-		old, _ = fleet.Parse(fleet.ServeFile, text) // a broken file monitors nothing
-	}
-	findings = slices.Concat(findings, compareServices(old, r.fleet), x.planSecrets(), x.planLogins(ctx))
+	old := readInstalled()
+	findings = slices.Concat(findings, compareFiles(old, r.fleet), checkListen(old, r.fleet), x.planSecrets(), x.planLogins(ctx))
 
-	if hasReceivers(r.fleet) {
+	if engineholds.NotifiesAnybody(r.fleet) || r.fleet.Heartbeat != nil {
 		_, err := os.Stat(untestedMark)
 		isUntested := err == nil
 		hasNewSecret := slices.ContainsFunc(x.params.Secrets, func(n need) bool { return n.IsOfReceiver })
 		x.HasNewReceivers = old == nil || isUntested || hasNewSecret || !hasSameReceivers(old, r.fleet)
-	} else {
+	}
+	isWarnedOf := old != nil && engineholds.NotifiesAnybody(old)
+	if !engineholds.NotifiesAnybody(r.fleet) && !isWarnedOf {
 		findings = append(findings, actions.NewFinding("serve/no-receiver", actions.Note, unitName, `tells nobody of problems, since the file has no "notify:"`))
 	}
 
@@ -130,26 +130,20 @@ func (r *Request) plan(ctx context.Context) (*actions.Plan, error) {
 	return plan, err
 }
 
-// compareServices warns of each service that serve would no longer look after.
-func compareServices(old, now *fleet.Fleet) (found []actions.Finding) {
-	if old == nil {
+// readInstalled returns nil if there is no file, or a broken one, which monitors nothing.
+func readInstalled() *fleet.Fleet {
+	text, err := bound.File(fleet.ServeFile, maxFile)
+	if err != nil {
 		return nil
 	}
-	for _, was := range old.Services {
-		switch will, isKept := now.Service(was.Name); {
-		case !isKept:
-			found = append(found, actions.NewFinding("serve/unmonitored", actions.Warn, was.Name, "is no longer monitored or backed up, since the new file lacks it"))
-		case was.Backups.Schedule != "" && will.Backups.Schedule == "":
-			found = append(found, actions.NewFinding("serve/no-backup", actions.Warn, was.Name, "is no longer backed up, since the new file has no schedule for that"))
-		case was.Backups.Offsite != nil && will.Backups.Offsite == nil:
-			found = append(found, actions.NewFinding("serve/no-backup", actions.Warn, was.Name, "no longer gets an off-site copy of its backups"))
-		}
-	}
-	return found
+	old, _ := fleet.Parse(fleet.ServeFile, text)
+	return old
 }
 
-func hasReceivers(f *fleet.Fleet) bool {
-	return len(f.Receivers) > 0 || f.Heartbeat != nil || len(fleet.Alertmanagers.Of(f)) > 0
+// HasStrictWarnings reports whether the new file or the installed one sets strict_warnings.
+func (r *Request) HasStrictWarnings() bool {
+	old := readInstalled()
+	return r.fleet.StrictWarnings || (old != nil && old.StrictWarnings)
 }
 
 func hasSameReceivers(old, now *fleet.Fleet) bool {

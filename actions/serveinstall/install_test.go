@@ -1,6 +1,7 @@
 package serveinstall
 
 import (
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -8,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"ringside/actions"
 	"ringside/backends/fleet"
 )
 
@@ -32,6 +34,97 @@ func TestAPlanWarnsOfWhatServeNoLongerLooksAfter(t *testing.T) {
 	}
 	if want := []string{"serve/unmonitored", "serve/no-backup"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestAPlanWarnsOfWhatTheNewFileLacks(t *testing.T) {
+	const (
+		phone = "notify: [{name: phone, type: command, command: [cat]}]\n"
+		pager = "alertmanagers: [{name: prod, url: \"http://am.example:9093\"}]\n"
+		rest  = `environment: production
+hosts: [{name: web1, ssh: {address: web1.example, watch: true}}]
+endpoints: [{name: www, url: "https://www.example/"}]
+credentials: {beat: {password: {env: BEAT}}}
+heartbeat: {url_from: beat}
+`
+	)
+	for _, c := range []struct{ old, from, to, want string }{
+		{phone, "", "", ""},
+		{phone, "name: phone", "name: mobile", ""},
+		{phone, "name: www", "name: home", ""},
+		{phone, "production", "prod", ""},
+		{phone, phone, "", "last-receiver lost-receiver"},
+		{pager, pager, "", "last-receiver lost-receiver"},
+		{phone, phone, pager, "lost-receiver"},
+		{phone + pager, pager, "", "lost-receiver"},
+		{phone, "[cat]", "[cat], only_critical: true", "lost-receiver"},
+		{phone, "[cat]", "[cat], environment: staging", "last-receiver lost-receiver"},
+		{phone, "heartbeat:", "#", "lost-heartbeat"},
+		{phone, "endpoints:", "#", "unmonitored"},
+		{phone, "hosts:", "#", "unmonitored"},
+		{phone, ", watch: true", "", "unmonitored"},
+		{phone, "environment:", "#", "lost-production"},
+		{phone, "name: www", "name: www, environment: staging", "lost-production"},
+	} {
+		old, oldErr := fleet.Parse("old", []byte(c.old+rest))
+		now, err := fleet.Parse("new", []byte(strings.Replace(c.old+rest, c.from, c.to, 1)))
+		if oldErr != nil || err != nil {
+			t.Fatal(oldErr, err)
+		}
+
+		var got []string
+		for _, f := range compareFiles(old, now) {
+			got = append(got, f.Key)
+			if needsKey := new(actions.Plan).NeedsKey(f); needsKey != (f.Key == "last-receiver") {
+				t.Errorf("%s: got %t for whether --yes needs its key", f.Key, needsKey)
+			}
+		}
+		if strings.Join(got, " ") != c.want {
+			t.Errorf("%q in place of %q: got %q, want %q", c.to, c.from, got, c.want)
+		}
+	}
+}
+
+func TestARepeatedInstallationKeepsThePreviousFile(t *testing.T) {
+	const install = `install() { echo "$1" >new; (set -- new installed previous; ` + keepScript + `) >/dev/null; mv new installed; }
+install first; install second; install second; cat previous`
+	cmd := exec.Command("sh", "-ec", install)
+	cmd.Dir = t.TempDir()
+	if got, err := cmd.CombinedOutput(); err != nil || string(got) != "first\n" {
+		t.Errorf("got %q (%v), want the first file", got, err)
+	}
+}
+
+func TestAFailedLoginToTheTeamIsNotDone(t *testing.T) {
+	x := &installer{Request: &Request{fleet: &fleet.Fleet{Team: &fleet.Team{}}}, checked: []result{{Kind: "team", OK: true}}}
+	if err := x.checkTeam(t.Context(), nil); err != nil {
+		t.Errorf("with a login: got %v", err)
+	}
+
+	x.checked = []result{{Kind: "team", Detail: actions.ErrNoTeam.Error() + ": password authentication failed"}}
+	err := x.checkTeam(t.Context(), nil)
+	for _, want := range []string{"no backup", "authentication failed", "/var/lib/ringside/.pgpass"} {
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+	}
+}
+
+func TestAnAddressThatServeCannotHaveIsBlocked(t *testing.T) {
+	taken, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer taken.Close()
+
+	now := &fleet.Fleet{Listen: taken.Addr().String()}
+	if found := checkListen(now, now); found != nil {
+		t.Errorf("the port of serve itself: got %v", found)
+	}
+	for _, address := range []string{now.Listen, "127.0.0.1:80"} {
+		if found := checkListen(&fleet.Fleet{}, &fleet.Fleet{Listen: address}); len(found) != 1 {
+			t.Errorf("%s: got %v, want a block", address, found)
+		}
 	}
 }
 

@@ -21,6 +21,8 @@ import (
 const (
 	stagedFile = "/etc/ringside/.ringside.new.yaml" // beside the real one, so that its relative paths are the same
 
+	previousFile = fleet.ServeFile + ".previous" // no pattern for YAML files includes it
+
 	// untestedMark exists from a change of the receivers until they have all taken a test message.
 	untestedMark = "/etc/ringside/.untested"
 )
@@ -29,6 +31,8 @@ const (
 type installer struct {
 	*Request
 	params
+
+	checked []result // by the step "check"
 }
 
 // listSteps changes nothing that a running serve reads before the new file has been tested.
@@ -72,6 +76,9 @@ func (x *installer) listSteps() (steps []actions.Step) {
 	add("start", "start or reload "+unitName, x.start)
 	if x.HasNewReceivers {
 		add("test", "send a test message", x.sendTest)
+	}
+	if x.fleet.Team != nil {
+		add("team", "check that serve can log in to the team's database", x.checkTeam)
 	}
 	return steps
 }
@@ -126,11 +133,23 @@ func (x *installer) stage(ctx context.Context, _ actions.Progress) error {
 	return nil
 }
 
-func (x *installer) installFile(ctx context.Context, _ actions.Progress) error {
+// keepScript copies the installed file $2 to $3, unless the new file $1 is the same. So a repeated run keeps that copy.
+const keepScript = `[ -e "$1" ] && [ -e "$2" ] && ! cmp -s "$1" "$2" || exit 0
+cp -p "$2" "$3.new"; sync "$3.new"; mv -f "$3.new" "$3"; echo kept`
+
+func (x *installer) installFile(ctx context.Context, pr actions.Progress) error {
 	for _, n := range x.listNeeds() {
 		if _, err := serve.run(ctx, "", "test", "-r", n.File); err != nil {
 			return fmt.Errorf("serve keeps its old file, since the account %s cannot read %s; name a file in /etc/ringside instead, and add --secret %s=%[2]s", fleet.ServeAccount, n.File, n.Credential)
 		}
+	}
+
+	kept, err := root.runScript(ctx, "", keepScript, stagedFile, fleet.ServeFile, previousFile)
+	if err != nil {
+		return fmt.Errorf("serve keeps its old file, since that cannot be copied to %s: %w", previousFile, err)
+	}
+	if kept != "" {
+		pr.Note(actions.Notes{actions.NoteVerdict: {"The previous file is kept as " + previousFile + "."}})
 	}
 
 	if err := os.Rename(stagedFile, fleet.ServeFile); !errors.Is(err, os.ErrNotExist) {
@@ -155,6 +174,13 @@ type result struct {
 	Answer string `json:"answer"`
 }
 
+// subject returns "endpoint www", or only the kind of a row without a name.
+func (r result) subject() string { return strings.TrimSpace(r.Kind + " " + r.Name) }
+
+func (r result) isFailedTeamLogin() bool {
+	return r.Kind == "team" && !r.OK && strings.Contains(r.Detail, actions.ErrNoTeam.Error())
+}
+
 // runProgram returns the rows of a command, under serve's account and with its unit's variables.
 func (x *installer) runProgram(ctx context.Context, args ...string) (rows []result, _ error) {
 	settings := []string{"env", "RINGSIDE_CONFIG=" + fleet.ServeFile, "XDG_STATE_HOME=/var/lib", x.Program}
@@ -166,14 +192,15 @@ func (x *installer) runProgram(ctx context.Context, args ...string) (rows []resu
 // check never fails, since the new file may be the cure for an outage.
 func (x *installer) check(ctx context.Context, pr actions.Progress) error {
 	rows, err := x.runProgram(ctx, "check", "--serve")
+	x.checked = rows
 
 	var lines []string
 	for _, r := range rows {
-		if !r.OK && !r.Optional {
-			lines = append(lines, sanitize.Line(fmt.Sprintf("The check of %s %s has failed: %s", r.Kind, r.Name, r.Detail)))
+		if !r.OK && !r.Optional && !r.isFailedTeamLogin() {
+			lines = append(lines, sanitize.Line(fmt.Sprintf("The check of %s has failed: %s", r.subject(), r.Detail)))
 		}
 	}
-	if err != nil && lines == nil {
+	if err != nil && lines == nil && !slices.ContainsFunc(rows, result.isFailedTeamLogin) {
 		lines = []string{"The check has failed: " + err.Error()}
 	}
 	if lines != nil {
@@ -181,6 +208,30 @@ func (x *installer) check(ctx context.Context, pr actions.Progress) error {
 		pr.Note(actions.Notes{actions.NoteVerdict: lines})
 	}
 	return nil
+}
+
+// checkTeam is the last step, since serve monitors and sends messages without the database too.
+func (x *installer) checkTeam(ctx context.Context, _ actions.Progress) error {
+	if x.checked == nil { // in a resume
+		var err error
+		if x.checked, err = x.runProgram(ctx, "check", "--serve"); x.checked == nil {
+			return fmt.Errorf("serve runs with the new file, but its login to the team's database is not checked: %w", err)
+		}
+	}
+
+	at := slices.IndexFunc(x.checked, result.isFailedTeamLogin)
+	if at < 0 {
+		return nil
+	}
+
+	cure := fmt.Sprintf(`give serve a role of its own, and name it and its password with "credential:" under "team:", or put the password of the role %s into %s/.pgpass, with that owner and mode 600`, fleet.ServeAccount, fleet.ServeHome)
+	if name := x.fleet.Team.Credential; x.Needs(name) {
+		cure = "to correct the password, add --secret " + name + "=FILE"
+	} else if name != "" {
+		cure = "the account " + fleet.ServeAccount + " must be able to run the command of the credential " + name
+	}
+	why := sanitize.Line(strings.TrimPrefix(x.checked[at].Detail, actions.ErrNoTeam.Error()+": "))
+	return advice.Errorf("serve runs with the new file, but starts no backup or other job, since it cannot log in to the team's database (%s); %s; then run %s", why, cure, advice.Command("serve install", x.File))
 }
 
 const startScript = `systemctl enable -q "$1"
@@ -211,7 +262,7 @@ func (x *installer) start(ctx context.Context, _ actions.Progress) error {
 func (x *installer) sendTest(ctx context.Context, pr actions.Progress) error {
 	rows, err := x.runProgram(ctx, "serve", "test")
 	for _, r := range rows {
-		pr.Log("%s", sanitize.Line(strings.Join(strings.Fields(r.Kind+" "+r.Name), " ")+": "+r.Result+": "+r.Answer))
+		pr.Log("%s", sanitize.Line(r.subject()+": "+r.Result+": "+r.Answer))
 	}
 	if err != nil {
 		return fmt.Errorf("serve runs with the new file, but a test message did not arrive; to correct a secret, add --secret NAME=FILE (%w)", err)

@@ -23,7 +23,7 @@ The same key can be a note or a block in another plan. For example, a check that
 |---|---|---|
 | risk | downtime, a doubt, or a deletion that you asked for | passes it, unless you set ~strict_warnings~ |
 | leak | something private is opened | stops, except in a rollback |
-| loss | data is lost, left behind or overwritten, although you did not ask for that | stops, except for the files of a container that you remove |
+| loss | data is lost, left behind or overwritten, or all alerts end, although you did not ask for that | stops, except for the files of a container that you remove |
 
 A key that ends in ~/silent~ is not listed, and is a risk. It means that the check of that name gave no answer.
 `

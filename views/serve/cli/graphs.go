@@ -17,13 +17,14 @@ func (s *server) recordGraphs(ctx context.Context, a *cli.App, state func() *wat
 		return
 	}
 
+	address := s.listener.addr() // a reload may change it, and then starts this again
 	announce := func() {
-		if err := a.Graphs.Announce(s.address); err != nil {
+		if err := a.Graphs.Announce(address); err != nil {
 			a.Log.Warn("other accounts cannot find the graphs", "error", err)
 		}
 	}
 	announce()
-	defer func() { _ = a.Graphs.Withdraw(s.address) }() // a console then finds that nothing listens
+	defer func() { _ = a.Graphs.Withdraw(address) }() // a console then finds that nothing listens
 
 	recording := s.streak("recording graphs")
 	recorder := a.GraphRecorder(state, func(err error) {

@@ -26,7 +26,8 @@ func installCommand(a *cli.App) *cobra.Command {
 log in to this machine. It then installs FILE, checks it, starts serve, and sends a test message.
 It asks for each secret that serve needs and does not have yet.
 
-To change the configuration, run it again. For another host, it prints the line to add there.`,
+To change the configuration, run it again. It warns of what the new file lacks, and keeps the
+previous one. For another host, it prints the line to add there.`,
 		Example: "  sudo ringside serve install ringside.yaml\n  sudo ringside serve install ringside.yaml --secret phone=phone.url --yes",
 	}
 	given := c.Flags().StringArray("secret", nil, "take the secret of a credential from a file, as `NAME=FILE`; it replaces a stored one (repeatable)")
@@ -46,7 +47,7 @@ To change the configuration, run it again. For another host, it prints the line 
 			return err
 		}
 
-		a.Config.Fleet = &fleet.Fleet{} // root contacts nothing that a configuration names
+		a.Config.Fleet = &fleet.Fleet{StrictWarnings: request.HasStrictWarnings()} // root contacts nothing that a configuration names
 		return a.Act(ctx, action, []fleet.Target{request.Target()}, &watch.State{}, nil)
 	})
 	return c

@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"net/http"
 	"sync"
 	"sync/atomic"
@@ -21,7 +20,6 @@ import (
 	"ringside/actions/planning/livestate"
 	"ringside/actions/problem"
 	"ringside/actions/store/team"
-	"ringside/backends/base/network"
 	"ringside/backends/base/safe"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
@@ -80,27 +78,23 @@ Consoles read the recorded graphs from /graphs. Nothing can be changed over HTTP
 		if s.alertsFrom, err = endOfBootWait(); err != nil {
 			return err
 		}
-		if a.Fleet.Listen != "" && !c.Flags().Changed("listen") {
-			*listen = a.Fleet.Listen
+		if c.Flags().Changed("listen") {
+			s.listener.flag = *listen
 		}
-		ln, err := network.Listen("tcp", *listen)
-		if err != nil {
-			return cli.Usagef("cannot listen: %w; choose another address with --listen, or with serve.listen in the file", err)
-		}
-		return s.serve(ctx, a, ln, lasting)
+		return s.serve(ctx, a, lasting)
 	})
 	return c
 }
 
 // server is the state that outlives a change of the inventory or the configuration.
 type server struct {
-	snap    atomic.Pointer[screen.Snapshot] // nil before the first round
-	graphs  atomic.Pointer[graphs.Sources]  // of the current fleet
-	address net.Addr
-	metrics *metrics
-	log     *cli.App
-	began   time.Time
-	runners sync.Map // the latest *runner.Runner of each job, by its name
+	snap     atomic.Pointer[screen.Snapshot] // nil before the first round
+	graphs   atomic.Pointer[graphs.Sources]  // of the current fleet
+	listener listener
+	metrics  *metrics
+	log      *cli.App
+	began    time.Time
+	runners  sync.Map // the latest *runner.Runner of each job, by its name
 
 	alertsFrom time.Time // a while after the machine has booted
 	failures   *failures // of the current fleet's workers
@@ -113,18 +107,18 @@ func (s *server) say(format string, args ...any) {
 	s.log.Complain("%s", sanitize.Line(fmt.Sprintf(format, args...)))
 }
 
-func (s *server) serve(ctx context.Context, a *cli.App, ln net.Listener, lasting int) error {
+func (s *server) serve(ctx context.Context, a *cli.App, lasting int) error {
 	s.began = time.Now()
-	s.address = ln.Addr()
 	s.metrics = newMetrics(a.Release(), s.snap.Load)
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", s.metrics.handler())
 	mux.HandleFunc("GET /healthz", s.health)
 	mux.Handle("POST "+graphs.Path, graphs.Handler(s.graphs.Load))
-	web := &http.Server{Handler: mux, ReadTimeout: 10 * time.Second, WriteTimeout: time.Minute, IdleTimeout: 5 * time.Minute, MaxHeaderBytes: 16 << 10}
-	defer web.Close()
-	safe.Go("http", func() { _ = web.Serve(ln) }) // it returns after Close
-	s.say("serving /metrics and /healthz on %s", ln.Addr())
+	s.listener.web = &http.Server{Handler: mux, ReadTimeout: 10 * time.Second, WriteTimeout: time.Minute, IdleTimeout: 5 * time.Minute, MaxHeaderBytes: 16 << 10}
+	defer s.listener.web.Close()
+	if err := s.listenFor(a.Fleet); err != nil {
+		return cli.Usagef("%w; choose another address with --listen, or with serve.listen in the file", err)
+	}
 	if s.began.Before(s.alertsFrom) {
 		s.say("this machine has just booted, so no alert starts before %s", s.alertsFrom.Local().Format(time.TimeOnly))
 	}
@@ -150,13 +144,26 @@ func (s *server) serve(ctx context.Context, a *cli.App, ln net.Listener, lasting
 	}
 }
 
+func (s *server) listenFor(f *fleet.Fleet) error {
+	hasMoved, err := s.listener.follow(f)
+	if hasMoved {
+		s.say("serving /metrics and /healthz on %s", s.listener.addr())
+	}
+	return err
+}
+
 // reload reads the configuration again. If it is bad, the old one stays, and that is a problem.
 func (s *server) reload(ctx context.Context, a *cli.App) {
 	_ = s.dropNext() // it has not connected to anything
 
 	var err error
 	s.problems = nil
-	if s.next, err = a.Reloaded(ctx, a.Err); err != nil {
+	if s.next, err = a.Reloaded(ctx, a.Err); err == nil {
+		err = s.listenFor(s.next.Fleet)
+	}
+	if err != nil {
+		_ = s.dropNext()
+		s.next = nil
 		s.say("cannot reload, so the old configuration stays: %v", err)
 		s.problems = append(s.problems, teamrules.BadConfiguration(a.Fleet, a.Stores.LatestEnv.Actor.Host, err, time.Now()))
 	}

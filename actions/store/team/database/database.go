@@ -245,7 +245,11 @@ func explainRefusal(e *pgconn.PgError) error {
 	case denied:
 		return advice.Errorf("%w; %s prints the grants that your role needs", err, advice.Command("team init"))
 	case "28P01":
-		return fmt.Errorf(`%w; check your role, and its password in "credential:" or ~/.pgpass`, err)
+		passwords := "~/.pgpass"
+		if fleet.IsServeAccount() {
+			passwords = fleet.ServeHome + "/.pgpass"
+		}
+		return fmt.Errorf(`%w; check your role, and its password in "credential:" or %s`, err, passwords)
 	}
 	return err
 }
