@@ -101,7 +101,7 @@ what expires soon: holds, acknowledgements, and old releases kept for rollback.`
 }
 
 func handoverRows(snap *screen.Snapshot, past timeline.Answer, now time.Time, ahead time.Duration) []handoverRow {
-	return slices.Concat(problemNotes(snap, now), quietNotes(snap.Notices), runNotes(snap.Runs, past.Entries), eventNotes(past, snap.Problems), holdNotes(snap, now.Add(ahead)))
+	return slices.Concat(problemNotes(snap, now), quietNotes(snap.Notices), runNotes(snap.Runs, past.Entries), eventNotes(past, snap), holdNotes(snap, now.Add(ahead)))
 }
 
 func handoverNotes(rows []handoverRow, now time.Time, back, ahead time.Duration) string {
@@ -147,7 +147,7 @@ func readShift(ctx context.Context, a *cli.App, snap *screen.Snapshot, since tim
 // problemNotes lists the problems. A problem's Since is omitted unless it is before start,
 // because a later time shows only when this command noticed the problem.
 func problemNotes(snap *screen.Snapshot, start time.Time) (out []handoverRow) {
-	for _, p := range causes.ListRoots(snap.Problems) {
+	for _, p := range causes.ListOutages(snap.Problems) {
 		r := handoverRow{Section: "problems", Kind: "problem", Subject: p.Subject.String(), Text: p.Text, Status: p.Severity.String(), Note: strings.Trim(cmp.Or(p.Planned, p.Acked)+"; "+p.Before, "; ")}
 		r.isPlanned = p.Planned != ""
 		if p.Since.Before(start) {

@@ -54,7 +54,7 @@ func briefHandover(rows []handoverRow, now time.Time, back time.Duration) string
 // isRoutine reports whether a row is neither trouble nor the end of trouble in the earlier rows.
 func (r handoverRow) isRoutine(earlier []handoverRow) bool {
 	if r.Kind == "event" {
-		return !slices.Contains([]string{problem.Critical.String(), problem.Warning.String(), "cleared", "gap"}, r.Status)
+		return !slices.Contains([]string{problem.Critical.String(), problem.Warning.String(), "gap"}, r.Status)
 	}
 	isRemarkable := r.action == "service.rollback" || strings.Contains(r.Note, "override: ")
 	if r.Kind != "run" || r.Status != string(actions.Succeeded) || isRemarkable {

@@ -6,10 +6,10 @@ import (
 	"strings"
 
 	"ringside/actions"
-	"ringside/actions/problem"
 	"ringside/actions/store/timeline"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet/advice"
+	"ringside/views/screen"
 )
 
 // splitExecutions returns a row for each start, resume and rollback of a run. Its record has only
@@ -49,27 +49,16 @@ func splitExecutions(whole handoverRow, run actions.RunRecord, events []timeline
 // maxEventNotes keeps the notes short enough to paste.
 const maxEventNotes = 100
 
-// eventNotes lists what the other sections leave out: problems that have cleared, outside changes,
+// eventNotes lists what the other sections leave out: past incidents, outside changes,
 // holds, acknowledgements, approvals, and gaps in the watch.
-func eventNotes(past timeline.Answer, open []problem.Problem) (out []handoverRow) {
-	listed := map[string]bool{}
-	for _, p := range open {
-		for _, single := range p.Singles() {
-			listed[string(single.ID)] = true
-		}
-	}
+func eventNotes(past timeline.Answer, snap *screen.Snapshot) (out []handoverRow) {
+	out = incidentNotes(snap.Fleet, past.Events, snap.Problems)
 	for _, e := range past.Entries {
-		if e.Verb == timeline.Closed {
-			delete(listed, e.Problem)
+		if e.Kind != timeline.Run && e.Kind != timeline.Problem {
+			out = append(out, handoverRow{Section: "events", Kind: "event", Subject: timeline.Names(e.Targets), Text: e.Says(), Status: e.Label(), By: e.By, Since: &e.At})
 		}
 	}
-
-	for _, e := range past.Entries {
-		if e.Kind == timeline.Run || e.Verb == timeline.Opened && listed[e.Problem] {
-			continue
-		}
-		out = append(out, handoverRow{Section: "events", Kind: "event", Subject: timeline.Names(e.Targets), Text: e.Says(), Status: e.Label(), By: e.By, Since: &e.At})
-	}
+	slices.SortStableFunc(out, func(a, b handoverRow) int { return a.Since.Compare(*b.Since) })
 
 	if extra := len(out) - maxEventNotes; extra > 0 {
 		out = out[extra:]

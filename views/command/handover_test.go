@@ -9,6 +9,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/problem"
 	"ringside/actions/reading/deployed"
+	"ringside/actions/store/timeline"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/views/cli"
@@ -96,8 +97,7 @@ func TestBriefHandoverShowsHowTroubleEnded(t *testing.T) {
 		return runNotes([]actions.RunRecord{{ID: id, Title: "start mailq", Actor: actions.Actor{User: "aoi"}, Keys: actions.Keys{id}, Outcome: outcome}}, nil)
 	}
 	rows := slices.Concat(start("r1", actions.Failed), start("r2", actions.Succeeded), []handoverRow{
-		{Section: "events", Kind: "event", Text: "mailq is stopped", Status: "critical", Since: &now},
-		{Section: "events", Kind: "event", Text: "mailq is stopped", Status: "cleared", Since: &now},
+		{Section: "events", Kind: "event", Text: "mailq is stopped", Status: "critical", Since: &now, Note: "cleared after 2 min"},
 		{Section: "ending", Kind: "hold", Subject: "s002", Text: "disk", By: "aoi", Until: &now},
 	})
 	want := `No open problems.
@@ -105,8 +105,7 @@ func TestBriefHandoverShowsHowTroubleEnded(t *testing.T) {
 - 18:00 aoi: start mailq, **failed** (run r1)
 - 18:00 aoi: start mailq, **done** (run r2)
 ## What else happened
-- 18:00 **critical** mailq is stopped
-- 18:00 **cleared** mailq is stopped
+- 18:00 **critical** mailq is stopped; cleared after 2 min
 ## Still on hold
 - **until 18:00** hold, s002: disk (aoi)
 `
@@ -124,5 +123,46 @@ func TestABriefHandoverKeepsARollback(t *testing.T) {
 	rows := runNotes([]actions.RunRecord{{ID: "r1", Kind: "service.rollback", Title: "roll back web", Status: actions.Succeeded}}, nil)
 	if got := briefHandover(rows, time.Now(), shift); !strings.HasPrefix(got, "No open problems.") || !strings.Contains(got, "roll back web") {
 		t.Errorf("got %q, want the all-clear and the rollback", got)
+	}
+}
+
+func TestHandoverHasOneLineForEachIncident(t *testing.T) {
+	t.Parallel()
+	start := time.Date(2026, 11, 23, 18, 0, 0, 0, time.Local)
+	f := &fleet.Fleet{Services: []fleet.Service{{Name: "shop"}, {Name: "blog"}}}
+	fleet.Endpoints.Set(f, fleet.Endpoint{Name: "shop", Service: "shop"}, fleet.Endpoint{Name: "shop-home", Service: "shop"}, fleet.Endpoint{Name: "blog", Service: "blog"})
+
+	var events []timeline.Event
+	add := func(id problem.ID, subject fleet.Target, severity, text string, from, until int) {
+		e := timeline.Event{Kind: timeline.Problem, Verb: timeline.Opened, Problem: string(id), Targets: []fleet.Target{subject}, Severity: severity, Text: text}
+		e.At = start.Add(time.Duration(from) * time.Second)
+		events = append(events, e)
+		if until > 0 {
+			e.Verb, e.At = timeline.Closed, start.Add(time.Duration(until)*time.Second)
+			events = append(events, e)
+		}
+	}
+	page := func(name, kind, text string, from, until int) {
+		add(problem.Endpoints.Symptom(kind).Of(name), fleet.Target{Kind: fleet.KindEndpoint, Name: name}, "critical", text, from, until)
+	}
+
+	add(problem.UsersGetErrors.Of("shop"), f.Services[0].Target(), "warning", "users get errors", 0, 200)
+	page("shop-home", "status", "returns status 500", 5, 60)
+	page("shop-home", "down", "no answer", 60, 120)
+	page("shop", "down", "no answer", 70, 110)
+	page("shop", "down", "no answer", 600, 660)
+	page("blog", "down", "no answer", 610, 670)
+	page("blog", "status", "returns status 502", 3000, 0)
+	slices.SortStableFunc(events, func(a, b timeline.Event) int { return a.At.Compare(b.At) })
+
+	open := []problem.Problem{{ID: problem.Endpoints.Symptom("status").Of("blog")}}
+	const want = `
+## What else happened
+
+- 18:00 **critical** shop-home: returns status 500; cleared after 2 min
+- 18:10 **critical** blog, shop: no answer; cleared after 1 min
+`
+	if got := handoverMarkdown(incidentNotes(f, events, open), start); !strings.Contains(got, want+"\n##") {
+		t.Errorf("got:%s\nwant:%s", got, want)
 	}
 }

@@ -44,6 +44,7 @@ func Length(d time.Duration) string {
 // Answer is a part of the timeline, as people read it.
 type Answer struct {
 	Entries []Entry  // oldest first
+	Events  []Event  // those that were read, neither folded nor limited
 	Partial []string // why entries may be missing
 }
 
@@ -98,6 +99,7 @@ func Read(ctx context.Context, store Store, q Query, now time.Time) (a Answer, e
 		a.Partial = append(a.Partial, "events are kept for "+human.Span(KeepFor))
 	}
 
+	a.Events = events
 	a.Entries = Fold(events)
 	if extra := len(a.Entries) - limit; limit > 0 && extra > 0 {
 		a.Entries = a.Entries[extra:]
