@@ -27,6 +27,7 @@ type Facts struct {
 	Memory        int64  // bytes
 	Insecure      string // why the connection is not verified; "" if verified or local
 
+	DataDirs   []string      `json:"-"` // where it keeps images, containers and volumes
 	ClockAhead time.Duration `json:"-"` // of this machine's, in whole minutes; negative if it is behind
 
 	Containers []*Container // sorted by name, then ID

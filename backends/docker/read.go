@@ -114,6 +114,7 @@ func (e *Engine) readEngine(ctx context.Context, cl client.APIClient) (*Facts, e
 		CPUs:          in.NCPU,
 		Memory:        in.MemTotal,
 		Insecure:      e.insecure(),
+		DataDirs:      sanitize.All(listImageDirs(in)),
 		ClockAhead:    compareClock(in.SystemTime),
 	}, nil
 }

@@ -134,6 +134,7 @@ func (p *Painter) Paint(state *watch.State, l Ledger, now time.Time) Snapshot {
 	s.mentionHolds()
 	alerts.MarkPlanned(s.Moment())
 	causes.NameSuspects(world, s.Problems, slices.Concat(s.listStopsWithHolds(), causes.AsStops(world, hidden)), now)
+	s.Notices = notices.DropSuspects(s.Notices, s.Problems)
 	causes.FoldOutages(s.Problems)
 	l.Memory.SetBefore(s.Moment())
 	return s

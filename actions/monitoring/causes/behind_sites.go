@@ -103,6 +103,8 @@ func lacksPublishedPort(w deployed.Picture, s suspect) bool {
 type siteParts struct {
 	containers     []*docker.Container
 	hasApplication bool // and not only a proxy, whose routes may lead anywhere
+
+	dataDirs []string // of their engines
 }
 
 // findParts returns the containers of a site's service, those with its port or its name, their projects, and all that they need.
@@ -139,6 +141,7 @@ func (parts *siteParts) addFrom(facts *docker.Facts, site problem.Problem, servi
 	found = addNeeded(facts, engine, found)
 	parts.hasApplication = parts.hasApplication || slices.ContainsFunc(found, func(c *docker.Container) bool { return !sharing.RunsWebServer(c) })
 	parts.containers = slices.Concat(parts.containers, found, entrances)
+	parts.dataDirs = append(parts.dataDirs, facts.DataDirs...)
 }
 
 // isApplicationOf reports whether a container belongs to a site's service, or has its name in a label or variable.
@@ -167,9 +170,22 @@ func (parts siteParts) isBehind(s suspect) bool {
 	case unit != "":
 		return carriesSites(unit) || (!parts.hasApplication && s.ID != "")
 	case s.Component().Kind == problem.KindMount:
-		return s.Severity == problem.Critical
+		return s.Severity == problem.Critical && (!parts.hasApplication || parts.mayUseDisk(s.Component().Name))
 	}
 	return true // its host, its engine or its service
+}
+
+// mayUseDisk reports whether a file system has data of a site's containers or their engine. The host's own
+// programs, such as a proxy or a database, write below /var.
+func (parts siteParts) mayUseDisk(mount string) bool {
+	isWithin := func(path, dir string) bool { return strings.HasPrefix(path+"/", strings.TrimSuffix(dir, "/")+"/") }
+	paths := append([]string{"/var"}, parts.dataDirs...)
+	for _, c := range parts.containers {
+		for _, s := range c.Storage {
+			paths = append(paths, s.OnHost)
+		}
+	}
+	return slices.ContainsFunc(paths, func(path string) bool { return path != "" && (isWithin(path, mount) || isWithin(mount, path)) })
 }
 
 // carriesSites reports whether a unit is a web server or a container engine.

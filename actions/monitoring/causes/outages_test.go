@@ -205,3 +205,22 @@ func TestAFailingSiteQuotesTheEndOfATraceback(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyADiskThatASiteUsesIsItsSuspect(t *testing.T) {
+	for mount, want := range map[string]bool{"/": true, "/var/log": true, "/data": true, "/srv": true, "/srv/shop/uploads": true, "/srv/shop2": false, "/mnt/spare": false} {
+		now := time.Now()
+		w, _ := newShopWithoutDatabase(now)
+		w.Fleet.Hosts = []fleet.Host{{Name: "h"}}
+		w.Fleet.Engines = []fleet.Engine{{Name: "e", Host: "h"}}
+		facts, _ := docker.Latest(w.State, "e")
+		facts.DataDirs = []string{"/data/docker"}
+		facts.Containers[1].Storage = []docker.Storage{{OnHost: "/srv/shop"}, {Volume: "cache"}}
+
+		full := problem.Problem{ID: problem.HostDisk.Of("h", string(problem.MountFull)+mount), Severity: problem.Critical, Subject: w.Fleet.Hosts[0].Target(), Since: now}
+		problems := []problem.Problem{newFailingPage("home", "shop"), full}
+		NameSuspects(w, problems, nil, now)
+		if got := problems[0].Suspect != nil; got != want {
+			t.Errorf("%s: got %q, want a suspect: %t", mount, problems[0].Before, want)
+		}
+	}
+}

@@ -96,6 +96,21 @@ func DescribeStops(stops []Stop, services []deployed.Service) (notices []Notice)
 	return notices
 }
 
+// DropSuspects leaves out the stops that failing sites name as their cause. Those have an alert, and nobody should dismiss them.
+func DropSuspects(notices []Notice, problems []problem.Problem) []Notice {
+	isSuspect := map[string]bool{}
+	for _, p := range problems {
+		if p.IsFailingSite() && p.Suspect != nil {
+			isSuspect[p.Suspect.Subject.Key()] = true
+		}
+	}
+
+	return slices.DeleteFunc(notices, func(n Notice) bool {
+		hasOthers := slices.ContainsFunc(n.Targets, func(t fleet.Target) bool { return !isSuspect[t.Key()] })
+		return n.Kind == Stopped && !hasOthers && n.Targets[0].Kind != fleet.KindService
+	})
+}
+
 // DescribeUnread names the hosts that answer, but whose daemons are unknown.
 func DescribeUnread(w deployed.Picture) []Notice {
 	n := Notice{Kind: Unread, Text: "daemons are unknown: systemctl does not answer", Do: "see systemctl status on the host"}

@@ -71,3 +71,14 @@ func TestALiveColourNeedsAReadyServer(t *testing.T) {
 		}
 	}
 }
+
+func TestNobodyIsToldToDismissTheCauseOfAnOutage(t *testing.T) {
+	proxy := DescribeStoppedContainer(&docker.Container{Engine: "e", ID: "p", Name: "traefik"}, "")
+	mailer := DescribeStoppedContainer(&docker.Container{Engine: "e", ID: "m", Name: "mailer"}, "")
+	site := problem.Problem{Severity: problem.Critical, Probe: &problem.Probe{}, Suspect: &problem.Problem{Subject: proxy.Target}}
+
+	got := DropSuspects(DescribeStops([]Stop{proxy, mailer}, nil), []problem.Problem{site})
+	if len(got) != 1 || got[0].Subject != "e/mailer" {
+		t.Errorf("got %+v, want only the mailer", got)
+	}
+}
