@@ -110,7 +110,8 @@ type Report struct {
 	Addresses []*Address `json:"addresses"`
 	Findings  []Finding  `json:"findings"` // worst first
 	Stalled   bool       `json:"stalled"`  // this machine was too busy to measure some legs
-	IsNew     bool       `json:"-"`        // this machine has never seen it answer well
+	IsNew     bool       `json:"-"`        // neither this account nor its team has seen it answer well
+	Worked    []string   `json:"-"`        // keys for what it has ever done well; see Target.HasWorkedForOthers
 
 	accepting string       // the setting that accepts another status
 	wasBusy   bool         // this machine was, so times may be too long

@@ -46,30 +46,42 @@ func (a answeredPage) response() sitecheck.Response { return sitecheck.Response{
 // landingSuffix names the file that says that a URL has led to a page, after any redirects.
 const landingSuffix = "-landing"
 
-// recall reports whether an earlier probe has left one of the target's files, and leaves it if it is due now.
-func (t Target) recall(suffix string, isDue bool, now time.Time) bool {
+// recall reports whether the URL has ever worked in the way that a suffix names, and notes it if it does now.
+// The team is asked only if the answer matters.
+func (p *prober) recall(ctx context.Context, r *Report, suffix string, worksNow, matters bool) bool {
+	if p.memory == "" {
+		return false
+	}
+	key := "worked/" + filepath.Base(p.memory) + suffix
+
 	var since time.Time
-	if t.memory == "" || records.Load(t.memory+suffix, &since) == nil {
-		return !since.IsZero()
+	if records.Load(p.memory+suffix, &since) == nil && !since.IsZero() {
+		r.Worked = append(r.Worked, key)
+		return true
 	}
-	if isDue {
-		_ = records.Save(t.memory+suffix, now) // a probe must work on a full disk too
+
+	mayAsk := matters && !worksNow && p.HasWorkedForOthers != nil
+	hasWorkedForOthers := mayAsk && p.HasWorkedForOthers(ctx, key)
+	if worksNow || hasWorkedForOthers {
+		_ = records.Save(p.memory+suffix, r.At) // a probe must work on a full disk too
+		r.Worked = append(r.Worked, key)
 	}
-	return false
+	return hasWorkedForOthers
 }
 
 // findLostPages marks the legs that get a client error where a page should be. Until a URL has worked, it may
 // only be mistyped.
 func (p *prober) findLostPages(ctx context.Context, r *Report) {
-	answers, lands := false, false
+	answers, lands, isRedirected := false, false, false
 	for _, l := range r.Legs() {
 		works := l.answersWell() && l.Response().IsSuccess()
 		answers = answers || works
 		lands = lands || (works && p.endOf(l).response().IsPage())
+		isRedirected = isRedirected || l.landing != nil
 	}
-	hasAnswered := p.recall("", answers, r.At)
+	hasAnswered := p.recall(ctx, r, "", answers, !answers)
 	r.IsNew = p.memory != "" && !hasAnswered && !answers
-	hasLanded := p.recall(landingSuffix, lands, r.At)
+	hasLanded := p.recall(ctx, r, landingSuffix, lands, isRedirected)
 
 	isGuarded := map[int]bool{} // by status, so that the proxy is asked once
 	for _, l := range r.Legs() {

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/url"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -82,6 +83,39 @@ func TestWhichNewStatusIsIntended(t *testing.T) {
 		hasFailed := r.Level() == Critical
 		if hasFailed != (c.want != "") || (hasFailed && !strings.Contains(r.Findings[0].Fix, c.want)) {
 			t.Errorf("%s: got %+v, want %q", name, r.Findings, c.want)
+		}
+	}
+}
+
+func TestWhatHasWorkedForAColleagueHasWorked(t *testing.T) {
+	var status atomic.Int64
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/" {
+			http.Redirect(w, r, "/login", http.StatusFound)
+			return
+		}
+		w.WriteHeader(int(status.Load()))
+	}))
+	defer server.Close()
+
+	for _, path := range []string{"/", "/cart"} {
+		for before, want := range map[int64]Level{200: Critical, 404: Note} {
+			var shared []string
+			probeFirst := func(answer int64) *Report {
+				target := Remembering(t.TempDir(), []Target{{Endpoint: fleet.Endpoint{Name: "shop", URL: server.URL + path}}})[0]
+				target.HasWorkedForOthers = func(_ context.Context, key string) bool { return slices.Contains(shared, key) }
+				status.Store(answer)
+				r, err := Probe(t.Context(), target)
+				if err != nil {
+					t.Fatal(err)
+				}
+				return r
+			}
+
+			shared = probeFirst(before).Worked
+			if got := probeFirst(404).Level(); got != want {
+				t.Errorf("%s after a colleague's %d: got level %v, want %v", path, before, got, want)
+			}
 		}
 	}
 }

@@ -39,8 +39,13 @@ type Target struct {
 	// Skip, if set, selects the legs that should not be measured.
 	Skip func(netip.AddrPort, Protocol) bool
 
-	// IsFurther marks another host name of a service than its own. A swap does not compare those.
+	// IsFurther marks a service's home page, and its other host names than its own. A swap does not compare those.
 	IsFurther bool
+	// SharesServer is set if the gate's page is monitored on the same server, and so reports its name and its TLS.
+	SharesServer bool
+
+	// HasWorkedForOthers, if set, reports whether a colleague's report has had a key among its Worked.
+	HasWorkedForOthers func(ctx context.Context, key string) bool
 
 	Behind      *Backing         // nil if no service is known to be behind it
 	OwnRequests *sitecheck.Tally // counts the probes that a proxy takes for users; may be nil
@@ -82,11 +87,12 @@ func Of(f *fleet.Fleet) (out []Target) {
 		if s, ok := f.Service(e.Service); ok && len(s.Traffic) > 0 && !e.Passthrough {
 			t.Server = kindOf(s.Traffic[0])
 		}
+		t.attachHomePage(f)
 		out, named[e.Name] = append(out, t), true
 	}
 	configured := len(out)
 	for _, s := range f.Services {
-		if slices.ContainsFunc(out, func(t Target) bool { return t.Service == s.Name }) {
+		if slices.ContainsFunc(out, func(t Target) bool { return t.Service == s.Name && !t.IsFurther }) {
 			continue
 		}
 		if own := s.OwnProxy.URL; strings.HasPrefix(own, "https:") || isForUsers(own) {
@@ -125,7 +131,45 @@ func Of(f *fleet.Fleet) (out []Target) {
 	for i := configured; i < len(out); i++ {
 		out[i].isAutomatic = true
 	}
+	for i, home := range out[:configured] {
+		isGatesPage := func(t Target) bool {
+			return t.Service == home.Service && t.URL != home.URL && strings.HasPrefix(t.URL, home.URL)
+		}
+		isPlain := home.Addresses == nil && home.Nameserver == "" && home.CA == home.serviceCA
+		out[i].SharesServer = home.IsFurther && isPlain && slices.ContainsFunc(out[configured:], isGatesPage)
+	}
 	return out
+}
+
+// attachHomePage gives an endpoint that names no service the only one whose "/" it is, and that service's ca.
+func (t *Target) attachHomePage(f *fleet.Fleet) {
+	if t.Service != "" {
+		return
+	}
+	isHomeOf := func(site string) bool { return t.URL == strings.TrimSuffix(site, "/")+"/" }
+
+	var owners []string
+	var proxy fleet.Traffic
+	for _, s := range f.Services {
+		at := slices.IndexFunc(s.Traffic, func(x fleet.Traffic) bool { return x.Host == "" && isHomeOf(x.URL) })
+		if at >= 0 {
+			proxy = s.Traffic[at]
+		}
+		if at >= 0 || isHomeOf(s.OwnProxy.URL) {
+			owners = append(owners, s.Name)
+		}
+	}
+	if len(owners) != 1 {
+		return
+	}
+
+	t.Service = owners[0]
+	t.IsFurther = true
+	t.Server = kindOf(proxy)
+	if t.CA == "" {
+		t.CA = proxy.CA
+		t.serviceCA = proxy.CA
+	}
 }
 
 // listFurtherHosts returns an endpoint for each name, redirect and route's host that has none yet.

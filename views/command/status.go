@@ -135,6 +135,7 @@ func printSections(a *cli.App, sections []cli.Section) error {
 
 // snapshot reads everything once and returns the snapshot the console would draw.
 func snapshot(ctx context.Context, a *cli.App, f *fleet.Fleet) (*screen.Snapshot, error) {
+	a.JoinTeam()
 	systems := a.Systems()
 	reading := ctx
 	if a.Flags.ReadTimeout > 0 { // otherwise each source uses its own timeout

@@ -80,8 +80,6 @@ func (s *unattendedServer) copyConfiguration() (onServer string) {
 		s.Fatal(err)
 	}
 	guide := strings.NewReplacer(
-		"https://shop.example/", "http://10.51.0.11/",
-		"shop-home", "shop",
 		"ops@server", "ops@web1",
 		"notify:\n", "notify:\n  - {name: mail, type: email, url: 'smtp://10.51.0.1', ca: /etc/mail.pem, from: a@web1.test, to: b@desk.test}\n",
 	).Replace(string(page))
@@ -92,6 +90,7 @@ func (s *unattendedServer) copyConfiguration() (onServer string) {
 hosts: [{name: web1, ssh: {address: web1, user: ops, watch: true}}]
 engines: [{name: web1, host: web1, address: "ssh://ops@web1"}]
 builds: [{name: shop, compose: shop/compose.yaml, service: web, engine: web1, repository: localhost/shop}]
+endpoints: [{name: shop, url: "http://10.51.0.11/"}]
 ` + strings.ReplaceAll(blocks[0], "type:", "only_critical: true, type:") + "END\n" + blocks[1]) // the test machine's load may be a warning
 	return strings.TrimSpace(strings.Join(blocks[2:], ""))
 }

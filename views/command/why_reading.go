@@ -20,6 +20,7 @@ func readWhatIsAsked(ctx context.Context, a *cli.App, f *fleet.Fleet, r why.Requ
 		return snapshot(ctx, a, f)
 	}
 
+	a.JoinTeam()
 	systems := a.Systems()
 	state := awaitParts(ctx, f, systems, r, a.Flags.ReadTimeout)
 	holds, cancel := context.WithTimeout(ctx, time.Second) // an engine that has nothing to do with it may be down

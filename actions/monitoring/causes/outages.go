@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+	"time"
 
 	"ringside/actions/problem"
 	"ringside/actions/reading/deployed"
 	"ringside/backends/docker"
+	"ringside/backends/fleet"
 )
 
 // joinPagesOfSites lets what a site's users get share an alert with its other pages, and with its service's failures.
@@ -26,7 +28,7 @@ func joinPagesOfSites(problems []problem.Problem) {
 			isSameSite := isOtherPage && IsSameSite(*site, p)
 			isSameProxy := isOtherPage && meetsSameClosedPort(site.Probe, p.Probe)
 			mayBeOneEvent := (isOwnFailure || isSameSite || isSameProxy) && BeganTogether(*site, p)
-			if mayBeOneEvent || (isSameSite && haveSameSuspect(*site, p)) {
+			if mayBeOneEvent || (isSameSite && (haveSameSuspect(*site, p) || failedInOneRound(*site, p))) {
 				site.SharesAlert = append(site.SharesAlert, cmp.Or(p.Cause, p.ID))
 			}
 		}
@@ -40,6 +42,12 @@ func IsSameSite(a, b problem.Problem) bool {
 	}
 	isOfService := a.Service != "" && a.Service == b.Service && a.Probe.MayBeServerFault
 	return isOfService || hasSameAddress(a.Probe, b.Probe)
+}
+
+// failedInOneRound recognises the pages of a site outside production, which are probed up to 5 minutes apart.
+func failedInOneRound(a, b problem.Problem) bool {
+	const round = 6 * time.Minute
+	return !fleet.IsProduction(a.Subject.Environment) && a.Since.Sub(b.Since).Abs() <= round
 }
 
 // haveSameSuspect recognises the pages that fail in turn while a database keeps crashing.

@@ -41,6 +41,7 @@ func (w *Watcher) findChanges(m alerts.Moment) []timeline.Event {
 	c.compareRings()
 	c.compareProxies()
 	c.compareConfiguration()
+	c.recordWorkingPages()
 
 	w.differed = c.waiting
 	return c.events

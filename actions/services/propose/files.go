@@ -53,6 +53,7 @@ func (s *Site) Config() string {
 	}
 	t.line("strict_warnings: true   # with --yes, a warning needs --accept")
 	engines := s.writeServers(&t)
+	s.writeHomePage(&t)
 
 	image := cmp.Or(s.Repository, fleet.EngineOnly+s.Name)
 	if s.BuiltFrom != "" && !s.InPlace {
@@ -129,6 +130,18 @@ func (s *Site) writeServers(t *text) (names []string) {
 		names = append(names, server.Name)
 	}
 	return names
+}
+
+// writeHomePage monitors "/", since the gate's page often works while all others fail. Ringside monitors that
+// one by itself, except behind a proxy without TLS.
+func (s *Site) writeHomePage(t *text) {
+	const maxName = 64
+	isGateMonitored := s.Scheme == "https" || s.OwnProxy.Name != ""
+	if s.Health == "/" && isGateMonitored {
+		return
+	}
+	name := fmt.Sprintf("%.*s-home", maxName-len("-home"), s.Name)
+	t.line("endpoints:\n  - {name: %s, url: %q}", quote(name), s.Scheme+"://"+s.Domain+"/")
 }
 
 func (s *Site) writeRoles(t *text) {

@@ -9,6 +9,7 @@ import (
 
 	"ringside/backends/docker"
 	"ringside/backends/docker/compose"
+	"ringside/backends/endpoint"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh/survey"
 	"ringside/backends/traffic"
@@ -133,6 +134,32 @@ func TestServersMeetOnAPrivateNetwork(t *testing.T) {
 	for theirs, want := range map[string]string{"10.0.0.1": "10.0.0.2", "10.0.7.1": "10.0.0.2", "10.9.0.1": ""} {
 		if got := second.addressFor(Server{Addresses: []string{"192.0.2.1", theirs}}); got != want {
 			t.Errorf("from %s: got %s, want %s", theirs, got, want)
+		}
+	}
+}
+
+func TestTheHomePageIsMonitoredBesideTheGatesPage(t *testing.T) {
+	server := Server{Host: fleet.Host{Name: "server", SSH: &fleet.SSH{Address: "server"}}, Home: "/home/ops"}
+	for health, want := range map[string]string{
+		"/":   "shop https://shop.example/ of shop; ",
+		"/up": "shop-home https://shop.example/ of shop, on the same server; shop https://shop.example/up of shop; ",
+	} {
+		site := &Site{Name: "shop", Domain: "shop.example", File: "compose.yaml", Servers: []Server{server}}
+		site.App = App{Web: compose.Part{Name: "web"}, Port: 8000, Health: health}
+		if err := site.Place(); err != nil {
+			t.Fatal(err)
+		}
+		f, err := fleet.Parse(fleet.FileName, []byte(site.Config()))
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		got := ""
+		for _, page := range endpoint.Of(f) {
+			got += fmt.Sprintf("%s %s of %s%s; ", page.Name, page.URL, page.Service, map[bool]string{true: ", on the same server"}[page.SharesServer])
+		}
+		if got != want {
+			t.Errorf("got %q, want %q", got, want)
 		}
 	}
 }

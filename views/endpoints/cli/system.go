@@ -151,6 +151,7 @@ func endpointTargets(a *cli.App, args []string) (out []endpoint.Target, err erro
 	if err != nil {
 		return nil, err
 	}
+	a.JoinTeam()
 	known := a.Endpoints(f)
 	if len(args) == 0 && len(known) == 0 {
 		return nil, cli.Usagef("no endpoints are configured: name a URL, or add one under endpoints: in ringside.yaml")

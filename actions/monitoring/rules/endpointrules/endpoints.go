@@ -35,8 +35,18 @@ func Problems(f *fleet.Fleet, targets []endpoint.Target, state *watch.State) (ou
 	return out
 }
 
+// kindsOfServer are the findings that are the same for all pages of a site. One page reports them.
+var kindsOfServer = []string{
+	"no-address", "stale-hint", "stale-ech", "record-port",
+	"expiring", "expired", "wrong-name", "untrusted", "old-tls",
+	"no-h2", "h3-fails", "h3-unannounced", "alt-svc-port",
+}
+
 func listProblemsOf(t endpoint.Target, state *watch.State) (out []problem.Problem) {
 	report, entry := endpoint.Latest(state, t)
+	if entry.Err != nil && t.SharesServer {
+		return nil
+	}
 	if entry.Err != nil {
 		p := newProblem(t, problem.SiteUnprobed)
 		p.Text = "cannot be probed"
@@ -54,6 +64,10 @@ func listProblemsOf(t endpoint.Target, state *watch.State) (out []problem.Proble
 	for _, finding := range report.Findings {
 		if finding.Level == endpoint.Note { // the worst come first
 			break
+		}
+
+		if t.SharesServer && slices.Contains(kindsOfServer, finding.Kind) {
+			continue
 		}
 
 		p := describeFinding(t, report, finding)
