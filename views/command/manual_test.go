@@ -124,7 +124,6 @@ func TestDocsNameListedCommands(t *testing.T) {
 
 // scopesOfPage says which screens a page describes. Pages that are not listed may name any key.
 var scopesOfPage = map[string][]keymap.Scope{
-	"bmcs.md":        {keymap.Power},
 	"builds.md":      {keymap.Builds},
 	"canary.md":      {keymap.Services},
 	"changes.md":     {keymap.Changes},
