@@ -57,7 +57,6 @@ func words(line string) (out []string) {
 var runElsewhere = []string{
 	"your-fleet.md",          // init_test.go and .ci/week
 	"backups.md",             // application_linux_test.go
-	"long-runs.md",           // tests/terminal/outlive_process_test.go
 	"leave-it-running.md",    // unattended_linux_test.go
 	"install.md",             // .ci/downloads
 	"first-deploy.md",        // first_site_linux_test.go

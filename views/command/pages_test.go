@@ -13,7 +13,7 @@ import (
 // New capabilities go into the pages that people already know.
 func TestPagesAreFewAndAllInTheManual(t *testing.T) {
 	t.Parallel()
-	manual, err := os.ReadFile("../../docs/reference/console.md")
+	manual, err := os.ReadFile("../../docs/guides/console.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -27,7 +27,7 @@ func TestPagesAreFewAndAllInTheManual(t *testing.T) {
 		pages, _ := r.Pages()
 		for _, p := range pages {
 			if all = append(all, p); !strings.Contains(string(manual), " | "+p+" | ") {
-				t.Errorf("docs/reference/console.md does not list the page %s of %s", p, r.Title)
+				t.Errorf("docs/guides/console.md does not list the page %s of %s", p, r.Title)
 			}
 		}
 	}

@@ -83,7 +83,7 @@ func sandboxPage(t *testing.T) (page string, w workplace) {
 		t.Skip("slow: set RINGSIDE_TEST_ALL=1")
 	}
 	t.Parallel()
-	page = pages(t)["../../docs/guides/sandboxes.md"] + pages(t)["../../docs/reference/sandboxes.md"]
+	page = pages(t)["../../docs/guides/sandboxes.md"]
 	images := []string{"postgres:16.4", "registry.example/team/shop:4.0"}
 	l, err := lab.Start(lab.Options{Speed: 100, Engines: []lab.EngineOptions{{Name: "a", Images: images}, {Name: "b", Images: images}}})
 	if err != nil {
