@@ -94,7 +94,7 @@ func CheckSlotSettings(ctx context.Context, w World, s fleet.Service, c fleet.Co
 		if err != nil {
 			found.Unseen("proxy/slots-unread", actions.Block, subject, "may lose the addresses of %s at a restart: %v", c, err)
 		} else if faults != nil {
-			found.Refuse("proxy/slots", subject, "cannot keep the addresses of %s. Change %s, and reload HAProxy: %s", c, x.Spec().HAProxy.Config, strings.Join(faults, "; "))
+			found.Refuse("proxy/slots", subject, "cannot keep the addresses of %s. Change HAProxy's configuration, and reload it: %s", c, strings.Join(faults, "; "))
 		}
 	}
 	return found

@@ -136,9 +136,10 @@ func (d *decoder) slots(v *value, s *Service, p *Traffic, path func(*value) stri
 		d.add(h.at, "such as state: /var/lib/haproxy/servers", `with "machines", haproxy needs a value for "state"`)
 	default:
 		p.HAProxy.State = path(h.get("state"))
-		p.HAProxy.Config = "/etc/haproxy/haproxy.cfg"
-		if h.str("config") != "" {
-			p.HAProxy.Config = path(h.get("config"))
+		if config := h.get("config"); config != nil {
+			for _, item := range config.items {
+				p.HAProxy.Config = append(p.HAProxy.Config, path(item))
+			}
 		}
 	}
 }

@@ -24,6 +24,13 @@ func TestServiceOfMachines(t *testing.T) {
 	}
 }
 
+func TestHAProxyMayHaveSeveralFiles(t *testing.T) {
+	for config, want := range map[string][]string{"/a.cfg": {"/a.cfg"}, "[/a.cfg, /conf.d]": {"/a.cfg", "/conf.d"}} {
+		s := parse(t, strings.Replace(ofMachines, "state: /state", "state: /state, config: "+config, 1)).Services[0]
+		equal(t, config, s.Traffic[0].HAProxy.Config, want)
+	}
+}
+
 func TestMachinesRefuseByName(t *testing.T) {
 	const haproxy = "{haproxy: {socket: /s, map: /m, key: web, blue: b, green: g, state: /state}}"
 	adding := func(key string) [2]string { return [2]string{"    traffic:", "    " + key + "\n    traffic:"} }

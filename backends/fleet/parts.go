@@ -10,7 +10,7 @@ import (
 // commandOrContainer matches what must be typed as it stands, up to the end of its clause, or else the name
 // of a container that a deploy has made, with its engine or directory and whatever is attached to its end.
 var commandOrContainer = lazyregexp.New(`\b(?:ringside|docker) .*?(?:[.,;:] |\n|$)|--[a-z-]+[ =]\S+|` +
-	`((?:[\w./-]|\[[\d,-]+\])*/)?(\w[\w.-]*)-(blue|green)-[0-9][0-9a-z]{12}\b([./-]\w)?`)
+	`((?:[\w./-]|\[[\d,-]+\])*/)?(\w[\w.-]*)-(blue|green)-[0-9][0-9a-z]{12}\b([./-]\w|-\[)?`)
 
 // NameParts rewrites a text for people: "server/shop-worker-green-1mbgkcq0v67gm" becomes
 // "shop worker (green) on server". Commands and paths stay. Without a fleet, everything does.

@@ -23,6 +23,7 @@ func TestContainersAreNamedByPartAndColour(t *testing.T) {
 		"/var/log/shop-blue-ID":             "",
 		"shop-blue-ID.log":                  "",
 		"shop-blue-ID-unready":              "",
+		"wiki-blue-ID-[1-2]":                "",
 		"shop-db and my-blue-configuration": "",
 	} {
 		if want == "" {

@@ -115,7 +115,7 @@ var haproxy = &shape{kind: kindObject, doc: "HAProxy, switched by changing one m
 	{name: "key", required: true, shape: word("Key of the service in the map.")},
 	{name: "canary", shape: word("The map of canaries, exactly as named in HAProxy's configuration. Default: canary.map next to the map.")},
 	{name: "state", shape: fileAt("With machines: HAProxy's server-state-file, in which Ringside saves their addresses.")},
-	{name: "config", shape: fileAt("With machines: HAProxy's configuration, which Ringside only reads. Default: /etc/haproxy/haproxy.cfg.")},
+	{name: "config", shape: &shape{kind: kindTexts, min: 1, doc: "With machines: the files and directories of HAProxy's configuration, in order. Ringside only reads them. Default: the files that HAProxy has loaded."}},
 	{name: "blue", required: true, shape: word("Backend for blue.")},
 	{name: "green", required: true, shape: word("Backend for green.")},
 }}

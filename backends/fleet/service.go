@@ -190,8 +190,8 @@ type HAProxy struct {
 	Blue, Green string // backends
 
 	// For a service of machines, the servers of its backends are slots, which get their addresses at run time.
-	State  string `json:",omitempty"` // the file that keeps them over a restart
-	Config string `json:",omitempty"`
+	State  string   `json:",omitempty"` // the file that keeps them over a restart
+	Config []string `json:",omitempty"` // files and directories; nil for those that HAProxy reports
 }
 
 // Backend returns the backend for c.

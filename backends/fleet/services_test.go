@@ -26,8 +26,8 @@ func TestServices(t *testing.T) {
 	tokyo, _ := f.Engine("tokyo-1")
 	equal(t, "image in shanghai", web.Repository(shanghai), "registry.sha.example:5000/team/web")
 	equal(t, "image in tokyo", web.Repository(tokyo), "registry.tyo.example:5000/team/web")
-	equal(t, "edge-1", *web.Traffic[0].HAProxy, HAProxy{"/run/haproxy/admin.sock", "/etc/haproxy/colour.map", "/etc/haproxy/colour.map", "web.example", "", "be_web_blue", "be_web_green", "", ""})
-	equal(t, "edge-2", *web.Traffic[1].HAProxy, HAProxy{"10.0.0.2:9999", "./colour.map", "/mnt/colour.map", "web.example", "", "b", "g", "", ""})
+	equal(t, "edge-1", *web.Traffic[0].HAProxy, HAProxy{"/run/haproxy/admin.sock", "/etc/haproxy/colour.map", "/etc/haproxy/colour.map", "web.example", "", "be_web_blue", "be_web_green", "", nil})
+	equal(t, "edge-2", *web.Traffic[1].HAProxy, HAProxy{"10.0.0.2:9999", "./colour.map", "/mnt/colour.map", "web.example", "", "b", "g", "", nil})
 	equal(t, "third", web.Traffic[2], Traffic{Name: "caddy", URL: "https://web.example", Host: "web.example", Preview: PreviewHeader, CA: "/c/ca.pem",
 		Caddy: &Caddy{Admin: "http://127.0.0.1:2019", ID: "web_up", Blue: []string{"127.0.0.1:19001"}, Green: []string{"127.0.0.1:19002"}}, Where: web.Traffic[2].Where})
 	equal(t, "key is host", web.Traffic[0].Host, "web.example")

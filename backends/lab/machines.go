@@ -53,12 +53,12 @@ func (l *Lab) AddMachineService(f *fleet.Fleet, name string, o cloud.Options) (_
 	p.mu.Unlock()
 	l.machines = append(l.machines, s)
 
-	h := &fleet.HAProxy{Socket: p.socket, Map: p.mapFile, File: p.mapFile, Key: host, Blue: blue, Green: green, State: p.stateFile(), Config: filepath.Join(l.opts.Dir, name+".cfg")}
+	h := &fleet.HAProxy{Socket: p.socket, Map: p.mapFile, File: p.mapFile, Key: host, Blue: blue, Green: green, State: p.stateFile()}
 	config := fmt.Sprintf("global\n  server-state-file %s\ndefaults\n  load-server-state-from-file global\n", h.State)
 	for _, backend := range []string{blue, green} {
 		config += fmt.Sprintf("backend %s\n  server-template vm %d unset.invalid:80 check disabled init-addr last,127.0.0.2\n", backend, slotsPerBackend)
 	}
-	if err := errors.Join(os.WriteFile(h.Config, []byte(config), 0o600), os.WriteFile(h.State, []byte("1\n"), 0o600)); err != nil {
+	if err := errors.Join(os.WriteFile(p.ConfigFile(), []byte(config), 0o600), os.WriteFile(h.State, []byte("1\n"), 0o600)); err != nil {
 		return nil, err
 	}
 
@@ -114,6 +114,9 @@ func (l *Lab) AddDemoMachines(f *fleet.Fleet) (*fleet.Service, error) {
 func machineTemplate(name string) []byte {
 	return template(`{"type": "qemu", "vm_name": "`+name+`.qcow2"}`, "apt-get -y install nginx", "make -C /src/"+name+" install")
 }
+
+// ConfigFile returns the file that a proxy of machines claims to have loaded.
+func (p *Proxy) ConfigFile() string { return p.mapFile + ".cfg" }
 
 // NewAddress returns one at which the guest that has it will answer.
 func (s *MachineService) NewAddress() string {

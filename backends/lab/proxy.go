@@ -393,6 +393,8 @@ func (p *Proxy) command(f []string) string {
 			return "Name: HAProxy\nVersion: 2.6.12-lab\n"
 		}
 		return fmt.Sprintf("Name: HAProxy\nVersion: 2.6.12-lab\nPid: %d\nUptime_sec: 5\n", p.pid)
+	case word(0) == "show" && word(1) == "env":
+		return "HAPROXY_CFGFILES=" + p.ConfigFile() + "\n"
 	case word(0) == "show" && word(1) == "map" && len(f) == 2:
 		return "# id (file) description\n0 (" + p.mapFile + ") pattern loaded from file\n"
 	case word(1) == "map" && word(2) == p.canaryMap():

@@ -30,6 +30,8 @@ type machine interface {
 	// readAt reads up to limit bytes of a file, from an offset.
 	readAt(ctx context.Context, path string, offset int64, limit int) ([]byte, error)
 	stat(ctx context.Context, path string) (fileInfo, error)
+	// listFiles returns the names of the regular files in a directory, also of linked ones.
+	listFiles(ctx context.Context, path string) (names []string, isDirectory bool, err error)
 	// replace puts a new file in a file's place, atomically. Like overwrite, it cannot be
 	// cancelled, because it is also used to roll back a failed switch.
 	replace(path string, data []byte) error
@@ -97,6 +99,19 @@ func (here) stat(_ context.Context, path string) (out fileInfo, err error) {
 		}
 	}
 	return out, nil
+}
+
+func (here) listFiles(_ context.Context, path string) (names []string, isDirectory bool, _ error) {
+	if info, err := os.Stat(path); err != nil || !info.IsDir() {
+		return nil, false, err
+	}
+	entries, err := os.ReadDir(path)
+	for _, e := range entries {
+		if info, err := os.Stat(filepath.Join(path, e.Name())); err == nil && info.Mode().IsRegular() {
+			names = append(names, e.Name())
+		}
+	}
+	return names, true, err
 }
 
 func (here) resolve(ctx context.Context, host string) ([]netip.Addr, error) {

@@ -132,6 +132,11 @@ func (r remote) stat(ctx context.Context, path string) (out fileInfo, err error)
 	return out, nil
 }
 
+func (r remote) listFiles(ctx context.Context, path string) (names []string, isDirectory bool, _ error) {
+	lines, err := r.lines(ctx, `[ -d "$1" ] || exit 0; cd "$1" && ls >/dev/null || exit; echo directory; for f in *; do [ ! -f "$f" ] || printf '%s\n' "$f"; done`, path)
+	return lines[1:], lines[0] == "directory", err
+}
+
 func (r remote) readAt(ctx context.Context, path string, offset int64, limit int) ([]byte, error) {
 	return short(ctx, func(ctx context.Context) ([]byte, error) {
 		return r.host.Answer(ctx, ssh.Script{Name: "proxy", Repeatable: true, Args: []string{path, fmt.Sprint(offset + 1), fmt.Sprint(limit)}, Limit: limit + 4<<10,

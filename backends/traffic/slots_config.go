@@ -10,7 +10,9 @@ import (
 	"slices"
 	"strings"
 
+	"ringside/backends/base/human"
 	"ringside/backends/base/proxyconf"
+	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
 )
 
@@ -23,13 +25,19 @@ func (p *Proxy) CheckSlots(ctx context.Context, c fleet.Colour, machines, port i
 		if err != nil {
 			return err
 		}
-		text, err := h.on.read(ctx, h.Config, maxFile)
+		text, files, err := h.readConfig(ctx)
 		if err != nil {
-			return &reason{why: "cannot read " + h.Config + ": " + err.Error(), hint: `set "config" to the path of HAProxy's configuration`, err: err}
+			return err
 		}
 
-		config := readSlotSettings(string(text), h.Backend(c))
-		if config.stateFile != h.State {
+		config := readSlotSettings(text, h.Backend(c))
+		switch {
+		case slots != nil && !config.hasBackend:
+			return &reason{why: sanitize.Line(fmt.Sprintf("backend %s is not in %s", h.Backend(c), human.Some(files))), hint: nameConfigHint}
+		case config.doubt != "":
+			return &reason{why: sanitize.Line("cannot tell what HAProxy makes of " + config.doubt)}
+		}
+		if !h.isStateFile(ctx, config.stateFile) {
 			faults = append(faults, fmt.Sprintf("in the global section, add: server-state-file %s", h.State))
 		}
 		if config.load != "global" {
@@ -52,12 +60,25 @@ func (p *Proxy) CheckSlots(ctx context.Context, c fleet.Colour, machines, port i
 	return faults, err
 }
 
+// isStateFile allows for links, such as /var/run.
+func (h *haproxy) isStateFile(ctx context.Context, file string) bool {
+	if file == "" || file == h.State {
+		return file != ""
+	}
+	theirs, _ := h.on.stat(ctx, file)
+	ours, err := h.on.stat(ctx, h.State)
+	return err == nil && theirs.path == ours.path
+}
+
 // slotSettings is what HAProxy's configuration says about the state of one backend.
 type slotSettings struct {
 	stateFile string
 	load      string
 	defaults  []string   // the words of its default-server lines
 	servers   [][]string // the options of each server line, after those
+
+	hasBackend bool
+	doubt      string // a line whose effect depends on how HAProxy is started
 }
 
 // otherSections begin a section that has nothing to do with a backend's servers.
@@ -65,7 +86,8 @@ var otherSections = []string{"global", "frontend", "peers", "resolvers", "userli
 
 func readSlotSettings(text, backend string) slotSettings {
 	var found slotSettings
-	var file, base string
+	var file, base, globalDoubt string
+	openConditions := 0
 	section := new(slotSettings)
 	defaults := map[string]*slotSettings{"": {}} // by name; the latest also under ""
 
@@ -73,36 +95,68 @@ func readSlotSettings(text, backend string) slotSettings {
 		keyword := words[0]
 		argument := lastValue(words[:min(2, len(words))], keyword)
 		parent := lastValue(words, "from")
+		doubt := describeDoubt(words, openConditions > 0)
 		switch {
+		case keyword == ".if":
+			openConditions++
+		case keyword == ".endif":
+			openConditions--
 		case keyword == "defaults":
 			section = new(slotSettings)
 			if inherited := defaults[parent]; parent != "" && inherited != nil {
 				*section = *inherited
 			}
+			section.doubt = cmp.Or(section.doubt, doubt)
 			defaults[""] = section
 			defaults[argument] = section
 		case (keyword == "backend" || keyword == "listen") && argument == backend:
 			found = *cmp.Or(defaults[parent], new(slotSettings))
+			found.hasBackend = true
 			section = &found
 		case keyword == "backend", keyword == "listen", slices.Contains(otherSections, keyword):
 			section = new(slotSettings)
 		case keyword == "server-state-file":
 			file = argument
+			globalDoubt = cmp.Or(globalDoubt, doubt)
 		case keyword == "server-state-base":
 			base = argument
+			globalDoubt = cmp.Or(globalDoubt, doubt)
 		case keyword == "load-server-state-from-file":
 			section.load = argument
+			section.doubt = cmp.Or(section.doubt, doubt)
 		case keyword == "default-server":
 			section.defaults = slices.Concat(section.defaults, words)
+			section.doubt = cmp.Or(section.doubt, doubt)
 		case keyword == "server", keyword == "server-template":
 			section.servers = append(section.servers, slices.Concat(section.defaults, words))
+			section.doubt = cmp.Or(section.doubt, doubt)
 		}
 	}
 
 	if found.stateFile = file; !path.IsAbs(file) && file != "" {
 		found.stateFile = path.Join(base, file)
 	}
+	found.doubt = cmp.Or(globalDoubt, found.doubt)
+	if found.doubt == "" && file != "" && !path.IsAbs(found.stateFile) {
+		found.doubt = "the relative path in server-state-file; make it absolute"
+	}
 	return found
+}
+
+// describeDoubt returns "" for a line that means the same in any environment.
+func describeDoubt(words []string, isConditional bool) string {
+	value := lastValue(words, words[0])
+	if slices.Contains([]string{"server", "server-template", "default-server"}, words[0]) {
+		value = lastValue(words, "init-addr")
+	}
+
+	switch {
+	case isConditional:
+		return words[0] + " inside .if; move it out of the condition"
+	case strings.Contains(value, "$"):
+		return "the variable in " + words[0] + "; write its value there"
+	}
+	return ""
 }
 
 // keepsAddresses reports whether every server takes its saved address first, and no resolver replaces it.

@@ -23,6 +23,20 @@ func TestSlotSettings(t *testing.T) {
 	}
 }
 
+func TestSlotSettingsThatDependOnTheStart(t *testing.T) {
+	for config, isInDoubt := range map[string]bool{
+		"global\n.if defined(A)\nserver-state-file /s\n.endif\nbackend b":                      true,
+		"global\nserver-state-file \"${STATE}\"\nbackend b":                                    true,
+		"global\nserver-state-file s\nbackend b":                                               true,
+		"defaults\n.if defined(A)\nload-server-state-from-file global\n.endif\nbackend b":      true,
+		"backend a\n.if defined(A)\nserver s x\n.endif\nbackend b\nserver s \"x:$PORT\" check": false,
+	} {
+		if got := readSlotSettings(config, "b").doubt; (got != "") != isInDoubt {
+			t.Errorf("%q: got the doubt %q; want one: %v", config, got, isInDoubt)
+		}
+	}
+}
+
 func TestAMachineKeepsItsSlot(t *testing.T) {
 	slots := []slot{{host: "192.0.2.1", port: "80"}, {host: "192.0.2.2", port: "80"}, {host: SpareHost, port: "80"}}
 	got := assignSlots(slots, []string{"192.0.2.3:80", "192.0.2.2:80"})

@@ -57,7 +57,7 @@ func isTooWide(heads []Head, rows [][]Cell, room int) bool {
 }
 
 // namesAndStates are the titles of the columns that stay, even if all rows agree. So does the first.
-var namesAndStates = []string{"NAME", "HOST", "NODE", "CONTAINER", "SERVICE", "SUBJECT", "STATE", "STATUS", "HEALTH", "POWER", ""}
+var namesAndStates = []string{"NAME", "HOST", "NODE", "CONTAINER", "MACHINE", "SERVICE", "SUBJECT", "STATE", "STATUS", "HEALTH", "POWER", ""}
 
 // dropConstantColumns makes room in a table that is too wide, and returns what the dropped columns said.
 func dropConstantColumns(heads []Head, rows [][]Cell, room int) (_ []Head, _ [][]Cell, constants []string) {

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"ringside/backends/fleet"
+	labcloud "ringside/backends/lab/cloud"
 	"ringside/backends/lab/labtest"
 	"ringside/views/cli"
 )
@@ -17,6 +18,7 @@ import (
 type farmFleet struct {
 	Services []fleet.Service
 	Clouds   []fleet.Cloud
+	Builds   []fleet.Build
 }
 
 // TestFarmChild is the process that killAt starts.
@@ -27,15 +29,16 @@ func TestFarmChild(t *testing.T) {
 	}
 
 	a := newApp(cli.Options{Args: strings.Fields(os.Getenv("RINGSIDE_TEST_LINE"))})
-	a.Embedded = &cli.Embedded{Fleet: &fleet.Fleet{Services: f.Services}, Dir: filepath.Join(os.Getenv("XDG_STATE_HOME"), "ringside")}
+	a.Embedded = &cli.Embedded{Fleet: &fleet.Fleet{Services: f.Services}, Builder: instantPacker(), Dir: filepath.Join(os.Getenv("XDG_STATE_HOME"), "ringside")}
 	fleet.Clouds.Set(a.Embedded.Fleet, f.Clouds...)
+	fleet.Builds.Set(a.Embedded.Fleet, f.Builds...)
 	a.Stores.SharedLedger = mortal{a.Stores.Ledger(), os.Getenv("RINGSIDE_TEST_POINT")}
 	os.Exit(execute(t, a))
 }
 
 func (f *farm) killAt(t *testing.T, line, point string) {
 	t.Helper()
-	text, _ := json.Marshal(farmFleet{f.fleet.Services, fleet.Clouds.Of(f.fleet)})
+	text, _ := json.Marshal(farmFleet{f.fleet.Services, fleet.Clouds.Of(f.fleet), fleet.Builds.Of(f.fleet)})
 	cmd := exec.Command(os.Args[0], "-test.run=^TestFarmChild$")
 	cmd.Env = append(os.Environ(), "RINGSIDE_TEST_FARM="+string(text), "RINGSIDE_TEST_LINE="+line+" --read-timeout 1m", "RINGSIDE_TEST_POINT="+point,
 		"HOME="+f.env["HOME"], "XDG_STATE_HOME="+f.env["XDG_STATE_HOME"])
@@ -44,30 +47,125 @@ func (f *farm) killAt(t *testing.T, line, point string) {
 	}
 }
 
-// Promise (way back): After a kill, a deploy of machines leaves none that no problem names, and creates no second group.
+// Promise (way back): After a kill, a deploy, build or retire of machines leaves none that no problem names, and creates no second group.
 func TestMachinesKilledAtEveryStep(t *testing.T) {
 	labtest.Slow(t)
 	t.Parallel()
 
-	// The deploy replaces green, so its steps include those of a retire.
-	steps := []string{"take the machines of green out of haproxy", "delete", "create machine 1 of green", "give haproxy the addresses of green",
-		"gate of green: 35 good test requests in a row", "switch haproxy to green", "watch green for 100 ms"}
+	const emptying, creating, switching = "take the machines of green out of haproxy", "create machine 1 of green", "switch haproxy to green"
+	sweeps := []struct {
+		command string
+		kill    func(t *testing.T, kind, moment, step, then string)
+		steps   []string
+	}{
+		// The deploy replaces green.
+		{"deploy", killDeployOfMachines, []string{emptying, "delete", creating, "give haproxy the addresses of green",
+			"gate of green: 35 good test requests in a row", switching, "watch green for 100 ms"}},
+		{"retire", killRetireOfMachines, []string{emptying, "delete"}},
+		{"build", killBuildOfMachines, []string{"build web with packer", "upload the image to c", creating, switching}},
+	}
+
+	isWhole := os.Getenv("RINGSIDE_TEST_ALL") != ""
 	moments := []string{"before done: "}
-	if os.Getenv("RINGSIDE_TEST_ALL") != "" {
+	if isWhole {
 		moments = []string{"after running: ", "before done: ", "after done: "}
 	}
 
-	for i, step := range steps {
-		for j, moment := range moments {
-			for k, then := range []string{"again", "resume", "rollback"} {
-				kind := cloudKinds[(i+j+k)%len(cloudKinds)]
-				t.Run(moment+step+", "+then+", "+kind, func(t *testing.T) {
-					t.Parallel()
-					killDeployOfMachines(t, kind, moment, step, then)
-				})
+	for _, sweep := range sweeps {
+		for i, step := range sweep.steps {
+			for j, moment := range moments {
+				for k, then := range []string{"again", "resume", "rollback"} {
+					if isSampled := sweep.command != "build" || k == i%3; !isSampled && !isWhole {
+						continue
+					}
+					kind := cloudKinds[(i+j+k)%len(cloudKinds)]
+					if sweep.command == "build" {
+						kind = labcloud.KVM // the simulated Packer makes only files
+					}
+					t.Run(sweep.command+", "+moment+step+", "+then+", "+kind, func(t *testing.T) {
+						t.Parallel()
+						sweep.kill(t, kind, moment, step, then)
+					})
+				}
 			}
 		}
 	}
+}
+
+func killRetireOfMachines(t *testing.T, kind, moment, step, then string) {
+	f := newLiveFarm(t, kind)
+	f.says(t, 0, "deploy web @live --swap"+consent)
+	isUntouched := step != "delete" && moment == "after running: "
+	if step == "delete" {
+		step += " c/" + f.machines(fleet.Green)[0].Name
+	}
+
+	f.killAt(t, "retire web"+consent, moment+step)
+	run := f.lastRun(t)
+	left := len(f.machines(fleet.Green))
+	f.want(t, fleet.Blue, 2, left)
+	if left > 0 && !isUntouched {
+		f.wantProblem(t, "green", "partly retired")
+	}
+
+	switch then {
+	case "again":
+		f.says(t, 0, "retire web"+consent)
+	case "resume":
+		f.says(t, 0, "runs resume "+run+consent)
+	case "rollback":
+		// A deleted machine cannot come back. A group that is still whole can have users again.
+		f.line(t, "runs rollback "+run+consent+" --read-timeout 1m")
+		f.want(t, fleet.Blue, 2, left)
+		if left == 2 {
+			f.says(t, 0, "rollback web"+consent)
+			f.want(t, fleet.Green, 2, 2)
+			return
+		}
+		f.says(t, 0, "retire web"+consent)
+	}
+	f.want(t, fleet.Blue, 2, 0)
+	f.wantProblem(t)
+}
+
+func killBuildOfMachines(t *testing.T, kind, moment, step, then string) {
+	f := newLiveFarm(t, kind)
+	f.says(t, 0, "deploy web @live --swap"+consent)
+	f.says(t, 0, "retire web"+consent)
+	f.useBuild(t)
+
+	const build = "build web --swap"
+	f.killAt(t, build+consent, moment+step)
+	run := f.lastRun(t)
+
+	got := f.ask()
+	if !strings.HasPrefix(got, "web-") {
+		t.Fatalf("users get %q", got)
+	}
+	isInUse := strings.HasPrefix(got, "web-green")
+	if len(f.machines(fleet.Green)) > 0 && !isInUse {
+		f.wantProblem(t, "green")
+	}
+
+	switch then {
+	case "again": // another build is another release, which replaces whatever is idle
+		if isInUse {
+			f.says(t, cli.ExitBlocked, build+replacing, "blue may be the last good release")
+			f.says(t, 0, "runs resume "+run+consent)
+		} else {
+			f.says(t, 0, build+replacing)
+		}
+	case "resume":
+		f.says(t, 0, "runs resume "+run+consent)
+	case "rollback":
+		f.line(t, "runs rollback "+run+consent+" --read-timeout 1m")
+		f.want(t, fleet.Blue, 2, len(f.machines(fleet.Green)))
+		f.says(t, 0, "retire web"+consent)
+		f.want(t, fleet.Blue, 2, 0)
+		return
+	}
+	f.want(t, fleet.Green, 2, 2)
+	f.wantProblem(t)
 }
 
 func killDeployOfMachines(t *testing.T, kind, moment, step, then string) {

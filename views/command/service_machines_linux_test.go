@@ -13,11 +13,14 @@ import (
 	"testing"
 	"time"
 
+	"ringside/actions/planning/impact"
 	"ringside/backends/base/retry"
 	"ringside/backends/fleet"
 	"ringside/backends/lab"
 	labcloud "ringside/backends/lab/cloud"
+	"ringside/backends/watch"
 	"ringside/views/cli"
+	"ringside/views/demo"
 	"ringside/views/screen"
 )
 
@@ -71,12 +74,15 @@ func (f *farm) service() *fleet.Service { return &f.fleet.Services[0] }
 // useBuild makes a simulated Packer the source of the image.
 func (f *farm) useBuild(t *testing.T) {
 	f.service().Machines.Build, f.service().Machines.Image = "web", ""
-	packer, err := f.lab.AddBuilds(f.fleet)
-	if err != nil {
+	if _, err := f.lab.AddBuilds(f.fleet); err != nil {
 		t.Fatal(err)
 	}
-	packer.Pause = func(context.Context, string) error { return nil }
-	f.builder = packer
+	f.builder = instantPacker()
+}
+
+// instantPacker builds only machine images.
+func instantPacker() *lab.Packer {
+	return &lab.Packer{Pause: func(context.Context, string) error { return nil }}
 }
 
 // machines returns those of a colour that exist.
@@ -159,7 +165,7 @@ func TestLifeOfAServiceOfMachines(t *testing.T) {
 			f.says(t, 0, "swap web"+consent, "their timers run too")
 			f.want(t, fleet.Blue, 2, 2)
 			f.wantProblem(t)
-			f.says(t, 0, "services show web", f.machines(fleet.Blue)[1].Address)
+			f.says(t, 0, "services show web", "MACHINE", f.machines(fleet.Blue)[1].Address)
 			f.says(t, 0, "services list -o json", `"held"`)
 
 			f.says(t, 0, "rollback web"+consent)
@@ -186,6 +192,7 @@ func TestMachinesFromABuild(t *testing.T) {
 	run := f.lastRun(t)
 	f.says(t, 0, "instances list -o json "+first.Name, `"build_run"`, run)
 	f.says(t, 0, "trace "+first.Name, "used by 2 instances", "from build web", run)
+	f.says(t, 0, "trace --all -o json", first.Name, "bystander", run)
 
 	f.says(t, 0, "build web --swap"+consent)
 	f.want(t, fleet.Blue, 2, 2)
@@ -388,7 +395,7 @@ func TestCuresOfMachines(t *testing.T) {
 	followCure(t, f.patient, "service/address/", "service.settle")
 	f.want(t, fleet.Green, 0, 2)
 
-	f.says(t, 0, "instances stop "+live+consent, "may have users of web")
+	f.says(t, 0, "instances stop "+live+consent, "requests may fail until all users move to "+f.machines(fleet.Green)[1].Name)
 	followCure(t, f.patient, "service/up/", "instance.start")
 
 	f.service().Hold = 0
@@ -416,17 +423,116 @@ func TestRollbackOfMachinesWithoutTheirCloud(t *testing.T) {
 func TestMachinesRefuseWhatIsForContainers(t *testing.T) {
 	t.Parallel()
 	f := newFarm(t, labcloud.EC2)
-	for _, line := range []string{"deploy web --sync", "deploy web --without c", "deploy web --skip-jobs", "retire web --keep-images 2", "services backup web", "services remove web", "services logs web"} {
+	for _, line := range []string{"deploy web --sync", "deploy web --without c", "deploy web --skip-jobs", "retire web --keep-images 2", "services backup web", "services remove web", "services logs web", "services show web --backups"} {
 		f.says(t, cli.ExitUsage, line, "consists of machines")
 	}
 
-	if err := os.WriteFile(f.service().Traffic[0].HAProxy.Config, []byte("global\n"), 0o600); err != nil {
+	if err := os.WriteFile(f.Proxy.ConfigFile(), []byte("backend be_web_green\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	f.says(t, cli.ExitBlocked, "deploy web --swap --override test"+consent, "add: server-state-file", "add: load-server-state-from-file global", "init-addr last,127.0.0.2")
 	if all := f.Cloud.Servers(); len(all) != 1 {
 		t.Errorf("a blocked deploy has created machines: %+v", all)
 	}
+}
+
+func TestRefusalsOfMachinesNameACommandThatWorks(t *testing.T) {
+	t.Parallel()
+	f := newLiveFarm(t, labcloud.EC2)
+	for _, line := range []string{"services logs web", "services exec web -- true", "services backup web", "services show web --backups", "services remove web"} {
+		r := f.line(t, line)
+		_, command, isNamed := strings.Cut(strings.Join(strings.Fields(r.err), " "), "run: ringside ")
+		if !isNamed {
+			t.Fatalf("%s: got %+v; want a command", line, r)
+		}
+		command = strings.TrimPrefix(command, "demo ")
+		if strings.HasPrefix(command, "instances remove") {
+			f.fleet.Services = nil
+			command += consent
+		}
+		f.says(t, 0, command)
+	}
+	if left := f.machines(fleet.Green); len(left) > 0 {
+		t.Errorf("got %+v; want no machines", left)
+	}
+}
+
+func TestPlansNameTheServiceOfAMachine(t *testing.T) {
+	t.Parallel()
+	f := newFarm(t, labcloud.KVM)
+	f.service().Environment = "production"
+	f.says(t, 0, "deploy web --swap"+consent)
+	f.says(t, 0, "deploy web @live"+consent)
+	live, idle := f.machines(fleet.Green), f.machines(fleet.Blue)
+
+	f.says(t, cli.ExitPlanned, "instances reboot --dry-run "+idle[0].Name, "no swap or rollback meanwhile: idle blue", "no harm to users")
+	f.says(t, cli.ExitPlanned, "instances stop --dry-run "+live[0].Name, "all users move to "+live[1].Name)
+	f.says(t, cli.ExitBlocked, "instances remove web-green-*"+consent, "web: goes down", "no other healthy machine")
+	if r := f.line(t, "instances stop --dry-run bystander"); strings.Contains(r.out+r.err, "web") {
+		t.Errorf("got %+v; want nothing about web", r)
+	}
+
+	f.says(t, 0, "instances stop "+live[0].Name+consent)
+	f.says(t, cli.ExitBlocked, "instances stop "+live[1].Name+consent, "web: goes down")
+
+	patientFleet(f.patient).examine(t, func(a *cli.App, snap *screen.Snapshot) {
+		hypervisor := f.Cloud.Spec()
+		hypervisor.Host = "hv" // only after the reading, which would go through SSH
+		fleet.Clouds.Set(a.Fleet, hypervisor)
+
+		losses := impact.HostLoss(a.Fleet, snap.State, []string{"hv"}, snap.Now)
+		if len(losses) == 0 || losses[0].ID != "services/outage" || losses[0].Level != "block" {
+			t.Errorf("without the hypervisor: got %+v; want an outage of web", losses)
+		}
+		if losses = impact.HostLoss(a.Fleet, watch.NewStore().State(), []string{"hv"}, snap.Now); losses[0].ID != "services/unknown" {
+			t.Errorf("without a reading: got %+v; want web unknown", losses)
+		}
+	})
+}
+
+func TestMachinesWithSeveralFilesOfHAProxy(t *testing.T) {
+	t.Parallel()
+	f := newFarm(t, labcloud.EC2)
+	whole, _ := os.ReadFile(f.Proxy.ConfigFile())
+	global, backends, _ := strings.Cut(string(whole), "backend ")
+
+	dir := t.TempDir()
+	for name, text := range map[string]string{"1.cfg": global, "2.cfg": "backend " + backends, "3.cfg.old": "global\nserver-state-file /old"} {
+		if err := os.WriteFile(dir+"/"+name, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	h := f.service().Traffic[0].HAProxy
+	h.Config = []string{dir + "/1.cfg"}
+	f.says(t, cli.ExitBlocked, "deploy web"+consent, "may lose the addresses", "backend be_web_green is not in")
+	h.Config = []string{dir}
+	f.says(t, cli.ExitPlanned, "deploy web --dry-run")
+}
+
+func TestTheDemosServiceOfMachines(t *testing.T) {
+	t.Parallel()
+	b := startBench(t, lab.Options{Engines: []lab.EngineOptions{engine("e", "development")}})
+	whole := b.lab.Fleet()
+	wiki, err := b.lab.AddDemoMachines(whole)
+	if err == nil {
+		err = demo.StartMachines(whole, *wiki)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	whole.Services[0].Verify = 100 * time.Millisecond
+	b.change = func(to *fleet.Fleet) { *to = *whole }
+	b.builder = instantPacker()
+
+	f := &farm{bench: b}
+	f.wantProblem(t)
+	b.says(t, 0, "services show wiki", "blue live", "3.1")
+	b.says(t, 0, "build wiki --swap"+consent)
+	b.says(t, 0, "services show wiki", "green live")
+	b.says(t, 0, "rollback wiki"+consent)
+	b.says(t, 0, "retire wiki"+consent, "wiki-green")
+	f.wantProblem(t)
 }
 
 // TestGuideOnMachines runs the guide's commands, with the guide's configuration of HAProxy.
@@ -444,7 +550,7 @@ func TestGuideOnMachines(t *testing.T) {
 	f.useBuild(t)
 	h := f.service().Traffic[0].HAProxy
 	config := strings.NewReplacer("/var/lib/haproxy/servers", h.State, "web_blue", h.Blue, "web_green", h.Green).Replace(blocks("haproxy"))
-	if err := os.WriteFile(h.Config, []byte(config), 0o600); err != nil {
+	if err := os.WriteFile(f.Proxy.ConfigFile(), []byte(config), 0o600); err != nil {
 		t.Fatal(err)
 	}
 

@@ -45,6 +45,8 @@ func (s *Screen) showLogs() tea.Cmd {
 	switch {
 	case it == nil:
 		return screen.Error(nothing)
+	case it.svc.Machines != nil:
+		return screen.Error("each machine has its own log: see the page Instances")
 	case len(it.svc.LiveContainers("")) == 0:
 		return screen.Error("no container of the live release is known")
 	}

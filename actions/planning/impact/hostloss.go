@@ -67,10 +67,14 @@ var lossFinders = []func(f *fleet.Fleet, s *watch.State, hosts map[string]bool, 
 }
 
 // HostLoss returns the impact of losing all the given hosts at once.
-func HostLoss(f *fleet.Fleet, s *watch.State, hosts []string, now time.Time) (out []Loss) {
+func HostLoss(f *fleet.Fleet, s *watch.State, hosts []string, now time.Time) []Loss {
 	if f == nil {
 		return nil
 	}
+	return append(Outage{Hosts: hosts}.groupLosses(f, s), findLosses(f, s, hosts, now)...)
+}
+
+func findLosses(f *fleet.Fleet, s *watch.State, hosts []string, now time.Time) (out []Loss) {
 	f, hosts = vms.WithGuests(f, s, hosts)
 	set := make(map[string]bool, len(hosts))
 	for _, h := range hosts {

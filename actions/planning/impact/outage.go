@@ -65,13 +65,14 @@ func setOf(lists ...[]string) map[string]bool {
 
 // MachineLoss returns what goes down with the outage's hosts and instances, and what is spared.
 func (o Outage) MachineLoss(f *fleet.Fleet, s *watch.State, now time.Time) ([]Loss, []Spared) {
+	losses := o.groupLosses(f, s)
 	f, guests := vms.AsHosts(f, s, o.Instances)
 	hosts := slices.Concat(o.Hosts, guests)
 	if len(hosts) == 0 {
 		return nil, nil
 	}
 
-	losses := HostLoss(f, s, hosts, now)
+	losses = append(losses, findLosses(f, s, hosts, now)...)
 	for _, t := range o.Instances {
 		if box := SandboxOf(s, t); box != nil {
 			losses = append(losses, loss("sandboxes/down", "warn", box.Name, "this sandbox goes down: ask "+cmp.Or(box.Owner, "its owner")+" first"))
@@ -99,8 +100,9 @@ func (o Outage) DaemonLoss(f *fleet.Fleet, s *watch.State, now time.Time) (losse
 	return slices.DeleteFunc(losses, func(l Loss) bool { return l.Level == "note" })
 }
 
-// ServiceLoss returns what services lose by the outage, whether with containers or with their hosts.
+// ServiceLoss returns what services lose by the outage, whether with containers, machines or their hosts.
 func (o Outage) ServiceLoss(f *fleet.Fleet, s *watch.State, effect string) []Loss {
+	ofMachines := o.groupLosses(f, s)
 	f, hosts := o.allHosts(f, s)
 	down := setOf(hosts, o.EngineHosts)
 	containers := map[string]bool{}
@@ -116,7 +118,7 @@ func (o Outage) ServiceLoss(f *fleet.Fleet, s *watch.State, effect string) []Los
 			}
 		}
 	}
-	return LiveLoss(deployed.Services(f, s), containers, o.drained, effect)
+	return append(LiveLoss(deployed.Services(f, s), containers, o.drained, effect), ofMachines...)
 }
 
 // Harms returns the losses that users would notice.

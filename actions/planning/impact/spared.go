@@ -51,7 +51,11 @@ func HostSpared(f *fleet.Fleet, s *watch.State, hosts []string, losses []Loss, n
 		}
 	}
 	add("containers", len(f.Engines), text, at)
-	add("services", len(f.Services), "no service is configured to run there", now)
+	text = "no service is configured to run there"
+	if slices.ContainsFunc(f.Services, func(svc fleet.Service) bool { return runsOnHypervisor(f, svc, hosts...) }) {
+		text = "no service has a running machine there"
+	}
+	add("services", len(f.Services), text, now)
 	at = now
 	for _, c := range f.Clusters {
 		at = watch.Earlier(at, swift.Latest(f, c, s, now, nil).RingsAt)

@@ -29,7 +29,7 @@ func (r Reader) ReadForNewPlan(ctx context.Context, f *fleet.Fleet, targets []fl
 	return listed.State().With(r.ReadAround(ctx, f, targets, listed.State()))
 }
 
-// ReadAround reads the targets' clouds and engines, the services on those engines and, for hosts and
+// ReadAround reads the targets' clouds and engines, the services on those and, for hosts and
 // daemons, the Swift clusters. It leaves out the sources that are in known.
 func (r Reader) ReadAround(ctx context.Context, f *fleet.Fleet, targets []fleet.Target, known *watch.State) *watch.State {
 	store := watch.NewStore()
@@ -44,6 +44,8 @@ func (r Reader) ReadAround(ctx context.Context, f *fleet.Fleet, targets []fleet.
 		r.readHosts(ctx, known, store, func(host string) bool { return isTarget[host] })
 	}
 
+	ofMachines := impact.OutageOf(actions.TakesDown.On(targets...)).ServicesOfMachines(f, known.With(store.State()))
+
 	// An instance may be a host of the fleet, and an engine goes down with the daemon on its host.
 	f, hosts := vms.AsHosts(f.WithEnginesPlaced(), known.With(store.State()), targets)
 	for _, name := range append(hosts, impact.OutageOf(actions.TakesDown.On(targets...)).EngineHosts...) {
@@ -51,6 +53,7 @@ func (r Reader) ReadAround(ctx context.Context, f *fleet.Fleet, targets []fleet.
 	}
 
 	var wg safe.Group
+	wg.Go("read the proxies of machines", func() { r.readServices(ctx, nil, ofMachines, known, store) })
 	if slices.ContainsFunc(targets, func(t fleet.Target) bool { return t.Kind == fleet.KindHost || t.Kind == fleet.KindUnit }) {
 		unread := slices.DeleteFunc(slices.Clone(r.Swift.All()), func(c *swift.Cluster) bool { return known.Heard(c.Name()) })
 		wg.Go("read the clusters", func() {

@@ -10,11 +10,11 @@ import (
 	"slices"
 
 	"ringside/actions"
+	"ringside/actions/instances"
 	"ringside/actions/reading/deployed"
 	"ringside/actions/services"
 	"ringside/actions/services/swap"
 	"ringside/backends/build"
-	"ringside/backends/cloud"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/advice"
 )
@@ -23,6 +23,8 @@ const (
 	deployID = "service.deploy"
 	retireID = "service.retire"
 	settleID = "service.settle"
+	execID   = "service.exec"
+	removeID = "service.remove"
 )
 
 // sharedActions work for machines as they are.
@@ -55,7 +57,10 @@ func (x Strategy) extend(plain actions.Action) actions.Action {
 		if !isOfMachines {
 			return plain.Build(ctx, env, targets, args)
 		}
-		if err := checkRequest(plain, s, args); err != nil {
+		if !isSupported(plain) {
+			return nil, &actions.ArgumentError{Err: x.refuse(ctx, plain, s)}
+		}
+		if err := checkArgs(plain, s, args); err != nil {
 			return nil, &actions.ArgumentError{Err: err}
 		}
 
@@ -138,44 +143,45 @@ func isSupported(a actions.Action) bool {
 	return a.ID == deployID || a.ID == retireID || slices.Contains(sharedActions, a.ID)
 }
 
-func checkRequest(a actions.Action, s fleet.Service, args actions.Args) error {
-	if !isSupported(a) {
-		return advice.Errorf("%s is for containers, and %s consists of machines; for those, see %s", a.Verb, s.Name, advice.Command("instances list", "tag:"+fleet.LabelService+"="+s.Name))
+// refuse names what to do instead of an action that is for containers.
+func (x Strategy) refuse(ctx context.Context, a actions.Action, s fleet.Service) error {
+	refusal := fmt.Sprintf("%s is for containers, and %s consists of machines", a.Verb, s.Name)
+	show := advice.Command("services show", s.Name)
+	switch a.ID {
+	case execID:
+		return advice.Errorf("%s; log in to one with ssh. For their addresses, run: %s", refusal, show)
+	case removeID:
+		return x.refuseRemoval(ctx, refusal, s)
 	}
+	return advice.Errorf("%s; Ringside neither saves nor replaces their data. To list them, run: %s", refusal, show)
+}
+
+// refuseRemoval names each machine, since a copy has the same tags. The proxy comes first: it must not send users to
+// whatever gets their addresses next.
+func (x Strategy) refuseRemoval(ctx context.Context, refusal string, s fleet.Service) error {
+	has, err := services.ReadMachines(ctx, x.World, s)
+	if err != nil {
+		return fmt.Errorf("%s, which cannot be listed: %w", refusal, err)
+	}
+
+	var all []fleet.Target
+	for _, g := range has.Groups {
+		for _, r := range deployed.GroupReplicas(s.Machines.Cloud, g) {
+			all = append(all, r.Target)
+		}
+	}
+	const first = "To end it, remove it from HAProxy and from Ringside's configuration"
+	if all == nil {
+		return fmt.Errorf("%s, of which none exists. %s", refusal, first)
+	}
+	return advice.Errorf("%s. %s, then run: %s", refusal, first, advice.Action(instances.DeleteID, all...))
+}
+
+func checkArgs(a actions.Action, s fleet.Service, args actions.Args) error {
 	for _, name := range containerArgs {
 		if args[name] != "" && args[name] != "false" {
 			return fmt.Errorf("%s: --%s is for containers, and %s consists of machines", a.Verb, name, s.Name)
 		}
 	}
 	return nil
-}
-
-// Guard warns of a plan that takes down a machine which has users.
-func (x Strategy) Guard() actions.Guard {
-	return actions.Guard{Name: "machines", Check: func(ctx context.Context, env *actions.Env, plan *actions.Plan) actions.Answer {
-		down := actions.TargetsOf(plan.EffectsAhead(), func(e actions.Effect) bool { return e.Interrupts() && e.Target.Kind == fleet.KindInstance })
-		if down == nil || env.Fleet == nil {
-			return actions.DoesNotApply
-		}
-
-		var found services.Findings
-		for _, s := range env.Fleet.Services {
-			if s.Machines != nil && slices.ContainsFunc(down, func(t fleet.Target) bool { return t.Scope == s.Machines.Cloud }) {
-				found.Include(checkTakenDown(services.LookWithin(ctx, x.World, s, cloud.CallLimit), down))
-			}
-		}
-		return actions.FoundIfAny(found)
-	}}
-}
-
-func checkTakenDown(st deployed.Service, down []fleet.Target) (found services.Findings) {
-	for _, c := range fleet.Colours {
-		isIdle := st.Live == c.Other() && st.Share().To != c
-		for _, t := range down {
-			if st.Colour(c).Has(t) && !isIdle {
-				found.Add("machines/live", actions.Warn, t.String(), "may have users of %s, who get errors until the proxy notices that it is down", st.Name)
-			}
-		}
-	}
-	return found
 }

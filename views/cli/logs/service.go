@@ -20,11 +20,11 @@ import (
 
 // PrintService prints the logs of a service's live release, or of some of its roles.
 func (o *Options) PrintService(ctx context.Context, a *cli.App, s fleet.Service, roles []string) error {
+	st := services.Look(ctx, a, s)
 	if s.Machines != nil {
-		return cli.Usagef("%s consists of machines; for the console of one, run: %s", s.Name, advice.Command("instances logs", "NAME"))
+		return refuseMachines(st)
 	}
 
-	st := services.Look(ctx, a, s)
 	containers, err := findContainers(ctx, a, st, roles)
 	if errors.Is(err, services.ErrNoPart) {
 		return cli.Usagef("%w; see %s", err, advice.Command("services show", s.Name))
@@ -148,4 +148,16 @@ func findContainers(ctx context.Context, w services.World, st deployed.Service, 
 		containers = append(containers, found...)
 	}
 	return containers, failure
+}
+
+// refuseMachines names the command for the console of a live machine, or else of any.
+func refuseMachines(st deployed.Service) error {
+	machines := slices.Concat(st.Blue.Replicas(), st.Green.Replicas())
+	if st.Live != "" && !st.Colour(st.Live).Empty() {
+		machines = st.Colour(st.Live).Replicas()
+	}
+	if len(machines) == 0 {
+		return cli.Usagef("%s consists of machines, and none was found; see %s", st.Name, advice.Command("services show", st.Name))
+	}
+	return cli.Usagef("%s consists of machines; for the console of one, run: %s", st.Name, advice.Command("instances logs", machines[0].String()))
 }

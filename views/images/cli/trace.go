@@ -30,7 +30,7 @@ image that is listed under flawed_bases: in ringside.yaml.
 FILE is a machine image, which is found by its checksum, or the template of a build.
 The exit code is 3 if a source did not answer.`,
 		Example: "  ringside trace debian:12.5\n  ringside trace tokyo-1/shop-api-1\n  ringside trace --all --output json"}
-	all := c.Flags().Bool("all", false, "list every container with its base")
+	all := c.Flags().Bool("all", false, "list every container with its base, and every instance with its build")
 	c.RunE = a.Handle(func(ctx context.Context, args []string) error {
 		if *all == (len(args) == 1) {
 			return cli.Usagef("trace what? Name an image, a digest, a container or a file, or use --all")
@@ -75,19 +75,25 @@ func traceWorld(a *cli.App, state *watch.State) *trace.World {
 }
 
 func traceAll(ctx context.Context, a *cli.App) error {
-	sources, err := traceSources(a, "", "services")
-	if err != nil {
+	sources, err := traceSources(a, "", "services", "builds")
+	if err != nil && len(a.Clouds.All()) == 0 { // instances need no engine
 		return err
 	}
-	state, partial := readSources(ctx, a, sources)
+	state, partial := readSources(ctx, a, append(sources, ownProjects(a)...))
 	w := traceWorld(a, state)
 	var rows []trace.Row
 	for _, c := range w.Containers() {
 		rows = append(rows, w.Row(c))
 	}
+
+	location, name := "ENGINE", "CONTAINER"
+	for _, in := range w.Instances {
+		rows = append(rows, w.InstanceRow(in))
+		location, name = "WHERE", "NAME"
+	}
 	return errors.Join(cli.Emit(a.Output, rows, []cli.Column[trace.Row]{
-		{Title: "ENGINE", Cell: cli.TextCell(func(r trace.Row) string { return r.Where })},
-		{Title: "CONTAINER", Flex: true, Cell: cli.TextCell(func(r trace.Row) string { return r.Name })},
+		{Title: location, Cell: cli.TextCell(func(r trace.Row) string { return r.Where })},
+		{Title: name, Flex: true, Cell: cli.TextCell(func(r trace.Row) string { return r.Name })},
 		{Title: "IMAGE", Flex: true, Cell: cli.TextCell(func(r trace.Row) string { return docker.ShortImage(r.Image) })},
 		{Title: "BASE", Flex: true, Cell: cli.TextCell(func(r trace.Row) string { return docker.ShortImage(r.Base) })},
 		{Title: "STATE", Drop: 1, Cell: cli.TextCell(func(r trace.Row) string { return r.Note })},

@@ -8,6 +8,7 @@ import (
 	"ringside/actions/services/backup"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 	"ringside/backends/restic"
 	"ringside/views/cli"
 	"ringside/views/kit"
@@ -62,6 +63,9 @@ func emitBackups(ctx context.Context, a *cli.App, names []string) error {
 		return err
 	}
 	s := named[0]
+	if s.Machines != nil {
+		return cli.Usagef("%s consists of machines, and Ringside makes no backups of those. To list them, run: %s", s.Name, advice.Command("services show", s.Name))
+	}
 
 	ctx, cancel := a.Flags.WithReadLimit(ctx, restic.ReadLimit)
 	defer cancel()

@@ -435,7 +435,7 @@ func printService(a *cli.App, s deployed.Service, holds []actions.Hold, now time
 			containers = append(containers, p)
 		}
 	}
-	_ = cli.Emit(a.Output, containers, partColumns(a, now)) // the next write detects a closed pipe
+	_ = cli.Emit(a.Output, containers, partColumns(a, s.Service, now)) // the next write detects a closed pipe
 	if leftovers > 0 {
 		a.Sayf("Not listed: %s of replaced releases; --verbose lists all.\n", human.Count(leftovers, "stopped container"))
 	}
@@ -448,7 +448,12 @@ func printService(a *cli.App, s deployed.Service, holds []actions.Hold, now time
 	}
 }
 
-func partColumns(a *cli.App, now time.Time) []cli.Column[view.Part] {
+func partColumns(a *cli.App, s fleet.Service, now time.Time) []cli.Column[view.Part] {
+	location, replica := "ENGINE", "CONTAINER"
+	if s.Machines != nil {
+		location, replica = "CLOUD", "MACHINE"
+	}
+
 	g := a.Glyphs()
 	return []cli.Column[view.Part]{
 		{Title: "COLOUR", Cell: func(p view.Part) cli.Cell {
@@ -462,8 +467,8 @@ func partColumns(a *cli.App, now time.Time) []cli.Column[view.Part] {
 			}
 			return cli.Cell{Text: g.Off + " " + p.Colour, Style: cli.DimStyle}
 		}},
-		{Title: "ENGINE", Cell: cli.TextCell(func(p view.Part) string { return p.Engine })},
-		{Title: "CONTAINER", Flex: true, Cell: cli.TextCell(func(p view.Part) string { return a.Names().NameParts(p.Name) })},
+		{Title: location, Cell: cli.TextCell(func(p view.Part) string { return p.Engine })},
+		{Title: replica, Flex: true, Cell: cli.TextCell(func(p view.Part) string { return a.Names().NameParts(p.Name) })},
 		{Title: "VERSION", Cell: cli.TextCell(func(p view.Part) string { return cmp.Or(p.Release, p.Version, services.Short(p.Digest)) })},
 		{Title: "STATE", Cell: func(p view.Part) cli.Cell {
 			switch {

@@ -47,7 +47,7 @@ func System(a *cli.App) cli.System {
 	ofMachines := machines.Strategy{World: a, Builds: builder.Store}
 	s.Actions = ofMachines.Extend(inPlace(a).Extend(s.Actions))
 	s.Guards = append(deploy.Guards(a), swap.Guards(a)...)
-	s.Guards = append(s.Guards, backup.RestoreGuard(a), backup.UpgradeGuard(), inplace.ResumeGuard(), lock.OvertakenGuard(a), ofMachines.Guard())
+	s.Guards = append(s.Guards, backup.RestoreGuard(a), backup.UpgradeGuard(), inplace.ResumeGuard(), lock.OvertakenGuard(a))
 	s.Checks = serviceChecks(a)
 	configured := cmp.Or(a.Fleet, &fleet.Fleet{})
 	return cli.System{
