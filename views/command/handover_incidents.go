@@ -145,15 +145,9 @@ func (in *incident) isAlike(other *incident) bool {
 	isSameFault := in.lead.Text == other.lead.Text && in.lead.Severity == other.lead.Severity
 	beganTogether := in.began.Sub(other.began).Abs() <= incidentsTogether
 	endedTogether := in.ends.Sub(other.ends).Abs() <= incidentsTogether && (in.listUnresolved() == nil) == (other.listUnresolved() == nil)
-	return isSameFault && beganTogether && endedTogether && in.describeCause() == other.describeCause()
-}
-
-// describeCause leaves out how much earlier a suspect failed, which differs from site to site.
-func (in *incident) describeCause() string {
-	if at := strings.LastIndex(in.cause, ", "); at >= 0 && strings.HasSuffix(in.cause, " earlier") {
-		return in.cause[:at]
-	}
-	return in.cause
+	cause, _, _ := strings.Cut(in.cause, ", ") // without its lead, which differs from site to site
+	otherCause, _, _ := strings.Cut(other.cause, ", ")
+	return isSameFault && beganTogether && endedTogether && cause == otherCause
 }
 
 // incidentNotes returns a row for each incident, except those that are among the open problems.
@@ -208,7 +202,7 @@ func (in *incident) describe() handoverRow {
 		notes[0] += fmt.Sprintf(" (it failed %d times)", in.rounds)
 	}
 	if in.cause != "" {
-		notes = append(notes, in.describeCause())
+		notes = append(notes, in.cause)
 	}
 	row.Note = strings.Join(notes, "; ")
 	return row
