@@ -214,7 +214,7 @@ func TestOneBadMachineFailsTheGate(t *testing.T) {
 		return http.StatusOK
 	})
 
-	f.says(t, cli.ExitFailed, "deploy web ami-2 --swap"+consent, "failed the gate", "machine 2")
+	f.says(t, cli.ExitFailed, "deploy web ami-2 --swap"+consent, "failed the gate", "machine 2", "The machines of blue keep running")
 	deploy := f.lastRun(t)
 	f.want(t, fleet.Green, 2, 2)
 	f.wantProblem(t, "failed its gate", "24.00 USD a day")
@@ -222,6 +222,38 @@ func TestOneBadMachineFailsTheGate(t *testing.T) {
 
 	f.says(t, 0, "runs rollback "+deploy+consent)
 	f.want(t, fleet.Green, 0, 2)
+}
+
+func TestAnOvertakenRunLeavesTheLiveMachinesAlone(t *testing.T) {
+	t.Parallel()
+	f := newLiveFarm(t, labcloud.EC2)
+	f.service().Gate.Path = "/ready"
+	f.service().Gate.Within, f.service().Machines.Boot = 3*time.Second, 3*time.Second
+	f.Answer(func(guest labcloud.Server, path string) int {
+		if guest.Image == "ami-2" && path == "/ready" {
+			return http.StatusInternalServerError
+		}
+		return http.StatusOK
+	})
+	f.says(t, cli.ExitFailed, "deploy web ami-2 --swap"+consent)
+	failed := f.lastRun(t)
+
+	f.service().Gate.Within, f.service().Machines.Boot = time.Minute, time.Minute
+	f.says(t, 0, "retire web"+consent)
+	f.Cloud.Set(labcloud.Faults{Quota: 4})
+	f.says(t, cli.ExitFailed, "deploy web ami-3 --swap"+consent)
+	half := f.lastRun(t)
+	f.Cloud.Set(labcloud.Faults{})
+	f.says(t, 0, "deploy web ami-3 --swap"+consent)
+
+	const since = consent + " --accept since"
+	for _, line := range []string{"runs resume " + failed + since, "runs rollback " + failed + " --dry-run", "runs rollback " + half + since} {
+		r := f.line(t, line)
+		if regexp.MustCompile(`run: ringside (demo )?retire|users move from`).MatchString(r.out + r.err) {
+			t.Errorf("%s: got %+v; want no advice to retire, and no move of users", line, r)
+		}
+		f.want(t, fleet.Blue, 2, 2)
+	}
 }
 
 func TestMachinesThatFailTheWatchLoseTheirUsers(t *testing.T) {

@@ -272,10 +272,13 @@ func (c creation) requireNoPastUsers() actions.Precondition {
 		isOnRecord := slices.ContainsFunc(runs, func(r actions.RunRecord) bool {
 			return r.ID >= c.Run && slices.ContainsFunc(services.Part(&r, c.Service).Steps, movedUsers)
 		})
-		if group != nil && (group.SwappedBy != "" || isOnRecord) {
-			return actions.LeftOut(advice.Errorf("kept, since it may have had users; to delete it, run: %s", advice.Action(retireID, c.service.Target())))
+		if group == nil || (group.SwappedBy == "" && !isOnRecord) {
+			return nil
 		}
-		return nil
+		if _, err := c.readIdleProxies(ctx, c.Colour); err != nil { // a retire would delete the other group
+			return actions.LeftOut(fmt.Errorf("kept, since it may have users: %w", err))
+		}
+		return actions.LeftOut(advice.Errorf("kept, since it may have had users; to delete it, run: %s", advice.Action(retireID, c.service.Target())))
 	}}
 }
 

@@ -55,6 +55,14 @@ func (m move) checkWayBack(ctx context.Context) actions.Answer {
 	if !m.plan.Undo {
 		return actions.DoesNotApply
 	}
+	movedUsers := func(s actions.StepRecord) bool {
+		moves := s.Key == services.StepSwitch || s.Key == services.StepSwitchAgain || services.IsShare(s.Key)
+		return moves && (s.Acted || s.Status == actions.Succeeded)
+	}
+	if m.service.Machines != nil && !slices.ContainsFunc(m.plan.Recorded, movedUsers) {
+		return actions.DoesNotApply // a later run may have moved them, and the undo keeps machines that have had users
+	}
+
 	st := services.Now(ctx, m.env, m.world, m.service)
 	if !m.mayHaveMoved(st, m.plan.Recorded) {
 		return actions.DoesNotApply // no users would be moved

@@ -120,6 +120,16 @@ func (p Params) reportUsersAfterFailure(plan *actions.Plan, w services.World, s 
 	}
 }
 
+// describeUnwantedMachines returns "" unless a retire would delete this very group. A later run may have replaced it,
+// or given it users.
+func (p Params) describeUnwantedMachines(ctx context.Context, w services.World, s fleet.Service) string {
+	st := services.Look(ctx, w, s)
+	if group := st.Colour(p.To).Group(); group == nil || group.Run != p.Will.Run || st.Live != p.From {
+		return ""
+	}
+	return fmt.Sprintf("The machines of %s keep running, with their timers. To delete them, run: %s", p.To, advice.Action("service.retire", s.Target()))
+}
+
 // stopNewColourIf asks isUnwanted once the plan has ended early. The users' colour is tested after that.
 func (p Params) stopNewColourIf(plan *actions.Plan, env *actions.Env, w services.World, s fleet.Service, isUnwanted func(context.Context) bool) {
 	if !p.hasTwoReleases() {
@@ -130,7 +140,7 @@ func (p Params) stopNewColourIf(plan *actions.Plan, env *actions.Env, w services
 			return ""
 		}
 		if s.Machines != nil {
-			return fmt.Sprintf("The machines of %s keep running, with their timers. To delete them, run: %s", p.To, advice.Action("service.retire", s.Target()))
+			return p.describeUnwantedMachines(ctx, w, s)
 		}
 		if p.doubtsOldColour(ctx, env, s) {
 			return fmt.Sprintf("Ringside left %s running, since %s may not serve users.", p.To, p.From)
