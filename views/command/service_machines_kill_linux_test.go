@@ -102,11 +102,12 @@ func killRetireOfMachines(t *testing.T, kind, moment, step, then string) {
 
 	f.killAt(t, "retire web"+consent, moment+step)
 	run := f.lastRun(t)
-	left := len(f.machines(fleet.Green))
-	f.want(t, fleet.Blue, 2, left)
-	if left > 0 && !isUntouched {
-		f.wantProblem(t, "green", "partly retired")
+	problems := f.problems(t) // first, since a deletion that was under way ends when the cloud is read
+	left := f.machines(fleet.Green)
+	if len(left) > 0 && !isUntouched && !strings.Contains(problems, "partly retired") {
+		t.Errorf("no problem names %+v: %q", left, problems)
 	}
+	f.want(t, fleet.Blue, 2, len(left))
 
 	switch then {
 	case "again":
@@ -116,8 +117,7 @@ func killRetireOfMachines(t *testing.T, kind, moment, step, then string) {
 	case "rollback":
 		// A deleted machine cannot come back. A group that is still whole can have users again.
 		f.line(t, "runs rollback "+run+consent+" --read-timeout 1m")
-		f.want(t, fleet.Blue, 2, left)
-		if left == 2 {
+		if len(f.machines(fleet.Green)) == 2 {
 			f.says(t, 0, "rollback web"+consent)
 			f.want(t, fleet.Green, 2, 2)
 			return
