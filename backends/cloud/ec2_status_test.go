@@ -73,8 +73,8 @@ func TestTheReferenceListsEveryIAMAction(t *testing.T) {
 	sources, _ := filepath.Glob("*.go")
 	sources = slices.DeleteFunc(sources, func(file string) bool { return strings.HasSuffix(file, "_test.go") })
 	sent := find(`"((?:Describe|Get|Create|Delete|Modify|Run|Start|Stop|Reboot|Terminate|Attach|Detach|Authorize)[A-Z]\w+)"`, sources...)
-	if listed := find("`ec2:(\\w+)`", "../../docs/reference/instances.md"); !slices.Equal(listed, sent) {
-		t.Errorf("the reference lists %v, want %v", listed, sent)
+	if listed := find("`ec2:(\\w+)`", "../../docs/guides/instances.md"); !slices.Equal(listed, sent) {
+		t.Errorf("the guide lists %v, want %v", listed, sent)
 	}
 }
 
