@@ -8,26 +8,66 @@ import (
 	"ringside/backends/base/secrets"
 )
 
-// accountOptions are the keywords that can follow the name in CREATE ROLE.
-const accountOptions = `with|(?:un)?encrypted|password|(?:no)?(?:login|superuser|createdb|createrole|inherit|replication|bypassrls)`
+const (
+	// roleAttributes and accountOptions are the keywords that can follow the name in CREATE ROLE.
+	roleAttributes = `(?:un)?encrypted|(?:no)?(?:login|superuser|createdb|createrole|inherit|replication|bypassrls)`
+	accountOptions = `with|password|` + roleAttributes
+
+	// quotes includes those of a password that was pasted from a chat.
+	quotes = "'`‘’“”„«»"
+)
 
 var (
 	// rejectedStatement matches all that may be a password in SQL that PostgreSQL or psql quote after an
-	// error. It may be mistyped in any way, and psql may leave out the statement's start.
-	rejectedStatement = lazyregexp.New(`(?s)(?:(?:STATEMENT|LINE \d+): +(?i:(?:create|alter)\s+(?:user|role|group))\s+\S+` +
+	// error. It may be mistyped in any way, and so may CREATE and ALTER.
+	rejectedStatement = lazyregexp.New(`(?s)(?:(?:STATEMENT|LINE \d+): +(?i:[ac]\w+\s+(?:user|role|group))\s+\S+` +
 		`|LINE \d+: (?:.*?(?i:\b(?:` + accountOptions + `)) +| *)(?i:pas+wo?\w*))` +
 		`(?i:\s+(?:` + accountOptions + `)\b)*(.*)`)
 
-	// loneExcerpt matches psql's excerpt of a line that has one value only.
-	loneExcerpt = lazyregexp.New(`LINE \d+: +(\S{6,})$`)
+	// excerpt matches psql's quotation of one line, which it may cut anywhere:
+	//
+	//	LINE 1: ...ter2' NOSUPERUSER INHERRIT;
+	excerpt       = lazyregexp.New(`LINE \d+: +(.+)`)
+	loneWord      = lazyregexp.New(`^\S{6,}$`)
+	endOfRoleText = lazyregexp.New(`(?i)\s(?:` + roleAttributes + `|connection limit|valid until|in role)\b`)
 
 	// rejectedToken matches the string or long word at which PostgreSQL gave up. The statement comes only
 	// later, so any may be a password.
-	rejectedToken = lazyregexp.New(`(at or near) "(['"].+|[\w$]{6,})"(?: at character|$)`)
+	rejectedToken = lazyregexp.New(`(at or near) "(["` + quotes + `].+|.{6,})"(?: at character|$)`)
 
 	longKeyword = lazyregexp.New(`^(?i:` + accountOptions + `|select|insert|update|delete|create|values|returning|conflict|offset|having|exists|` +
-		`column|constraint|primary|foreign|references|default|unique|distinct|between|database|identified|auto_increment|engine|unsigned|;)?$`)
+		`column|constraint|primary|foreign|references|default|unique|distinct|between|database|identified|auto_increment|engine|unsigned|` +
+		`timestamp|timestamptz|varchar|integer|bigint|boolean|serial|numeric|;)?$`)
 )
+
+// maskExcerpt masks the strings of an excerpt, since it may lack the keyword that would give a password away.
+func maskExcerpt(text string) string {
+	at := excerpt.FindStringSubmatchIndex(text)
+	if at == nil {
+		return text
+	}
+	head, sql, tail := text[:at[2]], text[at[2]:at[3]], text[at[3]:]
+
+	lacksStart := strings.HasPrefix(sql, "...") || !strings.HasSuffix(head, "LINE 1: ")
+	if loneWord.MatchString(sql) || (lacksStart && endOfRoleText.MatchString(sql)) {
+		return head + secrets.Masked + tail
+	}
+
+	isQuote := func(r rune) bool { return strings.ContainsRune(quotes, r) }
+	first := strings.IndexFunc(sql, isQuote)
+	if first < 0 {
+		return text
+	}
+	before := sql[:first]
+	after := sql[len(strings.TrimRightFunc(sql, func(r rune) bool { return !isQuote(r) })):]
+	if strings.HasPrefix(sql, "...") { // it may begin within a string
+		before = "..."
+	}
+	if strings.HasSuffix(sql, "...") || strings.LastIndexFunc(sql, isQuote) == first {
+		after = ""
+	}
+	return head + before + secrets.Masked + after + tail
+}
 
 // maskRejectedSQL keeps the number of lines.
 func maskRejectedSQL(text string) string {
@@ -38,7 +78,7 @@ func maskRejectedSQL(text string) string {
 		return text
 	}
 
-	text = replaceGroups(loneExcerpt, text, nil)
+	text = maskExcerpt(text)
 	at := rejectedStatement.FindStringSubmatchIndex(text)
 	if at == nil {
 		return text
