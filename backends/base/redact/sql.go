@@ -35,6 +35,9 @@ var (
 	// later, so any may be a password.
 	rejectedToken = lazyregexp.New(`(at or near) "(["` + quotes + `].+|.{6,})"(?: at character|$)`)
 
+	// unknownOption matches a password whose keyword or quote is missing, as well as a typo.
+	unknownOption = lazyregexp.New(`unrecognized role option "(.+)"`)
+
 	longKeyword = lazyregexp.New(`^(?i:` + accountOptions + `|select|insert|update|delete|create|values|returning|conflict|offset|having|exists|` +
 		`column|constraint|primary|foreign|references|default|unique|distinct|between|database|identified|auto_increment|engine|unsigned|` +
 		`timestamp|timestamptz|varchar|integer|bigint|boolean|serial|numeric|;)?$`)
@@ -73,6 +76,9 @@ func maskExcerpt(text string) string {
 func maskRejectedSQL(text string) string {
 	if strings.Contains(text, "at or near ") {
 		text = replaceGroups(rejectedToken, text, func(_, token string) bool { return !longKeyword.MatchString(token) })
+	}
+	if strings.Contains(text, " role option ") {
+		text = replaceGroups(unknownOption, text, nil)
 	}
 	if !containsAny(text, "STATEMENT: ", "LINE ") {
 		return text
