@@ -123,6 +123,7 @@ func (p *Painter) Paint(state *watch.State, l Ledger, now time.Time) Snapshot {
 	s.Problems = append(s.Problems, teamrules.SilentServes(p.fleet, l.Memory.SilentServes(), l.Team, now)...)
 	s.Problems = servicerules.AddRestores(s.Problems, s.Services, state, l.Runs, now)
 	s.Problems = append(s.Problems, servicerules.LateBackups(s.Services, now)...)
+	s.Problems = append(s.Problems, alerts.FindStoppedSharedParts(s.Moment())...)
 	s.Problems = append(s.Problems, p.errors.Problems(s.Services, circumstances{s.Moment(), &p.planner})...)
 	servicerules.AdviseFirstDeploys(s.Problems, s.Services)
 	p.onset.Fill(s.Problems, read, now)
@@ -151,7 +152,7 @@ func (c circumstances) IsDownAsPlanned(s *deployed.Service) bool {
 }
 
 func (c circumstances) IsSilencedByHold(s *deployed.Service) bool {
-	return slices.ContainsFunc(c.Holds, func(h actions.Hold) bool { return h.Silences(c.Now) && h.Target.Key() == s.Target().Key() })
+	return alerts.IsSilencedByHold(c.Moment, s.Service)
 }
 
 func (c circumstances) ListFailures(s *deployed.Service) []problem.ID {

@@ -3,10 +3,12 @@ package alerts
 import (
 	"slices"
 
+	"ringside/actions"
 	"ringside/actions/monitoring/rules/endpointrules"
 	"ringside/actions/problem"
 	"ringside/actions/reading/deployed"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/advice"
 	"ringside/backends/watch"
 )
 
@@ -31,6 +33,41 @@ func ListSilencedWith(f *fleet.Fleet, state *watch.State, service string) (targe
 		}
 	}
 	return targets
+}
+
+// IsSilencedByHold reports whether a service has a hold that is not loud.
+func IsSilencedByHold(m Moment, s fleet.Service) bool {
+	return slices.ContainsFunc(m.Holds, func(h actions.Hold) bool { return h.Silences(m.Now) && h.Target.Key() == s.Target().Key() })
+}
+
+// FindStoppedSharedParts returns a problem for each stopped part of a held service that others use. Otherwise
+// only the service would report the stop, and its hold silences that.
+func FindStoppedSharedParts(m Moment) (found []problem.Problem) {
+	for _, s := range m.Services {
+		if s.Stopped == nil || !IsSilencedByHold(m, s.Service) {
+			continue
+		}
+
+		for _, part := range deployed.ListParts(m.Fleet, m.State, s.Service) {
+			isStopped := slices.ContainsFunc(s.Stopped, func(p deployed.StoppedPart) bool { return p.Target() == part.Target })
+			hasProblem := func(p problem.Problem) bool { return p.Subject.Key() == part.Key() }
+			if !part.IsShared || !isStopped || slices.ContainsFunc(slices.Concat(m.Problems, found), hasProblem) {
+				continue
+			}
+
+			p := problem.Problem{
+				ID:       problem.ContainerExited.Of(part.ID),
+				Severity: problem.Critical,
+				System:   "docker",
+				Subject:  part.Target,
+				Text:     "does not run, and is also used outside " + s.Name,
+				Why:      "the hold on " + s.Name + " does not silence what others use",
+			}
+			p.Advise("if the stop is meant, run: %s", advice.Command("hold add", "container:"+part.String()).Needing("reason"))
+			found = append(found, p)
+		}
+	}
+	return found
 }
 
 // ListFailuresOf returns the failures of a service's pages and parts that no hold or run explains.

@@ -159,7 +159,8 @@ func isEntranceOf(site problem.Problem, service *deployed.Service, c *docker.Con
 	isPublished := slices.ContainsFunc(c.Ports, func(p docker.Port) bool { return p.Public == port })
 	hasItsPort := port != 0 && (isPublished || slices.Contains(c.HostPorts, port))
 	isHostsWebServer := slices.Contains(c.Networks, "host") && sharing.RunsWebServer(c)
-	return hasItsPort || isHostsWebServer || (service != nil && isProxyOf(service, c))
+	isAnothersProxy := service != nil && site.Probe.ServesErrors && c.State != docker.Running // the service's own has answered
+	return hasItsPort || (isHostsWebServer && !isAnothersProxy) || (service != nil && isProxyOf(service, c))
 }
 
 // isBehind reports whether more than a time and a host relates a suspect to a site.
