@@ -75,6 +75,9 @@ var likelyShapes = []shape{
 	{"temporary password", lazyregexp.New(`temporary password is generated for \S+ (\S+)`)},
 	{":", lazyregexp.New(`(?:\b|bot)(\d{8,10}:[\w-]{35,})`)}, // Telegram
 	{"asic ", lazyregexp.New(`(?i)authorization[\\"']*[:=,] ?[\\"'\[]*basic ([\w+/=]+)`)},
+	{"earer ", lazyregexp.New(`(?i)authorization[\\"']*[:=,] ?[\\"'\[]*bearer ([\w+/=.~-]*\d[\w+/=.~-]*)`)},
+	// A shell rejects the rest of a value that has a space, as after: export $(cat .env)
+	{"export: ", lazyregexp.New("export: `?(.+?)'?: (?:not a valid identifier|bad variable name)")},
 	// Password hashes, as in htpasswd and shadow. Compose escapes $ as $$.
 	{"$", lazyregexp.New(`\$\$?(?:apr1|2[abxy]?|[156y]|argon2\w*|pbkdf2[\w-]*)\$\S+`)},
 }
