@@ -21,7 +21,7 @@ func Log(line string) string {
 		line = replaceGroups(spelledOut, line, func(name, value string) bool { return hexKey.MatchString(value) && secretName(name) })
 		line = replaceGroups(hashedInSQL, line, func(name, _ string) bool { return secretName(name) })
 	}
-	return maskGenerated(Text(line))
+	return maskGenerated(Text(maskSplitSecrets(line)))
 }
 
 var (
