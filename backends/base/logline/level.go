@@ -70,6 +70,9 @@ func LevelOf(line string) Level {
 		return Error
 	}
 	level, _, _ := FindLevelWord(Format(line))
+	if level == Plain && strings.Contains(line, "Error: ") && quotedException.MatchString(line) {
+		return Error
+	}
 	return level
 }
 
@@ -93,3 +96,6 @@ func LevelHints(level Level) []string {
 	}
 	return hints
 }
+
+// quotedException matches what Node prints for console.error("cart failed", err): "cart failed TypeError: …".
+var quotedException = lazyregexp.New(`\s(?:[A-Z]\w*)?Error: `)

@@ -63,6 +63,9 @@ var commandShapes = sync.OnceValue(func() (shapes []shape) {
 			flag += " ?"
 		}
 		shapes = append(shapes, shape{" " + f.flag, lazyregexp.New(`\b(?:` + programs + `) (?:[^;|&\n]*? )??` + flag + `['"]?([^\s'";$-][^\s'";\]]*)`)})
+
+		// "set -x" quotes the whole word.
+		shapes = append(shapes, shape{" '" + f.flag, lazyregexp.New(`\b(?:` + programs + `) (?:[^;|&\n]*? )??'` + f.flag + `([^']+)'`)})
 	}
 
 	const arguments = ` (?:(?:[^;|&\n]|&\w)*? )??` // a URL may have an &

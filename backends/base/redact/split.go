@@ -9,11 +9,12 @@ import (
 // environmentEntry matches a variable as env and "set -x" print it: + export 'DB_PASSWORD=a;b'
 var environmentEntry = lazyregexp.New(`(?:^|[\s'"\[])([A-Z][A-Z0-9_]*)=(?:'([^']+)'|"([^"]+)"|([^\s'"]+))`)
 
-// misreadLogins match the part of a URL's password that a client has taken for its host or port, because of an @ or a /.
+// misreadLogins match the part of a password that a program has misread, because of an @, a / or a %.
 var misreadLogins = []shape{
 	{"host name ", lazyregexp.New(`host name \\?"([^"]+)@`)},
 	{"connection option", lazyregexp.New(`invalid integer value \\?"([^"\\]+)\\?" for connection option`)},
 	{"Port could not", lazyregexp.New(`Port could not be cast to integer value as '([^']+)`)},
+	{"must be followed by", lazyregexp.New(`must be followed by '%' or '\(', found: ['"](.+)['"]`)}, // Python's configparser
 }
 
 // maskSplitSecrets masks those that contain a character at which other values end.

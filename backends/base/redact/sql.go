@@ -90,7 +90,11 @@ func maskRejectedSQL(text string) string {
 		return text
 	}
 	lines := strings.Split(text[at[2]:], "\n")
+	isExcerpt := strings.HasPrefix(text[at[0]:], "LINE ") // it has only one line
 	for i, line := range lines {
+		if isExcerpt && i > 0 {
+			break
+		}
 		if !longKeyword.MatchString(strings.TrimSpace(line)) {
 			lines[i] = line[:indentOf(line)] + secrets.Masked
 		}
