@@ -112,8 +112,39 @@ type querier interface {
 	QueryContext(ctx context.Context, query string, args ...any) (*sql.Rows, error)
 }
 
-// load reads runs and their steps in one transaction, so that they are consistent.
+// load reads runs and their steps. A run whose process ends between the reading of its row and the look at
+// that process would seem to have been killed, so load then reads again.
 func (l *Ledger) load(ctx context.Context, where string, args ...any) ([]actions.RunRecord, error) {
+	for {
+		runs, err := l.loadOnce(ctx, where, args...)
+		if err != nil {
+			return nil, err
+		}
+		if isOutdated, err := l.hasSeemingKill(ctx, runs); err != nil || !isOutdated {
+			return runs, err
+		}
+	}
+}
+
+// hasSeemingKill reports whether one of the runs that look killed has recorded its end since they were read.
+func (l *Ledger) hasSeemingKill(ctx context.Context, runs []actions.RunRecord) (has bool, _ error) {
+	var killed []string
+	for _, r := range runs {
+		if !r.Alive && (r.Status == actions.Pending || r.Status == actions.Running) {
+			killed = append(killed, r.ID)
+		}
+	}
+	if killed == nil {
+		return false, nil
+	}
+
+	const query = "SELECT EXISTS (SELECT 1 FROM runs WHERE id IN (SELECT value FROM json_each(?)) AND status NOT IN (?, ?))"
+	err := l.read.QueryRowContext(ctx, query, text(killed), actions.Pending, actions.Running).Scan(&has)
+	return has, err
+}
+
+// loadOnce uses one transaction, so that runs and steps are consistent.
+func (l *Ledger) loadOnce(ctx context.Context, where string, args ...any) ([]actions.RunRecord, error) {
 	tx, err := l.read.BeginTx(ctx, nil)
 	if err != nil {
 		return nil, err
